@@ -5,11 +5,14 @@
 once those are done whose result it needs; a failed one stops only those. While something compiles, which fills the cores, there is
 one more than the machine has of them, later twice as many, since tests also wait; `JOBS` says otherwise. What a stage prints comes as
 a whole when it ends, and at once while a single one runs. The end is a table, with each stage's seconds and those of the processor,
-and "N passed, N failed".
+and "N passed, N failed". A command that hangs is ended, and fails its stage.
 """
+import contextlib
 import dataclasses
+import glob
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -26,6 +29,8 @@ CARGO = ["env", f"RUSTC_WORKSPACE_WRAPPER={os.path.join(ROOT, 'tests', 'build-an
 FIRST_BUILD = {} if os.path.isdir(os.path.join(TARGET, "debug", "deps")) else {"CARGO_INCREMENTAL": "0"}
 # Where the TypeScript of the window's types is kept, and where the unit tests write it anew.
 BINDINGS, WRITTEN = os.path.join(ROOT, "ui", "src", "bindings"), os.path.join(TARGET, "bindings")
+# A command that has not ended by then hangs: the longest takes five minutes, and one that compiles a quarter of an hour.
+HANGS_AFTER_S, COMPILER_HANGS_AFTER_S = 20 * 60, 60 * 60
 
 
 @dataclasses.dataclass
@@ -185,7 +190,7 @@ class Run:
         os.makedirs(os.path.dirname(log), exist_ok=True)
         with open(log, "wb") as file:
             for command in stage.commands:
-                code, seconds = call(command, None if self.jobs == 1 else file)
+                code, seconds = call(command, None if self.jobs == 1 else file, COMPILER_HANGS_AFTER_S if stage.cargo else HANGS_AFTER_S)
                 passed, worked = passed and code == 0, worked + seconds
                 if not passed:
                     break
@@ -201,12 +206,32 @@ class Run:
             self.changed.notify()
 
 
-def call(command, output):
+def family(pid):
+    """A process and all that it has started."""
+    children = []
+    for path in glob.glob(f"/proc/{pid}/task/*/children"):
+        with contextlib.suppress(OSError), open(path, encoding="ascii") as file:
+            children += file.read().split()
+    return [pid, *(one for child in children for one in family(int(child)))]
+
+
+def abort(process):
+    """Ends a command that hangs. At this signal Python prints where each of its threads stands."""
+    print(f"{' '.join(process.args)} hangs, and is ended", flush=True)
+    for pid in family(process.pid):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGABRT if pid == process.pid else signal.SIGKILL)
+
+
+def call(command, output, hangs_after_s):
     """Exit code, and seconds that the command and what it waited for kept a processor busy."""
     # One target folder for all cargo calls, the official Rust client's own project included.
-    env = {**FIRST_BUILD, **os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN}
+    env = {**FIRST_BUILD, **os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN, "PYTHONFAULTHANDLER": "1"}
     process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output and subprocess.STDOUT, env=env)
+    watchdog = threading.Timer(hangs_after_s, abort, [process])
+    watchdog.start()
     _, status, used = os.wait4(process.pid, 0)
+    watchdog.cancel()
     process.returncode = os.waitstatus_to_exitcode(status)
     return process.returncode, used.ru_utime + used.ru_stime
 
