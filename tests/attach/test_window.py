@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The window on queues of BullMQ, in Chromium: connecting, stuck keys, their release and its undo, and a server that goes away."""
+import contextlib
 import json
 import os
 import sys
@@ -118,7 +119,6 @@ def goes_on(fresh):
     contains(window.text("header.address"), str(window.broker.port))
 
 
-# The last one: keys that a test puts back are found with the next look at all names, which is ten minutes later.
 @checks
 def releases_many(fresh):
     """all stuck keys are released in two presses, and the next add of a real program makes a job again"""
@@ -135,19 +135,25 @@ def releases_many(fresh):
 
 
 def main():
-    with Redis() as redis, Broker() as broker, sync_playwright() as playwright:
+    with Redis() as redis, sync_playwright() as playwright:
         make(redis)
         program, saved = Program(redis), redis.saved("")
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        opened = contextlib.ExitStack()
 
         def fresh():
+            """The page before is closed first: it would see the keys go while they are put back."""
+            opened.close()
             redis.restore("", saved)
-            return Window(browser, broker, (1280, 800), "dark"), redis, program
+            window = Window(browser, opened.enter_context(Broker()), (1280, 800), "dark")
+            opened.callback(window.close)
+            return window, redis, program
 
-        code = checks.run(fresh)
+        with opened:
+            code = checks.run(fresh)
         browser.close()
         program.end()
-        return broker.judge(code)
+        return code
 
 
 if __name__ == "__main__":

@@ -54,6 +54,14 @@ impl Attached {
         locked(&self.known)
     }
 
+    /// Somebody comes back: what was allowed before does not count, and keys may have come meanwhile.
+    pub fn begin_visit(&self) {
+        self.place.allow(Allowed::No);
+        if let Some(reading) = locked(&self.reading).as_mut() {
+            reading.renew_pass();
+        }
+    }
+
     /// Answers a window.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 use crate::api::request::OpenPlace;
 use crate::api::view::{Failure, FailureCode, PlaceOpened, PlacesView};
 use crate::elsewhere::attached::{Attached, locked};
-use onceover_place::{Allowed, Answer, Place};
+use onceover_place::{Answer, Place};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
@@ -73,8 +73,7 @@ impl Places {
         let login = login.unwrap_or(Login { address, password });
         let known = locked(&self.0.open).get(&shown).cloned();
         if let Some(open) = known.filter(|open| !is_new && open.known().trouble().is_none()) {
-            // What somebody allowed before does not count for this visit.
-            open.place.allow(Allowed::No);
+            open.begin_visit();
             return Ok(PlaceOpened { address: shown, title: open.place.title().to_owned() });
         }
         let place = opener(login.address.clone(), login.password.clone()).await?;

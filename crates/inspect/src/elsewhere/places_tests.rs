@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::elsewhere::testing::Fake;
+use onceover_place::Allowed;
 use onceover_place::Cause;
 
 /// A place that wants the password `right`.

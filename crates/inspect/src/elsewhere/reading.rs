@@ -48,10 +48,19 @@ impl Reading {
             Ok(()) => CALM_MS,
             Err(failure) => {
                 let helpless = failure.cause != Cause::Unreachable;
+                if is_away(&failure) {
+                    // It may come back with other data.
+                    self.renew_pass();
+                }
                 at.known().failed(failure);
                 if helpless { HELPLESS_MS } else { CALM_MS }
             }
         }
+    }
+
+    /// Has all keys looked at again, without waiting until that is due.
+    pub fn renew_pass(&mut self) {
+        self.pass_ended = None;
     }
 
     fn is_busy(&self) -> bool {
