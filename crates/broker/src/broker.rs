@@ -73,7 +73,8 @@ impl Broker {
     ) -> Result<Broker, StartError> {
         let mut runtime = runtime::Builder::new_multi_thread();
         runtime.worker_threads(NET_THREADS).thread_name("onceover-net");
-        let Parts { runtime, core, thread } = Parts::of(config, storage, file, runtime)?;
+        let core = open_core(Box::new(storage), engine_config(&config))?;
+        let Parts { runtime, core, thread } = Parts::of(config, core, file, runtime)?;
         let handle = thread.handle.clone();
         let core = thread::Builder::new()
             .name("onceover-core".to_owned())
@@ -145,16 +146,15 @@ pub(crate) struct Parts {
 }
 
 impl Parts {
-    pub(crate) fn of<S: Storage + 'static>(
+    pub(crate) fn of(
         config: BrokerConfig,
-        storage: S,
+        mut core: AnyCore,
         file: PathBuf,
         mut runtime: runtime::Builder,
     ) -> Result<Parts, StartError> {
         let tls = config.tls.clone().map(Tls::new).transpose()?.map(Arc::new);
-        let engine = engine_config(&config);
+        let engine = core.engine().config().clone();
         tracing::info!(own = %engine.zones.own.name(), rules = %engine.zones.rules, "time zones");
-        let mut core = open_core(Box::new(storage), engine.clone())?;
         let runtime = runtime.enable_all().build().map_err(StartError::System)?;
         let (inbox, mailbox) = Inbox::new();
         let (wanted, found) = net::peer_process::channel();

@@ -2,14 +2,15 @@
 //! answer, and each moves the clock on by 1 ms. So the instructions that a question takes can be counted, and are the
 //! same every time.
 
-use crate::broker::Parts;
+use crate::broker::{Parts, engine_config};
 use crate::common::config::{BrokerConfig, DataPlace};
 use crate::common::error::{CoreFailure, StartError};
-use crate::core::AnyCore;
 use crate::core::message::Message;
+use crate::core::{AnyCore, Core};
 use crate::handle::BrokerHandle;
 use crate::outbox::Outbox;
 use crate::scheduler::mailbox::Mailbox;
+use onceover_engine::EngineConfig;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::Snapshot;
@@ -21,6 +22,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use tokio::runtime::{Builder, Runtime};
+
+/// Ids and moments are the same in every run: what their texts cost depends on them.
+const SEED: u64 = 1;
+const BEGINNING: Timestamp = Timestamp(1_800_000_000_000);
 
 /// A broker that stands still between two turns. It stores nothing, does not listen, and cannot switch to other
 /// data.
@@ -41,10 +46,11 @@ impl Stepped {
     /// The system gives no threads.
     pub fn new() -> Result<Stepped, StartError> {
         let config = BrokerConfig::new(DataPlace::File(PathBuf::new()));
-        let Parts { runtime, core, thread } =
-            Parts::of(config, Nowhere, PathBuf::new(), Builder::new_current_thread())?;
+        let engine = EngineConfig { hash_seed: u128::from(SEED), ..engine_config(&config) };
+        let core: AnyCore = Core::open(Box::new(Nowhere) as Box<dyn Storage>, engine, SEED, BEGINNING)?;
+        let Parts { runtime, core, thread } = Parts::of(config, core, PathBuf::new(), Builder::new_current_thread())?;
         let (mailbox, handle) = (thread.mailbox, thread.handle);
-        Ok(Stepped { core, mailbox, outbox: Outbox::default(), now: handle.now(), handle, _runtime: runtime })
+        Ok(Stepped { core, mailbox, outbox: Outbox::default(), now: BEGINNING, handle, _runtime: runtime })
     }
 
     /// For questions and commands. They are only answered during [`Stepped::wait`].
