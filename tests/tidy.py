@@ -21,7 +21,7 @@ OURS = {
     "onceover-engine": set(),
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine"},
-    "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store"},
+    "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-place", "onceover-client"},
     "onceover-place": set(),
     "onceover-bullmq": {"onceover-place"},
     "onceover-client": {"onceover-place", "onceover-wire"},
@@ -48,7 +48,7 @@ HOMES = {
 # The folders of a crate and of the app's pages, lowest first: a file imports only from its own folder and from lower ones.
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
-    "crates/broker/src/": "common outbox observe webhook core scheduler net load import",
+    "crates/broker/src/": "common outbox observe webhook core scheduler net load import move_out",
     "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin whatif place elsewhere",
 }
 # What the engine must not touch: it is given the time and has no world around it.

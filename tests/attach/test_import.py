@@ -8,8 +8,8 @@ import subprocess
 import sys
 import tempfile
 
-from test_bunqueue import Server
-from kit.broker import Broker, free_port, program
+from bunqueue_servers import Server
+from kit.broker import Broker, program
 from kit.checks import PATIENCE_S, Checks, contains, same
 
 checks = Checks("import")

@@ -1,4 +1,4 @@
-//! Backup, restore and reset of the data file from the command line. The calling process does them itself, unless a
+//! Backup, restore, reset, import and move from the command line. The calling process does them itself, unless a
 //! broker has the file open: then it asks that broker.
 //!
 //! Request and answer are files beside the data file. That needs no token, as whoever may write there may do anything
@@ -10,7 +10,9 @@ use crate::common::config::BrokerConfig;
 use crate::common::error::{DataError, StartError};
 use crate::data_file::checked_draft;
 use crate::handle::BrokerHandle;
+use crate::move_out::Move;
 use onceover_store::{StoreError, beside, remove};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
@@ -36,12 +38,14 @@ pub enum Errand {
     Reset,
     /// What this file of bunqueue holds comes to the data.
     Import(PathBuf),
+    /// Queues go to a bunqueue server.
+    Move(Move),
 }
 
-/// The names of the errands on the command line.
+/// The names of those that take a file or nothing on the command line.
 pub const COMMANDS: [&str; 4] = ["backup", "restore", "reset", "import"];
 
-/// It was not done, and but for [`ErrandError::Unknown`] nothing was changed.
+/// It was not done. Nothing was changed, unless the text says so.
 #[derive(Debug, thiserror::Error)]
 pub enum ErrandError {
     /// The file cannot be used.
@@ -102,7 +106,7 @@ impl Errand {
                 format!("{} does not exist, so the next start is a fresh one.", file.display())
             }
             Errand::Reset => format!("The queues are empty.{kept}"),
-            Errand::Import(_) => told,
+            Errand::Import(_) | Errand::Move(_) => told,
         })
     }
 
@@ -113,10 +117,13 @@ impl Errand {
         let file = onceover_store::real_path(&file).map_err(unread)?;
         let done = match &self {
             Errand::BackUp(target) => onceover_store::back_up(&file, target).map(|()| None),
-            Errand::Restore(_) | Errand::Reset | Errand::Import(_) if onceover_store::is_in_use(&file) => {
+            Errand::Restore(_) | Errand::Reset | Errand::Import(_) | Errand::Move(_)
+                if onceover_store::is_in_use(&file) =>
+            {
                 return self.ask(&file);
             }
-            Errand::Import(source) => return import(source, config),
+            Errand::Move(_) if !file.exists() => return Err(unread(io::ErrorKind::NotFound.into())),
+            Errand::Import(_) | Errand::Move(_) => return self.run_alone(config),
             Errand::Restore(backup) => {
                 let draft = checked_draft(backup, &file, engine_config(config))?;
                 onceover_store::exchange(&file, Some(draft))
@@ -132,12 +139,22 @@ impl Errand {
         }
     }
 
+    /// With a broker that nobody can connect to.
+    fn run_alone(self, config: &BrokerConfig) -> Result<String, ErrandError> {
+        let broker = Broker::open(config.clone())?;
+        let handle = broker.handle();
+        let done = handle.shared().runtime.clone().block_on(carry_out(&handle, Some(self)));
+        broker.stop();
+        done.map_err(|error| ErrandError::Refused(error.to_string()))
+    }
+
     /// What the broker that runs with the data says when it is done.
     fn ask(&self, file: &Path) -> Result<String, ErrandError> {
         let (asked, answer) = (beside(file, ASKED), beside(file, ANSWER));
         let failed = |cause| ErrandError::Refused(format!("cannot ask the broker by {}: {cause}", asked.display()));
         remove(&answer).map_err(failed)?;
-        write_whole(&asked, &self.to_text()?).map_err(failed)?;
+        let secret_of = matches!(self, Errand::Move(_)).then_some(file);
+        write_whole(&asked, &self.to_text()?, secret_of).map_err(failed)?;
         let (began, mut gone) = (Instant::now(), 0);
         loop {
             if let Ok(text) = fs::read_to_string(&answer) {
@@ -153,7 +170,11 @@ impl Errand {
             if is_silent || gone > GONE_AFTER {
                 let is_taken = !is_silent && fs::remove_file(&asked).is_err();
                 let file = file.to_owned();
-                return Err(if is_taken { ErrandError::Unknown { file } } else { ErrandError::Silent { file } });
+                return Err(match self {
+                    _ if !is_taken => ErrandError::Silent { file },
+                    Errand::Move(_) => ErrandError::Refused(ENDED_IN_MOVE.to_owned()),
+                    _ => ErrandError::Unknown { file },
+                });
             }
             thread::sleep(ANSWER_EVERY);
         }
@@ -165,6 +186,7 @@ impl Errand {
             Errand::Restore(path) => ("restore", path.as_path()),
             Errand::Reset => ("reset", Path::new("")),
             Errand::Import(path) => ("import", path.as_path()),
+            Errand::Move(wanted) => return Ok(format!("move\n{}", serde_json::json!(wanted))),
         };
         let path = if path.as_os_str().is_empty() { path.to_owned() } else { absolute(path)? };
         let path =
@@ -178,35 +200,44 @@ impl Errand {
             ("restore", path) => Some(Errand::Restore(path.into())),
             ("reset", "") => Some(Errand::Reset),
             ("import", path) => Some(Errand::Import(path.into())),
+            ("move", wanted) => serde_json::from_str(wanted).ok().map(Errand::Move),
             _ => None,
         }
     }
 }
 
+const ENDED_IN_MOVE: &str = "the broker ended during the move. No job is lost: repeat the command.";
 const ASKED: &str = ".asked";
 const ANSWER: &str = ".answer";
-
-/// With a broker that nobody can connect to.
-fn import(source: &Path, config: &BrokerConfig) -> Result<String, ErrandError> {
-    let broker = Broker::open(config.clone())?;
-    let handle = broker.handle();
-    let done = handle.shared().runtime.clone().block_on(handle.import(source.to_owned()));
-    broker.stop();
-    done.map(|done| done.to_string()).map_err(|error| ErrandError::Refused(error.to_string()))
-}
 
 fn absolute(path: &Path) -> Result<PathBuf, ErrandError> {
     std::path::absolute(path).map_err(|cause| ErrandError::Refused(format!("{}: {cause}", path.display())))
 }
 
-/// Writes a file that is never seen half written. Everybody may read it: the broker may run under another account, and
-/// nothing in it is secret.
-fn write_whole(path: &Path, text: &str) -> io::Result<()> {
+/// Writes a file that is never seen half written. The broker may run under another account, so everybody may read it; but a text
+/// with a token in it only the owner of the file `secret_of`.
+fn write_whole(path: &Path, text: &str, secret_of: Option<&Path>) -> io::Result<()> {
     let draft = beside(path, ".new");
-    fs::write(&draft, text)?;
-    #[cfg(unix)]
-    fs::set_permissions(&draft, std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
+    remove(&draft)?;
+    create(&draft, secret_of)?.write_all(text.as_bytes())?;
     fs::rename(&draft, path)
+}
+
+#[cfg(unix)]
+fn create(path: &Path, secret_of: Option<&Path>) -> io::Result<fs::File> {
+    use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+    let file = fs::File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    match secret_of {
+        Some(other) => fchown(&file, Some(other.metadata()?.uid()), None)?,
+        None => file.set_permissions(PermissionsExt::from_mode(0o644))?,
+    }
+    Ok(file)
+}
+
+/// It gets the rights of its folder.
+#[cfg(not(unix))]
+fn create(path: &Path, _secret_of: Option<&Path>) -> io::Result<fs::File> {
+    fs::File::create_new(path)
 }
 
 /// Carries out the requests of other processes, until the broker ends.
@@ -222,23 +253,24 @@ pub(crate) async fn serve(broker: BrokerHandle) {
         if fs::remove_file(&asked).is_err() {
             continue;
         }
-        let answer = match carry_out(&broker, &text).await {
+        let answer = match carry_out(&broker, Errand::from_text(&text)).await {
             Ok(told) => format!("done\n{told}"),
             Err(error) => format!("refused\n{error}"),
         };
-        if let Err(error) = write_whole(&beside(&file, ANSWER), &answer) {
+        if let Err(error) = write_whole(&beside(&file, ANSWER), &answer, None) {
             tracing::warn!(%error, "nobody is told what came of it: {answer}");
         }
     }
 }
 
-async fn carry_out(broker: &BrokerHandle, text: &str) -> Result<String, DataError> {
+async fn carry_out(broker: &BrokerHandle, errand: Option<Errand>) -> Result<String, DataError> {
     let told = |kept: PathBuf| kept.display().to_string();
-    match Errand::from_text(text) {
+    match errand {
         Some(Errand::BackUp(target)) => broker.back_up(target).await.map(|()| String::new()),
         Some(Errand::Restore(backup)) => broker.restore(backup).await.map(told),
         Some(Errand::Reset) => broker.start_afresh().await.map(told),
         Some(Errand::Import(source)) => broker.import(source).await.map(|done| done.to_string()),
+        Some(Errand::Move(wanted)) => broker.move_out(wanted).await,
         None => Err(DataError::Unknown),
     }
 }

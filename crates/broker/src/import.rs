@@ -6,6 +6,7 @@
 mod commands;
 
 use crate::common::error::DataError;
+use crate::common::words::counted;
 use crate::handle::BrokerHandle;
 use commands::{Item, items};
 use onceover_engine::api::command::{Command, ImportedEnd, ImportedJob, Query};
@@ -50,25 +51,14 @@ impl fmt::Display for Imported {
             (self.schedules, "schedule"),
             (self.queues, "queue with settings"),
         ];
-        let parts = parts.into_iter().filter(|(count, _)| *count > 0);
-        let parts: Vec<String> = parts.map(|(count, what)| plural(count, what)).collect();
-        match parts.split_last() {
+        match counted(&parts) {
             None => write!(out, "Nothing in it is new.")?,
-            Some((last, [])) => write!(out, "Taken over: {last}.")?,
-            Some((last, others)) => write!(out, "Taken over: {} and {last}.", others.join(", "))?,
+            Some(all) => write!(out, "Taken over: {all}.")?,
         }
         match self.known {
             0 => Ok(()),
             known => write!(out, " Left out, because the id or name is here already: {known}."),
         }
-    }
-}
-
-fn plural(count: u64, what: &str) -> String {
-    match (count, what.split_once(' ')) {
-        (1, _) => format!("1 {what}"),
-        (_, Some(("queue", more))) => format!("{count} queues {more}"),
-        _ => format!("{count} {what}s"),
     }
 }
 

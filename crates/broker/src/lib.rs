@@ -13,6 +13,7 @@ pub mod errand;
 mod handle;
 mod import;
 pub mod load;
+pub mod move_out;
 mod net;
 pub mod observe;
 pub mod outbox;

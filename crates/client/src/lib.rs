@@ -81,6 +81,20 @@ impl Broker {
         Ok(Broker { talk: Arc::new(talk), title, is_bunqueue })
     }
 
+    /// Whether it is a bunqueue, and no Onceover.
+    #[must_use]
+    pub fn is_bunqueue(&self) -> bool {
+        self.is_bunqueue
+    }
+
+    /// Sends a command that is MessagePack already. It never connects anew, so answers come from one run of the broker.
+    ///
+    /// # Errors
+    /// The connection is lost, or the broker refuses: then the cause is [`Cause::Other`].
+    pub async fn send(&self, command: &[u8]) -> Result<Value, Failure> {
+        self.talk.send(command).await
+    }
+
     async fn queue_names(&self) -> Result<Vec<QueueName>, Failure> {
         let answer = self.talk.ask(json!({ "cmd": "ListQueues" })).await?;
         rows(&answer["queues"], |queue| queue.as_str().map(read::queue))

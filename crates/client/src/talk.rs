@@ -100,6 +100,20 @@ impl Talk {
         }
     }
 
+    /// The answer to a command in MessagePack. It is sent on the connection that answered last, or not at all.
+    pub async fn send(&self, command: &[u8]) -> Result<Value, Failure> {
+        let lost =
+            |error| Failure::new(Cause::Unreachable, format!("The connection to {} was lost: {error}.", self.place()));
+        let mut open = self.open.lock().await;
+        let Some(Line::Frames(stream, frames)) = open.take() else {
+            return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
+        };
+        let answer = timeout(ANSWER_WITHIN, by_frames(stream, frames, |out| out.extend_from_slice(command))).await;
+        let (line, answer) = answer.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(lost)?;
+        *open = Some(line);
+        refused(answer)
+    }
+
     /// Has a bunqueue tell from now on what happens in a queue.
     pub async fn listen(&self, queue: &str) -> Result<Events, Failure> {
         let Address::Clients { at, token } = &self.address else {
@@ -159,7 +173,7 @@ impl Talk {
     async fn exchange(&self, line: Line, question: &Value) -> io::Result<(Line, Value)> {
         let answer = async {
             match (line, &self.address) {
-                (Line::Frames(stream, frames), _) => by_frames(stream, frames, question).await,
+                (Line::Frames(stream, frames), _) => by_frames(stream, frames, |out| write_json(out, question)).await,
                 (Line::Http(sender), Address::Http(link)) => by_http(sender, link, question).await,
                 (Line::Http(_), Address::Clients { .. }) => Err(io::ErrorKind::NotConnected.into()),
             }
@@ -168,9 +182,13 @@ impl Talk {
     }
 }
 
-async fn by_frames(mut stream: TcpStream, mut frames: FrameDecoder, question: &Value) -> io::Result<(Line, Value)> {
+async fn by_frames(
+    mut stream: TcpStream,
+    mut frames: FrameDecoder,
+    write: impl FnOnce(&mut BytesMut),
+) -> io::Result<(Line, Value)> {
     let mut frame = BytesMut::new();
-    write_frame(&mut frame, |out| write_json(out, question));
+    write_frame(&mut frame, write);
     stream.write_all(&frame).await?;
     loop {
         match frames.next_frame() {

@@ -7,6 +7,7 @@ use onceover_broker::common::config::{
     parse_connections_max, parse_dedup_window, parse_flag, parse_host, parse_path, parse_port, tls_files,
 };
 use onceover_broker::errand::{COMMANDS, Errand};
+use onceover_broker::move_out::Move;
 use onceover_http::{Cors, OpenToAll, Opening, PORT_DEFAULT, Unsafe, Wanted};
 use std::path::PathBuf;
 
@@ -19,13 +20,15 @@ Usage: onceoverd [FLAGS]             Run the broker.
        onceoverd restore FILE        Go on with a copy of FILE. The data before is kept beside it.
        onceoverd reset               Start afresh, with empty queues. The data before is kept beside it.
        onceoverd import FILE         Take over what a file of bunqueue holds: jobs, keys, schedules, settings.
+       onceoverd move ADDRESS        Bring waiting jobs, keys, schedules and limits to bunqueue://TOKEN@HOST:PORT.
+                                     It says what would stay and asks, unless --yes. --queue QUEUE moves only one.
        onceoverd health              Whether the broker on this machine can be used. HTTP_PORT names its port.
        onceoverd keys [ADDRESS]      List the held deduplication keys, here or in a Redis server with queues of BullMQ.
                                      `onceoverd keys --help` also tells of adds, jobs, release, retry and others.
        onceoverd rule QUEUE          What the queue takes for a repeat; `onceoverd rule --help` says how to set it.
 
-These four work whether or not a broker runs, the app's included. They know --data and the names of the
-data file.
+Backup, restore, reset, import and move work whether or not a broker runs, the app's included. They know --data and
+the names of the data file.
 
   --host ADDR          Address for clients [127.0.0.1]. Any other than loopback needs AUTH_TOKENS.
   --port PORT          Port for clients [6789]; 0 = any free one.
@@ -81,6 +84,8 @@ pub enum Action {
     Run(Box<Settings>),
     /// Do something with the data file.
     Data(Errand, Box<BrokerConfig>),
+    /// Say what would move, ask unless `yes`, and move it.
+    Move { wanted: Move, yes: bool, config: Box<BrokerConfig> },
 }
 
 /// How to run it.
@@ -118,6 +123,9 @@ pub enum UsageError {
     /// A command without its file.
     #[error("{0} needs the name of a file.")]
     NoFile(&'static str),
+    /// None, or several. They are not repeated: there may be a token in them.
+    #[error("move needs one address, such as bunqueue://HOST:PORT.")]
+    NoAddress,
     /// A flag without its value.
     #[error("{0} needs a value.")]
     NoValue(&'static str),
@@ -177,7 +185,10 @@ pub fn parse(
 ) -> Result<Action, UsageError> {
     let mut flags = Flags::default();
     let mut errand = None;
-    let mut args = args.into_iter();
+    let mut args = args.into_iter().peekable();
+    if args.next_if(|arg| arg == "move").is_some() {
+        return parse_move(args, &lookup);
+    }
     while let Some(arg) = args.next() {
         if arg == "health" {
             return Ok(Action::Health);
@@ -213,6 +224,30 @@ pub fn parse(
         Some(errand) => Ok(Action::Data(errand, Box::new(BrokerConfig::new(flags.data_place(&lookup)?)))),
         None => flags.settings(&lookup).map(|settings| Action::Run(Box::new(settings))),
     }
+}
+
+/// The words behind `move`.
+fn parse_move(
+    mut args: impl Iterator<Item = String>,
+    lookup: &impl Fn(&str) -> Option<String>,
+) -> Result<Action, UsageError> {
+    let (mut flags, mut address, mut queue, mut yes) = (Flags::default(), None, None, false);
+    while let Some(arg) = args.next() {
+        let (name, inline) = arg.split_once('=').map_or((&*arg, None), |(name, value)| (name, Some(value)));
+        let mut value = |flag| inline.map(str::to_owned).or_else(|| args.next()).ok_or(UsageError::NoValue(flag));
+        match name {
+            "--help" | "-h" => return Ok(Action::Help),
+            "--yes" if inline.is_none() => yes = true,
+            "--queue" => queue = Some(value("--queue")?),
+            "--data" => flags.set("--data", &value("--data")?, lookup)?,
+            _ if arg.starts_with('-') => return Err(UsageError::Unknown(arg)),
+            _ if address.is_some() => return Err(UsageError::NoAddress),
+            _ => address = Some(arg),
+        }
+    }
+    let token = Environment::read(lookup)?.auth_tokens.into_iter().next();
+    let wanted = Move { address: address.ok_or(UsageError::NoAddress)?, token, queue, dry_run: false };
+    Ok(Action::Move { wanted, yes, config: Box::new(BrokerConfig::new(flags.data_place(lookup)?)) })
 }
 
 impl Flags {

@@ -2,7 +2,7 @@
 //!
 //! Prints when it is ready where clients connect, and the links to the app in a browser. Everything else goes to stderr. A signal such as SIGTERM makes it stop in order.
 //!
-//! With `backup`, `restore` or `reset` it works on the data file instead. With `keys`, `adds` and the like it asks a
+//! With `backup`, `restore`, `reset`, `import` or `move` it works on the data file instead. With `keys`, `adds` and the like it asks a
 //! place where queues are (`terminal`).
 
 mod args;
@@ -10,9 +10,10 @@ mod health;
 mod terminal;
 
 use crate::args::{Action, HELP, Settings, Ui};
-use onceover_broker::errand::ErrandError;
+use onceover_broker::errand::{Errand, ErrandError};
+use onceover_broker::move_out::Move;
 use onceover_broker::signals::{Asked, Signals};
-use onceover_broker::{Broker, BrokerHandle, BrokerStatus, ListenError, StartError};
+use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Interface, Outside, Right, Rules, Sockets};
 use onceover_inspect::{HttpHost, Inspector, Places, Settings as WindowSettings};
 use std::io::{self, IsTerminal, Write};
@@ -49,17 +50,33 @@ fn main() -> ExitCode {
         }
         Ok(Action::Data(errand, config)) => {
             start_log("warn");
-            match errand.carry_out(&config) {
-                Ok(done) => say(&done),
-                Err(error) => {
-                    let failure = Failure::from(error);
-                    return fail(&failure.to_string(), failure.exit_code());
-                }
-            }
+            return do_errand(errand, &config);
+        }
+        Ok(Action::Move { wanted, yes, config }) => {
+            start_log("warn");
+            return move_out(wanted, yes, &config);
         }
         Err(error) => return fail(&format!("{error} See --help."), USAGE),
     }
     ExitCode::SUCCESS
+}
+
+fn do_errand(errand: Errand, config: &BrokerConfig) -> ExitCode {
+    match errand.carry_out(config).map_err(Failure::from) {
+        Ok(done) => {
+            say(&done);
+            ExitCode::SUCCESS
+        }
+        Err(failure) => fail(&failure.to_string(), failure.exit_code()),
+    }
+}
+
+fn move_out(wanted: Move, yes: bool, config: &BrokerConfig) -> ExitCode {
+    match do_errand(Errand::Move(Move { dry_run: true, ..wanted.clone() }), config) {
+        ExitCode::SUCCESS if yes || terminal::is_confirmed("Move?") => do_errand(Errand::Move(wanted), config),
+        ExitCode::SUCCESS => ExitCode::from(FAILURE),
+        failed => failed,
+    }
 }
 
 /// Why the program ends with an error.

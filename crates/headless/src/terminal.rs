@@ -118,7 +118,7 @@ fn tell(json: bool, line: &impl Serialize) {
 }
 
 /// Asks, and reads the answer from stdin. Anything but yes is a no, and so is the end of stdin.
-fn is_confirmed(question: &str) -> bool {
+pub fn is_confirmed(question: &str) -> bool {
     let _ = write!(io::stderr(), "{question} [y/N] ");
     let mut answer = String::new();
     let read = io::stdin().read_line(&mut answer).unwrap_or_default();

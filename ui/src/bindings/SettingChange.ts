@@ -29,7 +29,19 @@ path: string, } | { "setting": "startAfresh" } | { "setting": "import",
 /**
  * The file's whole path.
  */
-path: string, } | { "setting": "readOnly", 
+path: string, } | { "setting": "moveOut", 
+/**
+ * `bunqueue://TOKEN@HOST:PORT`.
+ */
+address: string, 
+/**
+ * Absent for all.
+ */
+queue: string | null, 
+/**
+ * Only say what would move, and what would stay.
+ */
+preview: boolean, } | { "setting": "readOnly", 
 /**
  * Whether it may not act.
  */

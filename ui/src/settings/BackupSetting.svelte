@@ -7,10 +7,11 @@
   import { perform } from '../lib/actions';
   import { plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import MoveDialog from './MoveDialog.svelte';
 
   let { view }: { view: SettingsView } = $props();
 
-  let asking = $state<'backUp' | 'restore' | 'startAfresh' | 'import' | null>(null);
+  let asking = $state<'backUp' | 'restore' | 'startAfresh' | 'import' | 'move' | null>(null);
   let target = $state('');
   let backup = $state('');
   let source = $state('');
@@ -70,6 +71,13 @@
       disabled={!live.canAct}
       data-testid="settings.import"
       onclick={() => (asking = 'import')}>Open a bunqueue file…</button
+    >
+    <button
+      class="btn"
+      type="button"
+      disabled={!live.canAct}
+      data-testid="settings.move"
+      onclick={() => (asking = 'move')}>Move to bunqueue…</button
     >
   </div>
 {/if}
@@ -159,6 +167,8 @@
     What is here already is left out.
   </p>
 </ConfirmDialog>
+
+<MoveDialog bind:open={is('move'), close} ondone={(message) => (done = message)} />
 
 <style>
   .path {

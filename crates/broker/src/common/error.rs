@@ -151,6 +151,9 @@ pub enum DataError {
     /// What another broker kept cannot be; the text names it.
     #[error("{0}. Nothing more was taken over.")]
     Import(String),
+    /// A move did not begin, or was interrupted; the text says which, and what to do.
+    #[error("{0}")]
+    Move(String),
     /// The broker has ended.
     #[error(transparent)]
     Down(#[from] BrokerDown),

@@ -11,3 +11,4 @@ pub(crate) mod open_files;
 pub(crate) mod rate;
 pub mod secret;
 pub mod time_zone;
+pub(crate) mod words;

@@ -146,7 +146,7 @@ pub struct GroupWants {
 }
 
 /// Settings of a queue nobody has configured.
-pub(crate) fn default_settings() -> QueueSettings {
+pub fn default_settings() -> QueueSettings {
     let stall =
         StallConfig { enabled: true, stall_interval: Millis(30_000), max_stalls: 3, grace_period: Millis(5_000) };
     let (limits, dlq) = (Limits::default(), DlqConfig::default());

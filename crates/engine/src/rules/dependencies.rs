@@ -27,6 +27,17 @@ impl Engine {
         ids.iter().filter(|id| self.is_open(waiting, id)).collect()
     }
 
+    /// Whether a job waits for others, or others wait for it or its result.
+    pub fn is_in_flow(&self, job: &Job) -> bool {
+        let is_linked = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
+        is_linked || self.dependants(&job.id).next().is_some()
+    }
+
+    /// The jobs that wait for the one with this id.
+    pub fn dependants(&self, id: &JobId) -> impl Iterator<Item = &Job> {
+        self.consumers.get(id).into_iter().flatten().map(|key| self.job(*key))
+    }
+
     /// Those of `ids` that a job would wait for, each once, ascending.
     pub(crate) fn to_wait_for(&self, ids: &[JobId], is_met: impl Fn(&JobId) -> bool) -> Vec<JobId> {
         let mut open: Vec<JobId> = ids.iter().filter(|id| !is_met(id)).cloned().collect();

@@ -7,6 +7,7 @@ use crate::model::job::Job;
 use crate::model::job_state::JobState;
 use crate::model::key::{FreedKey, KeyEntry};
 use crate::model::limits::PAGE_SCAN_MAX;
+use crate::model::settings::QueueSettings;
 use crate::state::page_order::{Cursor, PAGE_ORDER};
 use crate::state::queue::Queue;
 use crate::state::{Engine, EngineConfig};
@@ -47,6 +48,11 @@ impl Engine {
     /// Whether a queue of that name is listed.
     pub fn lists_queue(&self, name: &str) -> bool {
         self.queues.find(name).is_some_and(|queue| queue.registered)
+    }
+
+    /// What is set for a queue.
+    pub fn settings_of(&self, queue: &str) -> Option<&QueueSettings> {
+        self.queues.find(queue).map(|queue| &queue.settings)
     }
 
     /// All listed queues, in order of registration.

@@ -10,6 +10,7 @@ use crate::api::view::{
 };
 use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
+use onceover_broker::move_out::Move;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use serde::{Deserialize, Serialize};
@@ -211,6 +212,10 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         }
         SettingChange::Import { path } => {
             exchanged(broker.import(whole_path(&path)?).await.map(|done| done.to_string()))
+        }
+        SettingChange::MoveOut { address, queue, preview } => {
+            let moved = broker.move_out(Move { address, token: None, queue, dry_run: preview }).await;
+            moved.map_or_else(|error| refused(RefusalCode::NotPossible, sentence(&error.to_string())), done)
         }
         SettingChange::Http { on } => http::switch(settings, on),
         SettingChange::ReadOnly { on } => set_read_only(settings, on),

@@ -7,7 +7,7 @@ use bytes::BytesMut;
 use onceover_engine::api::reply::JobRecord;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Blob, FailedAttempt, Job, RareState, TimelineEntry};
-use onceover_engine::model::job_spec::{RareOptions, Repeat};
+use onceover_engine::model::job_spec::{Backoff, RareOptions, Repeat};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::limits::STACK_TRACE_LIMIT_DEFAULT;
 use onceover_engine::model::schedule::Timing;
@@ -135,14 +135,16 @@ fn policies(map: &mut MapWriter<'_>, job: &Job) {
     map.int("maxAttempts", i64::from(spec.max_attempts));
     map.int("backoff", spec.backoff.delay.0);
     let config = spec.backoff.as_object.then_some(spec.backoff);
-    map.or_nil("backoffConfig", config, |out, backoff| {
-        let mut map = MapWriter::begin(out);
-        map.str("type", if backoff.fixed { "fixed" } else { "exponential" });
-        map.int("delay", backoff.delay.0);
-    });
+    map.or_nil("backoffConfig", config, backoff_config);
     map.bool("removeOnComplete", spec.remove_on_complete);
     map.bool("removeOnFail", spec.remove_on_fail);
     map.bool("durable", spec.durable);
+}
+
+pub(super) fn backoff_config(out: &mut BytesMut, backoff: Backoff) {
+    let mut map = MapWriter::begin(out);
+    map.str("type", if backoff.fixed { "fixed" } else { "exponential" });
+    map.int("delay", backoff.delay.0);
 }
 
 fn keeping_and_relations(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
@@ -181,7 +183,7 @@ fn messages(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
     map.or_nil("stacktrace", stack, |out, lines| write::strs(out, lines));
 }
 
-fn repeat(out: &mut BytesMut, repeat: &Repeat) {
+pub(super) fn repeat(out: &mut BytesMut, repeat: &Repeat) {
     let mut map = MapWriter::begin(out);
     match &repeat.timing {
         Timing::Every(every) => millis(map.key("every"), *every),

@@ -4,6 +4,7 @@
 //! free key). Timestamps are float64, counts are integers: see `msgpack::write`. Nothing is checked here: what the
 //! engine says is written down.
 
+pub mod command;
 mod event;
 mod figures;
 mod flow;

@@ -110,6 +110,15 @@ pub enum SettingChange {
         /// The file's whole path.
         path: String,
     },
+    /// Queues go to a bunqueue server. The answer has several lines.
+    MoveOut {
+        /// `bunqueue://TOKEN@HOST:PORT`.
+        address: String,
+        /// Absent for all.
+        queue: Option<String>,
+        /// Only say what would move, and what would stay.
+        preview: bool,
+    },
     /// Whether this window may only look.
     ReadOnly {
         /// Whether it may not act.

@@ -1,0 +1,125 @@
+//! Commands that make a job or a schedule anew in another broker, as MessagePack without the frame. Payloads stay byte for byte.
+
+use super::job::{backoff_config, millis, repeat};
+use super::write_id;
+use crate::msgpack::write::{self, MapWriter};
+use bytes::BytesMut;
+use onceover_engine::model::job::Job;
+use onceover_engine::model::job_spec::{JobSpec, RareOptions};
+use onceover_engine::model::key::KeyEntry;
+use onceover_engine::model::schedule::{Schedule, Timing};
+use onceover_engine::time::{Millis, Timestamp};
+
+/// No add may ask for a longer delay.
+const DELAY_MAX: Millis = Millis(365 * 86_400_000);
+
+/// PUSHB of entries that [`batch_entry`] has written.
+#[must_use]
+pub fn push_batch<'a>(queue: &str, entries: impl ExactSizeIterator<Item = &'a [u8]>) -> BytesMut {
+    object(|map| {
+        map.str("cmd", "PUSHB");
+        map.str("queue", queue);
+        map.list("jobs", entries, write::raw);
+    })
+}
+
+/// A job that waits, with its id, its place in the order and the attempts that it has left. `key` is the one that it holds: it gets
+/// what is left of the window, and neither extends nor replaces what the other broker has.
+#[must_use]
+pub fn batch_entry(job: &Job, data: Option<&[u8]>, key: Option<&KeyEntry>, now: Timestamp) -> BytesMut {
+    object(|map| {
+        write_id(map.key("customId"), &job.id);
+        map.str("name", &job.spec.name);
+        given(map, "data", data, write::raw);
+        // Without it bunqueue answers before it writes.
+        map.bool("durable", true);
+        map.int("priority", i64::from(job.priority));
+        map.bool("lifo", job.lifo);
+        // On PostgreSQL a job without any delay goes to the end of the order.
+        let delay = job.run_at.since(job.created_at).clamp(Millis(1), DELAY_MAX);
+        map.time("timestamp", job.run_at.0 - delay.0);
+        millis(map.key("delay"), delay);
+        job_options(map, &job.spec, job.attempts);
+        if let Some(rare) = &job.spec.rare {
+            rare_options(map, rare);
+        }
+        if let Some(key) = key {
+            map.str("uniqueKey", &key.key);
+            given(&mut map.map("dedup"), "ttl", key.expires_at().map(|end| end.since(now)), millis);
+        }
+    })
+}
+
+/// Cron, for the runs that a schedule has left.
+#[must_use]
+pub fn cron(schedule: &Schedule) -> BytesMut {
+    let (rule, spec) = (&schedule.rule, &schedule.rule.spec);
+    object(|map| {
+        map.str("cmd", "Cron");
+        map.str("name", &rule.name);
+        map.str("queue", &spec.queue);
+        map.str("jobName", &spec.name);
+        given(map, "data", schedule.data.as_deref(), write::raw);
+        match &rule.timing {
+            Timing::Every(every) => millis(map.key("repeatEvery"), *every),
+            Timing::Calendar(pattern) => map.str("schedule", pattern.text()),
+        }
+        given(map, "timezone", rule.timezone.as_deref(), write::str);
+        given(map, "maxLimit", rule.limit.map(|limit| limit.saturating_sub(schedule.executions) as i64), write::int);
+        map.int("priority", i64::from(spec.priority));
+        map.bool("skipMissedOnRestart", rule.skip_missed_on_restart);
+        map.bool("skipIfNoWorker", rule.skip_if_no_worker);
+        let prevents_overlap = spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
+        map.bool("preventOverlap", prevents_overlap);
+        given(map, "uniqueKey", rule.dedup_key.as_deref().filter(|_| !prevents_overlap), write::str);
+        given(map, "dedup", rule.dedup_key.as_ref().map(|_| &spec.dedup), |out, dedup| {
+            let mut map = MapWriter::begin(out);
+            given(&mut map, "ttl", dedup.ttl, millis);
+            map.bool("extend", dedup.extend);
+            map.bool("replace", dedup.replace);
+        });
+        let mut options = map.map("jobOptions");
+        millis(options.key("delay"), spec.delay);
+        job_options(&mut options, spec, 0);
+    })
+}
+
+/// What adds and schedules ask for alike.
+fn job_options(map: &mut MapWriter<'_>, spec: &JobSpec, attempts_used: u32) {
+    map.int("maxAttempts", i64::from(spec.max_attempts.saturating_sub(attempts_used).max(1)));
+    match spec.backoff.as_object {
+        true => backoff_config(map.key("backoff"), spec.backoff),
+        false => millis(map.key("backoff"), spec.backoff.delay),
+    }
+    map.bool("removeOnComplete", spec.remove_on_complete);
+    map.bool("removeOnFail", spec.remove_on_fail);
+    if let Some(rare) = &spec.rare {
+        given(map, "timeout", rare.timeout, millis);
+        given(map, "stallTimeout", rare.stall_timeout, millis);
+    }
+}
+
+fn rare_options(map: &mut MapWriter<'_>, rare: &RareOptions) {
+    map.strs("tags", &rare.tags);
+    given(map, "ttl", rare.ttl, millis);
+    given(map, "groupId", rare.group.as_ref().map(|group| &*group.id), write::str);
+    given(map, "repeat", rare.repeat.as_ref(), repeat);
+    given(map, "stackTraceLimit", rare.stack_trace_limit.map(i64::from), write::int);
+    given(map, "keepLogs", rare.keep_logs, write::number);
+    given(map, "sizeLimit", rare.size_limit, write::number);
+    given(map, "debounceId", rare.debounce_id.as_deref(), write::str);
+    given(map, "debounceTtl", rare.debounce_ttl, write::number);
+}
+
+fn object(members: impl FnOnce(&mut MapWriter<'_>)) -> BytesMut {
+    let mut out = BytesMut::new();
+    members(&mut MapWriter::begin(&mut out));
+    out
+}
+
+/// Leaves out what is not given: bunqueue takes nil for a value.
+fn given<T>(map: &mut MapWriter<'_>, key: &str, value: Option<T>, write: impl FnOnce(&mut BytesMut, T)) {
+    if let Some(value) = value {
+        write(map.key(key), value);
+    }
+}

@@ -1,0 +1,85 @@
+"""Real bunqueue servers for one test: on a file of their own, or several on one PostgreSQL."""
+import glob
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from kit.broker import NAMES, ROOT, free_port, program  # noqa: E402
+from kit.checks import PATIENCE_S, same, until  # noqa: E402
+from kit.wire import Wire  # noqa: E402
+
+MODULES = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules")
+TOKEN = "a token"
+SILENT = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+
+
+class Postgres:
+    """A server on a free port of 127.0.0.1, with an empty database."""
+
+    def __enter__(self):
+        self.folder, port = tempfile.TemporaryDirectory(prefix="onceover-postgres-"), str(free_port())
+        self.url = f"postgres://ada@127.0.0.1:{port}/postgres"
+        programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb")))
+        options = {"cwd": self.folder.name, **SILENT}
+        # It refuses to run as root.
+        if os.geteuid() == 0:
+            options["user"] = "nobody"
+            shutil.chown(self.folder.name, "nobody")
+        subprocess.run([f"{programs}/initdb", "-D", ".", "-U", "ada", "-E", "UTF8", "--no-locale", "--no-sync"], check=True, **options)
+        self.process = subprocess.Popen([f"{programs}/postgres", "-D", ".", "-h", "127.0.0.1", "-p", port, "-k", "", "-F"], **options)
+        until("PostgreSQL answers", lambda: subprocess.call([f"{programs}/pg_isready", "-d", self.url], **SILENT) == 0)
+        return self
+
+    def __exit__(self, *_):
+        self.process.send_signal(signal.SIGQUIT)
+        self.process.wait(PATIENCE_S)
+        self.folder.cleanup()
+
+
+class Server:
+    """bunqueue from npm."""
+
+    def __init__(self, postgres=None):
+        self.folder, self.port = tempfile.TemporaryDirectory(prefix="onceover-bunqueue-"), free_port()
+        self.file, self.url = os.path.join(self.folder.name, "data.db"), f"bunqueue://127.0.0.1:{self.port}"
+        self.storage = {"BUNQUEUE_POSTGRES_URL": postgres.url} if postgres else {"BUNQUEUE_DATA_PATH": self.file}
+
+    def __enter__(self):
+        return self.start()
+
+    def __exit__(self, *_):
+        self.kill()
+        self.folder.cleanup()
+
+    def start(self):
+        clean = {key: value for key, value in os.environ.items() if key not in NAMES}
+        env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(free_port()), "AUTH_TOKENS": TOKEN, "RATE_LIMIT_MAX_REQUESTS": "1000000000"}
+        command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"]
+        self.process = subprocess.Popen(command, env={**clean, **env, **self.storage}, **SILENT)
+        self.wire = until("bunqueue listens", self._connect)
+        same(self.wire.call("Auth", token=TOKEN)["ok"], True)
+        return self
+
+    def kill(self):
+        self.wire.close()
+        self.process.kill()
+        self.process.wait(PATIENCE_S)
+
+    def _connect(self):
+        assert self.process.poll() is None, "bunqueue has ended"
+        try:
+            return Wire(self.port)
+        except OSError:
+            return None
+
+    def ask(self, command, *args, code=0):
+        """The objects that a command of the terminal prints."""
+        command = [program(), command, self.url, "--json", *args]
+        done = subprocess.run(command, env={**os.environ, "AUTH_TOKENS": TOKEN}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        same((done.returncode, done.stderr if done.returncode != code else None), (code, None))
+        return [json.loads(line) for line in done.stdout.splitlines()], done.stderr
