@@ -119,7 +119,7 @@ pub const MINUTES_QUEUES_MAX: usize = 10_000;
 /// Minutes of all queues together, 16 bytes each; the oldest go.
 pub const MINUTES_TOGETHER_MAX: usize = 500_000;
 /// Queues with a curve of their last minute, 500 bytes each.
-pub const HISTORY_QUEUES_MAX: usize = 500;
+pub const LAST_MINUTE_QUEUES_MAX: usize = 500;
 /// Happenings that wait for a watcher of everything; one that is further behind misses some.
 pub const NEWS_MAX: usize = 8_192;
 /// Calls of one webhook that wait, those that are under way included.

@@ -40,8 +40,8 @@ use crate::observe::add_log::{Activity, AddSource, LoggedAdd};
 use crate::observe::connections::ConnTable;
 use crate::observe::core_view::CoreView;
 use crate::observe::health::HealthNotices;
-use crate::observe::history::History;
 use crate::observe::kept_log;
+use crate::observe::last_minute::LastMinute;
 use crate::outbox::{Cut, Out, Outbox};
 use onceover_engine::api::effects::Output;
 use onceover_engine::api::reply::Reply;
@@ -61,7 +61,7 @@ pub struct Core<S: Storage> {
     seed: u64,
     opened_at: Timestamp,
     activity: Activity,
-    history: History,
+    last_minute: LastMinute,
     notices: HealthNotices,
     conns: ConnTable,
     subscribers: Subscribers,
@@ -87,7 +87,7 @@ impl<S: Storage> Core<S> {
             seed,
             opened_at: now,
             activity: Activity::default(),
-            history: History::default(),
+            last_minute: LastMinute::default(),
             notices: HealthNotices::default(),
             conns: ConnTable::default(),
             subscribers: Subscribers::default(),
@@ -123,8 +123,8 @@ impl<S: Storage> Core<S> {
         outbox: &mut Outbox,
     ) -> Result<TurnEnd, CoreFailure> {
         let mut turn = Turn { effects: self.publisher.effects(), ..Turn::default() };
-        if self.history.is_due(now) {
-            self.history.roll(now, self.engine.queue_totals());
+        if self.last_minute.is_due(now) {
+            self.last_minute.roll(now, self.engine.queue_totals());
         }
         self.catch_up(now, &mut turn, outbox);
         self.serve_waiting(now, &mut turn, outbox);
@@ -366,7 +366,7 @@ impl<S: Storage> Core<S> {
             tracing::warn!(conn = conn.0, "closed: the client does not read its replies");
         }
         self.publisher.release(now, &self.engine, &self.storage, &turn.timed);
-        self.history.leave(now, &turn.effects);
+        self.last_minute.leave(now, &turn.effects);
         self.record_adds(now, turn);
         self.answer_calls(turn);
     }
@@ -431,7 +431,7 @@ impl<S: Storage> Core<S> {
             revision: self.revision,
             engine: &self.engine,
             activity: &self.activity,
-            history: &self.history,
+            last_minute: &self.last_minute,
             trouble: self.notices.trouble().map(|trouble| trouble.error.as_str()),
             notices: &self.notices,
             connections: &self.conns,

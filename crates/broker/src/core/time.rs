@@ -18,7 +18,7 @@ impl<S: Storage> Core<S> {
             Jump::Ahead(by) => self.engine.skip(by),
             Jump::Back { by, since } => {
                 self.engine.set_right(now, since, by);
-                self.history.begin_anew(now);
+                self.last_minute.begin_anew(now);
             }
         }
         self.notices.clock(now, jump);

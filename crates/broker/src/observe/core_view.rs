@@ -3,7 +3,7 @@
 use crate::observe::add_log::Activity;
 use crate::observe::connections::ConnTable;
 use crate::observe::health::HealthNotices;
-use crate::observe::history::History;
+use crate::observe::last_minute::LastMinute;
 use crate::observe::metrics::Metrics;
 use onceover_engine::Engine;
 use onceover_engine::model::ids::Generation;
@@ -25,7 +25,7 @@ pub struct CoreView<'a> {
     /// Why the file could not be written the last time; none when it could.
     pub trouble: Option<&'a str>,
     /// The last minute of each queue.
-    pub history: &'a History,
+    pub last_minute: &'a LastMinute,
     /// What people must know about the file and the clock.
     pub notices: &'a HealthNotices,
     /// Who is connected.

@@ -82,7 +82,7 @@ fn metrics(core: &CoreView<'_>) -> Value {
 
 /// Completions or final failures of a queue since the start, per minute and all together.
 fn queue_metrics(core: &CoreView<'_>, queue: &Arc<str>, failed: bool, start: usize, end: Option<usize>) -> Value {
-    let minutes = core.history.minutes(queue, failed, core.engine.totals_of(queue), core.now);
+    let minutes = core.last_minute.minutes(queue, failed, core.engine.totals_of(queue), core.now);
     let data = minutes.data();
     let end = end.map_or(data.len(), |end| end.saturating_add(1).min(data.len()));
     json!({

@@ -1,6 +1,6 @@
 //! How many jobs of each queue completed or failed for good in each minute, for `Metrics` (docs/queues.md, "Monitoring").
 //!
-//! Kept in memory since the start of the process and fed by [`crate::observe::history`] once a second, so that a job costs
+//! Kept in memory since the start of the process and fed by [`crate::observe::last_minute`] once a second, so that a job costs
 //! nothing. What came after the last second is added when somebody asks.
 
 use crate::common::limits::{MINUTES_MAX, MINUTES_QUEUES_MAX, MINUTES_TOGETHER_MAX};

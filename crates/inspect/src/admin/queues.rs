@@ -19,7 +19,7 @@ pub fn view(core: &CoreView<'_>) -> QueuesView {
 }
 
 fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
-    let seconds = core.history.of(&queue.name, core.now);
+    let seconds = core.last_minute.of(&queue.name, core.now);
     let waiting = queue.counts.waiting + queue.counts.prioritized + queue.counts.paused;
     let serving = core.engine.workers().filter(|worker| worker.queues.contains(&queue.name)).count();
     // Clients that pull without registering count by the pulls that wait.

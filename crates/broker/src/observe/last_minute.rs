@@ -1,10 +1,10 @@
 //! What happened in each queue, second by second over the last minute, for the small curves in the app.
 //!
 //! It is fed with the engine's totals once a second and makes the differences itself, so the hot path knows nothing of
-//! it. A queue takes room only while something happened in it within that minute, and at most `HISTORY_QUEUES_MAX` have
+//! it. A queue takes room only while something happened in it within that minute, and at most `LAST_MINUTE_QUEUES_MAX` have
 //! a curve.
 
-use crate::common::limits::HISTORY_QUEUES_MAX;
+use crate::common::limits::LAST_MINUTE_QUEUES_MAX;
 use crate::observe::per_minute::{AllMinutes, Minutes};
 use onceover_engine::api::effects::Effects;
 use onceover_engine::api::reply::Totals;
@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 /// Seconds that are remembered.
-pub const HISTORY_SECONDS: usize = 60;
+pub const SECONDS: usize = 60;
 
 /// What happened in one second.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Second {
 
 /// The last minute of every queue in which something happened.
 #[derive(Debug, Default)]
-pub struct History {
+pub struct LastMinute {
     /// The second that is still running, counted from 1970.
     second: i64,
     /// Totals when that second began.
@@ -42,11 +42,11 @@ struct Line {
     /// The second that was written last.
     newest: i64,
     /// By second modulo the length; seconds after `newest` are to be read as empty.
-    slots: [Second; HISTORY_SECONDS],
+    slots: [Second; SECONDS],
 }
 
-impl History {
-    /// Whether a new second has begun, so that [`History::roll`] has something to do.
+impl LastMinute {
+    /// Whether a new second has begun, so that [`LastMinute::roll`] has something to do.
     pub(crate) fn is_due(&self, now: Timestamp) -> bool {
         second_of(now) > self.second
     }
@@ -80,7 +80,7 @@ impl History {
         if minute_ends {
             self.minutes.thin();
         }
-        let oldest = self.second - HISTORY_SECONDS as i64;
+        let oldest = self.second - SECONDS as i64;
         self.lines.retain(|_, line| line.newest >= oldest);
     }
 
@@ -89,7 +89,7 @@ impl History {
     pub fn of(&self, queue: &str, now: Timestamp) -> Vec<Second> {
         let Some(line) = self.lines.get(queue) else { return Vec::new() };
         let end = second_of(now);
-        (end - HISTORY_SECONDS as i64..end).map(|second| line.at(second)).collect()
+        (end - SECONDS as i64..end).map(|second| line.at(second)).collect()
     }
 
     /// How many jobs ended in each minute: those that failed for good if `failed`, else those that completed. `totals`
@@ -120,13 +120,13 @@ impl History {
     }
 
     fn write(&mut self, queue: &Arc<str>, happened: Second) {
-        if !self.lines.contains_key(queue) && self.lines.len() >= HISTORY_QUEUES_MAX {
+        if !self.lines.contains_key(queue) && self.lines.len() >= LAST_MINUTE_QUEUES_MAX {
             return;
         }
         let second = self.second;
-        let fresh = || Line { newest: second, slots: [Second::default(); HISTORY_SECONDS] };
+        let fresh = || Line { newest: second, slots: [Second::default(); SECONDS] };
         let line = self.lines.entry(Arc::clone(queue)).or_insert_with(fresh);
-        let skipped = (second - line.newest).clamp(0, HISTORY_SECONDS as i64);
+        let skipped = (second - line.newest).clamp(0, SECONDS as i64);
         for back in 0..skipped {
             line.slots[slot(second - back)] = Second::default();
         }
@@ -137,7 +137,7 @@ impl History {
 
 impl Line {
     fn at(&self, second: i64) -> Second {
-        let kept = second > self.newest - HISTORY_SECONDS as i64 && second <= self.newest;
+        let kept = second > self.newest - SECONDS as i64 && second <= self.newest;
         if kept { self.slots[slot(second)] } else { Second::default() }
     }
 }
@@ -147,9 +147,9 @@ fn second_of(now: Timestamp) -> i64 {
 }
 
 fn slot(second: i64) -> usize {
-    second.rem_euclid(HISTORY_SECONDS as i64) as usize
+    second.rem_euclid(SECONDS as i64) as usize
 }
 
 #[cfg(test)]
-#[path = "history_tests.rs"]
-mod history_tests;
+#[path = "last_minute_tests.rs"]
+mod last_minute_tests;
