@@ -111,6 +111,7 @@ STAGES = [
     ], ("build",)),
     Stage("attach", "queues of BullMQ are read and mended beside real programs", [
         python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
+        python("tests/attach/test_history.py"),
     ], ("build",)),
     Stage("bunqueue", "bunqueue servers are looked into; jobs come from them and move to them", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
@@ -118,6 +119,7 @@ STAGES = [
     Stage("browser", "the page in Chromium, as its users work", [python("tests/browser/test_browser.py"), python("tests/browser/test_backup.py")], ("build",)),
     Stage("markup", "texts of clients stay texts in the page", [python("tests/browser/test_markup.py")], ("build",)),
     Stage("playground", "the playground shows what a broker does", [python("tests/browser/test_playground.py")], ("build",)),
+    Stage("history", "curves equal counts; lives, flows and alarms are told", [python("tests/browser/test_history.py")], ("build",)),
     Stage("whatif", "a rule is tried on the log, used, watched and stopped", [python("tests/browser/test_whatif.py")], ("build",)),
     Stage("lists", "long lists: filter, selection, what is done to many rows", [python("tests/browser/test_lists.py")], ("build",)),
     Stage("rows", "rows of lists can be read at every width, whatever texts they hold", [python("tests/browser/test_rows.py")], ("build",)),

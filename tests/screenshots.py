@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Pictures of every scene (`kit/scenes.py`), in both themes and at both sizes, of a broker with made-up but real traffic.
 
-All of them go to the target folder's `screenshots`; those that README.md and docs/ui.md show are copied to `docs`.
+All of them go to the target folder's `screenshots`; those that the manual shows are copied to `docs`.
 `screenshots.py NAME` makes only those whose name contains it.
 """
 import os
@@ -13,11 +13,14 @@ from playwright.sync_api import Error, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from attach import shop  # noqa: E402
 from attach.servers import Program, Redis  # noqa: E402
+from kit import night  # noqa: E402
 from kit.broker import ROOT, TARGET, Broker  # noqa: E402
+from kit.clock import Clock  # noqa: E402
 from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage, traffic  # noqa: E402
 
 FOLDER = os.path.join(TARGET, "screenshots")
-SHOWN = {"adds-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach"}
+SHOWN = {"adds-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach",
+         "night-1280x800-dark": "history"}
 
 
 def shoot(stage, name, scene):
@@ -39,14 +42,15 @@ def main():
     wanted = sys.argv[1] if len(sys.argv) > 1 else ""
     os.makedirs(FOLDER, exist_ok=True)
     os.makedirs(os.path.join(ROOT, "docs"), exist_ok=True)
-    missing = 0
-    with Broker() as full, Broker() as empty, Redis() as redis, sync_playwright() as playwright:
+    missing, clock = 0, Clock(FOLDER)
+    with Broker() as full, Broker() as empty, clock.broker(-night.SECONDS) as past, Redis() as redis, sync_playwright() as playwright:
         clients = traffic(full)
+        night.fill(past, clock)
         program = Program(redis)
         shop.fill(redis, program)
         elsewhere = {name: lambda stage, scene=scene: scene(stage, redis) for name, scene in shop.SCENES.items()}
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        for broker, scenes in ((full, SCENES), (empty, EMPTY), (empty, elsewhere)):
+        for broker, scenes in ((full, SCENES), (empty, EMPTY), (empty, elsewhere), (past, {"night": SCENES["history"]})):
             for size in SIZES:
                 for theme in THEMES:
                     stage = Stage(browser, broker, size, theme)

@@ -1,8 +1,8 @@
 //! What the shell holds while it runs: the broker, who answers the window, and the app's stream of hints.
 
 use crate::args::Start;
-use crate::kept;
 use crate::log_tail::LogTail;
+use crate::{kept, notification};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, StartError};
 use onceover_http::{Cors, Interface, Opening, Rules, Sockets};
 use onceover_inspect::{Closed, Inspector, Places, Settings};
@@ -170,6 +170,7 @@ fn begin(start: &Start, places: &Places) -> Result<(Running, Seen), OpenError> {
             let pinned = start.pinned.iter().map(|name| (*name).to_owned()).collect();
             let settings = Settings::keeping(kept, pinned, kept::keeper(place));
             let inspector = Inspector::new(handle.clone()).with_settings(settings.clone()).with_places(places.clone());
+            let inspector = inspector.with_alarms(notification::show);
             let http = serve_http(start, &handle, (inspector.clone(), &settings));
             let running = Running { broker: Some(broker), http };
             Ok((running, Seen { inspector, changes: Some(handle.changes()) }))

@@ -8,6 +8,7 @@ mod desk;
 mod display;
 mod kept;
 mod log_tail;
+mod notification;
 mod page;
 mod rpc;
 mod save;

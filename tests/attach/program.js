@@ -58,6 +58,27 @@ const ACTIONS = {
       await new Promise(done => setTimeout(done, 5));
     }
   },
+  /** Jobs end, so many in each of the last minutes, with a worker that has `metrics`. Every third fails. Answers their moments. */
+  counted: async (queue, { bullmq, minutes }) => {
+    const { Worker } = require(`./npm/node_modules/${bullmq}`);
+    const worker = new Worker(queue.name, null, { ...queue.worker.opts, metrics: { maxDataPoints: 10_000 } });
+    const [clock, began, ended] = [Date.now, Date.now(), []];
+    for (const [ago, jobs] of minutes) {
+      Date.now = () => began - ago * 60_000;
+      for (let left = jobs; left > 0; left--) {
+        await queue.add('ship', {}, { removeOnComplete: true });
+        const [job, failed] = [await worker.getNextJob('maker', { block: false }), left % 3 === 0];
+        await (failed ? job.moveToFailed(new Error(`no stock of ${job.id}`), 'maker', false) : job.moveToCompleted(1, 'maker', false));
+        ended.push({ at: Date.now(), failed });
+      }
+    }
+    Date.now = clock;
+    return ended;
+  },
+  flow: async (_, { bullmq, prefix, tree }) => {
+    const { FlowProducer } = require(`./npm/node_modules/${bullmq}`);
+    return (await new FlowProducer({ connection: redis, prefix }).add(tree)).job.id;
+  },
   pause: queue => queue.pause(),
   resume: queue => queue.resume(),
   schedule: async (queue, { id, repeat }) => (await queue.upsertJobScheduler(id, repeat, { name: 'nightly', data: { all: true } })).id,

@@ -53,6 +53,12 @@ def opened(testid):
     return scene
 
 
+def history(stage, redis):
+    look(stage, redis)
+    stage.click("nav.history")
+    stage.see("history.key")
+
+
 def connect(stage, _):
     stage.see("header.places")
     stage.press("Control+o")
@@ -63,6 +69,7 @@ SCENES = {
     "attach": look,
     "attach-key": opened("keys.row"),
     "attach-release": opened("keys.stuck.release"),
+    "attach-history": history,
     "attach-connect": connect,
     **{f"attach-{screen}": lambda stage, redis, screen=screen: look(stage, redis, screen) for screen in ("adds", "jobs", "queues")},
 }

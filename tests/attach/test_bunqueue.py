@@ -7,7 +7,7 @@ import sys
 import threading
 
 from bunqueue_servers import TOKEN, Postgres, Server
-from kit.broker import program
+from kit.broker import Broker, program
 from kit.checks import Checks, contains, same, until
 
 checks = Checks("bunqueue")
@@ -55,6 +55,26 @@ def adds_as_they_come(server, push):
         same(found[0]["job"], found[1]["job"])
     finally:
         follower.terminate()
+
+
+@checks
+def history(server, push):
+    """the window counts the jobs that have ended there, and groups their errors"""
+    for end in ("ACK", "FAIL", "FAIL"):
+        id_ = push("PUSH", queue="past", name="n", data={}, maxAttempts=1)["id"]
+        push(end, id=id_, token=push("PULL", queue="past").get("token"), error=f"no {id_}")
+    with Broker() as broker:
+        until("the server knows them", lambda: len(server.ask("jobs", "--queue", "past", "--state", "failed")[0]) == 2)
+        at = broker.rpc({"type": "openPlace", "address": server.url, "password": TOKEN})["address"]
+
+        def ended():
+            broker.rpc({"type": "look", "at": at})
+            total = broker.rpc({"type": "history", "at": at, "queue": "past", "period": "hour"})["total"]
+            return total["completed"], total["failed"]
+
+        until("they are counted", lambda: ended() == (1, 2))
+        errors = broker.rpc({"type": "hotspots", "at": at, "queue": "past", "from": 0, "to": 2**50})["errors"]
+        same([(error["parts"], error["jobs"]) for error in errors], [(["no ", ""], 2)])
 
 
 def main():

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The built front end weighs at most 330 KB, compressed: every file of `ui/dist`, those that are loaded later included."""
+"""The built front end weighs at most 340 KB, compressed: every file of `ui/dist`, those that are loaded later included."""
 import gzip
 import os
 import sys
@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import ROOT  # noqa: E402
 
-LIMIT = 330 * 1000
+LIMIT = 340 * 1000
 
 
 def main():

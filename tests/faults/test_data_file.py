@@ -255,7 +255,7 @@ def in_the_home_folder():
     with Folder() as home, Folder() as elsewhere:
         env = {"HOME": home.path}
         command = ["--port", "0", "--no-ui"]
-        for args, names in (([f"--data=~/flag"], {}), ([], {"BUNQUEUE_DATA_PATH": "~/variable/onceover.db"})):
+        for args, names in ((["--data=~/flag"], {}), ([], {"BUNQUEUE_DATA_PATH": "~/variable/onceover.db"})):
             clean = {name: value for name, value in os.environ.items() if name not in NAMES}
             process = subprocess.Popen(
                 [program(), *command, *args], cwd=elsewhere.path, env={**clean, **env, **names}, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
@@ -288,7 +288,7 @@ def free_space():
 def opened(number):
     """A broker on a file that an earlier program wrote: everything that was in it is there."""
     here = os.path.dirname(os.path.abspath(__file__))
-    # The file of format 14 began as that of format 13.
+    # The later files began as that of format 13.
     with open(os.path.join(here, "format-13.json"), encoding="utf-8") as file:
         answers = json.load(file)
     with Folder() as folder:
@@ -311,7 +311,7 @@ def opened(number):
 
 @checks
 def released_formats():
-    """data files of formats 13 and 14, written before, open whole"""
+    """data files of formats 13 to 15, written before, open whole"""
     with opened(13):
         pass
     with opened(14) as (broker, wire):
@@ -319,6 +319,10 @@ def released_formats():
         same((key["key"], key["hits"]), ("note-1", 1))
         same([row["decision"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], ["existing.key", "created"])
         same(wire.call("ListDeduplicationRules")["data"]["rules"], [])
+    with opened(15) as (broker, wire):
+        same([rule["same"] for rule in wire.call("ListDeduplicationRules")["data"]["rules"]], [["invoice"]])
+        wire.call("PUSH", queue="ruled", name="n", data={"invoice": 1})
+        same(broker.rpc({"type": "history", "period": "day", "queue": "ruled"})["total"]["absorbed"], 1)
 
 
 @checks

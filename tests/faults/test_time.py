@@ -14,29 +14,10 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker  # noqa: E402
 from kit.checks import Checks, same, until  # noqa: E402
+from kit.clock import Clock  # noqa: E402
 
 checks = Checks("time")
-HERE = os.path.dirname(os.path.abspath(__file__))
 MINUTE_MS, HOUR_MS = 60_000, 3_600_000
-
-
-class Clock:
-    """A broker's wall clock, as far as it is off."""
-
-    def __init__(self, folder):
-        self.file, self.library = os.path.join(folder, "clock"), os.path.join(folder, "clock.so")
-        subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", self.library, os.path.join(HERE, "clock.c")], check=True)
-        self.set(0)
-
-    def set(self, seconds):
-        mode = "r+b" if os.path.exists(self.file) else "wb"
-        with open(self.file, mode) as file:
-            file.write(struct.pack("=q", seconds))
-
-    def broker(self, ahead=0):
-        """A broker whose clock is ahead by so many seconds at first."""
-        self.set(ahead)
-        return Broker(env={"LD_PRELOAD": self.library, "CLOCK_FILE": self.file})
 
 
 def add(wire, **options):

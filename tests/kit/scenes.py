@@ -415,6 +415,8 @@ SCENES = {
     "jobs-editor": jobs_editor,
     "jobs-bulk": jobs_bulk,
     "jobs-family": plain("jobs?open=book", "jobs.family.children"),
+    "jobs-flow": plain("jobs?open=page-1&tab=Flow", "jobs.flow.why"),
+    "history": plain("history", "history.error"),
     "jobs-queue": plain(f"jobs?queue={LONG_QUEUE}", "jobs.queueStrip"),
     "jobs-none": plain("jobs?state=waiting-children&q=key:nobody-has-this", "jobs.empty"),
     "queues": plain("queues", "queues.row"),
@@ -450,6 +452,7 @@ EMPTY = {
     "empty-jobs": plain("jobs", "jobs.empty"),
     "empty-queues": plain("queues", "queues.empty"),
     "empty-schedules": plain("schedules", "schedules.empty"),
+    "empty-history": plain("history", "history.plot"),
     "empty-whatif": plain("whatif", "whatif.answer"),
     "empty-clients": plain("clients", "clients.empty"),
 }

@@ -27,6 +27,7 @@
   import Adds from './screens/Adds.svelte';
   import Clients from './screens/Clients.svelte';
   import Connect from './screens/Connect.svelte';
+  import History from './screens/History.svelte';
   import Jobs from './screens/Jobs.svelte';
   import Keys from './screens/Keys.svelte';
   import Playground from './screens/Playground.svelte';
@@ -44,6 +45,7 @@
     queues: Queues,
     schedules: Schedules,
     clients: Clients,
+    history: History,
     whatif: WhatIf,
     playground: Playground,
     settings: Settings,
@@ -57,6 +59,7 @@
     q: 'queues',
     s: 'schedules',
     c: 'clients',
+    h: 'history',
     w: 'whatif',
     p: 'playground',
   };

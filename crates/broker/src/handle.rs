@@ -7,13 +7,14 @@ use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::common::open_files;
 use crate::core::batch::Chunk;
-use crate::core::message::{Answered, Message};
+use crate::core::message::{AlarmMessage, Answered, Message};
 use crate::core::size::Size;
 use crate::load::run::{self, RunFigures, RunPlan, RunRefused, Runs};
 use crate::net::listener::{Listener, admit_inside};
 use crate::observe::core_view::CoreView;
 use crate::observe::event_feed::EventFeed;
 use crate::scheduler::inbox::Inbox;
+use crate::webhook::body::RaisedAlarm;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
@@ -25,6 +26,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::time::Duration;
 use tokio::io::DuplexStream;
 use tokio::runtime;
 use tokio::sync::{oneshot, watch};
@@ -280,6 +282,35 @@ impl BrokerHandle {
     /// The broker has ended.
     pub fn clear_log(&self) -> Result<(), BrokerDown> {
         self.0.inbox.send(Message::ClearLog).map_err(|_| self.down())
+    }
+
+    /// Has the webhooks called that want to hear of alarms.
+    pub fn raise_alarm(&self, alarm: RaisedAlarm) {
+        // When the core has ended there are no webhooks.
+        let _ = self.0.inbox.send(Message::Alarm(Box::new(AlarmMessage::Raised(alarm))));
+    }
+
+    /// Keeps in the file whether alarms of a cause are told.
+    ///
+    /// # Errors
+    /// The broker has ended, or the file cannot be written.
+    pub async fn mute_alarm(&self, cause: &'static str, muted: bool) -> Result<(), BrokerDown> {
+        let (answer, answered) = oneshot::channel();
+        self.0
+            .inbox
+            .send(Message::Alarm(Box::new(AlarmMessage::Mute { cause, muted, answer })))
+            .map_err(|_| self.down())?;
+        answered.await.map_err(|_| self.down())?.map_err(|error| BrokerDown::Storage { message: error.to_string() })
+    }
+
+    /// Does some work again and again, with pauses, for as long as the broker is there.
+    pub fn repeat<F: Future<Output = ()> + Send>(&self, pause: Duration, mut work: impl FnMut() -> F + Send + 'static) {
+        self.0.runtime.spawn(async move {
+            loop {
+                work().await;
+                tokio::time::sleep(pause).await;
+            }
+        });
     }
 
     /// Tells all windows that something they show has changed without the core's doing.

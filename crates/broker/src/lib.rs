@@ -28,6 +28,7 @@ pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, T
 pub use crate::common::rate::Rate;
 pub use crate::core::message::Answered;
 pub use crate::observe::core_view::CoreView;
+pub use crate::webhook::body::RaisedAlarm;
 pub use broker::Broker;
 pub use handle::{BrokerHandle, BrokerStatus};
 pub use onceover_store::{DATA_FORMAT, StoreError};

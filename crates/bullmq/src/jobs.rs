@@ -231,6 +231,8 @@ async fn one(link: &Link, names: &Names, id: &str) -> Result<Option<JobDetail>, 
     };
     let (logs, logs_total) = logs(link, names, id).await?;
     let errors = field("stacktrace").and_then(|errors| serde_json::from_str(&errors).ok()).unwrap_or_default();
+    let (children, has_more_children) = children(link, names, id).await?;
+    let options: serde_json::Value = field("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
     Ok(Some(JobDetail {
         job: job(names, id, state, standing.runs_at, field),
         options: field("opts").unwrap_or_default(),
@@ -242,7 +244,10 @@ async fn one(link: &Link, names: &Names, id: &str) -> Result<Option<JobDetail>, 
         logs,
         logs_total,
         parent: field("parentKey"),
-        children: children(link, names, id).await?,
+        children,
+        has_more_children,
+        // `removeDependencyOnFailure` and `ignoreDependencyOnFailure`, as they are stored.
+        may_fail: ["rdof", "idof"].iter().any(|name| options[name] == true),
     }))
 }
 
@@ -263,13 +268,15 @@ async fn logs(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, u64)
     Ok((list(lines).iter().filter_map(text).collect(), number(total).unwrap_or(0).unsigned_abs()))
 }
 
-/// Some of the jobs that a job waits or waited for. Who may not know them does without.
-async fn children(link: &Link, names: &Names, id: &str) -> Result<Vec<String>, Failure> {
+/// Some of the jobs that a job waits or waited for, and whether there are more. Who may not know them does without.
+async fn children(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, bool), Failure> {
     let mut commands = Pipeline::new();
     commands.cmd("SSCAN").arg(names.at(&format!("{id}:dependencies"))).arg(0).arg("COUNT").arg(RELATIVES_MAX);
     for ended in ["processed", "failed"] {
         commands.cmd("HSCAN").arg(names.at(&format!("{id}:{ended}"))).arg(0).arg("COUNT").arg(RELATIVES_MAX);
     }
+    // Those that made it fail.
+    commands.cmd("ZSCAN").arg(names.at(&format!("{id}:unsuccessful"))).arg(0).arg("COUNT").arg(RELATIVES_MAX);
     let answers = link.try_all(&commands).await?;
     let found =
         |answer: &Value| list(answer).get(1).map(|found| list(found).iter().filter_map(text).collect::<Vec<_>>());
@@ -277,5 +284,6 @@ async fn children(link: &Link, names: &Names, id: &str) -> Result<Vec<String>, F
     for answer in answers.iter().skip(1).filter_map(found) {
         children.extend(answer.into_iter().step_by(2));
     }
-    Ok(children)
+    let mut cursors = answers.iter().filter_map(|answer| text(list(answer).first()?));
+    Ok((children, cursors.any(|cursor| cursor != "0")))
 }

@@ -13,6 +13,7 @@ mod finder;
 mod jobs;
 mod link;
 mod lists;
+mod metrics;
 mod monitor;
 mod names;
 mod owners;
@@ -36,8 +37,8 @@ use crate::lists::Lists;
 use crate::owners::Wanted;
 use crate::servers::Servers;
 use onceover_place::{
-    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobsQuery, Key, Outcome, Parts, Place,
-    Queue, Replayed, Schedule,
+    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobsQuery, Key, MinuteCount, Outcome,
+    Parts, Place, Queue, Replayed, Schedule,
 };
 use redis::Pipeline;
 
@@ -136,6 +137,15 @@ impl Place for BullMq {
 
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
         Box::pin(jobs::detail(&self.servers, queue, id))
+    }
+
+    fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
+        let (queue, id) = name.rsplit_once(':').unwrap_or_default();
+        self.job(queue, id)
+    }
+
+    fn minutes<'a>(&'a self, queue: &'a str, since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
+        Box::pin(metrics::minutes(&self.servers, queue, since))
     }
 
     fn adds(&self, queue: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>> {

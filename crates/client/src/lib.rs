@@ -278,10 +278,12 @@ impl Place for Broker {
     }
 
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
+        Box::pin(async move { Ok(self.relative(id).await?.filter(|found| found.job.queue.name == queue)) })
+    }
+
+    fn relative<'a>(&'a self, id: &'a str) -> Answer<'a, Option<JobDetail>> {
         Box::pin(async move {
-            let Some(record) = self.record(id).await?.filter(|record| record["queue"] == queue) else {
-                return Ok(None);
-            };
+            let Some(record) = self.record(id).await? else { return Ok(None) };
             let logs = self.talk.ask(json!({ "cmd": "GetLogs", "id": id })).await?;
             Ok(read::detail(&record, &logs["data"]))
         })

@@ -70,7 +70,8 @@ pub fn key_of_job(record: &Value, key: &str, now: i64) -> Option<Key> {
 /// A job record with its state.
 pub fn job(job: &Value) -> Option<Job> {
     let state = JobState::parse(job["state"].as_str()?)?;
-    let ended_at = moment(&job["completedAt"]);
+    let last_step = job["timeline"].as_array().and_then(|steps| steps.last()).filter(|_| state == JobState::Failed);
+    let ended_at = moment(&job["completedAt"]).or_else(|| moment(&last_step?["timestamp"]));
     Some(Job {
         queue: queue(job["queue"].as_str()?),
         id: text(&job["id"])?,
@@ -110,6 +111,8 @@ pub fn detail(record: &Value, logs: &Value) -> Option<JobDetail> {
         logs_total: logs["count"].as_u64().unwrap_or(0),
         parent: text(&record["parentId"]),
         children: texts(&record["childrenIds"]),
+        has_more_children: false,
+        may_fail: ["removeDependencyOnFailure", "ignoreDependencyOnFailure"].iter().any(|name| record[name] == true),
     })
 }
 

@@ -152,7 +152,8 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
         tracing::info!("the HTTP interface is for this machine only. {missing}");
     }
     let rules = Rules { opening, cors: settings.cors, read_only: settings.read_only };
-    let interface = ui.map(|sockets| open_ui(sockets, &handle, rules)).transpose()?;
+    let inspector = Inspector::new(handle.clone()).with_alarms(|title, text| tracing::warn!("{title}. {text}"));
+    let interface = ui.map(|sockets| open_ui(sockets, &handle, inspector, rules)).transpose()?;
     let ended = tokio::select! {
         () = asked_to_end(signals, handle.clone()) => Ok(()),
         failure = failed(handle) => Err(failure),
@@ -177,10 +178,15 @@ fn bind_ui(ui: Ui, host: IpAddr) -> Result<Option<Sockets>, Failure> {
 }
 
 /// Serves until the returned interface is dropped.
-fn open_ui(sockets: Sockets, broker: &BrokerHandle, rules: Rules) -> Result<Arc<Interface>, Failure> {
+fn open_ui(
+    sockets: Sockets,
+    broker: &BrokerHandle,
+    inspector: Inspector,
+    rules: Rules,
+) -> Result<Arc<Interface>, Failure> {
     let (settings, outside) = (WindowSettings::fixed(rules.read_only), rules.opening.outside);
     let places = Places::new(onceover_attach::open, None);
-    let inspector = Inspector::new(broker.clone()).with_settings(settings.clone()).with_places(places);
+    let inspector = inspector.with_settings(settings.clone()).with_places(places);
     let port = sockets.addr().port();
     let interface = Interface::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;

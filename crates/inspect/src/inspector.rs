@@ -8,15 +8,17 @@ use crate::admin::overview::{self, Closed};
 use crate::admin::queue_actions::clean;
 use crate::admin::settings::{self, Settings};
 use crate::admin::{self, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
+use crate::alarms::own::{Alarms, Announce};
 use crate::api::request::{OfQueue, Request};
 use crate::api::view::{Changed, Failure, FailureCode, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
 use crate::elsewhere::Places;
+use crate::history::{curves, hotspots};
 use crate::jobs;
 use crate::keys::health::HealthCache;
 use crate::keys::{self, bulk, causes, release};
 use crate::playground::{self, Playgrounds};
-use crate::query::core_access::read_core;
+use crate::query::core_access::{Outcome, read_core};
 use crate::whatif;
 use onceover_broker::BrokerHandle;
 use serde_json::Value;
@@ -27,6 +29,7 @@ use std::time::Instant;
 pub struct Inspector {
     source: Source,
     health: HealthCache,
+    alarms: Alarms,
     playgrounds: Playgrounds,
     settings: Settings,
     places: Places,
@@ -55,6 +58,7 @@ impl Inspector {
         Inspector {
             source,
             health: HealthCache::default(),
+            alarms: Alarms::default(),
             playgrounds: Playgrounds::default(),
             settings: Settings::default(),
             places: Places::default(),
@@ -71,6 +75,15 @@ impl Inspector {
     #[must_use]
     pub fn with_places(self, places: Places) -> Inspector {
         Inspector { places, ..self }
+    }
+
+    /// Looks for alarms from now on, whether a window is open or not. `announce` is called for each new one, and must not block.
+    #[must_use]
+    pub fn with_alarms(self, announce: Announce) -> Inspector {
+        if let Source::Broker(broker) = &self.source {
+            self.alarms.watch(broker, announce);
+        }
+        self
     }
 
     /// Carries out one request.
@@ -107,9 +120,9 @@ impl Inspector {
         self.places.at(address)?.answer(request).await
     }
 
-    /// Every request has its line, so that none can be forgotten.
+    /// What is not listed here is an action, and needs the right to change something.
     async fn answer(&self, request: Request) -> Result<Reply, Failure> {
-        let (broker, acting, now) = (self.broker(), self.acting(&request), Instant::now());
+        let (broker, now) = (self.broker(), Instant::now());
         Ok(match request {
             Request::Places => Reply::Places(self.places.view(self.settings.read_only())),
             Request::OpenPlace(asked) => self.places.open(asked, self.settings.read_only()).await?.into(),
@@ -142,40 +155,52 @@ impl Inspector {
             Request::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             Request::Webhooks => Reply::Webhooks(webhooks::view(broker?).await?),
             Request::Settings => Reply::Settings(Box::new(settings::view(broker?, &self.settings).await?)),
-            Request::ChangeSetting { change } => settings::change(acting?, &self.settings, change).await?.into(),
-            Request::ReleaseKey(key) => keys::actions::release(acting?, key).await?.into(),
-            Request::ReleaseKeys { keys, leave_out_active: some } => bulk::release(acting?, keys, some).await?.into(),
-            Request::RestoreKeys { keys } => bulk::restore(acting?, keys).await?.into(),
-            Request::SetKeyWindow(window) => keys::actions::set_window(acting?, window).await?.into(),
-            Request::ReplayAdd { seq } => adds::actions::replay_add(acting?, seq).await?.into(),
-            Request::RetryJob { id } => jobs::actions::retry(acting?, id).await?.into(),
-            Request::RemoveJob { id } => jobs::actions::remove(acting?, id).await?.into(),
-            Request::PromoteJob { id } => jobs::actions::promote(acting?, id).await?.into(),
-            Request::EditJobData { id, generation, data_mark, data_text } => {
-                jobs::actions::edit_data(acting?, &id, generation, &data_mark, &data_text).await?.into()
-            }
-            Request::FailJob { id } => jobs::actions::fail(acting?, id).await?.into(),
-            Request::ReturnJob { id } => jobs::actions::return_to_waiting(acting?, id).await?.into(),
-            Request::BulkJobs { action, jobs } => jobs::bulk::act(acting?, action, jobs).await?.into(),
-            Request::PauseQueue { queue } => queue_actions::pause(acting?, queue).await?.into(),
-            Request::ResumeQueue { queue } => queue_actions::resume(acting?, queue).await?.into(),
-            Request::DrainQueue(OfQueue { queue }) => queue_actions::drain(acting?, queue).await?.into(),
-            Request::CleanQueue { queue, state, older_than_ms: ms } => clean(acting?, queue, state, ms).await?.into(),
-            Request::ObliterateQueue(OfQueue { queue }) => queue_actions::obliterate(acting?, queue).await?.into(),
-            Request::ConfigureQueue(asked) => queue_actions::configure(acting?, asked).await?.into(),
-            Request::ActOnSchedule(asked) => schedules::act(acting?, asked).await?.into(),
-            Request::AddWebhook(new) => webhooks::add(acting?, new).await?.into(),
-            Request::ActOnWebhook(asked) => webhooks::act(acting?, asked).await?.into(),
-            Request::UseRule(wanted) => rules::change(acting?, wanted).await?.into(),
-            Request::ChangeLimits(change) => queue_limits::change(acting?, change).await?.into(),
-            Request::PauseGroup(asked) => queue_limits::pause_group(acting?, asked).await?.into(),
-            Request::SendAdd(new) => adds::actions::send_add(acting?, &new).await?.into(),
-            Request::StartRun(asked) => runs::start(acting?, asked).await?.into(),
-            Request::StopRun { id } => runs::stop(acting?, id).await?.into(),
-            Request::ClearLog => adds::actions::clear_log(acting?).await?.into(),
-            Request::UsePort { port } => admin::listen::use_port(acting?, port).await?.into(),
-            Request::RetryPort => admin::listen::retry_port(acting?).await?.into(),
+            Request::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
+            Request::History(query) => Reply::History(Box::new(curves::view(broker?, query).await?)),
+            Request::Hotspots(query) => Reply::Hotspots(hotspots::view(broker?, query).await?),
+            action => self.act(action).await?.into(),
         })
+    }
+
+    async fn act(&self, request: Request) -> Outcome {
+        let broker = self.acting(&request)?;
+        match request {
+            Request::ChangeSetting { change } => settings::change(broker, &self.settings, change).await,
+            Request::ReleaseKey(key) => keys::actions::release(broker, key).await,
+            Request::ReleaseKeys { keys, leave_out_active: some } => bulk::release(broker, keys, some).await,
+            Request::RestoreKeys { keys } => bulk::restore(broker, keys).await,
+            Request::SetKeyWindow(window) => keys::actions::set_window(broker, window).await,
+            Request::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
+            Request::RetryJob { id } => jobs::actions::retry(broker, id).await,
+            Request::RemoveJob { id } => jobs::actions::remove(broker, id).await,
+            Request::PromoteJob { id } => jobs::actions::promote(broker, id).await,
+            Request::EditJobData { id, generation, data_mark, data_text } => {
+                jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
+            }
+            Request::FailJob { id } => jobs::actions::fail(broker, id).await,
+            Request::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
+            Request::BulkJobs { action, jobs } => jobs::bulk::act(broker, action, jobs).await,
+            Request::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
+            Request::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
+            Request::DrainQueue(OfQueue { queue }) => queue_actions::drain(broker, queue).await,
+            Request::CleanQueue { queue, state, older_than_ms: ms } => clean(broker, queue, state, ms).await,
+            Request::ObliterateQueue(OfQueue { queue }) => queue_actions::obliterate(broker, queue).await,
+            Request::ConfigureQueue(asked) => queue_actions::configure(broker, asked).await,
+            Request::ActOnSchedule(asked) => schedules::act(broker, asked).await,
+            Request::AddWebhook(new) => webhooks::add(broker, new).await,
+            Request::ActOnWebhook(asked) => webhooks::act(broker, asked).await,
+            Request::UseRule(wanted) => rules::change(broker, wanted).await,
+            Request::ChangeLimits(change) => queue_limits::change(broker, change).await,
+            Request::PauseGroup(asked) => queue_limits::pause_group(broker, asked).await,
+            Request::SendAdd(new) => adds::actions::send_add(broker, &new).await,
+            Request::StartRun(asked) => runs::start(broker, asked).await,
+            Request::StopRun { id } => runs::stop(broker, id).await,
+            Request::ClearLog => adds::actions::clear_log(broker).await,
+            Request::UsePort { port } => admin::listen::use_port(broker, port).await,
+            Request::RetryPort => admin::listen::retry_port(broker).await,
+            Request::MuteAlarm { cause, muted } => Ok(self.alarms.mute(broker, cause, muted).await),
+            _ => Err(failure(FailureCode::Internal, "This request has no answer.".to_owned())),
+        }
     }
 
     fn broker(&self) -> Result<&BrokerHandle, Failure> {
@@ -204,7 +229,12 @@ impl Inspector {
         let health = self.health.get(broker).await.ok();
         let found = broker.view(move |core| overview::of_core(core, health.as_deref())).await;
         let found = found.map_or_else(|_| overview::of_ended(broker), |found| overview::with_handle(found, broker));
-        Overview { read_only: self.settings.read_only(), http_url: self.settings.http_url(), ..found }
+        Overview {
+            read_only: self.settings.read_only(),
+            http_url: self.settings.http_url(),
+            alarms: self.alarms.all(),
+            ..found
+        }
     }
 }
 

@@ -8,9 +8,11 @@
 
 mod adds;
 mod admin;
+mod alarms;
 pub mod api;
 pub mod compose;
 mod elsewhere;
+mod history;
 mod inspector;
 mod jobs;
 mod keys;

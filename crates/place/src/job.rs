@@ -129,6 +129,10 @@ pub struct JobDetail {
     pub parent: Option<String>,
     /// Some of the jobs that this one waits or waited for.
     pub children: Vec<String>,
+    /// Whether these are not all.
+    pub has_more_children: bool,
+    /// Whether its parent goes on without it when it fails.
+    pub may_fail: bool,
 }
 
 /// Which jobs are wanted.

@@ -43,7 +43,7 @@ pub use failure::{Cause, Failure};
 pub use guarded::{Allowed, Guarded};
 pub use job::{Job, JobChange, JobDetail, JobState, JobsQuery};
 pub use key::{Dedup, Key, Owner, Verdict};
-pub use queue::{Queue, QueueName, Schedule};
+pub use queue::{MinuteCount, Queue, QueueName, Schedule};
 
 use std::pin::Pin;
 
@@ -98,6 +98,14 @@ pub trait Place: Send + Sync {
 
     /// One job with all that is known of it; none when it does not exist.
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>>;
+
+    /// The same of a job that another one names as its parent or child.
+    fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>>;
+
+    /// How many jobs of a queue ended in each minute since then; none when the place does not count that.
+    fn minutes<'a>(&'a self, _queue: &'a str, _since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
 
     /// What became of the adds of one queue, or of all.
     fn adds(&self, queue: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>>;

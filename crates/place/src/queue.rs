@@ -57,3 +57,14 @@ pub struct Schedule {
     /// Data of its jobs, as JSON.
     pub data: Option<String>,
 }
+
+/// How many jobs of a queue ended in one minute, in one way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MinuteCount {
+    /// A moment of that minute.
+    pub at: i64,
+    /// Whether they failed for good; else they completed.
+    pub failed: bool,
+    /// How many.
+    pub jobs: u64,
+}

@@ -243,7 +243,7 @@ fn payloads_and_results_of_several_jobs_come_in_order() {
 #[test]
 fn the_steps_of_a_life_come_back_whether_or_not_the_moments_tell_them() {
     on_each_store(|store| {
-        let step = |state, at| TimelineEntry { state, at: Timestamp(at), error: None, attempt: None };
+        let step = |state, at| TimelineEntry::new(state, Timestamp(at));
         let lives: [(Option<i64>, Option<i64>, &[TimelineEntry]); 6] = [
             (None, None, &[]),
             (Some(5), None, &[step(JobState::Active, 5)]),

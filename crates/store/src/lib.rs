@@ -5,7 +5,7 @@
 //! newer version wrote, is refused without a byte of it being changed.
 //!
 //! It decides nothing: no query answers a client, there is no secondary index, and uniqueness and order live in the engine.
-//! The one exception is `payload` and `result`, which give back bytes that the engine no longer holds.
+//! Only what the engine does not hold is read back: old payloads and results, and the history.
 
 mod backup;
 mod bunqueue;
@@ -18,6 +18,7 @@ mod load;
 mod lock_file;
 mod pieces;
 mod place;
+mod records;
 mod rescue;
 mod rights;
 mod schema;
@@ -45,6 +46,7 @@ pub use bunqueue::{BunqueueFile, Cell, Row, Table};
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use lock_file::beside;
+pub use records::Record;
 pub use schema::NEWEST as DATA_FORMAT;
 pub use sqlite::SqliteStore;
 pub use volume::Access;
@@ -53,9 +55,12 @@ pub use volume::Access;
 pub use sim_store::{CommitFailure, SimDisk, SimStore};
 
 use onceover_engine::Engine;
+use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::{Change, Snapshot};
+use onceover_engine::time::Timestamp;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -221,6 +226,38 @@ pub trait Storage: Send {
         Ok(Vec::new())
     }
 
+    /// Changes what is kept beside the engine's rows, between two commits. Another program that writes is not waited for.
+    ///
+    /// # Errors
+    /// The file cannot be written: nothing has changed.
+    fn record(&mut self, _record: Record<'_>) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Fills a curve with what is recorded of a queue.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn read_history(&self, _queue: &str, _curve: &mut Curve) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// The queues of which something is recorded at about this time.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn recorded_queues(&self, _from: Timestamp, _to: Timestamp) -> Result<BTreeSet<String>, StoreError> {
+        Ok(BTreeSet::new())
+    }
+
+    /// The causes of alarms that nobody wants to hear of.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
+        Ok(Vec::new())
+    }
+
     /// Bytes on disk, with what is not yet checkpointed into the main file.
     fn file_bytes(&self) -> u64;
 
@@ -300,6 +337,22 @@ impl Storage for Box<dyn Storage> {
 
     fn take_adds(&mut self) -> Result<Vec<String>, StoreError> {
         (**self).take_adds()
+    }
+
+    fn record(&mut self, record: Record<'_>) -> Result<(), StoreError> {
+        (**self).record(record)
+    }
+
+    fn read_history(&self, queue: &str, curve: &mut Curve) -> Result<(), StoreError> {
+        (**self).read_history(queue, curve)
+    }
+
+    fn recorded_queues(&self, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>, StoreError> {
+        (**self).recorded_queues(from, to)
+    }
+
+    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
+        (**self).muted_alarms()
     }
 
     fn file_bytes(&self) -> u64 {

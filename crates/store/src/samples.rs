@@ -170,8 +170,13 @@ fn full_options() -> RareOptions {
 }
 
 fn full_extra(follower: Arc<JobSpec>) -> Extra {
-    let failed =
-        TimelineEntry { state: JobState::Failed, at: Timestamp(9), error: Some("no\nroute".into()), attempt: Some(3) };
+    let failed = TimelineEntry {
+        state: JobState::Failed,
+        at: Timestamp(9),
+        error: Some("no\nroute".into()),
+        attempt: Some(3),
+        worker: None,
+    };
     let rare = RareState {
         admitted_as: Some(JobState::Delayed),
         progress_message: Some("half".into()),

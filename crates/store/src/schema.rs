@@ -19,7 +19,7 @@ pub const NEWEST: u32 = STEPS.len() as u32;
 /// Step n makes format n of format n - 1.
 const STEPS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16,
 ];
 
 const FORMAT_1: &str = "
@@ -334,6 +334,28 @@ CREATE TABLE last_adds (                    -- the newest adds of the log; empty
 
 const FORMAT_15: &str = "
 ALTER TABLE queues ADD COLUMN deduplication_rule TEXT;          -- what it takes for a repeat, as JSON; NULL: nothing
+";
+
+const FORMAT_16: &str = "
+CREATE TABLE history (                      -- what happened in queues, in steps of four lengths
+    step_ms INTEGER NOT NULL,
+    slot INTEGER NOT NULL,                  -- place in a ring: a newer step takes that of the oldest
+    queue TEXT NOT NULL,                    -- empty: all queues together
+    at_ms INTEGER NOT NULL,                 -- when the step began
+    created INTEGER NOT NULL,               -- adds, here and in the next three
+    absorbed INTEGER NOT NULL,
+    replaced INTEGER NOT NULL,
+    rejected INTEGER NOT NULL,
+    completed INTEGER NOT NULL,             -- jobs, here and in the next
+    failed INTEGER NOT NULL,
+    oldest_wait_ms INTEGER NOT NULL,
+    waited BLOB NOT NULL,                   -- histograms of durations, here and in the next
+    ran BLOB NOT NULL,
+    PRIMARY KEY (step_ms, slot, queue)
+) WITHOUT ROWID;
+CREATE TABLE muted_alarms (
+    cause TEXT PRIMARY KEY
+) WITHOUT ROWID;
 ";
 
 /// The format of an open file; 0 when it has no tables yet.

@@ -10,16 +10,20 @@ use crate::identify::{Found, identify};
 use crate::lock_file::{FileLock, beside};
 use crate::pieces::{Pieces, blob_of};
 use crate::place::Place;
+use crate::records::{self, Record};
 use crate::seal::{Log, at_once, log_of, refuse_torn, set_log_aside};
 use crate::set_aside::set_aside;
 use crate::space::{self, STEP_EVERY, Space};
 use crate::volume::{self, Access};
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{Loaded, PIECE_BYTES, RowSource, Storage, Stored, backup, last_adds, load, rights};
+use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::Snapshot;
+use onceover_engine::time::Timestamp;
 use rusqlite::Connection;
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc;
@@ -279,6 +283,24 @@ impl Storage for SqliteStore {
 
     fn take_adds(&mut self) -> Result<Vec<String>, StoreError> {
         last_adds::take(&mut self.conn).map_err(|cause| StoreError::from_sqlite("read from", &self.file, cause))
+    }
+
+    fn record(&mut self, record: Record<'_>) -> Result<(), StoreError> {
+        self.keep_in_place()?;
+        let written = at_once(&self.conn, || records::write(&self.conn, record));
+        written.map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
+    }
+
+    fn read_history(&self, queue: &str, curve: &mut Curve) -> Result<(), StoreError> {
+        records::read(&self.conn, queue, curve).map_err(self.unread())
+    }
+
+    fn recorded_queues(&self, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>, StoreError> {
+        records::queues(&self.conn, from, to).map_err(self.unread())
+    }
+
+    fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
+        records::muted_alarms(&self.conn).map_err(self.unread())
     }
 
     fn file_bytes(&self) -> u64 {

@@ -89,7 +89,7 @@ fn a_life_without_trouble_writes_no_json_but_the_request() {
     let mut job = plain_job(1);
     (job.state, job.started_at, job.completed_at) = (StoredState::Completed, Some(Timestamp(2)), Some(Timestamp(3)));
     for (state, at) in [(JobState::Active, 2), (JobState::Completed, 3)] {
-        job.extra.timeline.push(TimelineEntry { state, at: Timestamp(at), error: None, attempt: None });
+        job.extra.timeline.push(TimelineEntry::new(state, Timestamp(at)));
     }
     store.commit_rows(false, &mut |sink| sink(fresh(&job))).unwrap();
     let row = "SELECT state, started_at_ms, completed_at_ms, extra, priority, lifo, run_at_ms FROM job_states";

@@ -52,7 +52,7 @@ fn each_bad_field() {
     let with = |events| json!({"cmd": "AddWebhook", "url": "http://h/", "events": events});
     let long = format!("http://h/{}", "x".repeat(2_040));
     let secret = json!({"cmd": "AddWebhook", "url": "http://h/", "events": [], "secret": "x".repeat(1_025)});
-    let valid = "Valid: job.pushed, job.started, job.completed, job.failed, job.progress";
+    let valid = "Valid: job.pushed, job.started, job.completed, job.failed, job.progress, alarm.raised";
     let invalid = format!("Invalid webhook event(s): a, b. {valid}");
     check_refused(vec![
         (json!({"cmd": "AddWebhook", "events": []}), "Webhook URL is required"),

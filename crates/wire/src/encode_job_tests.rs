@@ -184,6 +184,7 @@ fn dead() -> JobRecord {
     dead.state = JobState::Failed;
     dead.job.state = StoredState::Failed;
     let step = |state, millis, error: Option<&str>, attempt| TimelineEntry {
+        worker: None,
         state,
         at: at(millis),
         error: error.map(str::to_owned),

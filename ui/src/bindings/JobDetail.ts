@@ -3,6 +3,7 @@ import type { Can } from "./Can";
 import type { Family } from "./Family";
 import type { JobError } from "./JobError";
 import type { JobRow } from "./JobRow";
+import type { LifeSpan } from "./LifeSpan";
 import type { LogLine } from "./LogLine";
 import type { Named } from "./Named";
 import type { Text } from "./Text";
@@ -33,6 +34,14 @@ options: Array<Named>,
  * Created, runs, started, ended, …
  */
 times: Array<TimeEntry>, 
+/**
+ * What it did from when to when, oldest first.
+ */
+life: Array<LifeSpan>, 
+/**
+ * Whether it waits for others, or others for it.
+ */
+inFlow: boolean, 
 /**
  * Its place among other jobs.
  */

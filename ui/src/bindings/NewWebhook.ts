@@ -9,7 +9,7 @@ export type NewWebhook = {
  */
 url: string, 
 /**
- * `job.pushed`, `job.started`, `job.completed`, `job.failed`, `job.progress`.
+ * `job.pushed`, `job.started`, `job.completed`, `job.failed`, `job.progress`, `alarm.raised`.
  */
 events: Array<string>, 
 /**

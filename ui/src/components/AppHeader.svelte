@@ -13,6 +13,10 @@
 
   const place = $derived(here());
   const attention = $derived(live.overview?.counts.attention ?? 0);
+  // Stuck keys of a place elsewhere have a sign of their own.
+  const alarms = $derived(
+    (live.overview?.alarms ?? []).filter((one) => one.queues.length > 0 && !(place && one.cause === 'stuck_keys')),
+  );
   const waiting = $derived(Math.max(0, (live.overview?.counts.adds ?? 0) - live.pausedAtAdds));
 </script>
 
@@ -49,6 +53,12 @@
     {:else if live.paused}Paused · <span class="num">{count(waiting)} new</span>
     {:else}Live&nbsp;· <span class="num rate">{rate(live.overview?.addsPerS ?? 0)}/s</span>{/if}
   </button>
+  {#if alarms.length > 0}
+    {@const titles = alarms.map((alarm) => alarm.title).join('. ')}
+    <button class="pill bad" type="button" title={titles} data-testid="header.alarms" onclick={() => go('history')}>
+      <Icon name="bell" size={13} /> <span class="num">{alarms.length}</span> <span class="sr">{titles}</span>
+    </button>
+  {/if}
   {#if attention > 0 && place}
     <button
       class="pill bad"

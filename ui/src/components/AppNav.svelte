@@ -17,7 +17,7 @@
   /** What a place elsewhere cannot answer is left out. */
   const isHere = ({ screen }: Entry) =>
     !route.place.at ||
-    ['playground', 'settings'].includes(screen) ||
+    ['history', 'playground', 'settings'].includes(screen) ||
     (live.overview?.place?.lists ?? ['keys']).some((list) => list === screen);
   const all = $derived<Entry[]>([
     { screen: 'adds', label: 'Adds', icon: 'adds', n: counts?.logged },
@@ -32,6 +32,7 @@
       n: live.overview?.place ? undefined : counts?.schedules,
     },
     { screen: 'clients', label: 'Clients', icon: 'clients', n: counts?.clients },
+    { screen: 'history', label: 'History', icon: 'history' },
     { screen: 'whatif', label: 'What if', icon: 'whatif' },
     { screen: 'playground', label: 'Playground', icon: 'playground' },
     { screen: 'start', label: 'Start', icon: 'start' },

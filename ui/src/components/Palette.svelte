@@ -38,6 +38,7 @@
     { id: 'queues', label: 'Queues', hint: 'G Q', run: () => go('queues') },
     { id: 'schedules', label: 'Schedules', hint: 'G S', run: () => go('schedules') },
     { id: 'clients', label: 'Clients', hint: 'G C', run: () => go('clients') },
+    { id: 'history', label: 'History and alarms', hint: 'G H', run: () => go('history') },
     { id: 'whatif', label: 'What if: try a deduplication rule', hint: 'G W', run: () => go('whatif') },
     { id: 'playground', label: 'Playground', hint: 'G P', run: () => go('playground') },
     { id: 'start', label: 'Start: connect an SDK', hint: '', run: () => go('start') },

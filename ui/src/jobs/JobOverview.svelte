@@ -12,6 +12,7 @@
   import { go, joinKey } from '../lib/route.svelte';
   import { REASONS, STATES, STRATEGIES } from '../lib/words';
   import LeaseLeft from './LeaseLeft.svelte';
+  import LifeBar from './LifeBar.svelte';
 
   let { job }: { job: JobDetail } = $props();
   const row = $derived(job.row);
@@ -59,6 +60,10 @@
         >{/if}
     </dd>
   </dl>
+{/if}
+{#if job.life.length > 0}
+  <h3>Life</h3>
+  <LifeBar life={job.life} />
 {/if}
 <h3>Times</h3>
 <dl class="facts-list">

@@ -120,6 +120,7 @@ export const ADDS_FIELDS: FilterField[] = [
   { name: 'decision', hint: 'what was decided', values: DECISIONS },
   { name: 'client', hint: 'program' },
   { name: 'age', hint: '>5m' },
+  { name: 'added', hint: '>=2026-12-24T03:00:00Z' },
   { name: 'size', hint: '>1000 bytes' },
   { name: 'took', hint: '>10ms' },
   { name: 'replay', hint: 'number of the add' },
@@ -151,4 +152,6 @@ export const JOBS_FIELDS: FilterField[] = [
   { name: 'age', hint: '>5m' },
   { name: 'reason', hint: 'why it is a dead letter', values: REASONS },
   { name: 'failed', hint: 'time since it failed: >1h' },
+  { name: 'added', hint: '>=2026-12-24T03:00:00Z' },
+  { name: 'ended', hint: '>=2026-12-24T03:00:00Z' },
 ];

@@ -19,6 +19,9 @@ export function duration(ms: number): string {
   return `${Math.floor(abs / DAY)} d ${Math.floor((abs % DAY) / HOUR)} h`;
 }
 
+/** How long something took: as `duration`, but in ms below a second. */
+export const took = (ms: number) => (ms < SECOND ? `${Math.max(0, Math.round(ms))} ms` : duration(ms));
+
 /** Time left, rounded up to whole seconds so that a fresh 60 s window reads `1 m 00 s` and never `0 s` while it runs. */
 export function timeLeft(ms: number): string {
   const seconds = Math.max(1, Math.ceil(ms / SECOND));

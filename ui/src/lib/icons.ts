@@ -33,6 +33,7 @@ export const ICONS = {
   jobs: 'M2.5 5h11v8.5h-11zM6 5V3h4v2M2.5 8.8h11',
   queues: 'M2.5 3.5h11v3h-11zM2.5 9.5h11v3h-11z',
   clients: 'M3 3.5h10v6.5H3zM1.5 13h13',
+  history: 'M2.5 2.5v11h11M5 10.5 7.5 7l2.2 2L13 4.5',
   whatif: 'M2.5 4.5h2.2l5.6 7h3.2M2.5 11.5h2.2l1.7-2.1M8.6 6.6l1.7-2.1h3.2M11.5 2.5l2 2-2 2M11.5 9.5l2 2-2 2',
   playground: 'M2.5 3.5h7v2.5h-7zM5.5 7h8v2.5h-8zM3.5 10.5h6V13h-6z',
   settings: 'M2.5 4.5h6M11.5 4.5h2M2.5 11.5h2M7.5 11.5h6M10 3v3M6 10v3',

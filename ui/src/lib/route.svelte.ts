@@ -11,6 +11,7 @@ export const SCREENS = [
   'queues',
   'schedules',
   'clients',
+  'history',
   'whatif',
   'playground',
   'settings',

@@ -11,7 +11,7 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Everywhere',
     keys: [
       ['Ctrl K', 'search or run a command'],
-      ['G then A K J Q C W P', 'Adds, Keys, Jobs, Queues, Clients, What if, Playground'],
+      ['G then A K J Q C H W P', 'Adds, Keys, Jobs, Queues, Clients, History, What if, Playground'],
       ['/', 'filter'],
       ['L', 'live or paused'],
       ['!', 'keys that need attention'],

@@ -33,6 +33,7 @@ export const QUEUE_ACTIONS: RowAction<QueueRow>[] = [
   { id: 'jobs', label: 'Show its jobs', icon: 'jobs', run: (row) => go('jobs', { queue: row.name }) },
   { id: 'adds', label: 'Show its adds', icon: 'adds', run: (row) => go('adds', { q: term('queue', row.name, '=') }) },
   { id: 'keys', label: 'Show its keys', icon: 'keys', run: (row) => go('keys', { q: term('queue', row.name, '=') }) },
+  { id: 'history', label: 'Show its history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
   {
     id: 'whatif',
     label: 'What if its adds followed a rule?',

@@ -10,6 +10,7 @@
   import Payload from '../components/Payload.svelte';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
+  import FlowTree from '../jobs/FlowTree.svelte';
   import { JOB_ACTIONS, asking } from '../jobs/jobActions.svelte';
   import JobEditor from '../jobs/JobEditor.svelte';
   import JobOverview from '../jobs/JobOverview.svelte';
@@ -23,7 +24,7 @@
 
   let { id, grab, onclose }: { id: string; grab: boolean; onclose: () => void } = $props();
 
-  const TABS = ['Overview', 'Data', 'Result', 'Timeline', 'Logs', 'Raw'];
+  const TABS = ['Overview', 'Flow', 'Data', 'Result', 'Timeline', 'Logs', 'Raw'];
   /** These have a question of their own beside the button. */
   const BUTTONS = JOB_ACTIONS.filter(
     (action) => !['retry', 'promote', 'fail', 'remove', 'key', 'adds'].includes(action.id),
@@ -36,7 +37,8 @@
   /** As it is shown, where that is all of it: in lines instead of one. */
   const dataToEdit = async () => (job?.data.complete ? job.data.text : (await whole('data')(true)).text);
   const row = $derived(job?.row ?? null);
-  const tab = $derived(route.place.params.tab ?? 'Overview');
+  const tabs = $derived(TABS.filter((name) => name !== 'Flow' || job?.inFlow));
+  const tab = $derived(tabs.find((name) => name === route.place.params.tab) ?? 'Overview');
 
   let logFilter = $state('');
   const logs = $derived(
@@ -96,8 +98,8 @@
     {/if}
     <div class:past={detail.gone || !live.connected}>
       <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>
-        <Tabs.List class="tabs" aria-label="Parts of the job">
-          {#each TABS as name (name)}
+        <Tabs.List class={job.inFlow ? 'tabs tight' : 'tabs'} aria-label="Parts of the job">
+          {#each tabs as name (name)}
             {@const n = tabCount(name)}
             <Tabs.Trigger value={name} class="tab" data-testid="jobs.tab.{name.toLowerCase()}">
               {name === 'Result' && (job?.errors.length ?? 0) > 0 ? 'Errors' : name}{#if n > 0}<span class="t3 num"
@@ -108,6 +110,9 @@
         </Tabs.List>
 
         <Tabs.Content value="Overview"><JobOverview {job} /></Tabs.Content>
+        {#if job.inFlow}<Tabs.Content value="Flow"
+            >{#if tab === 'Flow'}<FlowTree {id} />{/if}</Tabs.Content
+          >{/if}
         <Tabs.Content value="Data">
           <div class="part">
             {#if asking.what === 'edit'}

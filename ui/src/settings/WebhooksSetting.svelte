@@ -12,7 +12,8 @@
   import { act, ask, followPulse, live } from '../lib/live.svelte';
   import { toasts } from '../lib/toasts.svelte';
 
-  const EVENTS = ['pushed', 'started', 'completed', 'failed', 'progress'];
+  const EVENTS = ['pushed', 'started', 'completed', 'failed', 'progress', 'alarm'];
+  const eventName = (name: string) => (name === 'alarm' ? 'alarm.raised' : `job.${name}`);
 
   const hooks = new Detail<Awaited<ReturnType<typeof fetchHooks>>>();
   const fetchHooks = () => ask({ type: 'webhooks' });
@@ -32,7 +33,7 @@
 
   async function add() {
     problem = null;
-    const names = EVENTS.filter((name) => events.includes(name)).map((name) => `job.${name}`);
+    const names = EVENTS.filter((name) => events.includes(name)).map(eventName);
     try {
       const result = await act({
         type: 'addWebhook',

@@ -49,6 +49,7 @@ export function overview(over: Partial<Overview> = {}): Overview {
     firstAddSeq: 1,
     readOnly: false,
     notices: [],
+    alarms: [],
     ...over,
   };
 }
@@ -322,6 +323,8 @@ export function jobDetail(row: JobRow, over: Partial<JobDetail> = {}): JobDetail
       ...(row.startedAt === null ? [] : [{ label: 'Started', at: row.startedAt }]),
       ...(row.finishedAt === null ? [] : [{ label: 'Ended', at: row.finishedAt }]),
     ],
+    life: [],
+    inFlow: false,
     family: { parent: null, children: [], childrenTotal: 0, waitsFor: [], note: null },
     generation: 7,
     dataMark: '00000000000000a1',

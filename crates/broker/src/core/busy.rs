@@ -180,6 +180,7 @@ impl<S: Storage> Core<S> {
             | Message::Problem(..)
             | Message::ChangedOutside
             | Message::ClearLog
+            | Message::Alarm(_)
             | Message::View(_)
             | Message::AccessChanged(_)
             | Message::Switch(_) => false,

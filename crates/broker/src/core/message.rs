@@ -7,10 +7,12 @@ use crate::core::AnyCore;
 use crate::core::batch::Chunk;
 use crate::observe::core_view::CoreView;
 use crate::outbox::ReplySender;
+use crate::webhook::body::RaisedAlarm;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::ConnId;
+use onceover_store::StoreError;
 use onceover_wire::request::{Monitor, RefusedAdd};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -55,6 +57,7 @@ pub enum Message {
     },
     /// The app forgets the log of adds.
     ClearLog,
+    Alarm(Box<AlarmMessage>),
     /// A question of the app.
     View(View),
     /// Who may send requests has changed: clients that may not any more are to be closed.
@@ -169,6 +172,7 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         Message::Problem(..)
         | Message::ChangedOutside
         | Message::ClearLog
+        | Message::Alarm(_)
         | Message::Act { .. }
         | Message::Http { .. }
         | Message::View(_)
@@ -176,4 +180,13 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         | Message::Switch(_)
         | Message::Stop => None,
     }
+}
+
+/// What the core does for whoever watches for alarms.
+#[derive(Debug)]
+pub enum AlarmMessage {
+    /// Webhooks are to hear of it.
+    Raised(RaisedAlarm),
+    /// Alarms of this cause are not told any more, or again.
+    Mute { cause: &'static str, muted: bool, answer: oneshot::Sender<Result<(), StoreError>> },
 }

@@ -6,6 +6,7 @@
 //! restart, and the engine is read back from the file. The core has no thread, no socket and no clock of its own, so a
 //! simulation can drive it; whoever drives it passes the time.
 
+mod alarms;
 pub(crate) mod batch;
 mod busy;
 mod frames;
@@ -40,12 +41,14 @@ use crate::observe::add_log::{Activity, AddSource, LoggedAdd};
 use crate::observe::connections::ConnTable;
 use crate::observe::core_view::CoreView;
 use crate::observe::health::HealthNotices;
+use crate::observe::history::History;
 use crate::observe::kept_log;
 use crate::observe::last_minute::LastMinute;
 use crate::outbox::{Cut, Out, Outbox};
 use onceover_engine::api::effects::Output;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{ConnId, Origin};
+use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
 use onceover_engine::{Engine, EngineConfig};
 use onceover_store::{Storage, StoreError};
@@ -62,6 +65,7 @@ pub struct Core<S: Storage> {
     opened_at: Timestamp,
     activity: Activity,
     last_minute: LastMinute,
+    history: History,
     notices: HealthNotices,
     conns: ConnTable,
     subscribers: Subscribers,
@@ -88,6 +92,7 @@ impl<S: Storage> Core<S> {
             opened_at: now,
             activity: Activity::default(),
             last_minute: LastMinute::default(),
+            history: History::new(now),
             notices: HealthNotices::default(),
             conns: ConnTable::default(),
             subscribers: Subscribers::default(),
@@ -104,7 +109,9 @@ impl<S: Storage> Core<S> {
             Err(error) => tracing::warn!(%error, "the log of adds begins empty"),
         }
         core.tell_rules();
+        core.history.count_ends(&effects.ended);
         for record in effects.adds {
+            core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);
             core.activity.record(now, LoggedAdd::Decided(Box::new(record)), AddSource::Broker, 0);
         }
         Ok(core)
@@ -125,6 +132,7 @@ impl<S: Storage> Core<S> {
         let mut turn = Turn { effects: self.publisher.effects(), ..Turn::default() };
         if self.last_minute.is_due(now) {
             self.last_minute.roll(now, self.engine.queue_totals());
+            self.history.tick(now, &self.engine);
         }
         self.catch_up(now, &mut turn, outbox);
         self.serve_waiting(now, &mut turn, outbox);
@@ -159,6 +167,7 @@ impl<S: Storage> Core<S> {
             Err(error) => self.undo(now, &mut turn, outbox, &error)?,
         }
         self.conns.forget_gone();
+        self.see_to_alarms(now, std::mem::take(&mut turn.alarms));
         self.answer_views(now, std::mem::take(&mut turn.views));
         Ok(turn.end)
     }
@@ -209,12 +218,13 @@ impl<S: Storage> Core<S> {
     /// # Errors
     /// The file cannot be written; what was committed is safe all the same.
     pub fn close(mut self) -> Result<(), StoreError> {
-        self.keep_adds();
+        self.keep_records();
         Box::new(self.storage).close()
     }
 
     /// For the next start.
-    fn keep_adds(&mut self) {
+    fn keep_records(&mut self) {
+        self.history.save_all(&mut self.storage);
         if let Err(error) = self.storage.keep_adds(&kept_log::texts(&self.activity)) {
             tracing::warn!(%error, "the log of adds will begin empty");
         }
@@ -274,6 +284,7 @@ impl<S: Storage> Core<S> {
                 }
                 self.take_effects(turn, outbox, Some(Instant::now()));
             }
+            Message::Alarm(alarm) => turn.alarms.push(*alarm),
             Message::View(view) => turn.views.push(view),
             Message::Stop => {
                 // Jobs go back as they do when their connection ends, so that a clean stop costs them no attempt.
@@ -369,6 +380,8 @@ impl<S: Storage> Core<S> {
         self.last_minute.leave(now, &turn.effects);
         self.record_adds(now, turn);
         self.answer_calls(turn);
+        self.history.count_ends(&turn.effects.ended);
+        self.history.save_some(now, &mut self.storage);
     }
 
     /// After the adds were logged, so that each answer can name its own.
@@ -393,6 +406,7 @@ impl<S: Storage> Core<S> {
                 LoggedAdd::Decided(record) => record.origin,
                 LoggedAdd::Refused(refused) => refused.origin,
             };
+            self.count_add(&add);
             let source = match origin {
                 Origin::Client { conn, .. } => match self.conns.client(conn) {
                     Some(client) => AddSource::Client(client),
@@ -413,6 +427,20 @@ impl<S: Storage> Core<S> {
                 turn.logged.push((call, seq));
             }
         }
+    }
+
+    fn count_add(&mut self, add: &LoggedAdd) {
+        let (tally, decision) = match add {
+            LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
+            // What such an add names may be no queue at all.
+            LoggedAdd::Refused(refused) => match refused.add.queue.as_deref() {
+                Some(queue) if self.engine.lists_queue(queue) => {
+                    (self.history.of(&queue.into()), DecisionCode::RejectedInvalid)
+                }
+                Some(_) | None => (self.history.of_no_queue(), DecisionCode::RejectedInvalid),
+            },
+        };
+        tally.count_adds(decision, 1);
     }
 
     fn answer_views(&self, now: Timestamp, views: Vec<View>) {
@@ -438,6 +466,7 @@ impl<S: Storage> Core<S> {
             figures: &self.publisher.figures,
             streams: self.publisher.event_feed.streams(),
             store_bytes: self.storage.file_bytes(),
+            history: &self.history,
             storage: &self.storage,
         }
     }

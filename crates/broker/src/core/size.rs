@@ -23,6 +23,7 @@ impl Size {
             | Message::Problem(..)
             | Message::ChangedOutside
             | Message::ClearLog
+            | Message::Alarm(_)
             | Message::Act { .. }
             | Message::Http { .. }
             | Message::View(_)

@@ -17,7 +17,7 @@ pub(crate) struct Legacy {
 impl<S: Storage> Core<S> {
     /// Checkpoints the file and lets go of it. All connections have been closed.
     pub(crate) fn retire(mut self) -> Legacy {
-        self.keep_adds();
+        self.keep_records();
         let Core { storage, engine, revision, activity, conns, mut publisher, .. } = self;
         publisher.discard(&engine);
         if let Err(error) = Box::new(storage).close() {

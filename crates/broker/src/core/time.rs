@@ -19,6 +19,7 @@ impl<S: Storage> Core<S> {
             Jump::Back { by, since } => {
                 self.engine.set_right(now, since, by);
                 self.last_minute.begin_anew(now);
+                self.history.set_back(now, by, &mut self.storage);
             }
         }
         self.notices.clock(now, jump);

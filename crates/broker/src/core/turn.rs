@@ -2,7 +2,7 @@
 
 use crate::common::error::BrokerDown;
 use crate::common::limits::{INTERACTIVE_COMMANDS_MAX, TURN_JOBS_MAX};
-use crate::core::message::View;
+use crate::core::message::{AlarmMessage, View};
 use crate::core::new_entry::NewEntry;
 use crate::observe::metrics::Timed;
 use crate::outbox::Outbox;
@@ -43,6 +43,8 @@ pub(crate) struct Turn {
     pub(crate) logged: Vec<(u64, u64)>,
     /// Questions, answered after the commit.
     pub(crate) views: Vec<View>,
+    /// Seen to after the commit, too.
+    pub(crate) alarms: Vec<AlarmMessage>,
     /// How long clients wait.
     pub(crate) timed: Vec<Timed>,
     /// Calls that came over HTTP, with what was decided about their adds.

@@ -3,14 +3,17 @@
 use crate::observe::add_log::Activity;
 use crate::observe::connections::ConnTable;
 use crate::observe::health::HealthNotices;
+use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
 use crate::observe::metrics::Metrics;
 use onceover_engine::Engine;
+use onceover_engine::model::history::{Curve, Period};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
 use onceover_store::{Storage, StoreError};
+use std::collections::BTreeSet;
 
 /// The core at rest.
 pub struct CoreView<'a> {
@@ -36,6 +39,7 @@ pub struct CoreView<'a> {
     pub streams: usize,
     /// Size of the data file, in bytes.
     pub store_bytes: u64,
+    pub(crate) history: &'a History,
     pub(crate) storage: &'a dyn Storage,
 }
 
@@ -66,6 +70,30 @@ impl CoreView<'_> {
     /// The file cannot be read.
     pub fn result(&self, job: Generation) -> Result<Option<Payload>, StoreError> {
         self.storage.result(job)
+    }
+
+    /// What happened in a queue during a period and the one before it.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn history(&self, queue: &str, period: Period) -> Result<Curve, StoreError> {
+        let mut curve = Curve::new(period, self.now);
+        self.history.fill(queue, &mut curve, self.storage)?;
+        Ok(curve)
+    }
+
+    /// The queues in which something has happened since about then.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn queues_since(&self, since: Timestamp) -> Result<BTreeSet<String>, StoreError> {
+        self.history.queues(since, self.storage)
+    }
+
+    /// The causes of alarms that nobody wants to hear of. None while the file cannot be read.
+    #[must_use]
+    pub fn muted_alarms(&self) -> Vec<String> {
+        self.storage.muted_alarms().unwrap_or_default()
     }
 
     /// Adds per second, over the last five seconds.

@@ -10,6 +10,7 @@ pub(crate) mod core_view;
 pub mod event_feed;
 pub mod event_json;
 pub mod health;
+pub(crate) mod history;
 pub(crate) mod kept_log;
 pub mod last_minute;
 pub(crate) mod metrics;

@@ -3,13 +3,14 @@
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::webhook::{Secret, WebhookEvent};
+use onceover_engine::time::Timestamp;
 use onceover_wire::json::AsJson;
 use onceover_wire::msgpack::Raw;
 use ring::{hmac, rand};
 use serde::Serialize;
 
 /// Estimated size of an event without its payload, in bytes.
-const SMALL: usize = 512;
+pub(crate) const SMALL: usize = 512;
 
 /// A body with what goes with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,9 +42,29 @@ struct Body<'a> {
     progress: Option<f64>,
 }
 
+/// An alarm, as webhooks hear of it.
+#[derive(Clone, Debug)]
+pub struct RaisedAlarm {
+    /// A word for programs, such as `no_worker`.
+    pub cause: &'static str,
+    /// Each queue that it concerns, with a sentence about it.
+    pub queues: Vec<(String, String)>,
+}
+
 impl Signed {
     pub(crate) fn new(kind: WebhookEvent, event: &Event, secret: Option<&Secret>) -> Signed {
-        let body = bytes::Bytes::from(json(kind, event));
+        Signed::of(kind, event.at, json(kind, event).into(), secret)
+    }
+
+    /// `text` is the member that chat services show.
+    pub(crate) fn alarm(at: Timestamp, alarm: RaisedAlarm, secret: Option<&Secret>) -> Signed {
+        let (queues, sentences): (Vec<_>, Vec<_>) = alarm.queues.into_iter().unzip();
+        let (kind, text) = (WebhookEvent::Alarm, sentences.join("\n"));
+        let body = serde_json::json!({ "event": kind.as_str(), "timestamp": at, "cause": alarm.cause, "queues": queues, "text": text });
+        Signed::of(kind, at, body.to_string().into(), secret)
+    }
+
+    fn of(kind: WebhookEvent, at: Timestamp, body: bytes::Bytes, secret: Option<&Secret>) -> Signed {
         let signature = secret.map(|secret| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, secret.0.as_bytes());
             hex(hmac::sign(&key, &body).as_ref())
@@ -51,7 +72,7 @@ impl Signed {
         // An empty id does no harm: a system without random bytes cannot make the call either.
         let id = rand::generate::<[u8; 16]>(&rand::SystemRandom::new())
             .map_or_else(|_| String::new(), |id| hex(&id.expose()));
-        Signed { id, event: kind.as_str(), timestamp: event.at.0, body, signature }
+        Signed { id, event: kind.as_str(), timestamp: at.0, body, signature }
     }
 }
 

@@ -7,12 +7,13 @@
 
 use crate::common::config::WebhookSettings;
 use crate::common::limits::{WEBHOOK_BYTES_MAX, WEBHOOK_CALLS_MAX, WEBHOOK_SLOTS, WEBHOOK_WAIT_MAX};
-use crate::webhook::body::{self, Signed};
+use crate::webhook::body::{self, RaisedAlarm, Signed};
 use crate::webhook::http::{Caller, NotTaken};
 use onceover_engine::Engine;
 use onceover_engine::api::command::WebhookCommand;
 use onceover_engine::api::event::Event;
-use onceover_engine::model::webhook::{Webhook, WebhookEvent};
+use onceover_engine::model::webhook::{Secret, Webhook, WebhookEvent};
+use onceover_engine::time::Timestamp;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -125,21 +126,36 @@ impl Courier {
         let Some(kind) = WebhookEvent::of(&event.kind) else { return };
         let bytes = body::weight(event);
         for (hook, backlog) in self.hooks.iter().filter(|(hook, _)| hook.wants(&event.queue, kind)) {
-            match backlog.place(bytes) {
-                Some(place) => {
-                    let call = Call {
-                        hook: Arc::clone(hook),
-                        event: Arc::clone(event),
-                        kind,
-                        caller: Arc::clone(&self.caller),
-                        settings: self.settings,
-                        report: Arc::clone(&self.report),
-                    };
-                    self.runtime.spawn(call.run(place));
-                }
-                None => self.drop_one(hook, backlog),
+            let event = Arc::clone(event);
+            self.send((hook, backlog), kind, bytes, move |secret| Signed::new(kind, &event, secret));
+        }
+    }
+
+    /// The same for an alarm: one call for all queues that a webhook is for.
+    pub(crate) fn raise(&self, now: Timestamp, alarm: &RaisedAlarm) {
+        for (hook, backlog) in &self.hooks {
+            let mut alarm = alarm.clone();
+            alarm.queues.retain(|(queue, _)| hook.wants(queue, WebhookEvent::Alarm));
+            if !alarm.queues.is_empty() {
+                self.send((hook, backlog), WebhookEvent::Alarm, body::SMALL, move |secret| {
+                    Signed::alarm(now, alarm, secret)
+                });
             }
         }
+    }
+
+    /// The body is made when the call's turn has come, off the core thread.
+    fn send(
+        &self,
+        (hook, backlog): (&Arc<Webhook>, &Arc<Backlog>),
+        kind: WebhookEvent,
+        bytes: usize,
+        body: impl FnOnce(Option<&Secret>) -> Signed + Send + 'static,
+    ) {
+        let Some(place) = backlog.place(bytes) else { return self.drop_one(hook, backlog) };
+        let (caller, report) = (Arc::clone(&self.caller), Arc::clone(&self.report));
+        let call = Call { hook: Arc::clone(hook), kind, caller, settings: self.settings, report };
+        self.runtime.spawn(call.run(place, body));
     }
 
     /// Those that are given up at once are told of together, so that a flood of them is not one of reports too.
@@ -160,7 +176,6 @@ impl Courier {
 
 struct Call {
     hook: Arc<Webhook>,
-    event: Arc<Event>,
     kind: WebhookEvent,
     caller: Arc<Caller>,
     settings: WebhookSettings,
@@ -168,13 +183,13 @@ struct Call {
 }
 
 impl Call {
-    async fn run(self, place: Place) {
+    async fn run(self, place: Place, body: impl FnOnce(Option<&Secret>) -> Signed) {
         let backlog = Arc::clone(&place.backlog);
         let Ok(_slot) = backlog.slots.acquire().await else { return };
         if backlog.closed.load(Ordering::Relaxed) {
             return;
         }
-        let signed = Signed::new(self.kind, &self.event, self.hook.secret.as_ref());
+        let signed = body(self.hook.secret.as_ref());
         let mut pause = self.settings.retry_delay;
         let mut tried = 1;
         loop {

@@ -1,5 +1,5 @@
 //! Calls of webhooks, outside of the core.
 
-mod body;
+pub(crate) mod body;
 pub(crate) mod delivery;
 mod http;

@@ -3,6 +3,7 @@
 use crate::api::event::Event;
 use crate::api::notice::DashboardEvent;
 use crate::api::reply::{Reply, Totals};
+use crate::model::history::JobEnd;
 use crate::model::ids::{Generation, JobId, Origin};
 use crate::model::job_spec::Add;
 use crate::model::job_state::JobState;
@@ -29,6 +30,8 @@ pub struct Effects {
     pub outputs: Vec<Output>,
     /// Every add that was decided, in order.
     pub adds: Vec<AddRecord>,
+    /// Every job that completed or failed for good, with its queue.
+    pub ended: Vec<(Arc<str>, JobEnd)>,
     /// Whether a command of the turn asked to survive power loss.
     pub durable: bool,
     /// What a dashboard is notified of besides events, in order.

@@ -3,6 +3,7 @@
 use crate::model::ids::{ConnId, Generation, JobId, KeyText, LockToken, QueueId};
 use crate::model::job_spec::{Add, JobSpec, Payload};
 use crate::model::job_state::JobState;
+use crate::model::limits::TIMELINE_MAX;
 use crate::model::links::Links;
 use crate::time::{Millis, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -162,7 +163,7 @@ pub struct RareState {
 }
 
 /// A step of a job's life.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TimelineEntry {
     /// The state it reached.
     pub state: JobState,
@@ -173,6 +174,38 @@ pub struct TimelineEntry {
     /// Attempt number, for failures and retries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempt: Option<u32>,
+    /// In whose name it was taken. Not stored for a job that has nothing else to tell: that would cost each job a longer row.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worker: Option<Arc<str>>,
+}
+
+impl TimelineEntry {
+    /// A step of which there is no more to say.
+    pub fn new(state: JobState, at: Timestamp) -> TimelineEntry {
+        TimelineEntry { state, at, error: None, attempt: None, worker: None }
+    }
+}
+
+impl PartialEq for TimelineEntry {
+    /// Without the worker, so that a step equals what the file gives back of it.
+    fn eq(&self, other: &TimelineEntry) -> bool {
+        let TimelineEntry { state, at, error, attempt, worker: _ } = self;
+        (state, at, error, attempt) == (&other.state, &other.at, &other.error, &other.attempt)
+    }
+}
+
+impl Extra {
+    /// Appends to the timeline while it has room.
+    pub(crate) fn note(&mut self, step: TimelineEntry) {
+        // The admission is the first entry and is not stored.
+        if self.timeline.len() + 1 < TIMELINE_MAX {
+            // Most jobs are taken and completed, and that is all.
+            if self.timeline.is_empty() {
+                self.timeline = ThinVec::with_capacity(2);
+            }
+            self.timeline.push(step);
+        }
+    }
 }
 
 /// Why a job is a dead letter.
@@ -391,7 +424,7 @@ impl Job {
     /// The first step of its timeline. It is not stored where it follows from the request.
     pub fn admission(&self) -> TimelineEntry {
         let state = self.rare().and_then(|rare| rare.admitted_as).unwrap_or_else(|| self.state_asked_for());
-        TimelineEntry { state, at: self.created_at, error: None, attempt: None }
+        TimelineEntry::new(state, self.created_at)
     }
 
     /// The whole timeline: the admission, then what followed.

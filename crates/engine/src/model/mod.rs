@@ -2,6 +2,8 @@
 
 pub(crate) mod clock_error;
 pub mod deduplication_rule;
+pub mod histogram;
+pub mod history;
 pub mod ids;
 pub mod job;
 pub mod job_spec;

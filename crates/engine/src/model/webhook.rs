@@ -20,16 +20,19 @@ pub enum WebhookEvent {
     Failed,
     /// `job.progress`
     Progress,
+    /// `alarm.raised`, which bunqueue does not have.
+    Alarm,
 }
 
 impl WebhookEvent {
     /// All of them, in the order in which errors list them.
-    pub const ALL: [WebhookEvent; 5] = [
+    pub const ALL: [WebhookEvent; 6] = [
         WebhookEvent::Pushed,
         WebhookEvent::Started,
         WebhookEvent::Completed,
         WebhookEvent::Failed,
         WebhookEvent::Progress,
+        WebhookEvent::Alarm,
     ];
 
     /// Its name on the wire.
@@ -40,6 +43,7 @@ impl WebhookEvent {
             WebhookEvent::Completed => "job.completed",
             WebhookEvent::Failed => "job.failed",
             WebhookEvent::Progress => "job.progress",
+            WebhookEvent::Alarm => "alarm.raised",
         }
     }
 

@@ -8,7 +8,7 @@ use crate::api::reply::{Delivered, JobRecord, Reply};
 use crate::api::worker_command::Pull;
 use crate::collections::ranked_set::RankedSet;
 use crate::model::ids::{ConnId, Generation, Origin};
-use crate::model::job::{Delivery, JobLock, StoredState};
+use crate::model::job::{Delivery, JobLock, StoredState, TimelineEntry};
 use crate::model::job_state::JobState;
 use crate::model::limits::DELIVERY_BYTES_MAX;
 use crate::state::Engine;
@@ -92,8 +92,8 @@ impl Engine {
         let number = self.deliveries;
         let detached = pull.detach && lock.is_none() && !pull.bulk;
         self.leave(key);
-        self.note(key, JobState::Active, now, None, None);
         let job = self.job_mut(key);
+        job.extra.note(TimelineEntry { worker: pull.owner.clone(), ..TimelineEntry::new(JobState::Active, now) });
         job.state = StoredState::Active;
         job.started_at = Some(now);
         job.last_heartbeat = now;

@@ -5,6 +5,7 @@ use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
 use crate::api::worker_command::{Ack, Fail, cut};
+use crate::model::history::JobEnd;
 use crate::model::ids::{Generation, JobId, LockToken};
 use crate::model::job::{AutoRetries, Blob, FailedAttempt, Failure, FailureReason, Job, StoredState};
 use crate::model::job_spec::Add;
@@ -40,6 +41,12 @@ pub(crate) struct FinalFailure {
     pub(crate) freed: FreedBy,
     /// Forget the job instead of keeping it among the dead letters.
     pub(crate) remove: bool,
+}
+
+/// Of a job that has just got its final state.
+fn end_of(job: &Job, now: Timestamp) -> (Arc<str>, JobEnd) {
+    let waited_and_ran = job.started_at.map(|started| (started.since(job.run_at), now.since(started)));
+    (Arc::clone(&job.spec.queue), JobEnd { failed: job.state == StoredState::Failed, waited_and_ran })
 }
 
 impl Engine {
@@ -250,6 +257,7 @@ impl Engine {
         let dlq = self.queues.get(queue).settings.dlq;
         let job = self.job_mut(key);
         job.state = StoredState::Failed;
+        effects.ended.push(end_of(job, now));
         let next_retry_at = dlq.next_retry_at(job.rare().and_then(|rare| rare.auto_retries), now);
         let expires_at = dlq.expires_at(now);
         let rare = job.rare_mut();
@@ -283,6 +291,7 @@ impl Engine {
         }
         let job = self.job_mut(key);
         job.state = StoredState::Completed;
+        effects.ended.push(end_of(job, now));
         job.completed_at = Some(now);
         job.progress = 100.0;
         let earlier = std::mem::replace(&mut job.result, Blob::from(ack.result.clone()));

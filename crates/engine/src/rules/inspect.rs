@@ -81,6 +81,16 @@ impl Engine {
         listed.map(|queue| (&queue.name, queue.totals))
     }
 
+    /// For each queue with ready jobs, since when one of them has been due. The next and the oldest are looked at, not all.
+    pub fn ready_since(&self) -> impl Iterator<Item = (&Arc<str>, Timestamp)> {
+        self.queues.iter().filter_map(|queue| {
+            let next = queue.ready.iter().next()?;
+            let oldest = [JobState::Waiting, JobState::Prioritized].map(|state| queue.by_age(state).first());
+            let jobs = oldest.into_iter().flatten().map(|oldest| oldest.1).chain([next]);
+            Some((&queue.name, jobs.map(|job| self.job(job).run_at).min()?))
+        })
+    }
+
     /// A live key.
     pub fn key(&self, queue: &str, key: &str, now: Timestamp) -> Option<&KeyEntry> {
         self.valid_key(self.queues.find(queue)?.id, key, now)

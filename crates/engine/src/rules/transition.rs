@@ -6,7 +6,7 @@ use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Blob, Job, StoredState, TimelineEntry};
 use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
-use crate::model::limits::{COMPLETED_IDS_MAX, TIMELINE_MAX};
+use crate::model::limits::COMPLETED_IDS_MAX;
 use crate::rules::keys::OwnerEnd;
 use crate::state::Engine;
 use crate::state::timers::Timer;
@@ -115,11 +115,7 @@ impl Engine {
         error: Option<String>,
         attempt: Option<u32>,
     ) {
-        let timeline = &mut self.job_mut(key).extra.timeline;
-        // The admission is the first entry and is not stored.
-        if timeline.len() + 1 < TIMELINE_MAX {
-            timeline.push(TimelineEntry { state, at, error, attempt });
-        }
+        self.job_mut(key).extra.note(TimelineEntry { state, at, error, attempt, worker: None });
     }
 
     /// A delayed job's moment has come. Its row says as much already.

@@ -28,6 +28,7 @@ pub enum Field {
     Size,
     Took,
     Age,
+    Added,
     Replay,
     Run,
 }
@@ -46,6 +47,7 @@ pub const FIELDS: Fields<Field> = &[
     ("age", Kind::Duration, Field::Age),
     ("replay", Kind::Number, Field::Replay),
     ("run", Kind::Number, Field::Run),
+    ("added", Kind::Moment, Field::Added),
 ];
 
 fn decision_of(entry: &AddEntry) -> DecisionCode {
@@ -78,7 +80,7 @@ impl Row<Field> for Logged<'_> {
                 let label = client(&entry.source);
                 is(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| is(name))
             }
-            Field::Size | Field::Took | Field::Age | Field::Replay | Field::Run => false,
+            Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }
     }
 
@@ -86,6 +88,7 @@ impl Row<Field> for Logged<'_> {
         match field {
             Field::Size => i64::try_from(self.entry.data_bytes).ok(),
             Field::Took => i64::try_from(self.entry.took_us / 1_000).ok(),
+            Field::Added => Some(self.entry.at().0),
             Field::Age => Some(self.now.since(self.entry.at()).0),
             Field::Replay => self.entry.decided()?.replay_of.and_then(|seq| i64::try_from(seq).ok()),
             Field::Run => match &self.entry.source {

@@ -193,6 +193,7 @@ pub fn blank() -> Overview {
         first_add_seq: None,
         read_only: false,
         notices: Vec::new(),
+        alarms: Vec::new(),
         place: None,
     }
 }

@@ -134,7 +134,7 @@ pub fn chip_of(add: &Add) -> Chip {
 }
 
 /// The nearest decision of the own broker, for word, colour and filters.
-fn code(decision: &Decision) -> DecisionCode {
+pub fn code(decision: &Decision) -> DecisionCode {
     match decision {
         Decision::Created => DecisionCode::Created,
         Decision::ExistingJobId => DecisionCode::ExistingJobId,
@@ -228,13 +228,14 @@ impl Row<Field> for Seen<'_> {
                 is(word) || is(chip_word(chip(decision))) || word.split_once('.').is_some_and(|(head, _)| is(head))
             }
             Field::Client => add.client.as_deref().is_some_and(is),
-            Field::Size | Field::Took | Field::Age | Field::Replay | Field::Run => false,
+            Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }
     }
 
     fn number(&self, field: Field) -> Option<i64> {
         match field {
             Field::Size => self.add.data.as_ref().and_then(|data| i64::try_from(data.len()).ok()),
+            Field::Added => Some(self.add.at),
             Field::Age => Some(self.now.saturating_sub(self.add.at)),
             Field::Queue | Field::Key | Field::Id | Field::Name | Field::Decision | Field::Client => None,
             Field::Took | Field::Replay | Field::Run => None,

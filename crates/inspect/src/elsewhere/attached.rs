@@ -10,7 +10,7 @@ use crate::api::view::{
 use crate::elsewhere::jobs::Search;
 use crate::elsewhere::known::{Known, name_of};
 use crate::elsewhere::reading::{Reading, is_away};
-use crate::elsewhere::{adds, changes, job, jobs, keys, queues, release};
+use crate::elsewhere::{adds, changes, flow, history, job, jobs, keys, queues, release};
 use crate::query::core_access::done;
 use crate::query::limits::PLACE_AT_ONCE;
 use crate::text::words::{count, duration, plural};
@@ -35,6 +35,8 @@ pub struct Attached {
     reading: Mutex<Option<Reading>>,
     /// Lists of jobs whose pages are asked for, newest first.
     pub searches: Mutex<Vec<Search>>,
+    /// What the history was made of last.
+    pub sample: Mutex<Option<Arc<history::Sample>>>,
 }
 
 impl Attached {
@@ -46,6 +48,7 @@ impl Attached {
             known: Mutex::default(),
             reading: Mutex::new(Some(Reading::default())),
             searches: Mutex::default(),
+            sample: Mutex::default(),
         }
     }
 
@@ -102,6 +105,10 @@ impl Attached {
             Request::RemoveJob { id } => changes::one(self, Action::Remove, id).await?.into(),
             Request::BulkJobs { action, jobs } => changes::many(self, action, jobs).await?.into(),
             Request::ReplayJob(asked) => changes::replay(self, asked).await?.into(),
+            Request::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
+            Request::History(query) => Reply::History(Box::new(history::curves(self, query).await?)),
+            Request::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
+            Request::MuteAlarm { cause, muted } => done(self.known().watch.mute(cause, muted)).into(),
             Request::Queues => Reply::Queues(queues::view(self)),
             Request::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
             _ => {
@@ -180,6 +187,7 @@ impl Attached {
                 ..NavCounts::default()
             },
             adds_per_s: lately as f64 * 1_000.0 / RATE_MS as f64,
+            alarms: known.alarms(),
             ever_connected: true,
             place: Some(Box::new(place)),
             ..overview::blank()

@@ -2,12 +2,15 @@
 
 use crate::api::request::JobPart;
 use crate::api::view::{
-    Action, Can, Failure, Family, JobDetail, JobError, LogLine, Named, Text, TimeEntry, TimelineEntry,
+    Action, Can, Failure, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine, Named, Text, TimeEntry,
+    TimelineEntry,
 };
 use crate::elsewhere::adds::{chip_of, text};
 use crate::elsewhere::attached::Attached;
+use crate::elsewhere::keys::state;
 use crate::elsewhere::known::Known;
 use crate::elsewhere::names::job_of;
+use crate::jobs::life::{held_back, outcome, waited};
 use crate::place::adds::sentence;
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
@@ -33,6 +36,8 @@ pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
         priority: options["priority"].as_i64().and_then(|priority| i32::try_from(priority).ok()).unwrap_or_default(),
         options: named(&options),
         times: times.collect(),
+        life: life(&found, &options, known.now()),
+        in_flow: found.parent.is_some() || !found.children.is_empty(),
         family: family(&found),
         generation: 0,
         data_mark: String::new(),
@@ -126,6 +131,30 @@ fn named(options: &Value) -> Vec<Named> {
     let known = options.as_object().into_iter().flatten();
     let known = known.filter(|(name, value)| says(value) && !NO_OPTIONS.contains(&name.as_str()));
     known.map(|(name, value)| Named { name: name.clone(), value: value.to_string() }).collect()
+}
+
+/// Places keep the moments of the last attempt only.
+fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
+    let job = &found.job;
+    let Some(from) = job.added_at else { return Vec::new() };
+    let has_run = matches!(job.state, JobState::Active | JobState::Completed | JobState::Failed);
+    let to = job.started_at.filter(|_| has_run).or(job.ended_at);
+    let before = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
+    let delay = options["delay"].as_i64().unwrap_or_default();
+    let mut spans = if found.errors.len() > usize::from(job.state == JobState::Failed) {
+        vec![before(Drawn::Delayed, "Waited, ran and paused; this place does not keep when")]
+    } else if !found.children.is_empty() {
+        vec![before(Drawn::WaitingChildren, "Waited for other jobs")]
+    } else if delay > 0 || job.state == JobState::Delayed {
+        held_back(before(Drawn::Delayed, "Was delayed"), from.saturating_add(delay), now)
+    } else {
+        vec![waited(from, to)]
+    };
+    if let Some(from) = job.started_at.filter(|_| has_run) {
+        let (state, text) = outcome(state(job.state), job.error.as_deref());
+        spans.push(LifeSpan { from, to: job.ended_at, state, text, worker: found.worker.clone() });
+    }
+    spans
 }
 
 fn family(job: &Found) -> Family {

@@ -221,6 +221,7 @@ impl Row<Field> for Seen<'_> {
             Field::Key => job.key.as_deref().is_some_and(is),
             Field::Error => job.error.as_deref().is_some_and(is),
             Field::Reason | Field::Attempts | Field::Priority | Field::Age | Field::Failed => false,
+            Field::Added | Field::Ended => false,
         }
     }
 
@@ -228,6 +229,8 @@ impl Row<Field> for Seen<'_> {
         let since = |at: Option<i64>| at.map(|at| self.now.saturating_sub(at));
         match field {
             Field::Attempts => i64::try_from(self.job.attempts).ok(),
+            Field::Added => self.job.added_at,
+            Field::Ended => self.job.ended_at,
             Field::Age => since(self.job.added_at),
             Field::Failed => since(self.job.ended_at.filter(|_| self.job.state == JobState::Failed)),
             Field::Priority | Field::Queue | Field::State | Field::Id => None,

@@ -31,6 +31,8 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         errors: job.error.iter().cloned().collect(),
         logs: Vec::new(),
         logs_total: 0,
+        has_more_children: false,
+        may_fail: false,
         parent: None,
         children: Vec::new(),
         job,

@@ -1,5 +1,6 @@
 //! What has been read of a place so far.
 
+use crate::alarms::watch::Watch;
 use crate::api::request::KeyRef;
 use crate::elsewhere::log::Log;
 use crate::elsewhere::names::Names;
@@ -111,6 +112,7 @@ pub struct Known {
     pub closely_until: Option<Instant>,
     /// Why that ended early.
     pub closely_trouble: Option<String>,
+    pub watch: Watch,
     numbers: u64,
 }
 

@@ -5,8 +5,11 @@
 //! time a window asks it to, so one that nobody looks at is left alone.
 
 mod adds;
+mod alarms;
 mod attached;
 mod changes;
+mod flow;
+mod history;
 mod job;
 mod jobs;
 mod keys;

@@ -169,7 +169,9 @@ impl Reading {
             stuck.sort_unstable_by_key(|held| held.read_at);
             stuck.into_iter().take(PLACE_AT_ONCE).map(|held| held.key.clone()).collect()
         };
-        at.renew(stuck).await
+        at.renew(stuck).await?;
+        at.known().look_for_alarms();
+        Ok(())
     }
 
     /// Reads the numbers of some queues, in turn.

@@ -141,6 +141,11 @@ impl Place for Fake {
         self.answer(|content| content.jobs.iter().find(|one| one.job.id == id).cloned())
     }
 
+    fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
+        let (queue, id) = name.rsplit_once(':').unwrap_or_default();
+        self.job(queue, id)
+    }
+
     fn adds(&self, _: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>> {
         match way {
             AddsWay::Back => self.rows(|content| content.old.clone(), true),

@@ -4,6 +4,7 @@ use crate::api::request::JobPart;
 use crate::api::view::{Failure, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
 use crate::jobs::allowed;
 use crate::jobs::family::family;
+use crate::jobs::life::life;
 use crate::jobs::record::record;
 use crate::jobs::row::row;
 use crate::payload;
@@ -39,7 +40,7 @@ pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool)
     read_core(broker, move |core| whole(core, &id, part, plain)).await?.ok_or(gone)
 }
 
-fn no_job(id: &str) -> Failure {
+pub fn no_job(id: &str) -> Failure {
     not_found(format!("There is no job {} any more.", words::code(id)))
 }
 
@@ -54,6 +55,8 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
         priority: job.priority,
         options: options(&job.spec, job.dedup_key.as_deref()),
         times: times(core, job),
+        life: life(core, job),
+        in_flow: core.engine.is_in_flow(job),
         family: family(core, job),
         generation: job.key.0,
         data_mark: data_mark(job),

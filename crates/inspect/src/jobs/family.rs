@@ -6,12 +6,14 @@ use crate::text::words;
 use onceover_broker::CoreView;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
+use std::collections::HashSet;
 
 /// Runs on the core thread.
 pub fn family(core: &CoreView<'_>, job: &Job) -> Family {
     let children = job.children_ids();
     let open = core.engine.waits_for(job.key);
-    let others = open.iter().filter(|id| !children.contains(id));
+    let own: HashSet<&JobId> = children.iter().collect();
+    let others = open.iter().filter(|id| !own.contains(*id));
     let named = job.parent_id().filter(|_| !job.is_parent_pending());
     Family {
         parent: named.map(|id| relative(core, id)),

@@ -5,6 +5,8 @@ pub(crate) mod allowed;
 pub(crate) mod bulk;
 pub(crate) mod detail;
 mod family;
+pub(crate) mod flow;
 pub(crate) mod found;
+pub(crate) mod life;
 mod record;
 pub(crate) mod row;

@@ -39,6 +39,8 @@ pub enum Field {
     Reason,
     /// Time since it failed for good.
     Failed,
+    Added,
+    Ended,
 }
 
 const FIELDS: Fields<Field> = &[
@@ -54,6 +56,8 @@ const FIELDS: Fields<Field> = &[
     ("age", Kind::Duration, Field::Age),
     ("reason", Kind::Text, Field::Reason),
     ("failed", Kind::Duration, Field::Failed),
+    ("added", Kind::Moment, Field::Added),
+    ("ended", Kind::Moment, Field::Ended),
 ];
 
 /// A page of jobs, as far as it is found within `SEARCH_TIME_MAX`.
@@ -285,7 +289,7 @@ impl Row<Field> for Known<'_> {
             Field::Key => job.dedup_key.as_ref().is_some_and(|key| is(key)),
             Field::Error => error(job).is_some_and(is),
             Field::Reason => job.failure().is_some_and(|failure| is(failure.reason.as_str())),
-            Field::Attempts | Field::Priority | Field::Age | Field::Failed => false,
+            Field::Attempts | Field::Priority | Field::Age | Field::Added | Field::Ended | Field::Failed => false,
         }
     }
 
@@ -293,6 +297,8 @@ impl Row<Field> for Known<'_> {
         match field {
             Field::Attempts => Some(i64::from(attempts_made(self.job))),
             Field::Priority => Some(i64::from(self.job.priority)),
+            Field::Added => Some(self.job.created_at.0),
+            Field::Ended => (!self.job.is_live()).then(|| ended_at(self.job).0),
             Field::Age => Some(self.now.since(self.job.created_at).0),
             Field::Failed => self.job.failure().map(|failure| self.now.since(failure.entered_at).0),
             Field::Queue | Field::State | Field::Id | Field::Name | Field::Key | Field::Error | Field::Reason => None,

@@ -6,6 +6,7 @@
 use crate::api::view::{Attention, AttentionCode, Severity};
 use crate::text::words::{code, duration, plural, short_id};
 use onceover_broker::CoreView;
+use onceover_engine::api::view::QueueView;
 use onceover_engine::model::ids::QueueId;
 use onceover_engine::model::job::{Delivery, Job};
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
@@ -113,6 +114,13 @@ pub struct QueueFacts {
     pub has_worker: bool,
 }
 
+/// Whether somebody works on a queue or waits for its jobs.
+pub fn has_worker(core: &CoreView<'_>, queue: &QueueView) -> bool {
+    queue.parked > 0
+        || queue.counts.active > 0
+        || core.engine.workers().any(|worker| worker.queues.contains(&queue.name))
+}
+
 /// Checks keys; made once per question, so that queues are asked once.
 pub struct KeyInspector<'a> {
     core: &'a CoreView<'a>,
@@ -128,9 +136,7 @@ impl<'a> KeyInspector<'a> {
         let engine = core.engine;
         let mut queues: Vec<Option<QueueFacts>> = Vec::new();
         for queue in engine.queues().into_iter().filter(|queue| queue.keys > 0) {
-            let has_worker = queue.parked > 0
-                || queue.counts.active > 0
-                || engine.workers().any(|worker| worker.queues.contains(&queue.name));
+            let has_worker = has_worker(core, &queue);
             let place = queue.id.0 as usize;
             if queues.len() <= place {
                 queues.resize(place + 1, None);

@@ -23,6 +23,8 @@ pub enum Kind {
     Number,
     /// The same, for a duration with its unit.
     Duration,
+    /// The same, for a date with time and zone.
+    Moment,
 }
 
 /// A table's fields: what they are called, how they compare, and the table's own name for them.
@@ -266,6 +268,7 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
     let test = match kind {
         Kind::Number => Test::Number { field, any: compare(number)? },
         Kind::Duration => Test::Number { field, any: compare(duration)? },
+        Kind::Moment => Test::Number { field, any: compare(moment)? },
         Kind::Text | Kind::Id => {
             Test::Text { field, any: values.map(|value| Wanted::parse(value, ends)).collect::<Result<_, _>>()? }
         }
@@ -310,6 +313,12 @@ fn duration(name: &str, text: &str) -> Result<i64, Failure> {
     let number: f64 =
         number.parse().map_err(|_| bad(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s")))?;
     Ok((number * factor) as i64)
+}
+
+/// In milliseconds since 1970.
+fn moment(name: &str, text: &str) -> Result<i64, Failure> {
+    let mistake = || bad(&format!("{name}: {text:?} is not a moment. Example: {name}:>=2026-12-24T03:00:00+01:00"));
+    onceover_wire::moment::from_text(text.as_bytes()).ok_or_else(mistake)
 }
 
 fn bad(message: &str) -> Failure {

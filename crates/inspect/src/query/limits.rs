@@ -58,3 +58,11 @@ pub const PLACE_ADD_BYTES_MAX: usize = 1_024;
 pub const PLACE_AT_ONCE: usize = 100;
 /// So long a place is read for one request, so that its answer is never far.
 pub const PLACE_LOOK_MAX: Duration = Duration::from_millis(400);
+/// Jobs shown of a flow: two milliseconds or three.
+pub const FLOW_JOBS_MAX: usize = 5_000;
+/// The same at a place elsewhere, where each is a few questions.
+pub const PLACE_FLOW_JOBS_MAX: usize = 200;
+/// Queues of a place elsewhere whose ended jobs are read for the history of all, the largest first.
+pub const PLACE_HISTORY_QUEUES_MAX: usize = 25;
+/// Completed jobs that are read of them together, and as many failed ones.
+pub const PLACE_HISTORY_JOBS_MAX: usize = 2_500;

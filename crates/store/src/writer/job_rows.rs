@@ -190,7 +190,7 @@ pub(crate) fn told_by_columns(
 ) -> impl Iterator<Item = TimelineEntry> {
     let steps = [(JobState::Active, started_at), (JobState::Completed, completed_at)];
     let told = steps.into_iter().filter_map(|(state, at)| Some((state, at?)));
-    told.map(|(state, at)| TimelineEntry { state, at, error: None, attempt: None })
+    told.map(|(state, at)| TimelineEntry::new(state, at))
 }
 
 impl Writer<'_> {

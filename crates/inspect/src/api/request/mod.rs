@@ -6,10 +6,11 @@
 //!
 //! Beside its type a request may have `at`, the address of an opened place elsewhere: then it is for that place, not for the broker.
 
-use crate::api::view::{Action, JobState, SettingChange};
+use crate::api::view::{Action, AlarmCause, JobState, SettingChange};
 use serde::{Deserialize, Serialize};
 
 pub(crate) mod compose;
+pub(crate) mod history;
 pub(crate) mod limits;
 pub(crate) mod lists;
 pub(crate) mod rules;
@@ -18,6 +19,7 @@ pub(crate) mod webhooks;
 
 pub use crate::api::new_add::NewAdd;
 pub use compose::{ExportAdds, ExportFormat, StartRun};
+pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
 pub use limits::{GroupPause, LimitChange, OfQueue};
 pub use lists::{
     AddsChip, AddsQuery, Exactly, JobsChosen, JobsQuery, KeyRef, KeyWindow, KeysChip, KeysChosen, KeysQuery, KeysSort,
@@ -111,6 +113,15 @@ pub enum Request {
         action: Action,
         jobs: JobsChosen,
     },
+    /// The tree of jobs that one belongs to. Answer: `FlowView`.
+    Flow {
+        /// Public id of any job in it.
+        id: String,
+    },
+    /// Curves of the past. Answer: `HistoryView`.
+    History(HistoryQuery),
+    /// The commonest errors, the slowest names and the keys that absorbed most. Answer: `HotspotsView`.
+    Hotspots(HotspotsQuery),
     /// All queues. Answer: `QueuesView`.
     Queues,
     /// What a deduplication rule would have done to the adds of the log; nothing is changed. Answer: `WhatIfView`.
@@ -124,6 +135,8 @@ pub enum Request {
     /// All webhooks. Answer: `WebhooksView`.
     Webhooks,
 
+    /// Alarms of a cause are not told any more, or again. Answer: `ActionResult`.
+    MuteAlarm { cause: AlarmCause, muted: bool },
     /// Runs or deletes a schedule. Answer: `ActionResult`.
     ActOnSchedule(ScheduleAct),
     /// Adds a webhook, by the rules of a client's command. Answer: `ActionResult`.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 pub struct NewWebhook {
     /// Whom to call.
     pub url: String,
-    /// `job.pushed`, `job.started`, `job.completed`, `job.failed`, `job.progress`.
+    /// `job.pushed`, `job.started`, `job.completed`, `job.failed`, `job.progress`, `alarm.raised`.
     pub events: Vec<String>,
     /// Of which queue; absent for all.
     #[serde(default)]

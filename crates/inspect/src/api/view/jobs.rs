@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Can, JobState, Named, Strategy, Text};
+use super::{Can, JobState, LifeSpan, Named, Strategy, Text};
 
 /// A page of jobs: active, ready (next to run first), delayed (soonest first), waiting for children, failed and completed
 /// (newest first); within a state queue by queue.
@@ -163,6 +163,10 @@ pub struct JobDetail {
     pub options: Vec<Named>,
     /// Created, runs, started, ended, …
     pub times: Vec<TimeEntry>,
+    /// What it did from when to when, oldest first.
+    pub life: Vec<LifeSpan>,
+    /// Whether it waits for others, or others for it.
+    pub in_flow: bool,
     /// Its place among other jobs.
     pub family: Family,
     /// Its generation, to be named when its data is edited.

@@ -5,7 +5,10 @@
 //! which grows with every change the window could show. Nothing here computes anything.
 
 pub(crate) mod adds;
+pub(crate) mod alarms;
 pub(crate) mod compose;
+pub(crate) mod flow;
+pub(crate) mod history;
 pub(crate) mod jobs;
 pub(crate) mod keys;
 pub(crate) mod limits;
@@ -22,7 +25,10 @@ use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPlace, IdKind, KeyFace};
+pub use alarms::{Alarm, AlarmCause, AlarmedQueue};
 pub use compose::{AddRead, DraftView, DryRun, ExportPart, RunProgress, RunView};
+pub use flow::{FlowJob, FlowView, LifeSpan};
+pub use history::{AbsorbingKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
     Family, Found, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine, Relative,
     TimeEntry, TimelineEntry,
@@ -76,6 +82,12 @@ pub enum Reply {
     Jobs(JobsPage),
     /// To `Job`.
     Job(Box<JobDetail>),
+    /// To `Flow`.
+    Flow(FlowView),
+    /// To `History`.
+    History(Box<HistoryView>),
+    /// To `Hotspots`.
+    Hotspots(HotspotsView),
     /// To `Queues`.
     Queues(QueuesView),
     /// To `Groups`.

@@ -53,6 +53,8 @@ pub struct Overview {
     pub read_only: bool,
     /// What happened to the data file or the clock, oldest first, at most 8.
     pub notices: Vec<Notice>,
+    /// One for each cause, raised or not.
+    pub alarms: Vec<super::Alarm>,
     /// The place elsewhere that this is about; absent for the own broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

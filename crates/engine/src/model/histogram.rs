@@ -1,0 +1,123 @@
+//! Durations counted in classes, so that those of many minutes and queues can be added up and still have percentiles.
+
+use crate::time::Millis;
+
+/// Each doubling has 2³ classes: the middle of one is within 6.25 % of all that it counts, and up to 15 ms each has its own.
+const PRECISION: u32 = 3;
+/// What is longer counts as so long: 49 days.
+const LONGEST_MS: i64 = u32::MAX as i64;
+const CLASSES: usize = class_of(LONGEST_MS as u64) + 1;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Histogram {
+    /// By class, up to the last that has any.
+    counts: Vec<u64>,
+}
+
+impl Histogram {
+    #[inline]
+    pub fn record(&mut self, duration: Millis) {
+        let class = class_of(duration.0.clamp(0, LONGEST_MS).unsigned_abs());
+        if self.counts.len() <= class {
+            self.counts.resize(class + 1, 0);
+        }
+        self.counts[class] += 1;
+    }
+
+    pub fn add(&mut self, other: &Histogram) {
+        self.counts.resize(self.counts.len().max(other.counts.len()), 0);
+        self.counts.iter_mut().zip(&other.counts).for_each(|(count, more)| *count += more);
+    }
+
+    /// How many were recorded.
+    pub fn count(&self) -> u64 {
+        self.counts.iter().sum()
+    }
+
+    /// The duration that so many percent of them did not pass; none when there are none.
+    pub fn percentile(&self, percent: u64) -> Option<Millis> {
+        let (rank, mut below) = ((self.count() * percent).div_ceil(100).max(1), 0);
+        let class = self.counts.iter().position(|count| {
+            below += count;
+            below >= rank
+        });
+        class.map(middle_of)
+    }
+
+    /// As the data file has it: for each class that has any, its number in a byte and its count in LEB128.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        for (class, mut count) in self.counts.iter().copied().enumerate().filter(|(_, count)| *count > 0) {
+            bytes.push(class as u8);
+            while count >= 0x80 {
+                bytes.push(count as u8 | 0x80);
+                count >>= 7;
+            }
+            bytes.push(count as u8);
+        }
+        bytes
+    }
+
+    /// None when [`Histogram::to_bytes`] has not written them.
+    pub fn from_bytes(mut bytes: &[u8]) -> Option<Histogram> {
+        let mut counts = Vec::new();
+        while let Some((class, rest)) = bytes.split_first() {
+            let class = Some(usize::from(*class)).filter(|class| (counts.len()..CLASSES).contains(class))?;
+            let count;
+            (count, bytes) = rest.split_at(rest.iter().take(6).position(|byte| *byte < 0x80)? + 1);
+            counts.resize(class, 0);
+            counts.push(count.iter().rev().fold(0, |count, byte| count << 7 | u64::from(byte & 0x7f)));
+        }
+        Some(Histogram { counts })
+    }
+}
+
+#[inline]
+const fn class_of(ms: u64) -> usize {
+    let shift = (ms | 1 << PRECISION).ilog2() - PRECISION;
+    ((shift << PRECISION) as u64 + (ms >> shift)) as usize
+}
+
+fn middle_of(class: usize) -> Millis {
+    let shift = (class >> PRECISION).saturating_sub(1);
+    let first = ((class - (shift << PRECISION)) as i64) << shift;
+    Millis(first + (1 << shift) / 2)
+}
+
+#[cfg(test)]
+mod histogram_tests {
+    use super::*;
+
+    fn of(durations: impl IntoIterator<Item = i64>) -> Histogram {
+        let mut histogram = Histogram::default();
+        durations.into_iter().for_each(|ms| histogram.record(Millis(ms)));
+        histogram
+    }
+
+    #[test]
+    fn a_duration_comes_back_within_a_sixteenth() {
+        for ms in (0..5_000).chain((12..32).flat_map(|bits| [(1 << bits) - 1, 1 << bits])).chain([LONGEST_MS]) {
+            let told = of([ms]).percentile(50).unwrap().0;
+            assert!((told - ms).abs() <= ms / 16, "{ms} became {told}");
+        }
+        assert_eq!(of([-5, i64::MAX]), of([0, LONGEST_MS]));
+    }
+
+    #[test]
+    fn percentiles_of_a_sum_are_those_of_all_its_durations() {
+        let mut sum = of([3; 94]);
+        sum.add(&of([12; 6]));
+        assert_eq!([50, 94, 95].map(|percent| sum.percentile(percent).unwrap().0), [3, 3, 12]);
+        assert_eq!(of([]).percentile(50), None);
+    }
+
+    #[test]
+    fn bytes_are_read_back_and_others_are_refused() {
+        let histogram = of((0..70_000).chain([LONGEST_MS]));
+        assert_eq!(Histogram::from_bytes(&histogram.to_bytes()), Some(histogram));
+        assert_eq!(of([2; 300]).to_bytes(), [2, 0xac, 0x02]);
+        for bad in [&[1][..], &[1, 0x80], &[255, 1], &[5, 1, 4, 1]] {
+            assert_eq!(Histogram::from_bytes(bad), None, "{bad:?}");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! Curves of a period, beside those of the one before.
+
+use crate::api::request::{HistoryPeriod, HistoryQuery};
+use crate::api::view::{Failure, FailureCode, HistoryPoint, HistoryView};
+use crate::query::core_access::read_core;
+use onceover_broker::{BrokerHandle, StoreError};
+use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, Period, Tally};
+use onceover_engine::time::Timestamp;
+
+/// Those of the own broker.
+///
+/// # Errors
+/// The file cannot be read, or the broker does not run.
+pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryView, Failure> {
+    let read = read_core(broker, move |core| {
+        let curve = core.history(query.queue.as_deref().unwrap_or(ALL_QUEUES), period(query.period))?;
+        Ok((core.queues_since(curve.from)?, curve, core.now))
+    });
+    let unread = |error: StoreError| Failure { code: FailureCode::Internal, message: error.to_string() };
+    let (queues, curve, now) = read.await?.map_err(unread)?;
+    let note = (queues.len() >= HISTORY_QUEUES_MAX).then(|| {
+        format!("{HISTORY_QUEUES_MAX} queues at a time have curves of their own. Others count in those of all.")
+    });
+    Ok(shown(&curve, now, queues.into_iter().collect(), note.into_iter().collect()))
+}
+
+pub fn period(asked: HistoryPeriod) -> Period {
+    match asked {
+        HistoryPeriod::Hour => Period::HOUR,
+        HistoryPeriod::Day => Period::DAY,
+        HistoryPeriod::Week => Period::WEEK,
+        HistoryPeriod::Month => Period::MONTH,
+    }
+}
+
+/// The view of a curve of any place.
+pub fn shown(curve: &Curve, now: Timestamp, queues: Vec<String>, notes: Vec<String>) -> HistoryView {
+    let steps = curve.period.steps as usize;
+    let [(before, total_before), (points, total)] = [0, steps].map(|first| {
+        let mut sum = Tally::default();
+        curve.tallies[first..first + steps].iter().for_each(|tally| sum.add(tally));
+        let points = (first..first + steps).map(|step| point(curve.moment(step), &curve.tallies[step]));
+        (points.collect(), point(curve.moment(first), &sum))
+    });
+    HistoryView { now: now.0, queues, step_ms: curve.period.step.0, points, total, before, total_before, notes }
+}
+
+fn point(at: Timestamp, tally: &Tally) -> HistoryPoint {
+    HistoryPoint {
+        at: at.0,
+        created: tally.created,
+        absorbed: tally.absorbed,
+        replaced: tally.replaced,
+        rejected: tally.rejected,
+        completed: tally.completed,
+        failed: tally.failed,
+        waited_median: tally.waited.percentile(50).map(|ms| ms.0),
+        waited_p95: tally.waited.percentile(95).map(|ms| ms.0),
+        ran_median: tally.ran.percentile(50).map(|ms| ms.0),
+        ran_p95: tally.ran.percentile(95).map(|ms| ms.0),
+        oldest_wait: Some(tally.oldest_wait.0).filter(|ms| *ms > 0),
+    }
+}

@@ -1,0 +1,4 @@
+//! The past: curves, and what hurt most.
+
+pub(crate) mod curves;
+pub(crate) mod hotspots;

@@ -1,0 +1,176 @@
+//! What the file keeps beside the engine's rows: the history of queues, and which alarms are muted.
+//!
+//! Each period has a ring of steps. So the table is bounded without anything being deleted by its age, and a clock that is ahead for
+//! a while costs only the steps that are written meanwhile.
+
+use onceover_engine::model::histogram::Histogram;
+use onceover_engine::model::history::{ALL_QUEUES, Counted, Curve, HISTORY_QUEUES_MAX, Period, Tally};
+use onceover_engine::time::{Millis, Timestamp};
+use rusqlite::{Connection, OptionalExtension, Result, Row, Transaction, TransactionBehavior, params};
+use std::collections::BTreeSet;
+
+const READ: &str = "SELECT * FROM history WHERE step_ms = ?1 AND slot = ?2 AND at_ms = ?3 AND queue = ?4";
+const WRITE: &str = "REPLACE INTO history VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)";
+const QUEUES: &str = "SELECT queue FROM history WHERE step_ms = ?1 AND slot = ?2 AND at_ms = ?3 AND queue != ''";
+const COUNT: &str = "SELECT count(*) FROM history WHERE step_ms = ?1 AND slot = ?2 AND queue != ''";
+const FREE_SLOT: &str = "DELETE FROM history WHERE step_ms = ?1 AND slot = ?2 AND at_ms != ?3";
+const TAKE_LATER: &str = "DELETE FROM history WHERE step_ms = ?1 AND at_ms > ?2 RETURNING *";
+
+/// A change of the records.
+#[derive(Clone, Copy, Debug)]
+pub enum Record<'a> {
+    /// These are added to the history.
+    Counted(&'a [Counted]),
+    /// The clock was set back to `now`: what is dated later goes back with it.
+    SetBack { now: Timestamp, by: Millis },
+    /// Alarms of this cause are not told any more, or again.
+    Muted { cause: &'a str, muted: bool },
+}
+
+/// In a transaction of its own.
+pub(crate) fn write(conn: &Connection, record: Record<'_>) -> Result<()> {
+    let all = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+    match record {
+        Record::Counted(counted) => {
+            counted.iter().try_for_each(|one| Period::ALL.into_iter().try_for_each(|period| add(conn, period, one)))?;
+        }
+        Record::SetBack { now, by } => {
+            Period::ALL.into_iter().try_for_each(|period| set_back(conn, period, now, by))?
+        }
+        Record::Muted { cause, muted } => {
+            let change = if muted {
+                "REPLACE INTO muted_alarms VALUES (?1)"
+            } else {
+                "DELETE FROM muted_alarms WHERE cause = ?1"
+            };
+            conn.execute(change, [cause])?;
+        }
+    }
+    all.commit()
+}
+
+/// Fills a curve with what is stored of a queue.
+pub(crate) fn read(conn: &Connection, queue: &str, curve: &mut Curve) -> Result<()> {
+    let all = conn.unchecked_transaction()?;
+    for step in 0..curve.tallies.len() {
+        curve.tallies[step] = stored(conn, curve.period, curve.moment(step), queue)?.unwrap_or_default();
+    }
+    all.commit()
+}
+
+/// The queues in which something happened at about this time.
+pub(crate) fn queues(conn: &Connection, from: Timestamp, to: Timestamp) -> Result<BTreeSet<String>> {
+    let (period, mut found) = (Period::MONTH, BTreeSet::new());
+    let mut select = conn.prepare_cached(QUEUES)?;
+    for at in (period.step_of(from).0..=to.0).step_by(period.step.0 as usize) {
+        for queue in select.query_map(place(period, Timestamp(at)), |row| row.get(0))? {
+            found.insert(queue?);
+        }
+    }
+    Ok(found)
+}
+
+pub(crate) fn muted_alarms(conn: &Connection) -> Result<Vec<String>> {
+    conn.prepare_cached("SELECT cause FROM muted_alarms")?.query_map([], |row| row.get(0))?.collect()
+}
+
+/// Length, slot and beginning of the step that a moment lies in.
+fn place(period: Period, at: Timestamp) -> [i64; 3] {
+    [period.step.0, at.0.div_euclid(period.step.0).rem_euclid(period.kept()), period.step_of(at).0]
+}
+
+fn stored(conn: &Connection, period: Period, at: Timestamp, queue: &str) -> Result<Option<Tally>> {
+    let [step, slot, at] = place(period, at);
+    conn.prepare_cached(READ)?.query_row((step, slot, at, queue), |row| Ok(tally(row))).optional()
+}
+
+fn add(conn: &Connection, period: Period, more: &Counted) -> Result<()> {
+    let ([step, slot, at], queue) = (place(period, more.at), &*more.queue);
+    let before = stored(conn, period, more.at, queue)?;
+    if before.is_none() {
+        conn.prepare_cached(FREE_SLOT)?.execute([step, slot, at])?;
+        let queues: i64 = conn.prepare_cached(COUNT)?.query_row([step, slot], |row| row.get(0))?;
+        if queues >= HISTORY_QUEUES_MAX as i64 && queue != ALL_QUEUES {
+            return Ok(());
+        }
+    }
+    let mut sum = before.unwrap_or_default();
+    sum.add(&more.tally);
+    let [created, absorbed, replaced, rejected, completed, failed] =
+        [sum.created, sum.absorbed, sum.replaced, sum.rejected, sum.completed, sum.failed].map(u64::cast_signed);
+    let (oldest, waited, ran) = (sum.oldest_wait.0, sum.waited.to_bytes(), sum.ran.to_bytes());
+    let row =
+        params![step, slot, queue, at, created, absorbed, replaced, rejected, completed, failed, oldest, waited, ran];
+    conn.prepare_cached(WRITE)?.execute(row).map(drop)
+}
+
+fn set_back(conn: &Connection, period: Period, now: Timestamp, by: Millis) -> Result<()> {
+    let earlier = |row: &Row<'_>| {
+        let at = Timestamp(row.get::<_, i64>("at_ms")? - by.0).min(now);
+        Ok(Counted { at, queue: row.get("queue")?, tally: tally(row) })
+    };
+    let mut later: Vec<Counted> =
+        conn.prepare(TAKE_LATER)?.query_map([period.step.0, now.0], earlier)?.collect::<Result<_>>()?;
+    later.sort_by_key(|one| one.at);
+    later.iter().try_for_each(|one| add(conn, period, one))
+}
+
+/// A cell that somebody has spoiled counts as nothing: no curve is worth an error.
+fn tally(row: &Row<'_>) -> Tally {
+    let count = |name| row.get::<_, i64>(name).unwrap_or_default().max(0).unsigned_abs();
+    let durations = |name| Histogram::from_bytes(row.get_ref(name).ok()?.as_blob().ok()?);
+    Tally {
+        created: count("created"),
+        absorbed: count("absorbed"),
+        replaced: count("replaced"),
+        rejected: count("rejected"),
+        completed: count("completed"),
+        failed: count("failed"),
+        oldest_wait: Millis(count("oldest_wait_ms").cast_signed()),
+        waited: durations("waited").unwrap_or_default(),
+        ran: durations("ran").unwrap_or_default(),
+    }
+}
+
+#[cfg(test)]
+mod records_tests {
+    use super::*;
+    use crate::samples::Folder;
+    use crate::{SqliteStore, Storage};
+
+    const MINUTE: i64 = 60_000;
+
+    fn count(store: &mut SqliteStore, minute: i64, queue: &str) {
+        let tally = Tally { created: 1, ..Tally::default() };
+        store
+            .record(Record::Counted(&[Counted { at: Timestamp(minute * MINUTE), queue: queue.into(), tally }]))
+            .unwrap();
+    }
+
+    fn created(store: &SqliteStore, period: Period, minute: i64, queue: &str) -> u64 {
+        let mut curve = Curve::new(period, Timestamp(minute * MINUTE));
+        store.read_history(queue, &mut curve).unwrap();
+        curve.tallies.iter().map(|tally| tally.created).sum()
+    }
+
+    #[test]
+    fn new_steps_take_the_place_of_old_ones_and_longer_steps_keep_their_sum() {
+        let folder = Folder::new();
+        let mut store = SqliteStore::open(&folder.file()).unwrap();
+        count(&mut store, 0, "gone");
+        (0..300).for_each(|minute| count(&mut store, minute, "q"));
+        assert_eq!(Period::ALL.map(|period| created(&store, period, 299, "q")), [120, 300, 300, 300]);
+        let minutes = "SELECT count(*) FROM history WHERE step_ms = 60000";
+        assert_eq!(store.conn.query_row(minutes, [], |row| row.get(0)), Ok(120));
+    }
+
+    #[test]
+    fn queues_beyond_the_bound_have_no_row_but_all_together_have() {
+        let folder = Folder::new();
+        let mut store = SqliteStore::open(&folder.file()).unwrap();
+        (0..HISTORY_QUEUES_MAX).for_each(|queue| count(&mut store, 0, &queue.to_string()));
+        let later = ["0", "late", ALL_QUEUES];
+        later.iter().for_each(|queue| count(&mut store, 0, queue));
+        assert_eq!(later.map(|queue| created(&store, Period::HOUR, 0, queue)), [2, 0, 1]);
+    }
+}

@@ -1,0 +1,24 @@
+//! Tells the desktop of an alarm, which shows it also while the window is closed.
+
+/// Returns at once: a desktop may take its time, or have nobody who shows notifications.
+pub fn show(title: &str, text: &str) {
+    tracing::warn!("{title}. {text}");
+    let (title, text) = (title.to_owned(), text.to_owned());
+    std::thread::spawn(move || {
+        if let Err(error) = notify(&title, &text) {
+            tracing::info!("the desktop shows no notification: {error}");
+        }
+    });
+}
+
+#[cfg(not(target_os = "macos"))]
+fn notify(title: &str, text: &str) -> Result<(), notify_rust::error::Error> {
+    notify_rust::Notification::new().appname("Onceover").icon("onceover").summary(title).body(text).show().map(drop)
+}
+
+/// By a script, which needs neither a bundle around the program nor Apple's headers to compile it.
+#[cfg(target_os = "macos")]
+fn notify(title: &str, text: &str) -> std::io::Result<()> {
+    let script = "on run told\ndisplay notification (item 2 of told) with title (item 1 of told)\nend run";
+    std::process::Command::new("osascript").args(["-e", script, title, text]).status().map(drop)
+}

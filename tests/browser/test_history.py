@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""The past of a broker whose clock the test sets: curves, what hurt, a job's life, flows, alarms."""
+import collections
+import contextlib
+import math
+import os
+import random
+import sqlite3
+import sys
+import tempfile
+import time
+
+from playwright.sync_api import expect, sync_playwright
+
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path[:0] = [TESTS, os.path.join(TESTS, "http")]
+from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.clock import Clock  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+from test_webhooks import Receiver  # noqa: E402
+
+checks = Checks("history")
+PERIODS = ["hour", "day", "week", "month"]
+COUNTS = ["created", "absorbed", "replaced", "rejected", "completed", "failed"]
+KINDS = {"existing": "absorbed"}
+DAY_S = 86_400
+
+
+class World:
+    """A broker with a client, at so many seconds from now."""
+
+    def __init__(self, clock, browser, ahead=0):
+        self.clock, self.browser, self.ahead, self.broker = clock, browser, ahead, clock.broker(ahead)
+
+    def __enter__(self):
+        self.call = self.broker.start().connect().call
+        return self
+
+    def __exit__(self, *_):
+        for context in self.browser.contexts:
+            context.close()
+        self.broker.remove()
+
+    def restart(self, end):
+        end()
+        self.call = self.broker.start().connect().call
+
+    def jump(self, seconds):
+        self.ahead += seconds
+        self.clock.set(self.ahead)
+        until("the broker has the new time", lambda: abs(self.call("Ping")["data"]["time"] / 1000 - time.time() - self.ahead) < 5)
+
+    def add(self, queue="q", **options):
+        return self.call("PUSH", **{"queue": queue, "name": "send", "data": {}, "maxAttempts": 1, **options}).get("id")
+
+    def work(self, queue="q", error=None, seconds=0, owner="w"):
+        """Runs the next job, and returns its record."""
+        taken = self.call("PULL", queue=queue, owner=owner, lockTtl=3_600_000)
+        self.jump(seconds)
+        same(self.call("FAIL" if error else "ACK", id=taken["job"]["id"], token=taken["token"], error=error)["ok"], True)
+        return self.call("GetJob", id=taken["job"]["id"])["job"]
+
+    def history(self, period, queue=None):
+        return self.broker.rpc({"type": "history", "period": period, "queue": queue})
+
+    def page(self, route):
+        stage = Stage(self.browser, self.broker, (1280, 800), "dark")
+        stage.go(route)
+        return stage
+
+    def stored(self, question):
+        with contextlib.closing(sqlite3.connect(os.path.join(self.broker.data, "onceover.db"))) as file:
+            return file.execute(question).fetchall()
+
+
+def compare(point, step, adds, jobs):
+    """A point says what the records of its time say."""
+    adds = [add["decision"].split(".")[0] for add in adds if 0 <= add["at"] - point["at"] < step]
+    jobs = [job for job in jobs if 0 <= job["timeline"][-1]["timestamp"] - point["at"] < step]
+    counted = collections.Counter([KINDS.get(add, add) for add in adds] + [job["state"] for job in jobs])
+    same([point[name] for name in COUNTS], [counted[name] for name in COUNTS])
+    times = {"waited": [job["startedAt"] - job["runAt"] for job in jobs], "ran": [job["timeline"][-1]["timestamp"] - job["startedAt"] for job in jobs]}
+    for name, all_ in times.items():
+        for suffix, percent in (("Median", 50), ("P95", 95)):
+            exact = sorted(all_)[math.ceil(len(all_) * percent / 100) - 1] if all_ else None
+            assert point[name + suffix] == exact or abs(point[name + suffix] - exact) <= exact / 16, (name, point, exact)
+
+
+@checks
+def curves_equal_counts(clock, browser):
+    """each point of each curve equals a count of the same adds and jobs, over restarts, a clock that jumps, and midnight in Nepal"""
+    dice, jobs = random.Random(1), []
+    # Midnight is at 18:15 UTC there.
+    world = World(clock, browser, ahead=(17 * 3600 + 45 * 60 - int(time.time())) % DAY_S)
+    world.broker.env["TZ"] = "Asia/Kathmandu"
+    with world:
+        for round_ in range(24):
+            queue = dice.choice("ab")
+            for _ in range(dice.randrange(1, 9)):
+                world.add(queue, uniqueKey=f"key-{dice.randrange(4)}", dedup={"replace": dice.random() < 0.3})
+            world.add(queue, priority="high")
+            jobs.append(world.work(queue, error=dice.choice([None, None, "no"]), seconds=dice.randrange(20, 400)))
+            if round_ % 10 == 9:
+                world.restart(world.broker.stop)
+        adds = world.call("ListAdds", limit=1_000)["data"]["adds"]
+        for period in PERIODS:
+            for queue in (None, "a", "b"):
+                view = world.history(period, queue)
+                its = [[row for row in rows if queue in (None, row["queue"])] for rows in (adds, jobs)]
+                for point in view["before"] + view["points"]:
+                    compare(point, view["stepMs"], *its)
+                compare(view["total"], view["stepMs"] * len(view["points"]), *its)
+                same(view["queues"], ["a", "b"])
+        assert all(world.history("day")["total"][name] for name in COUNTS), "a kind did not come up"
+
+
+@checks
+def clock_put_right(clock, browser):
+    """what was counted while the clock was three days ahead is of today afterwards, and outlives a kill; so does the longest wait"""
+    with World(clock, browser, ahead=3 * DAY_S) as world:
+        due = world.call("GetJob", id=world.add())["job"]["runAt"]
+        world.jump(600)
+        view = world.history("hour")
+        assert 595_000 <= view["total"]["oldestWait"] <= view["now"] - due, view["total"]
+        world.add()
+        world.jump(-3 * DAY_S)
+        world.add()
+        same([world.history(period)["total"]["created"] for period in PERIODS], [3] * 4)
+        world.jump(120)
+        until("it is written", lambda: world.stored("SELECT sum(created) FROM history WHERE queue = ''") == [(12,)])
+        world.restart(world.broker.kill)
+        same([world.history(period)["total"]["created"] for period in PERIODS], [3] * 4)
+
+
+@checks
+def drag_and_hotspots(clock, browser):
+    """a drag over a curve leads to the adds and jobs of that time; errors, names and keys lead to their rows"""
+    with World(clock, browser) as world:
+        for error in ('no user 17, "sorry"', 'no user 4711, "sorry"', "disk full\nat write"):
+            world.add(name="mail")
+            world.work(error=error)
+        world.jump(11 * 3600)
+        for _ in range(5):
+            world.add(name="report", uniqueKey="daily")
+        world.work(seconds=900)
+        stage = world.page("history?period=day")
+        expect(stage.at("history.created")).to_have_text("4")
+        contains(stage.at("history.slow").inner_text(), "report")
+        contains(stage.at("history.key").inner_text(), "daily", "4 adds")
+        contains(stage.at("history.error").inner_text(), "no user", "2 jobs", "mail")
+        stage.at("history.error").get_by_role("button").click()
+        expect(stage.page.get_by_test_id("jobs.row")).to_have_count(2)
+        stage.page.go_back()
+        plot = stage.at("history.plot")
+        width = plot.bounding_box()["width"]
+        plot.drag_to(plot, source_position={"x": width * 0.7, "y": 9}, target_position={"x": width * 0.3, "y": 9})
+        expect(stage.page.get_by_test_id("history.key")).to_have_count(0)
+        stage.click("history.show.ended")
+        expect(stage.page.get_by_test_id("jobs.row")).to_have_count(3)
+        stage.page.go_back()
+        plot.focus()
+        stage.press("End", *["Shift+ArrowLeft"] * 5)
+        stage.click("history.showAdds")
+        expect(stage.at("adds.row")).to_contain_text("daily")
+        expect(stage.at("adds.table")).not_to_contain_text("mail")
+
+
+@checks
+def life(clock, browser):
+    """a job's life has each wait, attempt and pause with its reason and worker, also after a restart"""
+    with World(clock, browser) as world:
+        id_ = world.add(delay=60_000, maxAttempts=3, backoff={"type": "fixed", "delay": 600_000})
+        world.jump(100)
+        world.work(error="no route", seconds=20, owner="first")
+        world.jump(900)
+        world.work(seconds=30, owner="second")
+        world.restart(world.broker.stop)
+        pieces = ["Was delayed", "Waited for a worker", "Ran and failed: no route on first", "Paused before attempt 2", "Waited for a worker", "Ran and completed on second"]
+        expect(world.page(f"jobs?open={id_}").page.get_by_test_id("jobs.life")).to_contain_text(pieces)
+        spans = world.broker.rpc({"type": "job", "id": id_})["life"]
+        same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])
+
+
+@checks
+def flow(clock, browser):
+    """from any of 1,000 children the tree says in a few rows why its root does not run"""
+    def job(id_, parent, children):
+        above = {"__parentId": parent, "__parentQueue": "q"} if parent else {}
+        below = {"childrenIds": children, "dependsOn": children} if children else {}
+        data = {**above, **({"__childrenIds": children} if children else {})}
+        return {"id": id_, "queue": "q", "input": {"name": id_.split("-")[0], "data": data, "maxAttempts": 1, "parentId": parent, **below}}
+
+    with World(clock, browser) as world:
+        pages = [f"page-{number}" for number in range(1_000)]
+        jobs = [*(job(page, "book", []) for page in pages), job("book", "shelf", pages), job("shelf", None, ["book"])]
+        same(world.call("PUSHF", jobs=jobs).get("error"), None)
+        failed = [world.work(error="no ink" if number == 20 else None) for number in range(21)][-1]["id"]
+        stage = world.page("jobs?open=page-777&tab=Flow")
+        whys = ["Waits for 1 of 1 job. It will not run until the failed page is retried.", "Waits for 980 of 1,000 jobs.", "no ink"]
+        expect(stage.page.get_by_test_id("jobs.flow.why")).to_contain_text(whys)
+        rows = stage.page.get_by_test_id("jobs.flow.job")
+        ids = [row.get_attribute("data-id") for row in rows.all()]
+        same((ids[:3], ids[8:]), (["shelf", "book", failed], ["page-777"]))
+        expect(stage.at("jobs.flow.more")).to_have_text("More: 973 waiting, 20 completed")
+        stage.click("jobs.flow.more")
+        expect(rows).to_have_count(109)
+
+
+@checks
+def alarms(clock, browser):
+    """webhooks and the page hear of each cause once, for all its queues; a press mutes it for good"""
+    with World(clock, browser) as world, contextlib.closing(Receiver()) as receiver:
+        def told():
+            return {body["cause"]: body["queues"] for body in receiver.bodies()}
+
+        world.call("AddWebhook", url=receiver.url(), events=["alarm.raised"])
+        world.call("PUSHF", jobs=[{"id": queue, "queue": queue, "input": {"name": "n", "data": {}}} for queue in "ab"])
+        for _ in range(60):
+            world.add("search", uniqueKey="box", delay=3_600_000, dedup={"replace": True})
+        until("the key that never runs is told", lambda: "stuck_keys" in told())
+        world.jump(125)
+        for _ in range(5):
+            world.add()
+            world.work(error="no")
+        until("all are told", lambda: len(told()) == 3)
+        same(told(), {"stuck_keys": ["search"], "no_worker": ["a", "b"], "failures_rise": ["q"]})
+        stage = world.page("adds")
+        stage.click("header.alarms")
+        stage.at("alarm", cause="no_worker").get_by_test_id("alarm.mute").click()
+        expect(stage.at("alarm", cause="no_worker")).to_have_count(0)
+        stage.at("alarm", cause="failures_rise").get_by_test_id("alarm.show").click()
+        expect(stage.page.get_by_test_id("jobs.row")).to_have_count(5)
+        same(len(receiver.calls), 3)
+        world.restart(world.broker.kill)
+        until("it is still muted", lambda: [one["cause"] for one in world.broker.rpc({"type": "overview"})["alarms"] if one["muted"]] == ["no_worker"])
+
+
+def main():
+    expect.set_options(timeout=PATIENCE_S * 1000)
+    with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
+        return checks.run(Clock(folder), playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
