@@ -76,8 +76,9 @@ def newest_wins(play):
     play.press("g", "p")
     expect(play.at("lane").first).to_be_visible()
     play.tab_to("playground.scenario")
-    while play.at("scenario").input_value() != "latest-settings-win":
-        play.press("ArrowDown")
+    play.press("Home", "ArrowDown", "ArrowDown", "ArrowDown")
+    expect(play.at("scenario")).to_have_value("latest-settings-win")
+    expect(play.at("text")).to_contain_text("Settings are saved")
     expect(play.at("lane")).to_have_count(3)
     play.tab_to("playground.run")
     play.press("Enter")

@@ -1,6 +1,7 @@
 <!-- @component The bar above the lanes: which scenario, its clock, and how it is shown. -->
 <script lang="ts">
   import Icon from '../components/Icon.svelte';
+  import { route } from '../lib/route.svelte';
   import { play, present, presentation } from './play.svelte';
 
   interface Props {
@@ -20,11 +21,12 @@
 </script>
 
 <div class="bar">
+  <!-- What was chosen, not what has been loaded so far: that would jump back under the arrow keys. -->
   <select
     class="scenario"
     aria-label="Scenario"
     data-testid="playground.scenario"
-    value={id ?? ''}
+    value={route.place.params.s ?? id ?? ''}
     onchange={(event) => onscenario(event.currentTarget.value)}
   >
     {#if id !== undefined && !isShipped}<option value={id}>{play.run?.scenario.title}</option>{/if}

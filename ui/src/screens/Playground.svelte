@@ -45,7 +45,7 @@
     const wanted = route.place.params.s;
     if (!run || play.scenarios.length === 0 || wanted === opened) return;
     const scenario = play.scenarios.find((one) => one.id === wanted);
-    if (!scenario || wanted === run.scenario.id) tell(run.scenario.id);
+    if (!scenario || (opened === null && wanted === run.scenario.id)) tell(run.scenario.id);
     else {
       opened = scenario.id;
       void play.act({ do: 'load', scenario });
