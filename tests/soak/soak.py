@@ -19,7 +19,6 @@ import urllib.request
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker, free_port  # noqa: E402
 from kit.checks import PATIENCE_S  # noqa: E402
-from kit.wire import Gone  # noqa: E402
 
 # So many adds are kept in the window's log, and so many ids of removed jobs.
 KEPT = 50_000
@@ -136,7 +135,7 @@ class Soak:
     def guarded(self, part, seed):
         try:
             part(seed)
-        except (Gone, OSError, AssertionError, KeyError) as error:
+        except Exception as error:  # the others would wait for this part for ever
             self.troubles.append(f"{part.__name__}: {type(error).__name__}: {error}")
 
     def start(self):
