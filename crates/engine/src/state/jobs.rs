@@ -6,6 +6,7 @@ use crate::collections::slab::Slab;
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::Job;
 use rustc_hash::FxBuildHasher;
+use std::cell::Cell;
 use std::hash::BuildHasher;
 
 /// All jobs the engine knows, live and finished. An id names at most one of them.
@@ -15,6 +16,8 @@ pub(crate) struct Jobs {
     by_key: Index,
     by_id: Index,
     keyed: SeededHasher,
+    /// The slot that was found last: a command asks for one job a dozen times in a row. It may hold another job by now.
+    last: Cell<u32>,
 }
 
 /// Generations are ours, so they need no seed.
@@ -25,7 +28,7 @@ fn hash_of(key: Generation) -> u64 {
 impl Jobs {
     pub(crate) fn new(keyed: &SeededHasher) -> Jobs {
         let (by_key, by_id) = (Index::default(), Index::default());
-        Jobs { slab: Slab::default(), by_key, by_id, keyed: keyed.clone() }
+        Jobs { slab: Slab::default(), by_key, by_id, keyed: keyed.clone(), last: Cell::new(0) }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -35,42 +38,53 @@ impl Jobs {
     /// Takes a job in. Its generation is new and its id free: the caller has seen to that.
     pub(crate) fn insert(&mut self, job: Job) {
         let (key_hash, id_hash) = (hash_of(job.key), self.keyed.hash_one(&job.id));
-        let Jobs { slab, by_key, by_id, keyed } = self;
+        let Jobs { slab, by_key, by_id, keyed, .. } = self;
         let has_it = |slot| at(slab, slot).id == job.id;
         assert!(by_id.find(id_hash, has_it).is_none(), "an id names at most one job: {}", job.id);
         let slot = slab.insert(job);
+        self.last.set(slot);
         by_key.insert(key_hash, slot, |slot| hash_of(at(slab, slot).key));
         by_id.insert(id_hash, slot, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
     /// Makes room in the indexes for so many more.
     pub(crate) fn reserve(&mut self, more: usize) {
-        let Jobs { slab, by_key, by_id, keyed } = self;
+        let Jobs { slab, by_key, by_id, keyed, .. } = self;
         by_key.reserve(more, |slot| hash_of(at(slab, slot).key));
         by_id.reserve(more, |slot| keyed.hash_one(&at(slab, slot).id));
     }
 
     pub(crate) fn remove(&mut self, key: Generation) -> Option<Job> {
-        let Jobs { slab, by_key, by_id, keyed } = self;
+        let Jobs { slab, by_key, by_id, keyed, .. } = self;
         let slot = by_key.remove(hash_of(key), |slot| at(slab, slot).key == key)?;
         let by_its_id = by_id.remove(keyed.hash_one(&at(slab, slot).id), |other| other == slot);
         by_its_id.expect("every job is found by its id");
         slab.remove(slot)
     }
 
+    #[inline]
     pub(crate) fn get(&self, key: Generation) -> Option<&Job> {
-        let slot = self.by_key.find(hash_of(key), |slot| at(&self.slab, slot).key == key)?;
-        self.slab.get(slot)
+        self.slab.get(self.last.get()).filter(|job| job.key == key).or_else(|| self.find(key))
     }
 
     pub(crate) fn get_mut(&mut self, key: Generation) -> Option<&mut Job> {
-        let slot = self.by_key.find(hash_of(key), |slot| at(&self.slab, slot).key == key)?;
-        self.slab.get_mut(slot)
+        self.get(key)?;
+        self.slab.get_mut(self.last.get())
+    }
+
+    #[inline(never)]
+    fn find(&self, key: Generation) -> Option<&Job> {
+        self.found(self.by_key.find(hash_of(key), |slot| at(&self.slab, slot).key == key)?)
+    }
+
+    fn found(&self, slot: u32) -> Option<&Job> {
+        self.last.set(slot);
+        self.slab.get(slot)
     }
 
     pub(crate) fn by_id(&self, id: &JobId) -> Option<&Job> {
         let slot = self.by_id.find(self.keyed.hash_one(id), |slot| at(&self.slab, slot).id == *id)?;
-        self.slab.get(slot)
+        self.found(slot)
     }
 
     pub(crate) fn key_of(&self, id: &JobId) -> Option<Generation> {

@@ -12,6 +12,7 @@ use crate::model::limits::{FREED_KEYS_MAX, RELEASED_KEYS_MAX};
 use crate::time::Timestamp;
 use hashbrown::{Equivalent, HashMap};
 use rustc_hash::FxBuildHasher;
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, Hash, Hasher};
 
@@ -53,6 +54,8 @@ pub(crate) struct Keys {
     slab: Slab<KeyEntry>,
     by_entry: Index,
     by_text: Index,
+    /// The slot that was last found by its text: an add then asks for it by its number. It may hold another key by now.
+    last: Cell<u32>,
     keyed: SeededHasher,
     /// In order of registration.
     order: RankedSet<EntryId>,
@@ -125,6 +128,7 @@ impl Keys {
             slab: Slab::default(),
             by_entry: Index::default(),
             by_text: Index::default(),
+            last: Cell::new(0),
             keyed: keyed.clone(),
             order: RankedSet::default(),
             ends: RankedSet::default(),
@@ -151,6 +155,9 @@ impl Keys {
     }
 
     fn slot(&self, entry: EntryId) -> Option<u32> {
+        if self.slab.get(self.last.get()).is_some_and(|key| key.entry == entry) {
+            return Some(self.last.get());
+        }
         self.by_entry.find(hash_of(entry), |slot| at(&self.slab, slot).entry == entry)
     }
 
@@ -169,6 +176,7 @@ impl Keys {
             entry.queue == queue && *entry.key == *key
         };
         let slot = self.by_text.find(self.keyed.hash_one(ScopedRef { queue, key }), is_it)?;
+        self.last.set(slot);
         self.slab.get(slot)
     }
 

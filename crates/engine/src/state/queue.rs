@@ -15,6 +15,7 @@ use crate::state::limiter::{Availability, Meter};
 use crate::state::parked::ParkedPulls;
 use crate::state::ready::Ready;
 use crate::time::Timestamp;
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 
@@ -254,6 +255,8 @@ pub(crate) fn ended_at(job: &Job) -> Timestamp {
 pub(crate) struct Queues {
     by_id: BTreeMap<QueueId, Queue>,
     by_name: HashMap<Arc<str>, QueueId, SeededHasher>,
+    /// The one that was last found by its name, which spares most commands the hash. It may be gone.
+    last: Cell<QueueId>,
     next: u32,
     /// The last place given out.
     last_place: u64,
@@ -273,6 +276,7 @@ impl Queues {
         Queues {
             by_id: BTreeMap::new(),
             by_name: HashMap::with_hasher(keyed.clone()),
+            last: Cell::new(QueueId(0)),
             next: 0,
             last_place: 0,
             queue_changes: QueueChanges::default(),
@@ -340,7 +344,10 @@ impl Queues {
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<&Queue> {
-        self.by_name.get(name).map(|id| self.get(*id))
+        self.by_id.get(&self.last.get()).filter(|queue| *queue.name == *name).or_else(|| {
+            self.last.set(*self.by_name.get(name)?);
+            Some(self.get(self.last.get()))
+        })
     }
 
     pub(crate) fn get(&self, id: QueueId) -> &Queue {
