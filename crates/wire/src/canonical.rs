@@ -156,7 +156,10 @@ impl Canonical {
 
     fn text(&mut self, text: &str) {
         self.json.push('"');
-        for character in text.chars() {
+        let escaped = text.bytes().position(|byte| matches!(byte, ..b' ' | b'"' | b'\\'));
+        let (plain, rest) = text.split_at(escaped.unwrap_or(text.len()));
+        self.json.push_str(plain);
+        for character in rest.chars() {
             match character {
                 '"' => self.json.push_str("\\\""),
                 '\\' => self.json.push_str("\\\\"),

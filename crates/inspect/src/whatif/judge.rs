@@ -23,8 +23,6 @@ pub struct Judgement {
     pub groups: Vec<Group>,
     /// Adds whose data would have been lost, or would have replaced other data.
     pub other_data: u64,
-    /// The shortest time between two adds with one key; none when no key came twice.
-    pub nearest: Option<Millis>,
     /// Adds without a job, and how long that is taken to have lasted.
     pub guessed: Guessed,
 }
@@ -54,11 +52,17 @@ impl Judgement {
         let rule = rule.unwrap_or_else(|| proposed(copied.queue(), &parts));
         let (judged, guessed) = judged(&copied.adds, &rule);
         let told = foretell(&rule, copied.window, &judged);
-        let nearest = nearest(&judged);
         let keys = judged.into_iter().map(|add| add.key).collect();
         let groups = grouped(&told, &parts);
         let other_data = groups.iter().map(|group| group.other_data).sum();
-        Judgement { copied, parts, rule, keys, told, groups, other_data, nearest, guessed }
+        Judgement { copied, parts, rule, keys, told, groups, other_data, guessed }
+    }
+
+    /// The shortest time between two adds with one key; none when no key came twice.
+    pub fn nearest(&self) -> Option<Millis> {
+        let mut last: HashMap<&str, Timestamp> = HashMap::with_capacity(self.groups.len());
+        let keyed = self.keys.iter().zip(&self.copied.adds).filter_map(|(key, add)| Some((key.as_deref()?, add.at)));
+        keyed.filter_map(|(key, at)| last.insert(key, at).map(|before| at.since(before))).min()
     }
 
     /// How many adds would have been absorbed.
@@ -106,12 +110,6 @@ fn median(times: impl Iterator<Item = Millis>) -> Option<Millis> {
     let mut times: Vec<Millis> = times.collect();
     let middle = times.len() / 2;
     (!times.is_empty()).then(|| *times.select_nth_unstable(middle).1)
-}
-
-fn nearest(adds: &[Judged]) -> Option<Millis> {
-    let mut last: HashMap<&str, Timestamp> = HashMap::new();
-    let keyed = adds.iter().filter_map(|add| Some((add.key.as_deref()?, add.at)));
-    keyed.filter_map(|(key, at)| last.insert(key, at).map(|before| at.since(before))).min()
 }
 
 fn grouped(told: &[Told], parts: &Parts) -> Vec<Group> {

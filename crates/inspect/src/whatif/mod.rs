@@ -18,7 +18,8 @@ use crate::query::limits::PAGE_ROWS_MAX;
 use crate::text::rule::sentence;
 use judge::{Judgement, proposed_parts};
 use onceover_broker::BrokerHandle;
-use read::Copied;
+use onceover_broker::observe::add_log::AddSource;
+use read::{Added, Copied};
 use std::collections::BTreeMap;
 
 /// Programs that are named.
@@ -97,10 +98,16 @@ fn shown(judged: &Judgement, queues: Vec<WhatIfQueue>, query: &WhatIfQuery) -> W
 /// Names of the programs whose adds were judged, those with the most first.
 fn programs(copied: &Copied) -> Vec<String> {
     let mut adds: BTreeMap<String, usize> = BTreeMap::new();
-    for add in copied.adds.iter().filter(|add| !add.has_own) {
-        let label = crate::adds::row::client(&add.source);
+    let alike = |one: &Added, next: &Added| match (&one.source, &next.source) {
+        (AddSource::Client(first), AddSource::Client(second)) => {
+            first.conn == second.conn && one.has_own == next.has_own
+        }
+        _ => false,
+    };
+    for run in copied.adds.chunk_by(alike).filter(|run| !run[0].has_own) {
+        let label = crate::adds::row::client(&run[0].source);
         let name = label.rsplit_once(" #").map_or(&*label, |(name, _)| name);
-        *adds.entry(name.to_owned()).or_default() += 1;
+        *adds.entry(name.to_owned()).or_default() += run.len();
     }
     let mut programs: Vec<_> = adds.into_iter().collect();
     programs.sort_by_key(|(_, adds)| std::cmp::Reverse(*adds));

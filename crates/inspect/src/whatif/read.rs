@@ -15,7 +15,7 @@ use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::key::{DecisionCode, DedupWindow, Outcome};
 use onceover_engine::time::Timestamp;
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Bytes of data that are compared, newest adds first, so that an answer takes a tenth of a second at most.
@@ -129,7 +129,7 @@ struct Adds {
 
 #[derive(Default)]
 struct Counted {
-    queues: HashMap<Arc<str>, Adds>,
+    queues: BTreeMap<Arc<str>, Adds>,
     below: Option<u64>,
 }
 

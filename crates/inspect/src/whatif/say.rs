@@ -23,7 +23,7 @@ pub fn answer(judged: &Judgement, spoiled_by: &[String]) -> String {
         let jobs = plural(jobs, "job");
         return format!("{absorbed} of the last {all} adds would have been absorbed: {jobs}{than}.");
     }
-    let cause = match (judged.nearest, judged.rule.ttl) {
+    let cause = match (judged.nearest(), judged.rule.ttl) {
         _ if !spoiled_by.is_empty() => another(spoiled_by),
         (None, _) => format!("no two of the last {} adds are the same this way.", count(adds)),
         (Some(_), None) => "each job had ended before its repeat came. Choose a time.".to_owned(),

@@ -417,9 +417,10 @@ impl<'a> Map<'a> {
 
     /// The pairs in order, keys as text. A key may occur more than once; the last pair counts.
     pub fn iter(self) -> impl Iterator<Item = (Cow<'a, [u8]>, Raw<'a>)> {
-        self.spans().map(|(key, value)| {
-            let token = Reader::new(key.0).token().ok().and_then(key_text);
-            (token.expect("keys of a walked map have a text form"), value)
+        let mut reader = Reader::new(self.body);
+        (0..self.count).map(move |_| {
+            let key = reader.short_text().map(Cow::Borrowed).or_else(|| key_text(reader.token().ok()?));
+            (key.expect("keys of a walked map have a text form"), walked(&mut reader))
         })
     }
 
