@@ -6,7 +6,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find ui/src ui/public ui/index.html ui/package.json ui/package-lock.json ui/vite.config.ts -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-instructions bench-lists bench-hostile bench-window screenshots build package check-elsewhere
+.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package check-elsewhere
 
 help: ## lists the tasks
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -56,6 +56,15 @@ endif
 bench-bunqueue: setup-test ui/dist/index.html ## the same beside bunqueue from npm, in turns, with the ratios and their goals
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@$(BENCH) $(ARGS) --names onceover,bunqueue --against "$(BUNQUEUE)" --markdown $(TARGET)/speed.md
+
+bench-rivals: setup-test ui/dist/index.html ## beside BullMQ, NATS JetStream and bunqueue, each with its official client; ARGS="--rounds 5"
+	@scripts/setup rivals
+	cargo build --quiet --release --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/rivals/measure.py $(ARGS)
+
+bench-history: setup-test ui/dist/index.html ## how large the history of 50 busy queues gets, and how soon it opens
+	cargo build --quiet --release --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/history.py
 
 bench-instructions: setup-test ## what an operation of the optimised program costs in instructions; ARGS=--renew
 	cargo build --quiet --profile profiling --package onceover-bench --bin onceover-turns

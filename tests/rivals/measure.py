@@ -1,0 +1,103 @@
+#!/usr/bin/env python3
+"""Onceover beside its rivals, each driven by its official JavaScript client: `measure.py [--rounds N] [--jobs N] [WORD...]`.
+
+Every round of every row has a fresh server, and the rows take turns. With words, only rows that have one in their name are measured.
+"""
+import argparse
+import contextlib
+import json
+import os
+import re
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+TESTS = os.path.dirname(HERE)
+sys.path.insert(0, TESTS)
+from kit.broker import NAMES, free_port, program  # noqa: E402
+from kit.checks import until  # noqa: E402
+
+SDK = os.path.join(TESTS, "sdk", "npm", "node_modules")
+BUN = os.path.join(SDK, ".bin", "bun")
+# Each runs in an empty folder.
+ONCEOVER = [os.path.abspath(program()), "--no-ui"]
+BUNQUEUE = [BUN, os.path.join(SDK, "bunqueue", "dist", "cli", "index.js"), "start"]
+REDIS = ["redis-server", "--bind", "127.0.0.1", "--port", "{port}", "--appendonly", "yes", "--save", ""]
+NATS = ["/usr/sbin/nats-server", "--jetstream", "--store_dir", ".", "--addr", "127.0.0.1", "--port", "{port}"]
+# Name → server, client, and how many jobs its worker asks for at once; nothing for the client's own choice.
+ROWS = {
+    "Onceover": (ONCEOVER, "bunqueue", []),
+    "Onceover, `batchSize: 100`": (ONCEOVER, "bunqueue", ["100"]),
+    "BullMQ on Redis": (REDIS, "bullmq", []),
+    "JetStream": (NATS, "jetstream", []),
+    "JetStream, `ackAck`": (NATS, "jetstream-confirmed", []),
+    "bunqueue": (BUNQUEUE, "bunqueue", []),
+}
+
+
+def listens(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def processor_s(process):
+    with open(f"/proc/{process.pid}/stat", encoding="ascii") as file:
+        return sum(map(int, file.read().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
+@contextlib.contextmanager
+def running(command, port):
+    env = {name: value for name, value in os.environ.items() if name not in NAMES}
+    env |= {"HOST": "127.0.0.1", "TCP_PORT": str(port), "HTTP_PORT": str(free_port()), "BUNQUEUE_DATA_PATH": "data.db"}
+    env |= {"RATE_LIMIT_MAX_REQUESTS": "1000000000"} if command is BUNQUEUE else {}
+    with tempfile.TemporaryDirectory(prefix="onceover-rivals-") as folder:
+        words = [word.replace("{port}", str(port)) for word in command]
+        with subprocess.Popen(words, cwd=folder, env=env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
+            try:
+                until(f"{command[0]} listens", lambda: listens(port))
+                yield server
+            finally:
+                server.kill()
+
+
+def measure(command, client, batch, jobs):
+    """Three rates, and the seconds that they kept the server busy."""
+    port = free_port()
+    with running(command, port) as server:
+        idle = processor_s(server)
+        rates = subprocess.check_output([BUN, os.path.join(HERE, "drive.ts"), client, str(port), str(jobs), *batch], timeout=600)
+        return [*json.loads(rates), processor_s(server) - idle]
+
+
+def versions():
+    programs = {"Onceover": ONCEOVER[0], "Redis": REDIS[0], "NATS": NATS[0], "Bun": BUN}
+    for name, path in programs.items():
+        yield name, re.search(r"\d+\.\d+\.\d+", subprocess.check_output([path, "--version"], text=True))[0]
+    for folder, package in (("sdk", "bunqueue"), ("attach", "bullmq6"), ("rivals", "nats")):
+        with open(os.path.join(TESTS, folder, "npm", "node_modules", package, "package.json"), encoding="utf-8") as file:
+            about = json.load(file)
+        yield f"`{about['name']}`", about["version"]
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--jobs", type=int, default=30_000)
+    parser.add_argument("words", nargs="*", default=[""])
+    options = parser.parse_args()
+    rows = {name: [] for name in ROWS if any(word.lower() in name.lower() for word in options.words)}
+    for _ in range(options.rounds):
+        for name, rounds in rows.items():
+            rounds.append(measure(*ROWS[name], options.jobs))
+    print("| jobs a second | adds | absorbed adds | worked off | server's processor |\n|---|---:|---:|---:|---:|")
+    for name, rounds in rows.items():
+        *rates, seconds = map(statistics.median, zip(*rounds))
+        print(f"| {name} | " + " | ".join(f"{round(rate, -2):,.0f}" for rate in rates) + f" | {seconds:.1f} s |")
+    print("\n" + ", ".join(f"{name} {version}" for name, version in versions()))
+
+
+if __name__ == "__main__":
+    main()
