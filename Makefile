@@ -17,7 +17,7 @@ setup: ## installs what is missing to build and run (system packages by name, pa
 setup-test: ## the same, and what the tests need: a browser, a virtual display, the official clients
 	@scripts/setup test
 
-# Unoptimised on purpose: the first build takes two minutes instead of five, a changed line three seconds, and the window
+# Unoptimised on purpose: the first build takes less than half as long, a changed line takes seconds, and the window
 # is as quick. The broker then does some 20,000 adds a second; `make build` gives the one for measuring.
 run: setup ui/dist/index.html ## builds and opens the window, on a broker at 127.0.0.1:6789
 	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling the programs. This first time takes some minutes; the line below counts the parts."
