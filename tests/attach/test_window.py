@@ -139,13 +139,15 @@ def main():
         make(redis)
         program, saved = Program(redis), redis.saved("")
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        opened = contextlib.ExitStack()
+        opened, verdicts = contextlib.ExitStack(), []
 
         def fresh():
             """The page before is closed first: it would see the keys go while they are put back."""
             opened.close()
             redis.restore("", saved)
-            window = Window(browser, opened.enter_context(Broker()), (1280, 800), "dark")
+            broker = opened.enter_context(Broker())
+            opened.callback(lambda: verdicts.append(broker.judge(0)))
+            window = Window(browser, broker, (1280, 800), "dark")
             opened.callback(window.close)
             return window, redis, program
 
@@ -153,7 +155,7 @@ def main():
             code = checks.run(fresh)
         browser.close()
         program.end()
-        return code
+        return max([code, *verdicts])
 
 
 if __name__ == "__main__":
