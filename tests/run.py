@@ -9,7 +9,6 @@ and "N passed, N failed". A command that hangs is ended, and fails its stage.
 """
 import contextlib
 import dataclasses
-import glob
 import os
 import shutil
 import signal
@@ -17,6 +16,8 @@ import subprocess
 import sys
 import threading
 import time
+
+from processes import family
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TARGET = os.path.abspath(os.environ.get("CARGO_TARGET_DIR", os.path.join(ROOT, "target")))
@@ -208,15 +209,6 @@ class Run:
             self.done[stage.name] = (passed, seconds, worked)
             self.running.remove(stage.name)
             self.changed.notify()
-
-
-def family(pid):
-    """A process and all that it has started."""
-    children = []
-    for path in glob.glob(f"/proc/{pid}/task/*/children"):
-        with contextlib.suppress(OSError), open(path, encoding="ascii") as file:
-            children += file.read().split()
-    return [pid, *(one for child in children for one in family(int(child)))]
 
 
 def abort(process):

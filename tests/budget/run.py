@@ -20,7 +20,8 @@ sys.path.insert(0, os.path.dirname(HERE))
 sys.path.insert(0, HERE)
 from kit.broker import TARGET, Broker, free_port, program  # noqa: E402
 from kit.wire import Wire  # noqa: E402
-from viewers import MB, PROBE, Chromium, WebKit, processor_s  # noqa: E402
+from processes import processor_s  # noqa: E402
+from viewers import MB, PROBE, Chromium, WebKit  # noqa: E402
 
 RATE, CONNECTIONS = 5_000, 4
 # What is clicked, one after the other: a chip, all again, the newest row, and its drawer closed.

@@ -11,7 +11,9 @@ import time
 from playwright.sync_api import sync_playwright
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.dirname(HERE))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "window"))
+from processes import family  # noqa: E402
 from webdriver import Display, Window  # noqa: E402
 
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
@@ -20,34 +22,6 @@ LONG_US = 50_000
 MB = 1024 * 1024
 with open(os.path.join(HERE, "probe.js"), encoding="utf-8") as file:
     PROBE = file.read()
-
-
-def family(pid):
-    """The process and all below it."""
-    parents = {}
-    for child in filter(str.isdigit, os.listdir("/proc")):
-        if (found := stat(child)) is not None:
-            parents.setdefault(int(found[1]), []).append(int(child))
-    all_, at = [pid], 0
-    while at < len(all_):
-        all_ += parents.get(all_[at], [])
-        at += 1
-    return all_
-
-
-def stat(pid):
-    """What the system says of a process behind its name, or nothing when it has ended."""
-    try:
-        with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
-            return file.read().rpartition(")")[2].split()
-    except OSError:
-        return None
-
-
-def processor_s(pids):
-    """Processor time that these processes have had, in seconds."""
-    found = [figures for figures in map(stat, pids) if figures is not None]
-    return sum(int(figures[11]) + int(figures[12]) for figures in found) / os.sysconf("SC_CLK_TCK")
 
 
 class Chromium:

@@ -19,6 +19,7 @@ TESTS = os.path.dirname(HERE)
 sys.path.insert(0, TESTS)
 from kit.broker import NAMES, free_port, program  # noqa: E402
 from kit.checks import until  # noqa: E402
+from processes import processor_s  # noqa: E402
 
 SDK = os.path.join(TESTS, "sdk", "npm", "node_modules")
 BUN = os.path.join(SDK, ".bin", "bun")
@@ -43,11 +44,6 @@ def listens(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-def processor_s(process):
-    with open(f"/proc/{process.pid}/stat", encoding="ascii") as file:
-        return sum(map(int, file.read().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
-
-
 @contextlib.contextmanager
 def running(command, port):
     env = {name: value for name, value in os.environ.items() if name not in NAMES}
@@ -67,9 +63,9 @@ def measure(command, client, batch, jobs):
     """Three rates, and the seconds that they kept the server busy."""
     port = free_port()
     with running(command, port) as server:
-        idle = processor_s(server)
+        idle = processor_s([server.pid])
         rates = subprocess.check_output([BUN, os.path.join(HERE, "drive.ts"), client, str(port), str(jobs), *batch], timeout=600)
-        return [*json.loads(rates), processor_s(server) - idle]
+        return [*json.loads(rates), processor_s([server.pid]) - idle]
 
 
 def versions():
