@@ -108,8 +108,8 @@ impl Talk {
         let Some(Line::Frames(stream, frames)) = open.take() else {
             return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
         };
-        let answer = timeout(ANSWER_WITHIN, by_frames(stream, frames, |out| out.extend_from_slice(command))).await;
-        let (line, answer) = answer.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(lost)?;
+        let answer = by_frames(stream, frames, |out| out.extend_from_slice(command));
+        let (line, answer) = in_time(answer).await.map_err(lost)?;
         *open = Some(line);
         refused(answer)
     }
@@ -178,8 +178,12 @@ impl Talk {
                 (Line::Http(_), Address::Clients { .. }) => Err(io::ErrorKind::NotConnected.into()),
             }
         };
-        timeout(ANSWER_WITHIN, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        in_time(answer).await
     }
+}
+
+async fn in_time<T>(answer: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    timeout(ANSWER_WITHIN, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
 async fn by_frames(

@@ -42,7 +42,7 @@ impl History {
         }
     }
 
-    /// A queue's tally of the running minute.
+    /// A queue's tally of the running minute. Adds in a row share one text of its name, so its address spares them the hash.
     #[inline]
     pub(crate) fn of(&mut self, queue: &Arc<str>) -> &mut Tally {
         if !Arc::ptr_eq(&self.open[self.last].0, queue) {

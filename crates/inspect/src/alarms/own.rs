@@ -53,7 +53,7 @@ impl Alarms {
             (core.now.0, vitals(core))
         });
         let Ok((now, queues)) = looked.await else { return };
-        queues.iter().for_each(|vitals| self.locked().expect(&vitals.queue));
+        queues.iter().for_each(|vitals| self.locked().count_from_zero(&vitals.queue));
         let raised = self.locked().look(now, queues);
         for (cause, queues) in raised {
             let more =

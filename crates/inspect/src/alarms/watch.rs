@@ -111,7 +111,7 @@ impl Watch {
     }
 
     /// Says that a queue which was not there at the last look is a new one, so that all its failures are news.
-    pub fn expect(&mut self, queue: &str) {
+    pub fn count_from_zero(&mut self, queue: &str) {
         if !self.queues.contains_key(queue) {
             self.queues.insert(queue.to_owned(), Past::default());
         }

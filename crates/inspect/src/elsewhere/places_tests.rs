@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::elsewhere::testing::Fake;
-use onceover_place::Allowed;
-use onceover_place::Cause;
+use onceover_place::{Allowed, Cause};
 
 /// A place that wants the password `right`.
 fn opener(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Place>> {
