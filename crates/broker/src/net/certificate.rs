@@ -118,10 +118,14 @@ fn host(name: &GeneralName<'_>) -> Option<String> {
 pub fn warning(ends: SystemTime, now: SystemTime) -> Option<String> {
     match ends.duration_since(now) {
         Err(_) => Some("the certificate has expired, and clients refuse it. Renew it.".to_owned()),
-        Ok(left) if left < RENEW_BEFORE => Some(format!(
-            "the certificate expires in {} days, and clients refuse it then. Renew it.",
-            left.as_secs() / 86_400
-        )),
+        Ok(left) if left < RENEW_BEFORE => {
+            let when = match left.as_secs() / 86_400 {
+                0 => "within a day".to_owned(),
+                1 => "in 1 day".to_owned(),
+                days => format!("in {days} days"),
+            };
+            Some(format!("the certificate expires {when}, and clients refuse it then. Renew it."))
+        }
         Ok(_) => None,
     }
 }
