@@ -10,8 +10,6 @@ use std::sync::Arc;
 pub const RULE_PARTS_MAX: usize = 16;
 /// Characters of a part, at most.
 pub const RULE_PART_CHARS_MAX: usize = 256;
-/// Longest window: 365 days.
-const TTL_MAX: Millis = Millis(31_536_000_000);
 
 /// The rule of one queue. Its JSON form is the same wherever it is read and written; `ttl`, `extend` and `replace` mean what they
 /// mean beside a key.
@@ -67,7 +65,7 @@ impl DeduplicationRule {
         }
         match self.ttl {
             Some(ttl) if ttl < Millis(1) => bad("ttl must be at least 1".to_owned()),
-            Some(ttl) if ttl > TTL_MAX => bad(format!("ttl must be at most {}", TTL_MAX.0)),
+            Some(ttl) if ttl > Millis::YEAR => bad(format!("ttl must be at most {}", Millis::YEAR.0)),
             None if self.extend => bad("extend needs a ttl".to_owned()),
             _ if self.extend && self.replace => bad("extend and replace exclude each other".to_owned()),
             Some(_) | None => Ok(self),

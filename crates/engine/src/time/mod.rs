@@ -16,6 +16,11 @@ pub struct Timestamp(pub i64);
 #[serde(transparent)]
 pub struct Millis(pub i64);
 
+impl Millis {
+    /// 365 days: the longest delay, and the longest window of a key.
+    pub const YEAR: Millis = Millis(365 * 86_400_000);
+}
+
 impl Timestamp {
     /// This moment moved later by `by`; saturates instead of overflowing.
     pub fn plus(self, by: Millis) -> Timestamp {

@@ -1,5 +1,6 @@
 //! Every bound of this crate, with its reason. Questions run on the core thread, so each is bounded.
 
+use onceover_engine::time::Millis;
 use std::time::Duration;
 
 /// Rows of one page, so that a page is a short pause for the core.
@@ -45,7 +46,7 @@ pub const BULK_KEYS_MAX: usize = onceover_engine::model::limits::RELEASED_KEYS_M
 /// Keys in the list of what needs attention.
 pub const ATTENTION_ROWS_MAX: usize = 200;
 /// Longest window that can be set by hand, in ms: as long as any duration of an add.
-pub const WINDOW_MS_MAX: i64 = 365 * 86_400_000;
+pub const WINDOW_MS_MAX: i64 = Millis::YEAR.0;
 /// Groups of a queue shown with its limits.
 pub const GROUPS_SHOWN_MAX: usize = 200;
 /// Keys of a place elsewhere that are remembered: some 60 MB. Stuck ones are remembered beyond that.

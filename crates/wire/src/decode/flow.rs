@@ -17,7 +17,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 const DAY_MILLIS: f64 = 86_400_000.0;
-const YEAR_MILLIS: f64 = 31_536_000_000.0;
+const YEAR_MILLIS: f64 = names::YEAR.max as f64;
 const SAFE_INTEGER_MAX: f64 = 9_007_199_254_740_991.0;
 
 /// A numeric option, what it is called in texts, its bounds, and whether it must be whole. They are stricter than those of a

@@ -12,11 +12,11 @@ use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::limits::{GROUP_PRIORITY_MAX, PRIORITY_MAX};
-use onceover_engine::time::Timestamp;
+use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 /// Longest delay and ttl: 365 days in milliseconds.
-pub const YEAR: Bounds = Bounds::new(0, 31_536_000_000);
+pub const YEAR: Bounds = Bounds::new(0, Millis::YEAR.0);
 /// Longest timeout and backoff: 24 hours in milliseconds.
 pub const DAY: Bounds = Bounds::new(0, 86_400_000);
 /// Priorities of jobs without a group.

@@ -44,10 +44,9 @@ fn timing(options: &Fields<'_>) -> Result<Timing> {
 
 /// A part of a day, mostly; not more than a year, so that no sum is out of range.
 fn offset(options: &Fields<'_>) -> Result<Millis> {
-    const YEAR: i64 = 31_536_000_000;
     match options.number("offset") {
         Ok(None) => Ok(Millis(0)),
-        Ok(Some(offset)) if offset.abs() <= YEAR as f64 => Ok(Millis(offset.floor() as i64)),
+        Ok(Some(offset)) if offset.abs() <= Millis::YEAR.0 as f64 => Ok(Millis(offset.floor() as i64)),
         Ok(Some(_)) => Err(options.must_be("offset", "at most 31536000000 either way")),
         Err(_) => Err(options.must_be("offset", "a finite number")),
     }

@@ -10,9 +10,6 @@ use onceover_engine::model::key::KeyEntry;
 use onceover_engine::model::schedule::{Schedule, Timing};
 use onceover_engine::time::{Millis, Timestamp};
 
-/// No add may ask for a longer delay.
-const DELAY_MAX: Millis = Millis(365 * 86_400_000);
-
 /// PUSHB of entries that [`batch_entry`] has written.
 #[must_use]
 pub fn push_batch<'a>(queue: &str, entries: impl ExactSizeIterator<Item = &'a [u8]>) -> BytesMut {
@@ -36,7 +33,7 @@ pub fn batch_entry(job: &Job, data: Option<&[u8]>, key: Option<&KeyEntry>, now: 
         map.int("priority", i64::from(job.priority));
         map.bool("lifo", job.lifo);
         // On PostgreSQL a job without any delay goes to the end of the order.
-        let delay = job.run_at.since(job.created_at).clamp(Millis(1), DELAY_MAX);
+        let delay = job.run_at.since(job.created_at).clamp(Millis(1), Millis::YEAR);
         map.time("timestamp", job.run_at.0 - delay.0);
         millis(map.key("delay"), delay);
         job_options(map, &job.spec, job.attempts);
