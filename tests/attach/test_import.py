@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`onceoverd import` takes over what a real bunqueue has written: jobs in all states, keys, schedules, settings."""
+import contextlib
 import hashlib
 import os
 import shutil
@@ -10,7 +11,7 @@ import tempfile
 
 from bunqueue_servers import Server
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same
+from kit.checks import PATIENCE_S, Checks, contains, same, until
 
 checks = Checks("import")
 ALL = "2 waiting jobs, 1 delayed job, 1 failed job, 1 completed job, 1 key, 1 schedule and 2 queues with settings"
@@ -35,14 +36,18 @@ def fill(push):
     return ids
 
 
+def wait_for_rows(server, **counts):
+    """bunqueue writes to its tables after it has answered."""
+    with contextlib.closing(sqlite3.connect(f"file:{server.file}?mode=ro", uri=True)) as file:
+        until(f"the file has {counts}", lambda: counts == {table: file.execute(f"SELECT count(*) FROM {table}").fetchone()[0] for table in counts})
+
+
 def written(ends):
     """A file of bunqueue, with its log if it was killed."""
     folder = tempfile.mkdtemp(prefix="onceover-import-test-")
     with Server() as server:
         ids = fill(server.wire.call)
-        # bunqueue writes some 10 ms after it has answered.
-        server.wire.call("GetJobs", queue="mail")
-        subprocess.run(["sleep", "1"], check=True)
+        wait_for_rows(server, jobs=4, dlq=1, job_results=1, cron_jobs=1)
         ends(server.process)
         server.process.wait(PATIENCE_S)
         shutil.copytree(server.folder.name, folder, dirs_exist_ok=True)
@@ -123,7 +128,7 @@ def given_up():
     with Server() as server:
         for _ in range(5):
             same(server.wire.call("PUSHB", queue="many", jobs=[{"name": "x", "data": {}}] * 500)["ok"], True)
-        subprocess.run(["sleep", "1"], check=True)
+        wait_for_rows(server, jobs=2_500)
         server.process.terminate()
         server.process.wait(PATIENCE_S)
         with Broker() as broker, sqlite3.connect(os.path.join(broker.data, "onceover.db"), isolation_level=None) as tool:

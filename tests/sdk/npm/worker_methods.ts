@@ -9,6 +9,7 @@ Object.assign(checks, {
   'a worker runs, pauses, goes on and closes, and says so': () =>
     withQueue(async (queue) => {
       const told: string[] = [];
+      let added = 1;
       await withWorker(queue, async (job) => job.data.n, async (worker) => {
         for (const name of ['ready', 'active', 'completed', 'drained', 'closed'] as const) worker.on(name as 'ready', () => told.push(name));
         same([worker.isRunning(), worker.isPaused(), worker.isClosed(), worker.closing], [false, false, false, null]);
@@ -18,20 +19,21 @@ Object.assign(checks, {
         await finished(queue, (await queue.add('x', { n: 1 })).id);
         worker.pause();
         same([worker.isPaused(), worker.isRunning()], [true, false]);
-        // What it asked for before has been answered by then.
-        await sleep(1_000);
-        const held = await queue.add('x', { n: 2 });
-        await sleep(200);
-        same(await state(queue, held.id), 'waiting');
+        // What it asked for before may still bring it a job.
+        await until('a job is left waiting', async () => {
+          const { id } = await queue.add('x', { n: (added += 1) });
+          await sleep(200);
+          return (await state(queue, id)) === 'waiting';
+        });
         worker.resume();
-        await finished(queue, held.id);
+        await until('all are done', async () => (await queue.getCompletedCount()) === added);
         await until('it is drained', () => told.includes('drained'));
         const closing = worker.close();
         ok(worker.closing, 'it does not say that it closes');
         await closing;
         same([worker.isClosed(), await queue.getWorkersCount()], [true, 0]);
       }, { autorun: false });
-      same([told[0], told.at(-1), told.filter((name) => name === 'completed').length], ['ready', 'closed', 2]);
+      same([told[0], told.at(-1), told.filter((name) => name === 'completed').length], ['ready', 'closed', added]);
     }),
 
   'listeners of a worker come and go': () =>

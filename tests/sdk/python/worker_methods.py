@@ -22,18 +22,22 @@ def worker_life():
         queue.wait_for_job(queue.add("x", {"n": 1}).id, 60_000)
         worker.pause()
         same(worker.is_paused(), True)
-        # What it asked for before has been answered by then.
-        time.sleep(1.5)
-        held = queue.add("x", {"n": 2})
-        time.sleep(0.3)
-        same(queue.get_state(held.id), "waiting")
+        later = []
+
+        def is_left_waiting():
+            later.append(queue.add("x", {"n": 2}).id)
+            time.sleep(0.3)
+            return queue.get_state(later[-1]) == "waiting"
+
+        # What it asked for before may still bring it a job.
+        until("a job is left waiting", is_left_waiting)
         worker.resume()
-        same(queue.wait_for_job(held.id, 60_000), 2)
+        same({queue.wait_for_job(id_, 60_000) for id_ in later}, {2})
         until("drained is told", lambda: "drained" in seen)
         same(worker.close(), True)
         same((worker.is_closed(), worker.is_running()), (True, False))
         same([seen[0], seen[-1]], ["ready", "closed"])
-        same((seen.count("active"), seen.count("completed")), (2, 2))
+        same((seen.count("active"), seen.count("completed")), (1 + len(later), 1 + len(later)))
         other = work(queue, lambda job: None, autorun=False)
         looped = threading.Thread(target=other.run, daemon=True)
         looped.start()
