@@ -17,8 +17,12 @@ setup: ## installs what is missing to build and run (system packages by name, pa
 setup-test: ## the same, and what the tests need: a browser, a virtual display, the official clients
 	@scripts/setup test
 
-# Unoptimised on purpose: the first build takes less than half as long, a changed line takes seconds, and the window
-# is as quick. The broker then does some 20,000 adds a second; `make build` gives the one for measuring.
+# Unoptimised on purpose: the first build takes less than half as long, and the window is as quick. The broker then does some
+# 20,000 adds a second; `make build` gives the one for measuring. Debug information and incremental builds cost our crates half as
+# much time again; `make dev` has both.
+run headless: export CARGO_INCREMENTAL ?= 0
+run headless: export CARGO_PROFILE_DEV_DEBUG ?= false
+
 run: setup ui/dist/index.html ## builds and opens the window, on a broker at 127.0.0.1:6789
 	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling the programs. This first time takes some minutes; the line below counts the parts."
 	cargo run --bin onceover $(if $(ARGS),-- $(ARGS))
@@ -83,7 +87,7 @@ bench-window: setup-test ui/dist/index.html ## what the window costs, and how it
 	@$(PYTHON) tests/budget/run.py --release $(ARGS)
 
 soak: setup-test ## hours of mixed traffic: flat memory, bounded files, no leaked handle; MINUTES=60
-	cargo build --quiet --package onceover-headless --bin onceoverd
+	cargo build --quiet --profile test --package onceover-headless --bin onceoverd
 	@$(PYTHON) tests/soak/soak.py --minutes $(or $(MINUTES),60) --kept 100000 --every 5
 
 audit: setup-test ## asks the network for new holes in what others wrote: RustSec, then the npm registry

@@ -68,7 +68,7 @@ STAGES = [
         python("tests/sdk/rust/build.py"),
     ], cargo=True),
     Stage("build", "the programs and all tests; clippy has nothing to say", [
-        [*CARGO, "build", "--quiet", "--workspace", "--bins", "--tests", "--examples", "--keep-going"],
+        [*CARGO, "build", "--quiet", "--profile", "test", "--workspace", "--bins", "--tests", "--examples", "--keep-going"],
     ], ("ui-build",), cargo=True),
     Stage("unit", "the tests of the crates", [[*CARGO, "test", "--quiet", "--workspace", "--tests", "--no-fail-fast"]], ("build",)),
     Stage("install", "what is installed from the repository and from a package shows the first add", [python("tests/install/test_install.py")], ("build",), cargo=True),
@@ -128,6 +128,7 @@ STAGES = [
     Stage("sentences", "each decision has its sentence", [python("tests/browser/test_sentences.py")], ("build",)),
     Stage("keyboard", "everything can be done without a mouse", [python("tests/browser/test_keyboard.py")], ("build",)),
     Stage("window", "the desktop window under a virtual display", [python("tests/window/test_window.py")], ("build",)),
+    Stage("desktop", "a second start finds the first; alarms become notifications", [python("tests/window/test_desktop.py")], ("build",)),
     Stage("ends", "however one ends a program, no running job loses an attempt", [python("tests/window/test_ends.py")], ("build",)),
     Stage("growth", "lists cost the same at 1,000 and at 20,000 jobs, in instructions", [python("tests/budget/growth.py")], ("build",)),
     Stage("budget", "the page does no more than it must, and costs clients nothing",

@@ -6,6 +6,7 @@
 mod args;
 mod desk;
 mod display;
+mod instance;
 mod kept;
 mod log_tail;
 mod notification;
@@ -19,14 +20,11 @@ use crate::args::{Action, HELP, Start};
 use crate::desk::{Desk, OpenError};
 use crate::log_tail::LogTail;
 use crate::page::Page;
-use onceover_broker::common::config::default_data_folder;
 use onceover_broker::errand::Errand;
 use onceover_broker::signals::Signals;
-use onceover_broker::{BrokerConfig, DataPlace};
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::process::ExitCode;
 use tauri::webview::WebviewWindowBuilder;
-use tauri::{AppHandle, Builder, Manager, RunEvent, Runtime, Url, Wry};
+use tauri::{AppHandle, Manager, RunEvent, Runtime, Url};
 use tauri_plugin_window_state::StateFlags;
 use tracing_subscriber::EnvFilter;
 
@@ -71,7 +69,7 @@ fn open(start: Start, log: LogTail) -> ExitCode {
         .with_state_flags(StateFlags::SIZE | StateFlags::POSITION | StateFlags::MAXIMIZED)
         .build();
     // First of all: a second start must end before it touches the data.
-    let app = single_instance(rpc::with_commands(tauri::Builder::default()), &start.config)
+    let app = instance::single(rpc::with_commands(tauri::Builder::default()), &start.config.data, on_second_start)
         .plugin(place)
         .on_window_event(shell::on_window_event)
         // Runs when the event loop does, that is after the data was opened below.
@@ -136,26 +134,12 @@ fn is_ours(url: &Url, dev_url: Option<&Url>) -> bool {
         || dev_url.is_some_and(|dev| dev.origin() == url.origin())
 }
 
-/// One window per data file: a second start shows the first window and ends. Where there is no session bus nobody can be
-/// found, and the lock of the data file does it; so it does on macOS and Windows for other data than the account's own,
-/// since a program is found there by its name alone.
-fn single_instance(app: Builder<Wry>, config: &BrokerConfig) -> Builder<Wry> {
-    let own = default_data_folder(|name| std::env::var(name).ok());
-    if !cfg!(target_os = "linux") && own.map(DataPlace::Folder).as_ref() != Some(&config.data) {
-        return app;
+/// A second start shows this window, at the address that it was given.
+fn on_second_start(app: &AppHandle, args: Vec<String>) {
+    show(app);
+    if let Some(address) = args.into_iter().skip(1).find(|arg| args::is_address(arg)) {
+        look_at(app, address);
     }
-    let file = config.data.file();
-    let mut hasher = DefaultHasher::new();
-    std::path::absolute(&file).unwrap_or(file).hash(&mut hasher);
-    let plugin = tauri_plugin_single_instance::Builder::new()
-        .dbus_id(format!("dev.onceover.desktop.d{:016x}", hasher.finish()))
-        .callback(|app, args, _| {
-            show(app);
-            if let Some(address) = args.into_iter().skip(1).find(|arg| args::is_address(arg)) {
-                look_at(app, address);
-            }
-        });
-    app.plugin(plugin.build())
 }
 
 /// The page asks where to begin once more.

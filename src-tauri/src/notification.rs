@@ -11,7 +11,25 @@ pub fn show(title: &str, text: &str) {
     });
 }
 
-#[cfg(not(target_os = "macos"))]
+/// By the call that all desktops know: GNOME drops a `gio::Notification` of a program that has no menu entry.
+#[cfg(target_os = "linux")]
+fn notify(title: &str, text: &str) -> Result<(), gio::glib::Error> {
+    use gio::glib::{ToVariant, VariantDict};
+    use gio::{BusType, Cancellable, DBusCallFlags};
+
+    const SERVICE: &str = "org.freedesktop.Notifications";
+    const PATH: &str = "/org/freedesktop/Notifications";
+    /// Of showing it, and of waiting for the answer.
+    const USUAL_TIME: i32 = -1;
+
+    let (replaces, icon, actions, hints) = (0_u32, "onceover", Vec::<String>::new(), VariantDict::default());
+    let args = ("Onceover", replaces, icon, title, text, actions, hints, USUAL_TIME).to_variant();
+    let (bus, flags) = (gio::bus_get_sync(BusType::Session, Cancellable::NONE)?, DBusCallFlags::NONE);
+    bus.call_sync(Some(SERVICE), PATH, SERVICE, "Notify", Some(&args), None, flags, USUAL_TIME, Cancellable::NONE)?;
+    Ok(())
+}
+
+#[cfg(windows)]
 fn notify(title: &str, text: &str) -> Result<(), notify_rust::error::Error> {
     notify_rust::Notification::new().appname("Onceover").icon("onceover").summary(title).body(text).show().map(drop)
 }

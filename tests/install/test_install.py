@@ -22,8 +22,8 @@ from test_window import App, at  # noqa: E402
 from webdriver import Display  # noqa: E402
 
 checks = Checks("install")
-# Compiles in a fifth of the time.
-PLAIN = ["--config", "profile.dev.package.onceover-engine.opt-level=0"]
+# Compiles sooner.
+PLAIN = ["--config", "profile.dev.debug=false"]
 
 
 def call(*command, **options):

@@ -1,0 +1,81 @@
+#!/usr/bin/env python3
+"""The app on a desktop with a session bus: a second start finds the first, and an alarm becomes a notification."""
+import contextlib
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+from test_window import App
+from kit.broker import free_port, program
+from kit.checks import PATIENCE_S, Checks, contains, same, until
+from webdriver import SILENT, Display, end
+
+checks = Checks("desktop")
+
+
+@contextlib.contextmanager
+def running(*command, **options):
+    process = subprocess.Popen(command, **{**SILENT, **options})
+    try:
+        yield process
+    finally:
+        end(process)
+
+
+def start_again(display, data, *args, **env):
+    command = [program("onceover"), "--data", data, *args]
+    return subprocess.run(command, env={**display.environment(data), **env}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+
+
+@checks
+def second_start(display, data):
+    """a second start ends, and the first window goes to the address that it was given"""
+    with App(display, data, free_port()) as app:
+        app.show("adds")
+        same(start_again(display, data).returncode, 0)
+        same(start_again(display, data, f"bunqueue://127.0.0.1:{app.port}").returncode, 0)
+        until("the window looks there", lambda: "looking only" in app.window.says())
+
+
+@checks
+def other_data(display, data):
+    """other data get a window of their own"""
+    with App(display, data, free_port()) as first, App(display, os.path.join(data, "other"), free_port()) as second:
+        same([app.connect().call("Ping")["ok"] for app in (first, second)], [True, True])
+
+
+@checks
+def without_a_bus(display, data):
+    """a second start that finds no bus is refused by the data file"""
+    with App(display, data, free_port()) as app:
+        app.connect()
+        second = start_again(display, data, DBUS_SESSION_BUS_ADDRESS=f"unix:path={data}/no-bus")
+        same(second.returncode, 4)
+        contains(second.stderr, "already running")
+
+
+@checks
+def notification(display, data):
+    """the desktop is told of an alarm"""
+    log = pathlib.Path(data, "bus.log")
+    calls = "interface=org.freedesktop.Notifications,member=Notify"
+    with log.open("w") as out, running("dbus-monitor", "--session", calls, stdout=out), App(display, data, free_port()) as app:
+        until("the bus is watched", lambda: "NameLost" in log.read_text())
+        app.connect()
+        for _ in range(60):
+            app.add("search", "box", delay=3_600_000, dedup={"replace": True})
+        until("the call's last argument has come", lambda: "int32 -1" in log.read_text())
+    contains(log.read_text(), 'string "Onceover"', 'string "search has 1 stuck key')
+
+
+def main():
+    with Display() as display, tempfile.TemporaryDirectory(prefix="onceover-desktop-") as data:
+        with running("dbus-daemon", "--session", "--print-address", stdout=subprocess.PIPE, text=True, env=display.environment(data)) as bus:
+            os.environ["DBUS_SESSION_BUS_ADDRESS"] = bus.stdout.readline().strip()
+            return checks.run(display, data)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
