@@ -26,8 +26,6 @@ BUN = "tests/sdk/npm/node_modules/.bin/bun"
 RUST_SDK = "tests/sdk/rust/Cargo.toml"
 # Cargo that lets clippy read our crates while it builds them. What it builds is its own: a plain `cargo build` does not take it over.
 CARGO = ["env", f"RUSTC_WORKSPACE_WRAPPER={os.path.join(ROOT, 'tests', 'build-and-lint')}", "cargo"]
-# Half-made results of the compiler help the next build of a changed crate, but cost the first build of all a tenth of its time.
-FIRST_BUILD = {} if os.path.isdir(os.path.join(TARGET, "debug", "deps")) else {"CARGO_INCREMENTAL": "0"}
 # Where the TypeScript of the window's types is kept, and where the unit tests write it anew.
 BINDINGS, WRITTEN = os.path.join(ROOT, "ui", "src", "bindings"), os.path.join(TARGET, "bindings")
 # A command that has not ended by then hangs: the longest takes five minutes, and one that compiles a quarter of an hour.
@@ -223,7 +221,7 @@ def abort(process):
 def call(command, output, hangs_after_s):
     """Exit code, and seconds that the command and what it waited for kept a processor busy."""
     # One target folder for all cargo calls, the official Rust client's own project included.
-    env = {**FIRST_BUILD, **os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN, "PYTHONFAULTHANDLER": "1"}
+    env = {**os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN, "PYTHONFAULTHANDLER": "1"}
     process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output and subprocess.STDOUT, env=env)
     watchdog = threading.Timer(hangs_after_s, abort, [process])
     watchdog.start()

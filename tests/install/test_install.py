@@ -23,7 +23,7 @@ from webdriver import Display  # noqa: E402
 
 checks = Checks("install")
 # Compiles sooner.
-PLAIN = ["--config", "profile.dev.debug=false"]
+PLAIN = ["--config", "profile.dev.debug=false", "--config", "profile.dev.incremental=false"]
 
 
 def call(*command, **options):
