@@ -27,7 +27,8 @@ class Key:
         return self.ends is not None and now_ms() > self.ends[1] + TURN_MS
 
     def near_end(self):
-        return self.ends is not None and self.ends[0] - SLOW_MS < now_ms() and not self.over()
+        """Or past it: a key may end after `expire` has looked at it."""
+        return self.ends is not None and self.ends[0] - SLOW_MS < now_ms()
 
 
 class Model:
