@@ -30,6 +30,18 @@ fn shares_buffers(root: &Path) -> bool {
 #[cfg(not(target_os = "linux"))]
 pub fn prepare() {}
 
+/// Reaches the display before Tauri does, which panics where there is none.
+///
+/// # Errors
+/// The text says what to do instead.
+pub fn connect() -> Result<(), &'static str> {
+    #[cfg(target_os = "linux")]
+    if gtk::init().is_err() {
+        return Err("neither DISPLAY nor WAYLAND_DISPLAY leads to a display. onceoverd runs without one.");
+    }
+    Ok(())
+}
+
 #[cfg(all(test, target_os = "linux"))]
 #[path = "display_tests.rs"]
 mod display_tests;

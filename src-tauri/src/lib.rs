@@ -18,13 +18,14 @@ mod visit;
 
 use crate::args::{Action, HELP, Start};
 use crate::desk::{Desk, OpenError};
+use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use crate::page::Page;
 use onceover_broker::errand::Errand;
 use onceover_broker::signals::Signals;
 use std::process::ExitCode;
 use tauri::webview::WebviewWindowBuilder;
-use tauri::{AppHandle, Manager, RunEvent, Runtime, Url};
+use tauri::{App, AppHandle, Manager, RunEvent, Runtime, Url};
 use tauri_plugin_window_state::StateFlags;
 use tracing_subscriber::EnvFilter;
 
@@ -45,7 +46,7 @@ pub fn run() -> ExitCode {
         Ok(Action::Version) => print(&onceover_version::text("onceover")),
         Ok(Action::Run(start)) => {
             display::prepare();
-            open(*start, start_log())
+            open(*start, start_log()).err().unwrap_or(ExitCode::SUCCESS)
         }
         Ok(Action::Data(errand, start)) => do_errand(errand, &start),
         Err(error) => fail(&format!("{error} See --help."), USAGE),
@@ -64,34 +65,22 @@ fn do_errand(errand: Errand, start: &Start) -> ExitCode {
     }
 }
 
-fn open(start: Start, log: LogTail) -> ExitCode {
-    let place = tauri_plugin_window_state::Builder::default()
-        .with_state_flags(StateFlags::SIZE | StateFlags::POSITION | StateFlags::MAXIMIZED)
-        .build();
-    // First of all: a second start must end before it touches the data.
-    let app = instance::single(rpc::with_commands(tauri::Builder::default()), &start.config.data, on_second_start)
-        .plugin(place)
-        .on_window_event(shell::on_window_event)
-        // Runs when the event loop does, that is after the data was opened below.
-        .setup(|app| Ok(open_window(app.handle())?))
-        .build(tauri::generate_context!(assets = Page));
-    let app = match app {
-        Ok(app) => app,
-        Err(error) => return fail(&format!("cannot start the window: {error}. Is there a display?"), FAILURE),
-    };
+fn open(start: Start, log: LogTail) -> Result<(), ExitCode> {
+    let Some(instance) = Instance::claim(&start.config.data) else { return Ok(()) };
+    display::connect().map_err(|text| fail(text, FAILURE))?;
     // Before the data is opened, so that a signal that comes early is not missed.
-    match tauri::async_runtime::block_on(async { Signals::listen() }) {
-        Ok(signals) => end_when_asked(app.handle().clone(), signals),
-        Err(error) => return fail(&format!("the operating system refuses: {error}"), FAILURE),
-    }
-    // The data is opened here and not before: by now a second start has handed over to the first and ended.
-    let desk = match Desk::open(start, log) {
-        Ok(desk) => desk,
-        Err(OpenError::InUse(error)) => {
-            tracing::error!("{error}");
-            return fail("Onceover is already running on this data folder", DATA_IN_USE);
-        }
+    let signals = tauri::async_runtime::block_on(async { Signals::listen() })
+        .map_err(|error| fail(&format!("the operating system refuses: {error}"), FAILURE))?;
+    let (app, desk) = if cfg!(target_os = "linux") {
+        // Whatever may end the program comes first. Building the app starts a thread that connects to X11, and it crashes
+        // when an exit unloads Xlib meanwhile.
+        let desk = open_desk(start, log)?;
+        (build_app(instance)?, desk)
+    } else {
+        // Here it is building the app that ends a second start, which must not touch the data.
+        (build_app(instance)?, open_desk(start, log)?)
     };
+    end_when_asked(app.handle().clone(), signals);
     app.manage(desk);
     app.run(|app, event| {
         // A click in the Dock, which starts no second program that could bring the window back.
@@ -103,7 +92,28 @@ fn open(start: Start, log: LogTail) -> ExitCode {
             app.state::<Desk>().stop();
         }
     });
-    ExitCode::SUCCESS
+    Ok(())
+}
+
+fn open_desk(start: Start, log: LogTail) -> Result<Desk, ExitCode> {
+    Desk::open(start, log).map_err(|OpenError::InUse(error)| {
+        tracing::error!("{error}");
+        fail("Onceover is already running on this data folder", DATA_IN_USE)
+    })
+}
+
+fn build_app(instance: Instance) -> Result<App, ExitCode> {
+    let place = tauri_plugin_window_state::Builder::default()
+        .with_state_flags(StateFlags::SIZE | StateFlags::POSITION | StateFlags::MAXIMIZED)
+        .build();
+    let app = rpc::with_commands(tauri::Builder::default())
+        .plugin(place)
+        .on_window_event(shell::on_window_event)
+        // Runs when the event loop does, that is after the data was opened.
+        .setup(|app| Ok(open_window(app.handle())?));
+    instance
+        .build(app, tauri::generate_context!(assets = Page), on_second_start)
+        .map_err(|error| fail(&format!("cannot start the window: {error}"), FAILURE))
 }
 
 /// Ctrl-C, a logout, `kill` or a closed terminal end the program as its own window does.

@@ -13,19 +13,29 @@ pub fn show(title: &str, text: &str) {
 
 /// By the call that all desktops know: GNOME drops a `gio::Notification` of a program that has no menu entry.
 #[cfg(target_os = "linux")]
-fn notify(title: &str, text: &str) -> Result<(), gio::glib::Error> {
-    use gio::glib::{ToVariant, VariantDict};
-    use gio::{BusType, Cancellable, DBusCallFlags};
+fn notify(title: &str, text: &str) -> Result<(), gtk::glib::Error> {
+    use gtk::gio::{self, BusType, Cancellable, DBusCallFlags};
+    use gtk::glib::{ToVariant, VariantDict};
 
     const SERVICE: &str = "org.freedesktop.Notifications";
     const PATH: &str = "/org/freedesktop/Notifications";
-    /// Of showing it, and of waiting for the answer.
-    const USUAL_TIME: i32 = -1;
+    const DEFAULT_EXPIRY: i32 = -1;
+    const DEFAULT_TIMEOUT: i32 = -1;
 
     let (replaces, icon, actions, hints) = (0_u32, "onceover", Vec::<String>::new(), VariantDict::default());
-    let args = ("Onceover", replaces, icon, title, text, actions, hints, USUAL_TIME).to_variant();
+    let args = ("Onceover", replaces, icon, title, text, actions, hints, DEFAULT_EXPIRY).to_variant();
     let (bus, flags) = (gio::bus_get_sync(BusType::Session, Cancellable::NONE)?, DBusCallFlags::NONE);
-    bus.call_sync(Some(SERVICE), PATH, SERVICE, "Notify", Some(&args), None, flags, USUAL_TIME, Cancellable::NONE)?;
+    bus.call_sync(
+        Some(SERVICE),
+        PATH,
+        SERVICE,
+        "Notify",
+        Some(&args),
+        None,
+        flags,
+        DEFAULT_TIMEOUT,
+        Cancellable::NONE,
+    )?;
     Ok(())
 }
 

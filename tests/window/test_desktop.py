@@ -13,6 +13,7 @@ from kit.checks import PATIENCE_S, Checks, contains, same, until
 from webdriver import SILENT, Display, end
 
 checks = Checks("desktop")
+NO_DISPLAY = {"DISPLAY": "", "GDK_BACKEND": "x11"}
 
 
 @contextlib.contextmanager
@@ -24,7 +25,7 @@ def running(*command, **options):
         end(process)
 
 
-def start_again(display, data, *args, **env):
+def run_to_its_end(display, data, *args, **env):
     command = [program("onceover"), "--data", data, *args]
     return subprocess.run(command, env={**display.environment(data), **env}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
@@ -34,9 +35,26 @@ def second_start(display, data):
     """a second start ends, and the first window goes to the address that it was given"""
     with App(display, data, free_port()) as app:
         app.show("adds")
-        same(start_again(display, data).returncode, 0)
-        same(start_again(display, data, f"bunqueue://127.0.0.1:{app.port}").returncode, 0)
+        same(run_to_its_end(display, data).returncode, 0)
+        same(run_to_its_end(display, data, f"bunqueue://127.0.0.1:{app.port}").returncode, 0)
         until("the window looks there", lambda: "looking only" in app.window.says())
+
+
+@checks
+def hands_over_first(display, data):
+    """a second start ends before it touches the display, whose threads an exit can crash"""
+    with App(display, data, free_port()) as app:
+        app.show("adds")
+        same(run_to_its_end(display, data, **NO_DISPLAY).returncode, 0)
+
+
+@checks
+def without_a_display(display, data):
+    """a start without a display names the program that needs none, and makes no data"""
+    folder = os.path.join(data, "unseen")
+    refused = run_to_its_end(display, folder, **NO_DISPLAY)
+    same((refused.returncode, os.path.exists(folder)), (1, False))
+    contains(refused.stderr, "DISPLAY", "onceoverd")
 
 
 @checks
@@ -51,7 +69,7 @@ def without_a_bus(display, data):
     """a second start that finds no bus is refused by the data file"""
     with App(display, data, free_port()) as app:
         app.connect()
-        second = start_again(display, data, DBUS_SESSION_BUS_ADDRESS=f"unix:path={data}/no-bus")
+        second = run_to_its_end(display, data, DBUS_SESSION_BUS_ADDRESS=f"unix:path={data}/no-bus")
         same(second.returncode, 4)
         contains(second.stderr, "already running")
 
