@@ -238,14 +238,14 @@ def minutes(broker):
             time.sleep(0.02)
             assert wire.call(cmd, id=job)["ok"]
 
-        before = time.time() * 1000
+        before = broker.now()
         for _ in range(3):
             ended("minutes", "ACK")
         ended("minutes", "FAIL")
         ask = lambda queue, kind, **more: wire.call("Metrics", queue=queue, type=kind, **more)["data"]  # noqa: E731
         told = ask("minutes", "completed")
         same((told["meta"]["count"], sum(told["data"]), told["count"]), (3, 3, len(told["data"])))
-        assert before - 1000 <= told["meta"]["prevTS"] <= time.time() * 1000 + 1000 and 1 <= told["meta"]["prevCount"] <= 3, told
+        assert before <= told["meta"]["prevTS"] <= broker.now() and 1 <= told["meta"]["prevCount"] <= 3, told
         same(sum(ask("minutes", "failed")["data"]), 1)
         same((ask("minutes", "completed", start=9)["data"], sum(ask("minutes", "completed", start=0, end=5)["data"])), ([], 3))
         same(ask("nobody", "failed"), {"meta": {"count": 0, "prevTS": 0, "prevCount": 0}, "data": [], "count": 0})

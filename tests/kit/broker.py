@@ -113,6 +113,11 @@ class Broker:
     def connect(self, **options):
         return Wire(self.port, **options)
 
+    def now(self):
+        """Its own time in milliseconds, which follows the machine's but may be a little off."""
+        with self.connect() as wire:
+            return wire.call("Ping")["data"]["time"]
+
     def rpc(self, request):
         """Asks through the door of the window and returns the view."""
         headers = {"Content-Type": "application/json", "Authorization": f"Bearer {self.token}"}

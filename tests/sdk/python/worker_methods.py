@@ -4,7 +4,7 @@ import time
 
 from bunqueue import UnrecoverableError
 
-from client import checks, connect, fresh, pull, refused, same, until, work
+from client import broker, checks, connect, fresh, pull, refused, same, until, work
 
 
 @checks
@@ -190,8 +190,7 @@ def job_in_a_worker():
 def job_fields():
     """the properties of a job, before and after it ran"""
     with connect() as queue:
-        # The broker's clock follows ours, but not to the millisecond.
-        name, before, apart = fresh("fields"), time.time() * 1000, 10_000
+        name, before = fresh("fields"), broker.now()
         first = queue.add("first", {})
         queue.add("fields", {"n": 1}, job_id=name, priority=4, attempts=6, tags=["a"], children_ids=[first.id])
         job, token = pull(queue)
@@ -199,7 +198,7 @@ def job_fields():
         same((job.priority, job.attempts, job.max_attempts, job.custom_id, job.tags), (4, 0, 6, name, ["a"]))
         same((job.group_id, job.parent_id, job.children_ids, job.depends_on), (None, None, [first.id], []))
         same((job.progress, job.stacktrace, job.completed_at, job.state), (0, None, None, None))
-        assert before - apart <= job.created_at <= job.started_at <= time.time() * 1000 + apart, (before, job.raw)
+        assert before <= job.created_at <= job.started_at <= broker.now(), (before, job.raw)
         queue.move_job_to_completed(job.id, 5, token)
         done = type(job)(queue.get_job(name))
         same((done.state, done.progress, done.raw["returnvalue"]), ("completed", 100, 5))

@@ -132,7 +132,8 @@ fn the_end_of_a_certificate_is_warned_of_in_time() {
     let (now, day) = (SystemTime::now(), Duration::from_secs(86_400));
     assert_eq!(certificate::warning(now + 15 * day, now), None);
     for (left, when) in [(3 * day, "in 3 days,"), (day, "in 1 day,"), (day / 2, "within a day,")] {
-        assert!(certificate::warning(now + left, now).is_some_and(|text| text.contains(when)), "{when}");
+        let text = certificate::warning(now + left, now).unwrap_or_default();
+        assert!(text.contains(&format!("expires {when}")), "{text}");
     }
     assert!(certificate::warning(now - day, now).is_some_and(|text| text.contains("has expired")));
 }
