@@ -4,7 +4,7 @@
 //! make a tree is for the engine.
 
 use super::add::{add, with_add};
-use super::fields::{Fields, utf8};
+use super::fields::{Bounds, Fields, utf8};
 use super::{Hints, Result, engine, names};
 use crate::limits::{FLOW_JOBS_MAX, FLOW_RECORD_BYTES_MAX, ID_CHARS_MAX, NAME_CHARS_MAX};
 use crate::markers::CHILDREN_IDS;
@@ -16,9 +16,9 @@ use onceover_engine::model::limits::ANSWER_BYTES_MAX;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-const DAY_MILLIS: f64 = 86_400_000.0;
+const DAY_MILLIS: f64 = names::DAY.max as f64;
 const YEAR_MILLIS: f64 = names::YEAR.max as f64;
-const SAFE_INTEGER_MAX: f64 = 9_007_199_254_740_991.0;
+const SAFE_INTEGER_MAX: f64 = Bounds::NATURAL.max as f64;
 
 /// A numeric option, what it is called in texts, its bounds, and whether it must be whole. They are stricter than those of a
 /// single add, as in 2.9.5.
