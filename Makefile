@@ -18,10 +18,17 @@ setup-test: ## the same, and what the tests need: a browser, a virtual display, 
 	@scripts/setup test
 
 # Unoptimised on purpose: the first build takes less than half as long, and the window is as quick. The broker then does some
-# 20,000 adds a second; `make build` gives the one for measuring. Debug information and incremental builds cost our crates half as
-# much time again; `make dev` has both.
+# 20,000 adds a second; `make build` gives the one for measuring. Debug information, debug assertions and incremental builds in many
+# units take time to compile; `make dev` has them.
 run headless: export CARGO_INCREMENTAL ?= 0
 run headless: export CARGO_PROFILE_DEV_DEBUG ?= false
+run headless: export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS ?= false
+run headless: export CARGO_PROFILE_DEV_CODEGEN_UNITS ?= 2
+
+# The compiler is faster when its allocator, jemalloc, asks for huge pages.
+ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
+run headless dev test: export MALLOC_CONF ?= thp:always,metadata_thp:always
+endif
 
 run: setup ui/dist/index.html ## builds and opens the window, on a broker at 127.0.0.1:6789
 	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling the programs. This first time takes some minutes; the line below counts the parts."
@@ -34,7 +41,7 @@ headless: setup-headless ui/dist/index.html ## builds and runs the broker withou
 	cargo run --package onceover-headless --bin onceoverd $(if $(ARGS),-- $(ARGS))
 
 dev: setup ## opens the window with a front end that reloads while you edit
-	$(TAURI) dev
+	$(TAURI) dev --features tauri/devtools
 
 test: setup-test ## everything that has to be green; STAGES=list tells the stages, STAGES=quick runs those for after a change
 	@$(PYTHON) tests/run.py $(STAGES)
