@@ -269,8 +269,11 @@ async fn carry_out(broker: &BrokerHandle, errand: Option<Errand>) -> Result<Stri
         Some(Errand::BackUp(target)) => broker.back_up(target).await.map(|()| String::new()),
         Some(Errand::Restore(backup)) => broker.restore(backup).await.map(told),
         Some(Errand::Reset) => broker.start_afresh().await.map(told),
-        Some(Errand::Import(source)) => broker.import(source).await.map(|done| done.to_string()),
-        Some(Errand::Move(wanted)) => broker.move_out(wanted).await,
+        Some(Errand::Import(source)) => {
+            let import = crate::import::Import { file: source, rename_queues: Vec::new() };
+            broker.import(import, crate::Progress::default()).await.map(|done| done.to_string())
+        }
+        Some(Errand::Move(wanted)) => broker.move_out(wanted, crate::Progress::default()).await,
         None => Err(DataError::Unknown),
     }
 }

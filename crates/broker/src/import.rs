@@ -6,6 +6,7 @@
 mod commands;
 
 use crate::common::error::DataError;
+use crate::common::progress::Progress;
 use crate::common::words::counted;
 use crate::handle::BrokerHandle;
 use commands::{Item, items};
@@ -13,6 +14,7 @@ use onceover_engine::api::command::{Command, ImportedEnd, ImportedJob, Query};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::time::Timestamp;
 use onceover_store::BunqueueFile;
+use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 use std::fmt;
 use std::path::PathBuf;
@@ -24,6 +26,15 @@ const AHEAD: usize = 1_000;
 /// What one command takes in at most.
 const JOBS_AT_ONCE: usize = 500;
 const BYTES_AT_ONCE: usize = 4 * 1024 * 1024;
+
+/// The bunqueue database to import, and how.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Import {
+    /// Absolute path of the database.
+    pub file: PathBuf,
+    /// Queues to import under another name, as (name in the file, new name).
+    pub rename_queues: Vec<(String, String)>,
+}
 
 /// How much came in.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -67,8 +78,8 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The file cannot be used: then nothing came in. Or the broker has ended.
-    pub async fn import(&self, file: PathBuf) -> Result<Imported, DataError> {
-        let now = self.now();
+    pub async fn import(&self, import: Import, _progress: Progress) -> Result<Imported, DataError> {
+        let (file, now) = (import.file, self.now());
         let source = self.aside(move || {
             let source = BunqueueFile::open(&file)?;
             // All of it is understood before any of it comes in.

@@ -11,7 +11,7 @@ pub mod core;
 mod data_file;
 pub mod errand;
 mod handle;
-mod import;
+pub mod import;
 pub mod load;
 pub mod move_out;
 mod net;
@@ -25,6 +25,7 @@ mod webhook;
 
 pub use crate::common::config::{BrokerConfig, DataPlace};
 pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, TokensError};
+pub use crate::common::progress::Progress;
 pub use crate::common::rate::Rate;
 pub use crate::core::message::Answered;
 pub use crate::observe::core_view::CoreView;

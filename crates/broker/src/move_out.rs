@@ -1,4 +1,4 @@
-//! Queues move to a bunqueue server, one after the other (docs/settings.md, "Move to bunqueue").
+//! Queues move to a bunqueue server, one after the other (docs/move.md).
 //!
 //! Guarantees: each job moves once, wherever the move is interrupted. A job is removed here only after the server has written it,
 //! under its own id, so to send it again changes nothing. While it may be on both sides, its queue is paused on both.
@@ -9,6 +9,7 @@ mod settings;
 mod survey;
 
 use crate::common::error::DataError;
+use crate::common::progress::Progress;
 use crate::common::words::counted;
 use crate::handle::BrokerHandle;
 use crate::observe::core_view::CoreView;
@@ -79,7 +80,7 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// The server cannot be reached or is no bunqueue, there is no such queue, or the move was interrupted.
-    pub async fn move_out(&self, wanted: Move) -> Result<String, DataError> {
+    pub async fn move_out(&self, wanted: Move, _progress: Progress) -> Result<String, DataError> {
         let broker = self.clone();
         self.0.runtime.spawn(async move { broker.move_all(wanted).await }).await.map_err(|_| self.down())?
     }

@@ -8,6 +8,7 @@ pub(crate) mod error;
 pub mod limits;
 pub mod loopback;
 pub(crate) mod open_files;
+pub mod progress;
 pub(crate) mod rate;
 pub mod secret;
 pub mod time_zone;

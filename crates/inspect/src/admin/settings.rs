@@ -10,6 +10,8 @@ use crate::api::view::{
 };
 use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
+use onceover_broker::Progress;
+use onceover_broker::import::Import;
 use onceover_broker::move_out::Move;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
@@ -211,10 +213,12 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
             exchanged(broker.start_afresh().await.map(|kept| format!("The queues are empty. {}", kept_in(&kept))))
         }
         SettingChange::Import { path } => {
-            exchanged(broker.import(whole_path(&path)?).await.map(|done| done.to_string()))
+            let import = Import { file: whole_path(&path)?, rename_queues: Vec::new() };
+            exchanged(broker.import(import, Progress::default()).await.map(|done| done.to_string()))
         }
         SettingChange::MoveOut { address, queue, preview } => {
-            let moved = broker.move_out(Move { address, token: None, queue, dry_run: preview }).await;
+            let request = Move { address, token: None, queue, dry_run: preview };
+            let moved = broker.move_out(request, Progress::default()).await;
             moved.map_or_else(|error| refused(RefusalCode::NotPossible, sentence(&error.to_string())), done)
         }
         SettingChange::Http { on } => http::switch(settings, on),
