@@ -8,6 +8,8 @@ mod bunqueue;
 mod link;
 mod live;
 mod parts;
+mod pipeline;
+mod rate_limit;
 mod read;
 mod rules;
 mod talk;
@@ -93,6 +95,22 @@ impl Broker {
     /// The connection is lost, or the broker refuses: then the cause is [`Cause::Other`].
     pub async fn send(&self, command: &[u8]) -> Result<Value, Failure> {
         self.talk.send(command).await
+    }
+
+    /// Sends MessagePack commands in one round trip, without reconnecting, and returns their responses in the same order. The broker
+    /// may execute them in any order. A command that the broker refuses has an error with [`Cause::Other`].
+    ///
+    /// Waits for the broker's rate limit while `keep_waiting` returns true. After that, commands that were not executed have no
+    /// response.
+    ///
+    /// # Errors
+    /// The connection is lost, or the rate limit does not lift.
+    pub async fn send_all(
+        &self,
+        commands: &[&[u8]],
+        keep_waiting: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Vec<Option<Result<Value, Failure>>>, Failure> {
+        self.talk.send_all(commands, keep_waiting).await
     }
 
     async fn queue_names(&self) -> Result<Vec<QueueName>, Failure> {

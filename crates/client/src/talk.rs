@@ -2,6 +2,8 @@
 
 use crate::address::Address;
 use crate::link::Link;
+use crate::pipeline;
+use crate::rate_limit::{self, Backoff};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::Request;
@@ -114,6 +116,26 @@ impl Talk {
         refused(answer)
     }
 
+    /// Implements [`crate::Broker::send_all`].
+    pub async fn send_all(
+        &self,
+        commands: &[&[u8]],
+        keep_waiting: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Vec<Option<Result<Value, Failure>>>, Failure> {
+        let lost =
+            |error| Failure::new(Cause::Unreachable, format!("The connection to {} was lost: {error}.", self.place()));
+        let mut open = self.open.lock().await;
+        let Some(Line::Frames(mut stream, mut frames)) = open.take() else {
+            return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
+        };
+        let responses = pipeline::run(&mut stream, &mut frames, commands, keep_waiting).await.map_err(lost)?;
+        *open = Some(Line::Frames(stream, frames));
+        if responses.iter().any(Option::is_none) && keep_waiting() {
+            return Err(rate_limit::failure());
+        }
+        Ok(responses.into_iter().map(|response| response.map(refused)).collect())
+    }
+
     /// Has a bunqueue tell from now on what happens in a queue.
     pub async fn listen(&self, queue: &str) -> Result<Events, Failure> {
         let Address::Clients { at, token } = &self.address else {
@@ -170,7 +192,20 @@ impl Talk {
         Failure::new(Cause::Unreachable, text)
     }
 
-    async fn exchange(&self, line: Line, question: &Value) -> io::Result<(Line, Value)> {
+    /// Sends a request, and sends it again while the rate limit refuses it. A refused request was not executed, so this is also
+    /// safe for changes.
+    async fn exchange(&self, mut line: Line, question: &Value) -> io::Result<(Line, Value)> {
+        let mut backoff = Backoff::default();
+        loop {
+            let response;
+            (line, response) = self.exchange_once(line, question).await?;
+            if !rate_limit::is_refusal(&response) || !backoff.wait().await {
+                return Ok((line, response));
+            }
+        }
+    }
+
+    async fn exchange_once(&self, line: Line, question: &Value) -> io::Result<(Line, Value)> {
         let answer = async {
             match (line, &self.address) {
                 (Line::Frames(stream, frames), _) => by_frames(stream, frames, |out| write_json(out, question)).await,
@@ -182,7 +217,7 @@ impl Talk {
     }
 }
 
-async fn in_time<T>(answer: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+pub(crate) async fn in_time<T>(answer: impl Future<Output = io::Result<T>>) -> io::Result<T> {
     timeout(ANSWER_WITHIN, answer).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
@@ -194,12 +229,14 @@ async fn by_frames(
     let mut frame = BytesMut::new();
     write_frame(&mut frame, write);
     stream.write_all(&frame).await?;
+    let response = read_response(&mut stream, &mut frames).await?;
+    Ok((Line::Frames(stream, frames), response))
+}
+
+pub(crate) async fn read_response(stream: &mut TcpStream, frames: &mut FrameDecoder) -> io::Result<Value> {
     loop {
         match frames.next_frame() {
-            NextFrame::Payload(answer) => {
-                let answer = to_tree(answer);
-                return Ok((Line::Frames(stream, frames), answer));
-            }
+            NextFrame::Payload(response) => return Ok(to_tree(response)),
             NextFrame::Oversize { .. } => return Err(io::ErrorKind::InvalidData.into()),
             NextFrame::Incomplete => {}
         }
@@ -232,6 +269,7 @@ fn refused(answer: Value) -> Result<Value, Failure> {
     let failed = |cause, text: &str| Err(Failure::new(cause, text));
     match answer["error"].as_str() {
         _ if answer["ok"] == true => Ok(answer),
+        _ if rate_limit::is_refusal(&answer) => Err(rate_limit::failure()),
         Some("Not authenticated") => {
             failed(Cause::Password, "The broker wants a token. Set AUTH_TOKENS as for the broker.")
         }

@@ -1,0 +1,74 @@
+//! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
+
+use crate::rate_limit::{self, Backoff};
+use crate::talk::{in_time, read_response};
+use bytes::{BufMut, BytesMut};
+use onceover_wire::frame::{FrameDecoder, write_frame};
+use onceover_wire::json::write_json;
+use serde_json::{Value, json};
+use std::io;
+use tokio::io::AsyncWriteExt;
+use tokio::net::TcpStream;
+
+/// Returns the response to each command, or `None` for one that the rate limit still refused when the waiting ended.
+pub async fn run(
+    stream: &mut TcpStream,
+    frames: &mut FrameDecoder,
+    commands: &[&[u8]],
+    keep_waiting: &(dyn Fn() -> bool + Sync),
+) -> io::Result<Vec<Option<Value>>> {
+    let mut responses = vec![None; commands.len()];
+    let (mut backoff, mut window) = (Backoff::default(), commands.len());
+    loop {
+        let pending: Vec<usize> =
+            (0..commands.len()).filter(|index| responses[*index].is_none()).take(window).collect();
+        if pending.is_empty() {
+            return Ok(responses);
+        }
+        let mut out = BytesMut::new();
+        for &index in &pending {
+            let (fields, body) = split_map(commands[index]).ok_or(io::ErrorKind::InvalidInput)?;
+            write_frame(&mut out, |out| write_with_request_id(out, fields, body, index));
+        }
+        in_time(stream.write_all(&out)).await?;
+        let mut accepted = 0;
+        for _ in &pending {
+            let response = in_time(read_response(stream, frames)).await?;
+            let index = response["reqId"].as_str().and_then(|id| id.parse::<usize>().ok());
+            let slot = index.filter(|index| pending.binary_search(index).is_ok()).map(|index| &mut responses[index]);
+            let slot = slot.ok_or_else(|| io::Error::other("a response matches no request"))?;
+            if !rate_limit::is_refusal(&response) {
+                (*slot, accepted) = (Some(response), accepted + 1);
+            }
+        }
+        if accepted > 0 {
+            backoff = Backoff::default();
+        }
+        if accepted == pending.len() {
+            window = commands.len();
+        } else if keep_waiting() && backoff.wait().await {
+            // One command is enough to find out whether the limit has lifted.
+            window = 1;
+        } else {
+            return Ok(responses);
+        }
+    }
+}
+
+/// Splits a MessagePack map into its number of fields and their bytes.
+fn split_map(map: &[u8]) -> Option<(u32, &[u8])> {
+    match map {
+        [head @ 0x80..=0x8f, body @ ..] => Some((u32::from(head & 0x0f), body)),
+        [0xde, a, b, body @ ..] => Some((u32::from(u16::from_be_bytes([*a, *b])), body)),
+        [0xdf, a, b, c, d, body @ ..] => Some((u32::from_be_bytes([*a, *b, *c, *d]), body)),
+        _ => None,
+    }
+}
+
+fn write_with_request_id(out: &mut BytesMut, fields: u32, body: &[u8], id: usize) {
+    out.put_u8(0xdf);
+    out.put_u32(fields + 1);
+    out.put_slice(body);
+    write_json(out, &json!("reqId"));
+    write_json(out, &json!(id.to_string()));
+}
