@@ -28,6 +28,8 @@ async function queueOf({ bullmq, prefix, queue }) {
 
 const ACTIONS = {
   open: async () => null,
+  /** What this version writes into a queue's `meta` hash when it opens the queue. */
+  version: (_, { bullmq }) => `bullmq:${require(`./npm/node_modules/${bullmq}/package.json`).version}`,
   /** Whether a plain add with this key makes a job: then it has the newest number. */
   add: async (queue, { key }) => {
     const job = await queue.add('ship', { order: 43 }, { deduplication: { id: key } });

@@ -6,7 +6,7 @@ use crate::value::number;
 use onceover_place::{Failure, Job, JobChange, JobState, Outcome};
 use redis::Pipeline;
 
-const RUN: &str = include_str!("scripts/run.lua");
+const RUN: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/run.lua"));
 const REMOVE: &str = include_str!("scripts/remove.lua");
 /// Entries of a list that are searched from each end: less than a millisecond.
 const DEPTH: u64 = 10_000;

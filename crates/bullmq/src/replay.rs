@@ -4,12 +4,12 @@ use crate::change::eval;
 use crate::link::Link;
 use crate::names::Names;
 use crate::servers::Servers;
-use crate::value::{list, number, text};
+use crate::value::{list, text};
 use onceover_place::{Cause, Decision, Failure, Job, Replayed};
 use redis::Pipeline;
 use serde_json::Value as Json;
 
-const ADD: &str = include_str!("scripts/add.lua");
+const ADD: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/add.lua"));
 /// Attempts at one add. Another is needed when the key has passed to another job since its holder was read.
 const TRIES_MAX: usize = 10;
 
@@ -41,12 +41,11 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
         let text = "This queue was last used by a version of BullMQ before 5, whose workers find such jobs late.";
         return Err(Failure::new(Cause::Forbidden, text));
     }
-    let id = id(&link, &names, &new.asked).await?;
     let key = new.key.as_str();
     for _ in 0..TRIES_MAX {
         let holder = if key.is_empty() { String::new() } else { holder(&link, &names, key).await? };
         let now = crate::now(&link).await?;
-        let command = command(&names, &new, &id, &holder, now, version);
+        let command = command(&names, &new, &holder, now, version);
         let answer = link.change(&command).await?.pop().unwrap_or_default();
         let answer = link.good(answer)?;
         if let [Some(decision), Some(job)] = &list(&answer).iter().map(text).collect::<Vec<_>>()[..]
@@ -80,15 +79,6 @@ async fn read(link: &Link, names: &Names, job: &Job) -> Result<New, Failure> {
     Ok(New { name: name.clone(), data: data.clone(), options: options.clone(), asked, key })
 }
 
-/// The id that the add asked for, or the next number. A number that is not used in the end does no harm.
-async fn id(link: &Link, names: &Names, asked: &Json) -> Result<String, Failure> {
-    let mut command = Pipeline::new();
-    command.cmd("INCR").arg(names.at("id"));
-    let answer = link.change(&command).await?.pop().unwrap_or_default();
-    let next = number(&link.good(answer)?).unwrap_or_default();
-    Ok(asked["jobId"].as_str().map_or_else(|| next.to_string(), str::to_owned))
-}
-
 /// The job that holds a key; empty for none.
 async fn holder(link: &Link, names: &Names, key: &str) -> Result<String, Failure> {
     let mut question = Pipeline::new();
@@ -113,9 +103,9 @@ fn numbers(version: &str) -> Option<(u64, u64, u64)> {
 }
 
 /// The call of `scripts/add.lua`, which lists its keys and arguments in this order.
-fn command(names: &Names, new: &New, id: &str, holder: &str, now: i64, version: Option<(u64, u64, u64)>) -> Pipeline {
+fn command(names: &Names, new: &New, holder: &str, now: i64, version: Option<(u64, u64, u64)>) -> Pipeline {
     let key = new.key.as_str();
-    let mut keys = vec![names.at(id), names.owner(key), names.next(key)];
+    let mut keys = vec![names.at("id"), names.owner(key), names.next(key)];
     let places = ["meta", "wait", "paused", "active", "delayed", "prioritized", "pc", "marker", "events"];
     keys.extend(places.map(|name| names.at(name)));
     keys.push(names.at(holder));
@@ -127,10 +117,10 @@ fn command(names: &Names, new: &New, id: &str, holder: &str, now: i64, version: 
     let has = |name: &str| is(dedup[name] == true);
     let push = if options["lifo"] == true { "RPUSH" } else { "LPUSH" };
     // From 6.3.7 on, a key without a TTL is free once its owner is gone. Before 6.0.0, an event has an older form as
-    // well. An unknown version counts as the oldest.
+    // well, and `reschedule` is ignored. An unknown version counts as the oldest.
     let (heals, is_old) = (version >= Some((6, 3, 7)), version < Some((6, 0, 0)));
     let args = [
-        id,
+        options["jobId"].as_str().unwrap_or_default(),
         &new.name,
         &new.data,
         &new.options,
@@ -143,10 +133,11 @@ fn command(names: &Names, new: &New, id: &str, holder: &str, now: i64, version: 
         has("extend"),
         has("replace"),
         has("keepLastIfActive"),
-        has("reschedule"),
+        is(dedup["reschedule"] == true && !is_old),
         holder,
         is(heals),
         is(is_old),
+        &names.at(""),
     ];
     eval(ADD, keys, &args)
 }

@@ -1,14 +1,15 @@
 -- Adds a job, or does what the holder of its key demands.
--- KEYS hash of the job, de:<key>, dn:<key>, meta, wait, paused, active, delayed, prioritized, pc, marker, events,
+-- KEYS ID counter, de:<key>, dn:<key>, meta, wait, paused, active, delayed, prioritized, pc, marker, events,
 --   then hash, logs, dependencies, processed, failed, unsuccessful of the job that holds the key
--- ARGV id, name, data, options, now, delay, priority, push command, key (empty: none), its ttl (0: none),
+-- ARGV custom ID (empty: none), name, data, options, now, delay, priority, push command, key (empty: none), its ttl (0: none),
 --   extend, replace, keepLastIfActive, reschedule ("1" or "0"), who holds the key (empty: nobody), "1" where a key whose owner is gone
---   is free, "1" where the older form of an event is told as well
+--   is free, "1" where the older form of an event is told as well, prefix of the queue's job hashes
 -- Returns what was decided, and the job; "again" when the key has another holder by now.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
 local extend, replace, keep, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
 local owner, decision = ARGV[15], 'created'
-local meta = redis.call('HMGET', KEYS[4], 'paused', 'concurrency', 'opts.maxLenEvents')
+local meta = redis.call('HMGET', KEYS[4], 'paused', 'concurrency', 'opts.maxLenEvents', 'version')
+local list = ready_list(KEYS[5], KEYS[6], meta[1], meta[4])
 
 local function tell(...)
   redis.call('XADD', KEYS[12], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', ...)
@@ -65,12 +66,16 @@ local function held()
   return ttl > 0 and extend and 'extended' or 'existing.key'
 end
 
-if redis.call('EXISTS', KEYS[1]) == 1 then
+if ARGV[9] ~= '' and (redis.call('GET', KEYS[2]) or '') ~= owner then return {'again', ''} end
+-- Every add takes a number in the same script that writes its events, so that the events are in the order of their numbers.
+local number = redis.call('INCR', KEYS[1])
+if id == '' then id = string.format('%d', number) end
+local hash = ARGV[18] .. id
+if redis.call('EXISTS', hash) == 1 then
   tell('duplicated', 'jobId', id)
   return {'existing.job_id', id}
 end
 if ARGV[9] ~= '' then
-  if (redis.call('GET', KEYS[2]) or '') ~= owner then return {'again', ''} end
   if owner == '' then
     hold(id)
   else
@@ -78,8 +83,8 @@ if ARGV[9] ~= '' then
     if absorbed then return {absorbed, owner} end
   end
 end
-redis.call('HSET', KEYS[1], 'name', ARGV[2], 'data', ARGV[3], 'opts', ARGV[4], 'timestamp', ARGV[5], 'delay', ARGV[6], 'priority', ARGV[7])
-if ARGV[9] ~= '' then redis.call('HSET', KEYS[1], 'deid', ARGV[9]) end
+redis.call('HSET', hash, 'name', ARGV[2], 'data', ARGV[3], 'opts', ARGV[4], 'timestamp', ARGV[5], 'delay', ARGV[6], 'priority', ARGV[7])
+if ARGV[9] ~= '' then redis.call('HSET', hash, 'deid', ARGV[9]) end
 redis.call('XADD', KEYS[12], '*', 'event', 'added', 'jobId', id, 'name', ARGV[2])
 if delay > 0 then
   put_off(id, now + delay)
@@ -88,8 +93,7 @@ end
 if priority > 0 then
   redis.call('ZADD', KEYS[9], priority * 2 ^ 32 + redis.call('INCR', KEYS[10]) % 2 ^ 32, id)
 else
-  -- Version 6 takes from both lists, version 5 only from this one once the queue goes on.
-  redis.call(ARGV[8], meta[1] and KEYS[6] or KEYS[5], id)
+  redis.call(ARGV[8], list, id)
 end
 if not meta[1] and not (meta[2] and redis.call('LLEN', KEYS[7]) >= tonumber(meta[2])) then
   redis.call('ZADD', KEYS[11], 0, '0')
