@@ -2,6 +2,8 @@
 'use strict';
 
 const HOUR = 3_600_000;
+// No TTL expires by the clock during a test. `expire` ends the shorter two, so that a seed gives the same history on any machine.
+const TTLS = [HOUR / 4, HOUR / 2, HOUR];
 const KEYS = ['a', 'b', 'c:de:d'];
 const IDS = ['mine', 'yours'];
 
@@ -23,6 +25,7 @@ async function randomAdds(redis, queues, seed, count) {
   const truth = [];
   while (truth.length < count) {
     const queue = pick(queues);
+    if (chance(0.2)) await expire(redis, queue, chance(0.8) ? TTLS[0] : TTLS[1]);
     if (chance(0.3)) await disturb(queue, random, pick);
     truth.push(await add(redis, queue, options(chance, pick, truth.length), truth.length));
   }
@@ -36,13 +39,21 @@ function options(chance, pick, order) {
   if (chance(0.3)) options.removeOnComplete = true;
   if (chance(0.2)) return chance(0.5) ? { ...options, jobId: pick(IDS) } : options;
   const deduplication = { id: pick(KEYS) };
-  if (chance(0.5)) deduplication.ttl = pick([5, 50, HOUR]);
+  if (chance(0.5)) deduplication.ttl = pick(TTLS);
   for (const name of ['extend', 'replace', 'keepLastIfActive', 'reschedule']) {
     if (chance(0.25)) deduplication[name] = true;
   }
   // Kept for later, an id of its own could take the place of another job.
   if (chance(0.2) && !deduplication.keepLastIfActive) options.jobId = `own-${order}`;
   return { ...options, deduplication };
+}
+
+/** Simulates a pause of the program, in which keys with a TTL of at most `ttl` expire. */
+async function expire(redis, queue, ttl) {
+  for (const key of KEYS.map(key => queue.toKey(`de:${key}`))) {
+    const left = await redis.pttl(key);
+    if (left > 0 && left <= ttl) await redis.del(key);
+  }
 }
 
 /** Jobs go on meanwhile. */
@@ -78,7 +89,6 @@ async function add(redis, queue, options, order) {
   if (isInUse) return { ...told('existing.job_id'), key: null };
   const number = await redis.get(queue.toKey('id'));
   const isNew = id === (jobId ?? number) && (await redis.exists(queue.toKey(id))) === 1;
-  // A key can end between the look and the add.
   const isReplaced = wasDelayed && deduplication.replace && (await redis.exists(queue.toKey(before.owner))) === 0;
   if (isNew) return told(isReplaced ? 'replaced' : 'created');
   if (after.kept !== before.kept) return told(before.kept ? 'next.updated' : 'next.held');

@@ -48,16 +48,23 @@ def random_adds(redis, bullmq):
     for part in range(int(os.environ.get("ADDS", "1000")) // PART):
         queue = f"random-{part}"
         truth = bullmq.ask("random", "bullmq5", "bull", queue, seed=seed + part, count=PART)
-        told = rows("adds", redis.url, "--queue", queue)
-        hidden = sum(row["count"] for row in told if row["decision"] == "unknown")
-        same(hidden, sum(add["decision"] == "unknown" for add in truth))
-        told = [row for row in told if row["decision"] != "unknown"]
-        truth = [add for add in truth if add["decision"] != "unknown"]
-        for number, (row, add) in enumerate(zip(told, truth)):
-            decisions = SEEN_LATER.get(add["decision"], {add["decision"]})
-            right = row["decision"] in decisions and row["job"] == add["job"] and (row["key"] or add["key"]) == add["key"]
-            assert right, f"seed {seed + part}, add {number}: {row} is {add}"
-        same(len(told), len(truth))
+        # The stream is read in pages from its end. Unrelated events move the page boundaries, which must not change the result.
+        for events in (0, 82, 33, 33, 29):
+            for _ in range(events):
+                redis("XADD", f"bull:{queue}:events", "*", "event", "drained")
+            _compare(rows("adds", redis.url, "--queue", queue), truth, seed + part)
+
+
+def _compare(told, truth, seed):
+    hidden = sum(row["count"] for row in told if row["decision"] == "unknown")
+    same(hidden, sum(add["decision"] == "unknown" for add in truth))
+    told = [row for row in told if row["decision"] != "unknown"]
+    truth = [add for add in truth if add["decision"] != "unknown"]
+    same(len(told), len(truth))
+    for number, (row, add) in enumerate(zip(told, truth, strict=True)):
+        decisions = SEEN_LATER.get(add["decision"], {add["decision"]})
+        right = row["decision"] in decisions and row["job"] == add["job"] and (row["key"] or add["key"]) == add["key"]
+        assert right, f"seed {seed}, add {number}: {row} is {add}"
 
 
 @checks

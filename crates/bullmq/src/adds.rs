@@ -1,6 +1,6 @@
 //! Adds and what became of them: backwards through the past that BullMQ keeps, or live.
 
-use crate::decide::{COMMAND_MAX, Decider, Told};
+use crate::decide::{Decider, Told, settled};
 use crate::describe::Describer;
 use crate::events::{AT_ONCE, Entry, after, before};
 use crate::finder::Finder;
@@ -109,17 +109,7 @@ impl Past {
 
     /// What is certain by now and was not given out, newest first. What is read later does not change it.
     fn fresh(&self) -> Vec<Told> {
-        let mut decider = Decider::default();
-        let (_, mut told) = decider.read(&self.entries, true);
-        if let Some(newest) = self.entries.last() {
-            told.extend(decider.end(newest.id, self.newest));
-        }
-        // The first command may have begun before the first entry.
-        let edge = self.entries.get(COMMAND_MAX).map(|entry| entry.id);
-        let is_open = |told: &Told| !self.at_end && (told.is_open || Some(told.id) < edge);
-        let certain = told.iter().rposition(is_open).map_or(0, |at| at + 1);
-        told.drain(..certain);
-        told.reverse();
+        let mut told = settled(&self.entries, self.newest, self.at_end);
         told.split_off(self.given.min(told.len()))
     }
 }

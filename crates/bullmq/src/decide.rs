@@ -10,7 +10,7 @@ use onceover_place::Decision;
 use std::collections::{HashMap, HashSet};
 
 /// Entries that one command writes at most.
-pub const COMMAND_MAX: usize = 8;
+const COMMAND_MAX: usize = 8;
 /// Jobs and absorbed adds that are remembered, in case they are met again.
 const REMEMBERED_MAX: usize = 20_000;
 
@@ -44,6 +44,12 @@ pub struct Told {
 }
 
 impl Told {
+    /// Returns whether the stream shows which number the add took.
+    fn has_number(&self) -> bool {
+        let is_new = matches!(self.decision, Decision::Created | Decision::Replaced);
+        (if is_new { &self.job } else { &self.number }).as_deref().and_then(number).is_some()
+    }
+
     /// The event by which it is known.
     pub fn event(&self) -> Event {
         let job = self.job.clone().unwrap_or_default();
@@ -104,6 +110,11 @@ impl Decider {
     fn one(&mut self, entry: &Entry, rest: &[Entry]) -> usize {
         match &entry.what {
             What::Removed { job } => self.removed(job, rest),
+            // The entries begin inside a replacement, so `other` is the removed job, not the number of an add.
+            What::Deduplicated { job, key, other: Some(old) } if self.last.is_none() && is_added_next(job, rest) => {
+                self.replaced(&rest[0], key.as_ref(), old);
+                2
+            }
             What::Debounced { job, key } => match rest.first() {
                 Some(Entry { what: What::Deduplicated { job: same, .. }, .. }) if job == same => 1,
                 _ => {
@@ -148,15 +159,20 @@ impl Decider {
         let Some(Entry { what: What::Deduplicated { job, key, other: Some(other) }, .. }) = rest.get(skip) else {
             return 1;
         };
-        let Some(Entry { id, what: What::Added { job: added, name } }) = rest.get(skip + 1) else { return 1 };
-        if other != old || added != job {
+        if other != old || !is_added_next(job, &rest[skip + 1..]) {
             return 1;
         }
-        self.count(*id, number(job));
-        self.carries(job, key.as_ref());
-        let (name, removed) = (name.clone(), Some(old.to_owned()));
-        self.told.push(Told { key: key.clone(), removed, name, ..told(*id, Decision::Replaced, job) });
+        self.replaced(&rest[skip + 1], key.as_ref(), old);
         skip + 3
+    }
+
+    /// Records the add whose `added` entry took the place of the job `old`.
+    fn replaced(&mut self, added: &Entry, key: Option<&String>, old: &str) {
+        let Entry { id, what: What::Added { job, name } } = added else { return };
+        self.count(*id, number(job));
+        self.carries(job, key);
+        let (name, removed) = (name.clone(), Some(old.to_owned()));
+        self.told.push(Told { key: key.cloned(), removed, name, ..told(*id, Decision::Replaced, job) });
     }
 
     /// An add whose key another job holds.
@@ -214,11 +230,15 @@ impl Decider {
             }
             return;
         }
-        let is_new = number.is_some() && self.last.is_some();
-        let is_open = !is_new && absorbed.is_none() && ended.is_some_and(|ended| !self.begun.contains(ended));
+        // A deferred add can be older than the job whose end releases it, so only an earlier number rules one out.
+        let is_open = match number {
+            Some(_) => ended.is_some() && self.last.is_none(),
+            None => absorbed.is_none() && ended.is_some_and(|ended| !self.begun.contains(ended)),
+        };
         let kept_for = ended.filter(|ended| absorbed.is_some() && !self.keys.contains_key(*ended)).map(str::to_owned);
         self.begun.insert(job.to_owned());
-        self.count(entry.id, number);
+        // A deferred add has an old number. Counting from it would report every add since then as missing.
+        self.count(entry.id, number.filter(|_| !is_open));
         self.told.push(Told { name: name.cloned(), is_open, kept_for, ..told(entry.id, Decision::Created, job) });
     }
 
@@ -245,6 +265,35 @@ impl Decider {
         (self.last, self.since) = (Some(number), 0);
         missing.filter(|missing| *missing > 0)
     }
+}
+
+/// Returns the adds in the newest `entries` of a stream, newest first, without those that older entries could change. Calling it
+/// again with more entries only appends to the result. `newest` is the number of the newest add; `is_all`: no older entry exists.
+pub fn settled(entries: &[Entry], newest: Option<u64>, is_all: bool) -> Vec<Told> {
+    let mut decider = Decider::default();
+    let (_, mut told) = decider.read(entries, true);
+    told.extend(entries.last().and_then(|last| decider.end(last.id, newest)));
+    // A gap is only found once the number before it has been read. Listing it right after that number keeps it from appearing
+    // among adds with custom IDs that were already returned.
+    for at in 0..told.len() {
+        if told[at].decision == Decision::Untold {
+            let start = told[..at].iter().rposition(Told::has_number).map_or(0, |before| before + 1);
+            told[at].id = told[start].id;
+            told[start..=at].rotate_right(1);
+        }
+    }
+    if !is_all {
+        // The first command may have begun before the first entry.
+        let edge = entries.get(COMMAND_MAX).map(|entry| entry.id);
+        let is_open = |told: &Told| told.is_open || edge.is_none_or(|edge| told.id < edge);
+        told.drain(..told.iter().rposition(is_open).map_or(0, |at| at + 1));
+    }
+    told.reverse();
+    told
+}
+
+fn is_added_next(job: &str, rest: &[Entry]) -> bool {
+    matches!(rest.first(), Some(Entry { what: What::Added { job: added, .. }, .. }) if added == job)
 }
 
 /// The job whose end is told next, but for where the new one and others go.

@@ -118,6 +118,47 @@ fn what_more_of_the_past_could_change_is_open() {
     let open = |whats| Decider::default().read(&entries(whats), true).1.last().map(|told| told.is_open);
     assert_eq!(open(vec![(5, added("7")), (5, ended("3"))]), Some(true));
     let begun = What::Active { job: "3".to_owned() };
-    assert_eq!(open(vec![(4, begun), (5, added("7")), (5, ended("3"))]), Some(false));
+    assert_eq!(open(vec![(4, begun.clone()), (5, added("7")), (5, ended("3"))]), Some(true));
+    assert_eq!(open(vec![(4, begun), (5, added("mine")), (5, ended("3"))]), Some(false));
     assert_eq!(open(vec![(4, added("6")), (5, added("7")), (5, ended("3"))]), Some(false));
+}
+
+/// Checks that wherever a page of the stream begins, the adds read so far are the newest adds of the whole stream.
+fn assert_every_page_boundary_agrees(whats: Vec<What>, newest: u64, missing: u64) {
+    let spaced = whats.into_iter().flat_map(|what| match what {
+        What::Other => vec![What::Other; COMMAND_MAX],
+        what => vec![what],
+    });
+    let all = entries(spaced.map(|what| (1, what)).collect());
+    let rows = |from: usize, is_all: bool| -> Vec<_> {
+        let told = settled(&all[from..], Some(newest), is_all);
+        told.into_iter().map(|told| (told.id, told.decision, told.job, told.count)).collect()
+    };
+    let gaps = |from| rows(from, true).iter().filter(|row| row.1 == Decision::Untold).map(|row| row.3).sum::<u64>();
+    assert_eq!(gaps(0), missing);
+    for from in 0..all.len() {
+        let page = rows(from, false);
+        assert!(rows(0, true).starts_with(&page), "from entry {from}: {page:?}");
+        assert!(gaps(from) <= missing, "a stream trimmed to entry {from} has {} missing adds", gaps(from));
+    }
+}
+
+#[test]
+fn a_page_that_begins_before_a_deferred_job_invents_no_adds() {
+    let mut whats = vec![added("1"), held("1", "2"), added("3"), added("4"), What::Other];
+    whats.extend([What::Active { job: "4".to_owned() }, added("2"), waiting("2"), ended("4"), added("6")]);
+    assert_every_page_boundary_agrees(whats, 6, 0);
+}
+
+#[test]
+fn a_page_that_begins_inside_a_replacement_invents_no_adds() {
+    let mut whats = vec![added("1"), added("2"), added("3"), What::Removed { job: "1".to_owned() }];
+    whats.extend([older("mine"), held("mine", "1"), added("mine"), What::Other, added("5")]);
+    assert_every_page_boundary_agrees(whats, 5, 0);
+}
+
+#[test]
+fn a_gap_among_custom_ids_neither_hides_nor_repeats_an_add() {
+    let whats = vec![added("1"), What::Other, added("a"), added("5"), What::Other, added("b"), added("c")];
+    assert_every_page_boundary_agrees(whats, 8, 3);
 }
