@@ -98,7 +98,7 @@ impl Describer {
                 put_off_until: told.put_off_until,
                 schedule: told.job.as_deref().and_then(schedule),
                 name: told.name.clone().or(job.name).or(sent.name),
-                data: job.data.or(sent.data),
+                data: job.data.or(sent.data).map(Into::into),
                 client: Some(sent.client).filter(|client| !client.is_empty()),
                 held: held.cloned(),
                 why: None,

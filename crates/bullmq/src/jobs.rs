@@ -123,7 +123,10 @@ impl Jobs {
         let jobs = read(link, names, &ids, *state).await?;
         self.seen += ids.len() as u64;
         self.at = Some(if ids.len() < AT_ONCE { (place + 1, 0) } else { (place, from + AT_ONCE as isize) });
-        Ok(jobs.into_iter().filter(|job| self.query.has_words(job) && self.told.insert(job.id.clone())).collect())
+        Ok(jobs
+            .into_iter()
+            .filter(|job| self.query.has_words(job) == Some(true) && self.told.insert(job.id.clone()))
+            .collect())
     }
 }
 
@@ -194,8 +197,8 @@ fn job(names: &Names, id: &str, state: JobState, runs_at: Option<i64>, field: im
         runs_at,
         started_at: moment("processedOn"),
         ended_at: moment("finishedOn"),
-        error: field("failedReason"),
-        data: field("data").unwrap_or_default(),
+        error: field("failedReason").map(Into::into),
+        data: field("data").unwrap_or_default().into(),
     }
 }
 
@@ -230,18 +233,19 @@ async fn one(link: &Link, names: &Names, id: &str) -> Result<Option<JobDetail>, 
         None => JobState::InNoList,
     };
     let (logs, logs_total) = logs(link, names, id).await?;
-    let errors = field("stacktrace").and_then(|errors| serde_json::from_str(&errors).ok()).unwrap_or_default();
+    let errors: Vec<String> =
+        field("stacktrace").and_then(|errors| serde_json::from_str(&errors).ok()).unwrap_or_default();
     let (children, has_more_children) = children(link, names, id).await?;
     let options: serde_json::Value = field("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
     Ok(Some(JobDetail {
         job: job(names, id, state, standing.runs_at, field),
-        options: field("opts").unwrap_or_default(),
-        result: field("returnvalue"),
-        progress: field("progress"),
+        options: field("opts").unwrap_or_default().into(),
+        result: field("returnvalue").map(Into::into),
+        progress: field("progress").map(Into::into),
         worker: field("pb"),
         is_locked: standing.is_locked,
-        errors,
-        logs,
+        errors: errors.into_iter().map(Into::into).collect(),
+        logs: logs.into_iter().map(Into::into).collect(),
         logs_total,
         parent: field("parentKey"),
         children,

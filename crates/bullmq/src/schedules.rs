@@ -38,12 +38,12 @@ async fn read(link: &Link, names: &Names) -> Result<Vec<Schedule>, Failure> {
         }
         let mut commands = Pipeline::new();
         for (id, _) in &found {
-            let fields = ["name", "pattern", "tz", "every", "data"];
+            let fields = ["name", "pattern", "tz", "every"];
             commands.cmd("HMGET").arg(names.at(&format!("repeat:{id}"))).arg(&fields);
         }
         for ((id, next), answer) in found.iter().zip(link.all(&commands).await?) {
             let fields: Vec<Option<String>> = list(&answer).iter().map(text).collect();
-            let [name, pattern, time_zone, every, data] = &fields[..] else { continue };
+            let [name, pattern, time_zone, every] = &fields[..] else { continue };
             rows.push(Schedule {
                 queue: names.queue(),
                 id: id.clone(),
@@ -52,7 +52,6 @@ async fn read(link: &Link, names: &Names) -> Result<Vec<Schedule>, Failure> {
                 time_zone: time_zone.clone(),
                 every_ms: every.as_ref().and_then(|every| every.parse().ok()),
                 next_at: next.parse::<f64>().ok().map(|next| next as i64),
-                data: data.clone(),
             });
         }
         from += AT_ONCE;

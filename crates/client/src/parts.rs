@@ -93,7 +93,7 @@ impl Jobs {
         let count = rows.len() as u64;
         self.seen += count;
         self.at = if count < PAGE_WITH_DATA { (at + 1, 0) } else { (at, offset + count) };
-        let fits = |job: &Job| self.query.has_words(job) && self.told.insert(job.id.clone());
+        let fits = |job: &Job| self.query.has_words(job) == Some(true) && self.told.insert(job.id.clone());
         Ok(Some(Part { rows: rows.into_iter().filter(fits).collect(), seen: self.seen, of: None }))
     }
 

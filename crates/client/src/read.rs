@@ -1,6 +1,6 @@
 //! Turns the broker's answers into the types of `onceover_place` (docs/protocol.md, "Job record").
 
-use onceover_place::{Add, Decision, Dedup, Job, JobDetail, JobState, Key, Owner, QueueName, Schedule};
+use onceover_place::{Add, Content, Decision, Dedup, Job, JobDetail, JobState, Key, Owner, QueueName, Schedule};
 use serde_json::Value;
 
 /// A queue's name: a broker has no prefixes.
@@ -84,8 +84,8 @@ pub fn job(job: &Value) -> Option<Job> {
         runs_at: moment(&job["runAt"]).filter(|_| state == JobState::Delayed),
         started_at: moment(&job["startedAt"]),
         ended_at,
-        error: text(&job["failedReason"]),
-        data: json(&job["data"]).unwrap_or_default(),
+        error: text(&job["failedReason"]).map(Content::from),
+        data: json(&job["data"]).unwrap_or_default().into(),
     })
 }
 
@@ -101,13 +101,13 @@ pub fn detail(record: &Value, logs: &Value) -> Option<JobDetail> {
     let lines = logs["logs"].as_array().into_iter().flatten();
     Some(JobDetail {
         job: job(record)?,
-        options: options.to_string(),
-        result: json(&record["returnvalue"]),
-        progress: json(&record["progress"]),
+        options: options.to_string().into(),
+        result: json(&record["returnvalue"]).map(Content::from),
+        progress: json(&record["progress"]).map(Content::from),
         worker: None,
         is_locked: record["state"] == "active",
-        errors: if stack.is_empty() { Vec::new() } else { vec![stack.join("\n")] },
-        logs: lines.filter_map(|line| text(line).or_else(|| text(&line["message"]))).collect(),
+        errors: if stack.is_empty() { Vec::new() } else { vec![stack.join("\n").into()] },
+        logs: lines.filter_map(|line| text(line).or_else(|| text(&line["message"]))).map(Content::from).collect(),
         logs_total: logs["count"].as_u64().unwrap_or(0),
         parent: text(&record["parentId"]),
         children: texts(&record["childrenIds"]),
@@ -130,7 +130,7 @@ pub fn add(add: &Value) -> Option<Add> {
         put_off_until: None,
         schedule: None,
         name: text(&add["name"]),
-        data: json(&add["data"]),
+        data: json(&add["data"]).map(Content::from),
         client: text(&add["client"]),
         held: None,
         why: text(&add["error"]),
@@ -147,6 +147,5 @@ pub fn schedule(schedule: &Value) -> Option<Schedule> {
         time_zone: text(&schedule["timezone"]),
         every_ms: schedule["repeatEvery"].as_u64(),
         next_at: moment(&schedule["nextRun"]),
-        data: json(&schedule["data"]),
     })
 }

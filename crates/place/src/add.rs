@@ -1,6 +1,6 @@
 //! Adds, and what became of them.
 
-use crate::{Key, QueueName};
+use crate::{Content, Key, QueueName};
 
 /// An add that reached a queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct Add {
     /// Name of the job that it asked for; none when nobody keeps it.
     pub name: Option<String>,
     /// Its data, as JSON; none when nobody keeps it.
-    pub data: Option<String>,
+    pub data: Option<Content>,
     /// Who sent it; none when nobody keeps it.
     pub client: Option<String>,
     /// The key as it is now, if the job that was made or returned still holds it.

@@ -23,6 +23,8 @@ pub enum Cause {
     LookingOnly,
     /// What was asked for does not exist, fits several things, or is not valid, such as data that is no JSON.
     Name,
+    /// The server cannot send or store a value of this size without risk, for example because it is low on memory.
+    TooLarge,
     /// Something else.
     Other,
 }

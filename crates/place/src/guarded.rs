@@ -1,8 +1,8 @@
 //! A place that may only be looked at until somebody allows changes.
 
 use crate::{
-    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobsQuery, Key, MinuteCount, Outcome,
-    Parts, Place, Queue, Replayed, Schedule,
+    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobField, JobsQuery, Key, MinuteCount,
+    Outcome, Parts, Place, Queue, Replayed, Schedule,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -98,6 +98,10 @@ impl Place for Guarded {
 
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
         self.place.job(queue, id)
+    }
+
+    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
+        self.place.load_job(queue, id, fields)
     }
 
     fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {

@@ -1,6 +1,6 @@
 //! Jobs, and what can be done with them.
 
-use crate::QueueName;
+use crate::{Content, QueueName};
 
 /// Where a job stands that a key or a list names. In the order of lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -99,9 +99,36 @@ pub struct Job {
     /// When it ended.
     pub ended_at: Option<i64>,
     /// What the last failed attempt said.
-    pub error: Option<String>,
+    pub error: Option<Content>,
     /// Its data, as JSON.
-    pub data: String,
+    pub data: Content,
+}
+
+impl Job {
+    /// Frees all but the first `max_bytes` of the data and of the error, for rows that are kept in memory.
+    #[must_use]
+    pub fn truncated(mut self, max_bytes: usize) -> Job {
+        self.data.truncate(max_bytes);
+        self.error.iter_mut().for_each(|error| error.truncate(max_bytes));
+        self
+    }
+}
+
+/// A field of a job that can be large.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JobField {
+    /// [`Job::data`].
+    Data,
+    /// [`JobDetail::options`].
+    Options,
+    /// [`JobDetail::progress`].
+    Progress,
+    /// [`JobDetail::result`].
+    Result,
+    /// [`Job::error`] and [`JobDetail::errors`].
+    Errors,
+    /// [`JobDetail::logs`].
+    Logs,
 }
 
 /// A job with all that is known of it.
@@ -110,19 +137,19 @@ pub struct JobDetail {
     /// What lists have.
     pub job: Job,
     /// Its options, as JSON, in the words of the place.
-    pub options: String,
+    pub options: Content,
     /// What the worker returned, as JSON.
-    pub result: Option<String>,
+    pub result: Option<Content>,
     /// What the worker reported, as JSON.
-    pub progress: Option<String>,
+    pub progress: Option<Content>,
     /// The worker that has or had it.
     pub worker: Option<String>,
     /// A worker holds it now.
     pub is_locked: bool,
-    /// Errors with their stacks, oldest attempt first.
-    pub errors: Vec<String>,
+    /// Errors with their stacks, oldest attempt first. A single entry that is not loaded stands for all of them.
+    pub errors: Vec<Content>,
     /// The newest lines that workers logged, oldest first.
-    pub logs: Vec<String>,
+    pub logs: Vec<Content>,
     /// How many lines there are.
     pub logs_total: u64,
     /// The job that waits for this one: its queue and id as the place writes them.
@@ -135,6 +162,25 @@ pub struct JobDetail {
     pub may_fail: bool,
 }
 
+impl JobDetail {
+    /// Returns the fields that are not loaded completely, each with the size of its missing values if that is known.
+    pub fn not_loaded(&self) -> Vec<(JobField, Option<u64>)> {
+        let fields: [(JobField, Vec<&Content>); 6] = [
+            (JobField::Data, vec![&self.job.data]),
+            (JobField::Options, vec![&self.options]),
+            (JobField::Progress, self.progress.iter().collect()),
+            (JobField::Result, self.result.iter().collect()),
+            (JobField::Errors, self.job.error.iter().chain(&self.errors).collect()),
+            (JobField::Logs, self.logs.iter().collect()),
+        ];
+        let missing = |(field, mut values): (JobField, Vec<&Content>)| {
+            values.retain(|value| !value.is_loaded());
+            (!values.is_empty()).then(|| (field, values.into_iter().map(Content::bytes).sum()))
+        };
+        fields.into_iter().filter_map(missing).collect()
+    }
+}
+
 /// Which jobs are wanted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobsQuery {
@@ -144,6 +190,8 @@ pub struct JobsQuery {
     pub states: Vec<JobState>,
     /// Each of these words is in the id, name, key, error or data, in upper or lower case; empty for all jobs.
     pub words: String,
+    /// The caller needs only the size of each job's data, so the backend may leave it [`Content::NotLoaded`].
+    pub skip_data: bool,
 }
 
 impl JobsQuery {
@@ -152,15 +200,17 @@ impl JobsQuery {
         self.states.is_empty() || self.states.contains(&state)
     }
 
-    /// Whether the job has all the words.
-    pub fn has_words(&self, job: &Job) -> bool {
+    /// Returns whether the job has all the words; `None` if that depends on a value that is not loaded.
+    pub fn has_words(&self, job: &Job) -> Option<bool> {
         if self.words.trim().is_empty() {
-            return true;
+            return Some(true);
         }
-        let texts = [Some(&job.id), Some(&job.name), job.key.as_ref(), job.error.as_ref(), Some(&job.data)];
-        let texts: Vec<String> = texts.into_iter().flatten().map(|text| text.to_lowercase()).collect();
+        let values = || job.error.iter().chain([&job.data]);
+        let texts = [&job.id, &job.name].into_iter().chain(&job.key).map(String::as_str);
+        let texts: Vec<String> = texts.chain(values().map(Content::known_text)).map(str::to_lowercase).collect();
         let words = self.words.to_lowercase();
-        words.split_whitespace().all(|word| texts.iter().any(|text| text.contains(word)))
+        let is_found = words.split_whitespace().all(|word| texts.iter().any(|text| text.contains(word)));
+        (is_found || values().all(Content::is_loaded)).then_some(is_found)
     }
 }
 

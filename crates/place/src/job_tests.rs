@@ -16,7 +16,7 @@ fn job(name: &str, data: &str) -> Job {
         started_at: None,
         ended_at: None,
         error: None,
-        data: data.to_owned(),
+        data: data.into(),
     }
 }
 
@@ -24,10 +24,18 @@ fn job(name: &str, data: &str) -> Job {
 fn every_word_has_to_be_somewhere() {
     let finds = |words: &str| {
         let query = JobsQuery { words: words.to_owned(), ..JobsQuery::default() };
-        query.has_words(&job("Ship", r#"{"city":"MÜNCHEN"}"#))
+        query.has_words(&job("Ship", r#"{"city":"MÜNCHEN"}"#)) == Some(true)
     };
     assert!(["", "  ", "42", "ship", "münchen", "ORDER-7 ship"].into_iter().all(finds));
     assert!(!finds("ship hamburg"));
+}
+
+#[test]
+fn a_value_that_is_not_loaded_leaves_a_search_undecided() {
+    let large = job("Ship", "münchen hamburg").truncated(2);
+    assert_eq!(large.data, Content::NotLoaded { bytes: Some(16), preview: "m".to_owned() });
+    let finds = |words: &str| JobsQuery { words: words.to_owned(), ..JobsQuery::default() }.has_words(&large);
+    assert_eq!((finds("ship"), finds("hamburg"), finds("berlin")), (Some(true), None, None));
 }
 
 #[test]

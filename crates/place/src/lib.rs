@@ -32,6 +32,7 @@
 //! ```
 
 mod add;
+mod content;
 mod failure;
 mod guarded;
 mod job;
@@ -39,9 +40,10 @@ mod key;
 mod queue;
 
 pub use add::{Add, AddsWay, Decision, Replayed};
+pub use content::{Content, LARGE_BYTES, format_bytes};
 pub use failure::{Cause, Failure};
 pub use guarded::{Allowed, Guarded};
-pub use job::{Job, JobChange, JobDetail, JobState, JobsQuery};
+pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Dedup, Key, Owner, Verdict};
 pub use queue::{MinuteCount, Queue, QueueName, Schedule};
 
@@ -96,10 +98,16 @@ pub trait Place: Send + Sync {
     /// The jobs that are wanted: queue by queue, in each by state, in a state the next or newest first.
     fn jobs(&self, query: JobsQuery) -> Box<dyn Parts<Job>>;
 
-    /// One job with all that is known of it; none when it does not exist.
+    /// One job with all that is known of it; none when it does not exist. Large values may be [`Content::NotLoaded`].
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>>;
 
-    /// The same of a job that another one names as its parent or child.
+    /// Reads a job like [`Place::job`], and fetches these fields even if they are large. Call it only at a user's request. Fails
+    /// with [`Cause::TooLarge`] if the server cannot send one of them safely.
+    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, _fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
+        self.job(queue, id)
+    }
+
+    /// Reads a job that another one names as its parent or child. Its data, result and logs may be left out.
     fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>>;
 
     /// How many jobs of a queue ended in each minute since then; none when the place does not count that.
@@ -170,6 +178,11 @@ pub enum Outcome {
 pub trait Parts<T>: Send {
     /// The next part, which may be empty; none at the end.
     fn next(&mut self) -> Answer<'_, Option<Part<T>>>;
+
+    /// Returns how many rows a search has left out so far because a value that could match was not loaded.
+    fn unsearched(&self) -> u64 {
+        0
+    }
 }
 
 /// A part of something long.

@@ -54,8 +54,6 @@ pub struct Schedule {
     pub every_ms: Option<u64>,
     /// When its next job may run, in milliseconds since 1970.
     pub next_at: Option<i64>,
-    /// Data of its jobs, as JSON.
-    pub data: Option<String>,
 }
 
 /// How many jobs of a queue ended in one minute, in one way.

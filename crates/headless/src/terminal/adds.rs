@@ -116,7 +116,7 @@ fn as_json(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
         removed: add.removed.as_deref(),
         schedule: add.schedule.as_deref(),
         name: add.name.as_deref(),
-        data: add.data.as_deref().and_then(|data| serde_json::from_str(data).ok()),
+        data: add.data.as_ref().and_then(|data| serde_json::from_str(data.text()?).ok()),
         client: add.client.as_deref(),
         why,
     };

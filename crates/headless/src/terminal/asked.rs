@@ -300,8 +300,12 @@ fn jobs(words: &Words, queue: Option<String>, json: bool) -> Result<JobsWanted, 
     let state = words.value("--state").map(|state| JobState::parse(&state).ok_or_else(bad_state)).transpose()?;
     let bad_limit = |_| UsageError::BadValue("--limit", "a number");
     let limit = words.value("--limit").map(|limit| limit.parse().map_err(bad_limit)).transpose()?;
-    let query =
-        JobsQuery { queue, states: state.into_iter().collect(), words: words.value("--find").unwrap_or_default() };
+    let query = JobsQuery {
+        queue,
+        states: state.into_iter().collect(),
+        words: words.value("--find").unwrap_or_default(),
+        skip_data: false,
+    };
     Ok(JobsWanted { query, limit: limit.unwrap_or(LIMIT_DEFAULT), json })
 }
 

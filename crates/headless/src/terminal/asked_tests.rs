@@ -73,7 +73,8 @@ fn each_command_reads_its_own_flags() {
     let what = |args: &[&str]| asked(args, &[]).what;
     let adds = AddsWanted { queue: Some("q".to_owned()), follow: true, json: true };
     assert_eq!(what(&["adds", "localhost", "--queue", "q", "--follow", "--json"]), Do::Adds(adds));
-    let query = JobsQuery { queue: None, states: vec![JobState::Failed], words: "no stock".to_owned() };
+    let query =
+        JobsQuery { queue: None, states: vec![JobState::Failed], words: "no stock".to_owned(), skip_data: false };
     let jobs = JobsWanted { query, limit: 7, json: false };
     assert_eq!(what(&["jobs", "--state=failed", "--find", "no stock", "--limit=7"]), Do::Jobs(jobs));
     let job = JobWanted { queue: "q".to_owned(), id: "42".to_owned(), json: false };

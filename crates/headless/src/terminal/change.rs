@@ -2,7 +2,7 @@
 
 use crate::terminal::asked::ChangeWanted;
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_inspect::place::shown;
+use onceover_inspect::place::{shown, text_or_size};
 use onceover_place::{Failure, Job, JobChange, JobState, JobsQuery, Outcome, Place};
 use serde_json::json;
 
@@ -28,9 +28,9 @@ pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Fail
         ([], Some(id)) => note(&format!("There is no {kind}job {} in {queue}.", shown(id))),
         ([], None) => note(&format!("There is no {kind}job in {queue}.")),
         ([job], _) => {
-            let told = job.error.as_ref().filter(|error| !error.is_empty()).unwrap_or(&job.data);
+            let told = job.error.as_ref().filter(|error| error.bytes() != Some(0)).unwrap_or(&job.data);
             note(&format!("Job {} ({}) in {queue} on {}", shown(&job.id), job.state.as_str(), place.title()));
-            note(&format!("{} {}", shown(&job.name), shown(told)));
+            note(&format!("{} {}", shown(&job.name), shown(&text_or_size(told))));
         }
         (jobs, _) => note(&format!("{} {kind}jobs in {queue} on {}", jobs.len(), place.title())),
     }
@@ -66,7 +66,7 @@ async fn find(place: &dyn Place, wanted: &ChangeWanted, state: Option<JobState>)
         return Ok(found.into_iter().filter(|job| state.is_none_or(|state| state == job.state)).collect());
     }
     let states = state.into_iter().collect();
-    let query = JobsQuery { queue: Some(wanted.queue.clone()), states, words: String::new() };
+    let query = JobsQuery { queue: Some(wanted.queue.clone()), states, words: String::new(), skip_data: true };
     let (mut found, mut parts) = (Vec::new(), place.jobs(query));
     while let Some(part) = parts.next().await? {
         found.extend(part.rows);

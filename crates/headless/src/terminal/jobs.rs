@@ -3,8 +3,8 @@
 use crate::terminal::adds::time;
 use crate::terminal::asked::{JobWanted, JobsWanted};
 use crate::terminal::{CHANGED, note, table, write_json};
-use onceover_inspect::place::shown;
-use onceover_place::{Failure, Job, JobDetail, Place};
+use onceover_inspect::place::{shown, text_or_size};
+use onceover_place::{Content, Failure, Job, JobDetail, Place};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::io::{self, BufWriter, Write};
@@ -41,8 +41,8 @@ struct More<'a> {
     result: Option<&'a RawValue>,
     progress: Option<&'a RawValue>,
     worker: Option<&'a str>,
-    errors: &'a [String],
-    logs: &'a [String],
+    errors: Vec<&'a str>,
+    logs: Vec<&'a str>,
     logs_total: u64,
     parent: Option<&'a str>,
     children: &'a [String],
@@ -102,17 +102,17 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         runs_at: job.runs_at,
         started_at: job.started_at,
         ended_at: job.ended_at,
-        error: job.error.as_deref(),
-        data: serde_json::from_str(&job.data).ok(),
+        error: job.error.as_ref().and_then(Content::text),
+        data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
         more: detail.map(|detail| {
-            let json = |text: &'a String| serde_json::from_str(text).ok();
+            let json = |value: &'a Content| serde_json::from_str(value.text()?).ok();
             More {
                 options: json(&detail.options),
                 result: detail.result.as_ref().and_then(json),
                 progress: detail.progress.as_ref().and_then(json),
                 worker: detail.worker.as_deref(),
-                errors: &detail.errors,
-                logs: &detail.logs,
+                errors: detail.errors.iter().filter_map(Content::text).collect(),
+                logs: detail.logs.iter().filter_map(Content::text).collect(),
                 logs_total: detail.logs_total,
                 parent: detail.parent.as_deref(),
                 children: &detail.children,
@@ -127,7 +127,7 @@ fn as_table(out: &mut impl Write, jobs: &[Job]) -> io::Result<()> {
         None => text.to_owned(),
     };
     let cells = |job: &Job| {
-        let told = job.error.as_deref().filter(|error| !error.is_empty()).unwrap_or(&job.data);
+        let told = job.error.as_ref().filter(|error| error.bytes() != Some(0)).unwrap_or(&job.data);
         let added = job.added_at.map(time).unwrap_or_default();
         [
             shown(&job.id),
@@ -135,7 +135,7 @@ fn as_table(out: &mut impl Write, jobs: &[Job]) -> io::Result<()> {
             shown(&job.name),
             job.state.as_str().to_owned(),
             added,
-            shown(&short(told)),
+            shown(&short(&text_or_size(told))),
         ]
     };
     let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR DATA"];
@@ -146,6 +146,7 @@ fn as_table(out: &mut impl Write, jobs: &[Job]) -> io::Result<()> {
 pub fn as_text(out: &mut impl Write, found: &JobDetail) -> io::Result<()> {
     let job = &found.job;
     let moment = |at: Option<i64>| at.map(time);
+    let text = |value: &Content| text_or_size(value).into_owned();
     let facts = [
         ("job", Some(job.id.clone())),
         ("queue", Some(job.queue.to_string())),
@@ -159,18 +160,19 @@ pub fn as_text(out: &mut impl Write, found: &JobDetail) -> io::Result<()> {
         ("attempts", Some(job.attempts.to_string())),
         ("worker", found.worker.clone()),
         ("parent", found.parent.clone()),
-        ("data", Some(job.data.clone())),
-        ("options", Some(found.options.clone())),
-        ("progress", found.progress.clone()),
-        ("result", found.result.clone()),
-        ("error", job.error.clone()),
+        ("data", Some(text(&job.data))),
+        ("options", Some(text(&found.options))),
+        ("progress", found.progress.as_ref().map(text)),
+        ("result", found.result.as_ref().map(text)),
+        ("error", job.error.as_ref().map(text)),
     ];
     for (name, value) in facts {
         if let Some(value) = value.filter(|value| !value.is_empty()) {
             writeln!(out, "{name:<10}{}", shown(&value))?;
         }
     }
-    for (heading, lines) in [("children", &found.children), ("errors", &found.errors), ("log", &found.logs)] {
+    let [errors, logs] = [&found.errors, &found.logs].map(|lines| lines.iter().map(text).collect::<Vec<_>>());
+    for (heading, lines) in [("children", &found.children), ("errors", &errors), ("log", &logs)] {
         if !lines.is_empty() {
             writeln!(out, "{heading}:")?;
         }

@@ -3,7 +3,7 @@
 use crate::terminal::asked::ReplayWanted;
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
 use onceover_inspect::place::adds::replayed;
-use onceover_inspect::place::shown;
+use onceover_inspect::place::{shown, text_or_size};
 use onceover_place::{Decision, Failure, Place};
 use serde_json::json;
 
@@ -15,7 +15,7 @@ pub async fn replay(place: &dyn Place, wanted: &ReplayWanted) -> Result<u8, Fail
     };
     let job = found.job;
     note(&format!("The add of job {} in {} on {}", shown(&job.id), shown(&job.queue.to_string()), place.title()));
-    note(&format!("{} {}", shown(&job.name), shown(wanted.data.as_ref().unwrap_or(&job.data))));
+    note(&format!("{} {}", shown(&job.name), shown(wanted.data.as_deref().unwrap_or(&text_or_size(&job.data)))));
     if !wanted.yes && !is_confirmed("Send it again?") {
         return Ok(FAILURE);
     }

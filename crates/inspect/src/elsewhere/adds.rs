@@ -15,7 +15,7 @@ use crate::query::filter::Row;
 use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
 use crate::text::words::{chip, chip_word, is_deduplicated, visible};
 use onceover_engine::model::key::DecisionCode;
-use onceover_place::{Add, Decision, Feature, Place, Verdict};
+use onceover_place::{Add, Content, Decision, Feature, Place, Verdict};
 
 /// An add with what its row needs.
 struct Seen<'a> {
@@ -92,7 +92,7 @@ pub async fn open(at: &Attached, seq: u64) -> Result<AddDetail, Failure> {
     let known = at.known();
     let add = known.log.get(seq).ok_or_else(|| no_add(seq))?;
     let row = known.add_row(&Seen { seq, add, queue: known.names.of(&add.queue), now: known.now() });
-    let kept = add.data.as_deref().map(text);
+    let kept = add.data.as_ref().map(text);
     let (data, owner_data) = if absorbed { (kept, data) } else { (data.or(kept), None) };
     Ok(AddDetail {
         revision: known.revision,
@@ -110,7 +110,10 @@ pub async fn open(at: &Attached, seq: u64) -> Result<AddDetail, Failure> {
 }
 
 /// JSON of a place as the window shows payloads.
-pub fn text(json: &str) -> Text {
+pub fn text(value: &Content) -> Text {
+    let Content::Loaded(json) = value else {
+        return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
+    };
     match payload::parse(json, None) {
         Ok(data) => Text { bytes: json.len() as u64, ..shown(&data, data.len()) },
         Err(_) => {
@@ -121,7 +124,11 @@ pub fn text(json: &str) -> Text {
 }
 
 /// The same in one line.
-pub fn preview(json: &str) -> String {
+pub fn preview(value: &Content) -> String {
+    let json = value.known_text();
+    if json.is_empty() {
+        return sentences::text_or_size(value).into_owned();
+    }
     match payload::parse(json, None) {
         Ok(data) => payload::line(&data, PREVIEW_CHARS_MAX),
         Err(_) => visible(json).chars().take(PREVIEW_CHARS_MAX - 1).chain(['…']).collect(),
@@ -188,8 +195,8 @@ impl Known {
             why,
             lost: None,
             facts: if is_stuck { vec![stuck] } else { Vec::new() },
-            data_preview: add.data.as_deref().map_or_else(String::new, preview),
-            size_bytes: add.data.as_ref().map_or(0, |data| data.len() as u64),
+            data_preview: add.data.as_ref().map_or_else(String::new, preview),
+            size_bytes: add.data.as_ref().and_then(Content::bytes).unwrap_or(0),
             took_us: 0,
             replay_of: None,
             bulk: None,
@@ -234,7 +241,7 @@ impl Row<Field> for Seen<'_> {
 
     fn number(&self, field: Field) -> Option<i64> {
         match field {
-            Field::Size => self.add.data.as_ref().and_then(|data| i64::try_from(data.len()).ok()),
+            Field::Size => self.add.data.as_ref().and_then(|data| i64::try_from(data.bytes()?).ok()),
             Field::Added => Some(self.add.at),
             Field::Age => Some(self.now.saturating_sub(self.add.at)),
             Field::Queue | Field::Key | Field::Id | Field::Name | Field::Decision | Field::Client => None,
@@ -244,8 +251,13 @@ impl Row<Field> for Seen<'_> {
 
     fn has_word(&self, word: &Needle) -> bool {
         let add = self.add;
-        let texts =
-            [Some(self.queue), add.key.as_deref(), add.name.as_deref(), add.job.as_deref(), add.data.as_deref()];
+        let texts = [
+            Some(self.queue),
+            add.key.as_deref(),
+            add.name.as_deref(),
+            add.job.as_deref(),
+            add.data.as_ref().map(Content::known_text),
+        ];
         texts.into_iter().flatten().any(|text| word.is_in(text.as_bytes()))
     }
 }

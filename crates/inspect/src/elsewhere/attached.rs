@@ -344,7 +344,7 @@ impl From<onceover_place::Failure> for Failure {
             Cause::Password => FailureCode::Password,
             Cause::LookingOnly => FailureCode::LookingOnly,
             Cause::Name => FailureCode::NotFound,
-            Cause::Forbidden | Cause::Other => FailureCode::Refused,
+            Cause::Forbidden | Cause::TooLarge | Cause::Other => FailureCode::Refused,
         };
         Failure { code, message: failure.text }
     }

@@ -6,6 +6,7 @@ use crate::elsewhere::job::read;
 use crate::elsewhere::keys::state;
 use crate::elsewhere::names::job_name;
 use crate::jobs::flow::{Tree, node};
+use crate::place::text_or_size;
 use crate::query::limits::PLACE_FLOW_JOBS_MAX;
 use onceover_place::{Cause, JobDetail, Place};
 
@@ -49,5 +50,6 @@ fn take(at: &Attached, tree: &mut Tree<String>, found: JobDetail) {
     known.names.meet(&job.queue);
     let (queue, state) = (known.names.of(&job.queue), state(job.state));
     let excused = state == JobState::Failed && found.may_fail;
-    tree.take(node(job_name(queue, &job.id), &job.name, queue, state, job.error.as_deref()), excused, found.children);
+    let error = job.error.as_ref().map(text_or_size);
+    tree.take(node(job_name(queue, &job.id), &job.name, queue, state, error.as_deref()), excused, found.children);
 }

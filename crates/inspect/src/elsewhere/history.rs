@@ -7,11 +7,11 @@ use crate::elsewhere::attached::{Attached, locked};
 use crate::elsewhere::known::Known;
 use crate::history::curves::{period, shown};
 use crate::history::hotspots::{EndedJob, Hotspots};
-use crate::query::limits::{PLACE_HISTORY_JOBS_MAX, PLACE_HISTORY_QUEUES_MAX};
+use crate::query::limits::{PLACE_ADD_BYTES_MAX, PLACE_HISTORY_JOBS_MAX, PLACE_HISTORY_QUEUES_MAX};
 use crate::text::words::{ago, is_deduplicated, plural};
 use onceover_engine::model::history::Curve;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_place::{Job, JobState, JobsQuery, MinuteCount, Place, QueueName};
+use onceover_place::{Content, Job, JobState, JobsQuery, MinuteCount, Place, QueueName};
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -69,7 +69,7 @@ pub async fn hotspots(at: &Attached, query: HotspotsQuery) -> Result<HotspotsVie
             started_at: job.started_at,
             ended_at: job.ended_at.unwrap_or_default(),
             failed: job.state == JobState::Failed,
-            error: job.error.as_deref(),
+            error: job.error.as_ref().map(Content::known_text),
         });
     }
     for add in known.log.since(from.min(known.now())).filter(|add| is_deduplicated(code(&add.decision))) {
@@ -111,12 +111,16 @@ async fn sample(at: &Attached, queue: Option<&str>) -> Result<Arc<Sample>, Failu
     for queue in &queues {
         for state in [JobState::Failed, JobState::Completed] {
             let enough = jobs.len() + PLACE_HISTORY_JOBS_MAX / queues.len();
-            let mut parts =
-                at.place.jobs(JobsQuery { queue: Some(queue.to_string()), states: vec![state], words: String::new() });
+            let mut parts = at.place.jobs(JobsQuery {
+                queue: Some(queue.to_string()),
+                states: vec![state],
+                words: String::new(),
+                skip_data: true,
+            });
             while jobs.len() < enough
                 && let Some(part) = parts.next().await?
             {
-                jobs.extend(part.rows.into_iter().map(|job| Job { data: String::new(), ..job }));
+                jobs.extend(part.rows.into_iter().map(|job| job.truncated(PLACE_ADD_BYTES_MAX)));
             }
         }
     }

@@ -12,10 +12,11 @@ use crate::elsewhere::known::Known;
 use crate::elsewhere::names::job_of;
 use crate::jobs::life::{held_back, outcome, waited};
 use crate::place::adds::sentence;
+use crate::place::text_or_size;
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
 use crate::text::words::{chip_word, count};
-use onceover_place::{Add, Feature, Job, JobDetail as Found, JobState, Place};
+use onceover_place::{Add, Content, Feature, Job, JobDetail as Found, JobState, Place};
 use serde_json::{Value, json};
 
 /// One job in full.
@@ -42,13 +43,17 @@ pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
         generation: 0,
         data_mark: String::new(),
         add_seq: made.map(|(seq, _)| seq),
-        progress: found.progress.clone().filter(|progress| progress != "0"),
+        progress: found
+            .progress
+            .as_ref()
+            .map(|progress| text_or_size(progress).into_owned())
+            .filter(|progress| progress != "0"),
         data: text(&job.data),
-        result: found.result.as_deref().map(text),
+        result: found.result.as_ref().map(text),
         errors: errors(&found.errors),
         timeline: known.timeline(job),
         logs: logs(&found),
-        raw: text(&record(&found).to_string()),
+        raw: text(&record(&found).to_string().into()),
         can: can(at, job),
         row,
     })
@@ -71,8 +76,9 @@ pub async fn data(at: &Attached, name: &str, part: JobPart) -> Result<Text, Fail
     let text = match part {
         JobPart::Data => job.job.data,
         JobPart::Result => job.result.unwrap_or_default(),
-        JobPart::Record => record(&job).to_string(),
+        JobPart::Record => record(&job).to_string().into(),
     };
+    let text = text.known_text().to_owned();
     Ok(Text { bytes: text.len() as u64, text, complete: true })
 }
 
@@ -103,8 +109,12 @@ fn can(at: &Attached, job: &Job) -> Vec<Can> {
     ]
 }
 
-fn parsed(json: &str) -> Value {
-    serde_json::from_str(json).unwrap_or_default()
+/// Parses a JSON value. One that is not loaded becomes a string that says so.
+fn parsed(value: &Content) -> Value {
+    match value.text() {
+        Some(json) => serde_json::from_str(json).unwrap_or_default(),
+        None => text_or_size(value).into(),
+    }
 }
 
 /// What a job has besides its options, or what is shown elsewhere.
@@ -151,7 +161,7 @@ fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
         vec![waited(from, to)]
     };
     if let Some(from) = job.started_at.filter(|_| has_run) {
-        let (state, text) = outcome(state(job.state), job.error.as_deref());
+        let (state, text) = outcome(state(job.state), job.error.as_ref().map(text_or_size).as_deref());
         spans.push(LifeSpan { from, to: job.ended_at, state, text, worker: found.worker.clone() });
     }
     spans
@@ -172,8 +182,9 @@ fn family(job: &Found) -> Family {
 }
 
 /// Newest attempt first. The first line is the message, what follows the stack.
-fn errors(errors: &[String]) -> Vec<JobError> {
-    let one = |(at, error): (usize, &String)| {
+fn errors(errors: &[Content]) -> Vec<JobError> {
+    let one = |(at, error): (usize, &Content)| {
+        let error = &*text_or_size(error);
         let (message, stack) = error.split_once('\n').unwrap_or((error, ""));
         let attempt = u32::try_from(at + 1).unwrap_or(u32::MAX);
         JobError { attempt, at: None, message: message.to_owned(), stack: stack.to_owned() }
@@ -185,7 +196,7 @@ fn logs(job: &Found) -> Vec<LogLine> {
     let left_out = job.logs_total.saturating_sub(job.logs.len() as u64);
     let note = (left_out > 0).then(|| format!("… {} older lines", count(left_out)));
     note.into_iter()
-        .chain(job.logs.iter().cloned())
+        .chain(job.logs.iter().map(|line| text_or_size(line).into_owned()))
         .map(|text| LogLine { at: None, level: String::new(), text })
         .collect()
 }
@@ -196,9 +207,9 @@ fn record(found: &Found) -> Value {
     json!({
         "id": job.id, "name": job.name, "queue": job.queue.to_string(), "state": job.state.as_str(), "key": job.key,
         "attempts": job.attempts, "addedAt": job.added_at, "runsAt": job.runs_at, "startedAt": job.started_at,
-        "endedAt": job.ended_at, "worker": found.worker, "progress": found.progress.as_deref().map(parsed),
-        "options": parsed(&found.options), "data": parsed(&job.data), "result": found.result.as_deref().map(parsed),
-        "errors": found.errors,
+        "endedAt": job.ended_at, "worker": found.worker, "progress": found.progress.as_ref().map(parsed),
+        "options": parsed(&found.options), "data": parsed(&job.data), "result": found.result.as_ref().map(parsed),
+        "errors": found.errors.iter().map(text_or_size).collect::<Vec<_>>(),
     })
 }
 

@@ -12,7 +12,7 @@ use crate::payload::Needle;
 use crate::query::filter::{Filter, Row};
 use crate::query::limits::{PAGE_ROWS_MAX, SEARCH_TIME_MAX};
 use crate::text::words::count;
-use onceover_place::{Job, JobState, JobsQuery as Wanted, Key, Parts, Place};
+use onceover_place::{Content, Job, JobState, JobsQuery as Wanted, Key, Parts, Place};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
@@ -85,6 +85,7 @@ pub fn wanted(at: &Attached, query: &JobsQuery) -> Wanted {
         queue: query.queue.as_ref().map(|queue| at.known().names.full(queue)),
         states: JobState::LISTED.into_iter().filter(is_wanted).collect(),
         words: String::new(),
+        skip_data: false,
     }
 }
 
@@ -158,7 +159,7 @@ impl Known {
             run_at: job.runs_at.filter(|_| job.state == JobState::Delayed),
             started_at: job.started_at,
             finished_at: job.ended_at,
-            error: job.error.as_ref().and_then(|error| error.lines().next()).map(str::to_owned),
+            error: job.error.as_ref().and_then(|error| error.known_text().lines().next()).map(str::to_owned),
             stalls: 0,
             holder: None,
             reason: None,
@@ -204,7 +205,11 @@ fn found(job: &Job, filter: &Filter<Field>, known: &Known) -> Option<Found> {
         [&job.name, &job.id].iter().any(|text| word.is_in(text.as_bytes())) || word.is_in(queue.as_bytes())
     };
     filter.words().filter(|word| !is_shown(word)).find_map(|word| {
-        let places = [("key", job.key.as_deref()), ("error", job.error.as_deref()), ("data", Some(&*job.data))];
+        let places = [
+            ("key", job.key.as_deref()),
+            ("error", job.error.as_ref().map(Content::known_text)),
+            ("data", Some(job.data.known_text())),
+        ];
         places.into_iter().find_map(|(place, text)| around(place, text?, word))
     })
 }
@@ -219,7 +224,7 @@ impl Row<Field> for Seen<'_> {
             Field::Id => is(&job.id) || is(&job_name(self.queue, &job.id)),
             Field::Name => is(&job.name),
             Field::Key => job.key.as_deref().is_some_and(is),
-            Field::Error => job.error.as_deref().is_some_and(is),
+            Field::Error => job.error.as_ref().and_then(Content::text).is_some_and(is),
             Field::Reason | Field::Attempts | Field::Priority | Field::Age | Field::Failed => false,
             Field::Added | Field::Ended => false,
         }
@@ -245,8 +250,8 @@ impl Row<Field> for Seen<'_> {
             Some(&*job.id),
             Some(&*job.name),
             job.key.as_deref(),
-            job.error.as_deref(),
-            Some(&*job.data),
+            job.error.as_ref().map(Content::known_text),
+            Some(job.data.known_text()),
         ];
         texts.into_iter().flatten().any(|text| word.is_in(text.as_bytes()))
     }

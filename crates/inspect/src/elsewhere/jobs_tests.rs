@@ -19,11 +19,11 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         runs_at: None,
         started_at: None,
         ended_at: None,
-        error: (state == JobState::Failed).then(|| "no stock\n  at ship".to_owned()),
-        data: data.to_owned(),
+        error: (state == JobState::Failed).then(|| "no stock\n  at ship".into()),
+        data: data.into(),
     };
     JobDetail {
-        options: r#"{"attempts":3,"delay":0}"#.to_owned(),
+        options: r#"{"attempts":3,"delay":0}"#.into(),
         result: None,
         progress: None,
         worker: None,

@@ -88,8 +88,8 @@ impl Log {
 }
 
 fn shorten(add: &mut Add) {
-    if let Some(data) = add.data.as_mut().filter(|data| data.len() > PLACE_ADD_BYTES_MAX) {
-        data.truncate(data.floor_char_boundary(PLACE_ADD_BYTES_MAX));
+    if let Some(data) = add.data.as_mut() {
+        data.truncate(PLACE_ADD_BYTES_MAX);
     }
 }
 

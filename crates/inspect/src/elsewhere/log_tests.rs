@@ -31,9 +31,12 @@ fn a_closer_look_tells_more_of_the_same_add() {
 #[test]
 fn only_the_newest_are_kept_and_long_data_in_part() {
     let mut log = Log::default();
-    let long = Some("ü".repeat(PLACE_ADD_BYTES_MAX));
+    let long = Some("ü".repeat(PLACE_ADD_BYTES_MAX).into());
     log.take(Add { data: long, ..add(0, "1") }, false);
-    assert_eq!(log.oldest().and_then(|add| add.data.as_ref()).map(String::len), Some(PLACE_ADD_BYTES_MAX));
+    assert_eq!(
+        log.oldest().and_then(|add| add.data.as_ref()).map(|data| data.known_text().len()),
+        Some(PLACE_ADD_BYTES_MAX)
+    );
     for at in 1..=PLACE_ADDS_MAX as i64 {
         log.take(Add { mark: at.to_string(), ..add(at, "1") }, false);
     }

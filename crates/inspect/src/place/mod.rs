@@ -6,11 +6,26 @@ use crate::keys::release::of_owner;
 use crate::text::words::{code, left, plural, visible};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
-use onceover_place::{JobState, Key, Owner, Verdict};
+use onceover_place::{Content, JobState, Key, Owner, Verdict, format_bytes};
+use std::borrow::Cow;
 
 /// A user's text for a row: nothing in it can change the screen.
 pub fn shown(text: &str) -> String {
     visible(text)
+}
+
+/// Returns the text of a value, or for one that is not loaded its known start and its size, such as `(1.0 MiB, not loaded)`.
+pub fn text_or_size(value: &Content) -> Cow<'_, str> {
+    match value {
+        Content::Loaded(text) => Cow::Borrowed(text),
+        Content::NotLoaded { bytes, preview } => {
+            let size = bytes.map(|bytes| format!("{}, ", format_bytes(bytes))).unwrap_or_default();
+            Cow::Owned(match preview.as_str() {
+                "" => format!("({size}not loaded)"),
+                start => format!("{start}… ({size}truncated)"),
+            })
+        }
+    }
 }
 
 /// What holds a key, and whether that will end.

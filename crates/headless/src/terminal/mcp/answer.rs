@@ -2,7 +2,7 @@
 
 use crate::terminal::adds::time;
 use onceover_inspect::place::adds::sentence;
-use onceover_inspect::place::{holder, shown, time_left};
+use onceover_inspect::place::{holder, shown, text_or_size, time_left};
 use onceover_place::{Add, Failure, Job, Key, Part, Parts, Queue};
 use std::time::{Duration, Instant};
 
@@ -59,7 +59,8 @@ pub fn key(key: &Key) -> String {
 
 /// What became of an add, and why.
 pub fn add(add: &Add) -> String {
-    let facts = [("key", &add.key), ("job", &add.job), ("name", &add.name), ("data", &add.data), ("from", &add.client)];
+    let data = add.data.as_ref().map(|data| text_or_size(data).into_owned());
+    let facts = [("key", &add.key), ("job", &add.job), ("name", &add.name), ("data", &data), ("from", &add.client)];
     let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", shown(text.as_deref()?))));
     let facts: Vec<String> = facts.collect();
     format!("{} {}: {}{}", time(add.at), shown(&add.queue.to_string()), sentence(add), facts.join(","))
@@ -67,8 +68,8 @@ pub fn add(add: &Add) -> String {
 
 /// A job in a list.
 pub fn job(job: &Job) -> String {
-    let error = job.error.as_deref().filter(|error| !error.is_empty());
-    let error = error.map(|error| format!(", error: {}", shown(error))).unwrap_or_default();
+    let error = job.error.as_ref().map(text_or_size).filter(|error| !error.is_empty());
+    let error = error.map(|error| format!(", error: {}", shown(&error))).unwrap_or_default();
     let (queue, added) = (shown(&job.queue.to_string()), job.added_at.map(time).unwrap_or_default());
     format!("{} {} ({}) in {queue}, added {added}{error}", shown(&job.id), shown(&job.name), job.state.as_str())
 }

@@ -116,7 +116,8 @@ impl Assistant {
     async fn list_jobs(&self, Parameters(asked): Parameters<JobsAsked>) -> Answer {
         let unknown = |state: &str| format!("state must be the state of a job, such as failed, not {}", shown(state));
         let state = asked.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
-        let query = JobsQuery { queue: asked.queue, states: state.into_iter().collect(), words: asked.words };
+        let query =
+            JobsQuery { queue: asked.queue, states: state.into_iter().collect(), words: asked.words, skip_data: true };
         list(self.place.jobs(query), asked.limit, |_: &Job| true, answer::job).await
     }
 
