@@ -84,6 +84,8 @@ STAGES = [
     Stage("storage", "full disks, deleted, moved and foreign files, files that others write to, backups", [
         python("tests/faults/test_storage.py"), python("tests/faults/test_locked.py"), python("tests/faults/test_data_file.py"),
     ], ("build",)),
+    Stage("maintenance", "backup, restore, reset and move act on the named broker, and stop with their caller",
+          [python("tests/maintenance/test_maintenance.py")], ("build",)),
     Stage("time", "clocks that jump", [python("tests/faults/test_time.py")], ("build",)),
     Stage("schedules", "moments of cron texts, against an independent search", [python("tests/schedules/test_schedules.py")], ("build",)),
     Stage("sdk-rust", "the official Rust client: its methods, and its own tests", [

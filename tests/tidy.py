@@ -28,17 +28,18 @@ OURS = {
     "onceover-attach": {"onceover-place", "onceover-bullmq", "onceover-client"},
     "onceover-inspect": {"onceover-engine", "onceover-wire", "onceover-broker", "onceover-place"},
     "onceover-http": {"onceover-inspect", "onceover-broker"},
+    "onceover-maintenance": {"onceover-broker", "onceover-store"},
     "onceover-version": {"onceover-broker"},
-    "onceover-headless": {"onceover-version", "onceover-http", "onceover-inspect", "onceover-attach", "onceover-broker", "onceover-place", "onceover-bullmq", "onceover-client"},
+    "onceover-headless": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-attach", "onceover-broker", "onceover-place", "onceover-bullmq", "onceover-client"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-version", "onceover-http", "onceover-inspect", "onceover-attach", "onceover-broker", "onceover-client"},
+    "onceover": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-attach", "onceover-broker", "onceover-client"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store"},
-    "tokio": {"onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-headless", "onceover"},
+    "tokio": {"onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-maintenance", "onceover-headless", "onceover"},
     "redis": {"onceover-bullmq"},
     "axum": {"onceover-http"},
     "tauri": {"onceover"},

@@ -5,8 +5,8 @@ use onceover_broker::common::config::{
     BrokerConfig, ConfigError, DataPlace, Environment, NamedFile, default_data_folder, parse_completed_max,
     parse_connections_max, parse_dedup_window, parse_host, parse_path, parse_port, tls_files,
 };
-use onceover_broker::errand::{COMMANDS, Errand};
 use onceover_http::PORT_DEFAULT;
+use onceover_maintenance::{Maintenance, TargetFlags};
 
 /// Shown by `--help`.
 pub const HELP: &str = "\
@@ -14,12 +14,13 @@ onceover - a job-queue broker in a window that shows what became of every add
 
 Usage: onceover [FLAGS]              Open the window.
        onceover [FLAGS] ADDRESS      Open it on queues elsewhere: redis://HOST:PORT or rediss://… of BullMQ.
-       onceover backup FILE          Write a whole copy of the data to FILE, which must not exist yet.
-       onceover restore FILE         Go on with a copy of FILE. The data before is kept beside it.
-       onceover reset                Start afresh, with empty queues. The data before is kept beside it.
-       onceover import FILE          Take over what a file of bunqueue holds: jobs, keys, schedules, settings.
+       onceover backup FILE          Copy the database to FILE, which must not exist yet.
+       onceover restore FILE         Replace the database with a backup. The previous data is kept in a .kept file.
+       onceover reset                Empty the database. The previous data is kept in a .kept file.
+       onceover import FILE          Import a bunqueue database: jobs, keys, schedules and settings.
+                                     --rename-queue OLD=NEW imports a queue under another name, and can be repeated.
 
-The last four work whether or not a broker runs.
+The last four work with or without a running broker. Select the database with --data, or a running broker with --port.
 
   --host ADDR          Address for clients [127.0.0.1]. Any other than loopback needs AUTH_TOKENS.
   --port PORT          Port for clients [6789]; 0 = any free one.
@@ -53,8 +54,8 @@ pub enum Action {
     Version,
     /// Open the window on this broker.
     Run(Box<Start>),
-    /// Do something with its data file.
-    Data(Errand, Box<Start>),
+    /// Run a maintenance command.
+    Maintain(Maintenance, TargetFlags, Box<Start>),
 }
 
 /// What a start was given.
@@ -91,8 +92,10 @@ impl Http {
 pub enum UsageError {
     /// Not a flag of ours.
     Unknown(String),
-    /// A flag without its value, or a command without its file.
+    /// A flag without its value.
     NoValue(String),
+    /// The arguments of a maintenance command are wrong.
+    Maintenance(String),
     /// A value of no use.
     Value(ConfigError),
     /// No place for the jobs.
@@ -104,6 +107,7 @@ impl std::fmt::Display for UsageError {
         match self {
             UsageError::Unknown(arg) => write!(out, "unknown argument {arg:?}."),
             UsageError::NoValue(flag) => write!(out, "{flag} needs a value."),
+            UsageError::Maintenance(message) => out.write_str(message),
             UsageError::Value(error) => error.fmt(out),
             UsageError::NoDataFolder => out.write_str(
                 "this account has no home folder, so there is no place for the jobs. Name one with --data FOLDER.",
@@ -127,16 +131,13 @@ pub fn parse(
     lookup: impl Fn(&str) -> Option<String>,
 ) -> Result<Action, UsageError> {
     let environment = Environment::read(&lookup)?;
-    let (mut host, mut port, mut folder, mut window) = (environment.host, environment.tcp_port, None, None);
+    let (mut target, mut folder, mut window) = (TargetFlags::default(), None, None);
     let (mut tls_cert, mut tls_key) = (environment.tls_cert, environment.tls_key);
     let (mut connections_max, mut completed_max) = (environment.connections_max, environment.completed_max);
-    let (mut http_port, mut http_on, mut errand, mut place) = (environment.http_port, None, None, None);
+    let (mut ui_port, mut http_on, mut place, mut words) = (None, None, None, MaintenanceArgs::default());
     let mut args = args.into_iter();
     while let Some(arg) = args.next() {
-        if errand.is_none() && COMMANDS.contains(&arg.as_str()) {
-            errand = Some(Errand::parse(&arg, &mut args).ok_or(UsageError::NoValue(arg))?);
-            continue;
-        }
+        let Some(arg) = words.take(arg) else { continue };
         let (name, inline) = match arg.split_once('=') {
             Some((name, value)) => (name, Some(value.to_owned())),
             None => (arg.as_str(), None),
@@ -145,9 +146,9 @@ pub fn parse(
         match name {
             "--help" | "-h" => return Ok(Action::Help),
             "--version" | "-V" => return Ok(Action::Version),
-            "--host" => host = Some(parse_host("--host", &value()?)?),
-            "--port" => port = Some(parse_port("--port", &value()?)?),
-            "--ui-port" => http_port = Some(parse_port("--ui-port", &value()?)?),
+            "--host" => target.host = Some(parse_host("--host", &value()?)?),
+            "--port" => target.port = Some(parse_port("--port", &value()?)?),
+            "--ui-port" => ui_port = Some(parse_port("--ui-port", &value()?)?),
             "--no-ui" if inline.is_none() => http_on = Some(false),
             "--data" => folder = Some(parse_path("--data", &value()?, &lookup)?),
             "--tls-cert" => tls_cert = Some(named_file("--tls-cert", &value()?, &lookup)?),
@@ -155,10 +156,14 @@ pub fn parse(
             "--max-connections" => connections_max = Some(parse_connections_max("--max-connections", &value()?)?),
             "--max-completed-jobs" => completed_max = Some(parse_completed_max("--max-completed-jobs", &value()?)?),
             "--dedup-window" => window = Some(parse_dedup_window("--dedup-window", &value()?)?),
+            "--rename-queue" => words.renames.push(value()?),
             _ if place.is_none() && is_address(&arg) => place = Some(arg),
             _ => return Err(UsageError::Unknown(arg)),
         }
     }
+    (target.has_data, target.has_ui_address) = (folder.is_some(), ui_port.is_some());
+    let (host, port) = (target.host.or(environment.host), target.port.or(environment.tcp_port));
+    let http_port = ui_port.or(environment.http_port);
     let given = [
         ("host", host.is_some()),
         ("port", port.is_some()),
@@ -186,11 +191,46 @@ pub fn parse(
         dedup_window: window.unwrap_or(defaults.dedup_window),
         ..defaults
     };
-    let start = Box::new(Start { config, http: Http::new(http_port, http_on), pinned, place });
-    Ok(match errand {
-        Some(errand) => Action::Data(errand, start),
-        None => Action::Run(start),
-    })
+    words.action(target, Box::new(Start { config, http: Http::new(http_port, http_on), pinned, place }), &lookup)
+}
+
+/// The arguments that belong to a maintenance command.
+#[derive(Default)]
+struct MaintenanceArgs {
+    name: Option<String>,
+    file: Option<String>,
+    renames: Vec<String>,
+}
+
+impl MaintenanceArgs {
+    /// Keeps the command's name and its file, and gives any other argument back.
+    fn take(&mut self, arg: String) -> Option<String> {
+        match (&self.name, &self.file) {
+            (None, _) if Maintenance::NAMES.contains(&arg.as_str()) => self.name = Some(arg),
+            (Some(_), None) if !arg.starts_with('-') && !is_address(&arg) => self.file = Some(arg),
+            _ => return Some(arg),
+        }
+        None
+    }
+
+    fn action(
+        self,
+        target: TargetFlags,
+        start: Box<Start>,
+        lookup: &impl Fn(&str) -> Option<String>,
+    ) -> Result<Action, UsageError> {
+        match self.name {
+            Some(name) if start.place.is_some() => {
+                Err(UsageError::Maintenance(format!("{name} applies only to the local broker, and takes no ADDRESS.")))
+            }
+            Some(name) => {
+                let command = Maintenance::parse(&name, self.file.as_deref(), &self.renames, lookup);
+                Ok(Action::Maintain(command.map_err(UsageError::Maintenance)?, target, start))
+            }
+            None if self.renames.is_empty() => Ok(Action::Run(start)),
+            None => Err(UsageError::Unknown("--rename-queue".to_owned())),
+        }
+    }
 }
 
 /// Whether an argument names a place elsewhere.

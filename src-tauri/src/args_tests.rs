@@ -32,11 +32,17 @@ fn the_home_folder_is_meant_where_a_shell_does_not_put_it_in() {
 
 #[test]
 fn commands_for_the_data_file_know_where_it_is() {
-    let Ok(Action::Data(errand, start)) = parsed(&["backup", "x.db", "--data", "/d"], &[]) else {
+    let Ok(Action::Maintain(command, target, start)) = parsed(&["backup", "/x.db", "--data", "/d", "--port=7"], &[])
+    else {
         panic!("no command")
     };
-    assert_eq!((errand, start.config.data), (Errand::BackUp("x.db".into()), DataPlace::Folder("/d".into())));
-    assert_eq!(parsed(&["restore"], &[("HOME", "/h")]), Err(UsageError::NoValue("restore".to_owned())));
+    assert_eq!((command, start.config.data), (Maintenance::Backup("/x.db".into()), DataPlace::Folder("/d".into())));
+    assert_eq!(target, TargetFlags { has_data: true, port: Some(7), ..TargetFlags::default() });
+    let error = |args: &[&str]| parsed(args, &[("HOME", "/h")]).unwrap_err().to_string();
+    assert_eq!(error(&["restore"]), "restore needs the name of a file.");
+    for args in [["reset", "redis://production"], ["redis://production", "reset"]] {
+        assert_eq!(error(&args), "reset applies only to the local broker, and takes no ADDRESS.");
+    }
 }
 
 #[test]

@@ -33,6 +33,7 @@ struct Running {
     broker: Option<Broker>,
     /// Closes when it is dropped.
     http: Option<Arc<Interface>>,
+    maintenance: Option<onceover_maintenance::Server>,
 }
 
 impl Running {
@@ -40,6 +41,7 @@ impl Running {
     fn stop(&mut self) {
         // First, since WebSockets are clients of the broker.
         self.http = None;
+        self.maintenance = None;
         if let Some(broker) = self.broker.take() {
             broker.stop();
         }
@@ -172,7 +174,8 @@ fn begin(start: &Start, places: &Places) -> Result<(Running, Seen), OpenError> {
             let inspector = Inspector::new(handle.clone()).with_settings(settings.clone()).with_places(places.clone());
             let inspector = inspector.with_alarms(notification::show);
             let http = serve_http(start, &handle, (inspector.clone(), &settings));
-            let running = Running { broker: Some(broker), http };
+            let maintenance = onceover_maintenance::Server::start(handle.clone());
+            let running = Running { broker: Some(broker), http, maintenance };
             Ok((running, Seen { inspector, changes: Some(handle.changes()) }))
         }
         Err(error @ StartError::DataInUse(_)) => Err(OpenError::InUse(error)),

@@ -21,8 +21,8 @@ use crate::desk::{Desk, OpenError};
 use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use crate::page::Page;
-use onceover_broker::errand::Errand;
 use onceover_broker::signals::Signals;
+use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use std::process::ExitCode;
 use tauri::webview::WebviewWindowBuilder;
 use tauri::{App, AppHandle, Manager, RunEvent, Runtime, Url};
@@ -32,6 +32,7 @@ use tracing_subscriber::EnvFilter;
 const FAILURE: u8 = 1;
 const USAGE: u8 = 2;
 const DATA_IN_USE: u8 = 4;
+const INTERRUPTED: u8 = 130;
 
 /// The main window's label, as in `tauri.conf.json` and in the capabilities.
 const MAIN: &str = "main";
@@ -48,19 +49,21 @@ pub fn run() -> ExitCode {
             display::prepare();
             open(*start, start_log()).err().unwrap_or(ExitCode::SUCCESS)
         }
-        Ok(Action::Data(errand, start)) => do_errand(errand, &start),
+        Ok(Action::Maintain(command, target, start)) => maintain(command, target, &start),
         Err(error) => fail(&format!("{error} See --help."), USAGE),
     }
 }
 
-/// With the data that the window would open.
-fn do_errand(errand: Errand, start: &Start) -> ExitCode {
+/// Runs a maintenance command, by default on the database that the app would open.
+fn maintain(command: Maintenance, target: TargetFlags, start: &Start) -> ExitCode {
     let config = match kept::load(&kept::place(&start.config)) {
         Ok(kept) => kept::merged(start, &kept),
         Err(text) => return fail(&text, FAILURE),
     };
-    match errand.carry_out(&config) {
-        Ok(done) => print(&done),
+    match maintenance::run(command, target, config) {
+        Ok(report) => print(&report),
+        Err(error @ maintenance::Error::Target(_)) => fail(&error.to_string(), USAGE),
+        Err(error @ maintenance::Error::Interrupted(_)) => fail(&error.to_string(), INTERRUPTED),
         Err(error) => fail(&error.to_string(), FAILURE),
     }
 }

@@ -12,7 +12,6 @@ use crate::common::open_files;
 use crate::common::time_zone::zones;
 use crate::core::message::Message;
 use crate::core::{AnyCore, Core};
-use crate::errand;
 use crate::handle::{BrokerHandle, BrokerStatus, Data, Shared};
 use crate::net::listener::{Listener, Rules};
 use crate::net::tls::{self, Tls};
@@ -184,7 +183,6 @@ impl Parts {
         let courier = Courier::new(runtime.handle().clone(), Arc::new(report), config.webhooks);
         core.publisher.courier = Some(courier);
         let handle = BrokerHandle::new(shared);
-        runtime.spawn(errand::serve(handle.clone()));
         let thread = CoreThread { mailbox, hints, handle };
         Ok(Parts { runtime, core, thread })
     }

@@ -1,8 +1,10 @@
 //! The data as a whole, while the broker runs: a copy of it, a copy that takes its place, a fresh start.
 
-use crate::broker::random_seed;
+use crate::broker::{engine_config, random_seed};
 use crate::common::clock::wall_now;
+use crate::common::config::BrokerConfig;
 use crate::common::error::{CoreFailure, DataError, StartError};
+use crate::common::progress::Progress;
 use crate::core::message::{Message, Opening, Switch};
 use crate::core::{AnyCore, Core};
 use crate::handle::BrokerHandle;
@@ -12,7 +14,7 @@ use std::path::{Path, PathBuf};
 use tokio::sync::oneshot;
 
 /// Where the data before is kept, or why it goes on.
-type Outcome = Result<PathBuf, StartError>;
+type Outcome = Result<PathBuf, DataError>;
 
 impl BrokerHandle {
     /// Writes a whole copy of the data to `target`, readable by this account only, while everything goes on. Every add that was
@@ -33,34 +35,42 @@ impl BrokerHandle {
         }
     }
 
-    /// Goes on with a copy of `backup` in the place of the data, and returns where the data before is kept, beside the new. The
-    /// clients' connections are closed as by a restart.
+    /// Replaces the database with a copy of `backup`, and returns the file that keeps the previous data. Closes the clients'
+    /// connections, as a restart does.
     ///
     /// # Errors
-    /// The backup cannot be used: the broker goes on with what it has, and nobody is disconnected.
-    pub async fn restore(&self, backup: PathBuf) -> Result<PathBuf, DataError> {
+    /// The backup cannot be used, or `progress` was canceled. The broker keeps its data.
+    pub async fn restore(&self, backup: PathBuf, progress: Progress) -> Result<PathBuf, DataError> {
         let _alone = self.0.switching.lock().await;
         let (file, engine) = (self.data_file(), self.0.engine.clone());
         let draft = self.0.runtime.spawn_blocking(move || checked_draft(&backup, &file, engine));
         let draft = draft.await.map_err(|_| self.down())??;
-        self.exchange(Some(draft)).await
+        self.exchange(Some(draft), progress).await
     }
 
-    /// Goes on with empty queues, and returns where the data before is kept, beside the new. The clients' connections are closed
-    /// as by a restart.
+    /// Replaces the database with an empty one, and returns the file that keeps the previous data. Closes the clients'
+    /// connections, as a restart does.
     ///
     /// # Errors
-    /// The file cannot be moved aside: the broker goes on with what it has.
-    pub async fn start_afresh(&self) -> Result<PathBuf, DataError> {
+    /// The file cannot be moved aside, or `progress` was canceled. The broker keeps its data.
+    pub async fn reset(&self, progress: Progress) -> Result<PathBuf, DataError> {
         let _alone = self.0.switching.lock().await;
-        self.exchange(None).await
+        self.exchange(None, progress).await
     }
 
-    async fn exchange(&self, next: Option<Draft>) -> Result<PathBuf, DataError> {
+    async fn exchange(&self, next: Option<Draft>, progress: Progress) -> Result<PathBuf, DataError> {
+        if progress.is_canceled() {
+            return Err(DataError::Canceled);
+        }
         let (file, engine) = (self.data_file(), self.0.engine.clone());
         let (tell, outcome) = oneshot::channel();
         let next: Opening = Box::new(move || {
-            let (core, outcome) = exchange(&file, next, &engine)?;
+            // Checked again, because a busy core may reach this message long after it was sent.
+            let (core, outcome) = if progress.is_canceled() {
+                (open_file(&file, engine)?, Err(DataError::Canceled))
+            } else {
+                exchange(&file, next, &engine)?
+            };
             // Whoever requested it may have gone.
             let _ = tell.send(outcome);
             Ok(core)
@@ -68,7 +78,7 @@ impl BrokerHandle {
         let (answer, answered) = oneshot::channel();
         self.0.inbox.send(Message::Switch(Box::new(Switch { next, answer }))).map_err(|_| self.down())?;
         answered.await.map_err(|_| self.down())?;
-        Ok(outcome.await.map_err(|_| self.down())??)
+        outcome.await.map_err(|_| self.down())?
     }
 }
 
@@ -82,13 +92,23 @@ fn exchange(file: &Path, next: Option<Draft>, engine: &EngineConfig) -> Result<(
         Ok(core) => Ok((core, Ok(kept))),
         Err(failure) => {
             onceover_store::put_back(&kept, file).map_err(CoreFailure::Store)?;
-            Ok((open_file(file, engine.clone())?, Err(failure.into())))
+            Ok((open_file(file, engine.clone())?, Err(StartError::from(failure).into())))
         }
     }
 }
 
-/// A copy of a backup, as which it can be told whether its rows can be used.
-pub(crate) fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig) -> Result<Draft, StartError> {
+/// Replaces a database that no broker has open with a copy of `backup`. Returns the file that keeps the previous data, if there
+/// was any.
+///
+/// # Errors
+/// The backup cannot be used, or a broker has the database open. Nothing was changed.
+pub fn restore_offline(backup: &Path, file: &Path, config: &BrokerConfig) -> Result<Option<PathBuf>, StartError> {
+    let draft = checked_draft(backup, file, engine_config(config))?;
+    Ok(onceover_store::exchange(file, Some(draft))?)
+}
+
+/// Copies a backup, and loads the copy to check that its rows are consistent.
+fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig) -> Result<Draft, StartError> {
     let draft = Draft::of(backup, file)?;
     open_file(draft.path(), engine)?.close()?;
     Ok(draft)

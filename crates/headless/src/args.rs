@@ -6,9 +6,9 @@ use onceover_broker::common::config::{
     BrokerConfig, ConfigError, DataPlace, Environment, NamedFile, data_file, default_data_folder, parse_completed_max,
     parse_connections_max, parse_dedup_window, parse_flag, parse_host, parse_path, parse_port, tls_files,
 };
-use onceover_broker::errand::{COMMANDS, Errand};
 use onceover_broker::move_out::Move;
 use onceover_http::{Cors, OpenToAll, Opening, PORT_DEFAULT, Unsafe, Wanted};
+use onceover_maintenance::{Maintenance, TargetFlags};
 use std::path::PathBuf;
 
 /// Shown by `--help`.
@@ -16,19 +16,20 @@ pub const HELP: &str = "\
 onceoverd - the Onceover broker without a desktop window
 
 Usage: onceoverd [FLAGS]             Run the broker.
-       onceoverd backup FILE         Write a whole copy of the data to FILE, which must not exist yet.
-       onceoverd restore FILE        Go on with a copy of FILE. The data before is kept beside it.
-       onceoverd reset               Start afresh, with empty queues. The data before is kept beside it.
-       onceoverd import FILE         Take over what a file of bunqueue holds: jobs, keys, schedules, settings.
-       onceoverd move ADDRESS        Bring waiting jobs, keys, schedules and limits to bunqueue://TOKEN@HOST:PORT.
-                                     It says what would stay and asks, unless --yes. --queue QUEUE moves only one.
+       onceoverd backup FILE         Copy the database to FILE, which must not exist yet.
+       onceoverd restore FILE        Replace the database with a backup. The previous data is kept in a .kept file.
+       onceoverd reset               Empty the database. The previous data is kept in a .kept file.
+       onceoverd import FILE         Import a bunqueue database: jobs, keys, schedules and settings.
+                                     --rename-queue OLD=NEW imports a queue under another name, and can be repeated.
+       onceoverd move ADDRESS        Move waiting jobs, keys, schedules and limits to bunqueue://TOKEN@HOST:PORT.
+                                     Shows a preview and asks, unless --yes is given. --queue QUEUE moves one queue.
        onceoverd health              Whether the broker on this machine can be used. HTTP_PORT names its port.
        onceoverd keys [ADDRESS]      List the held deduplication keys, here or in a Redis server with queues of BullMQ.
                                      `onceoverd keys --help` also tells of adds, jobs, release, retry and others.
        onceoverd rule QUEUE          What the queue takes for a repeat; `onceoverd rule --help` says how to set it.
 
-Backup, restore, reset, import and move work whether or not a broker runs, the app's included. They know --data and
-the names of the data file.
+Backup, restore, reset, import and move work with or without a running broker, including the desktop app's. Select the
+database with --data, or a running broker with --port.
 
   --host ADDR          Address for clients [127.0.0.1]. Any other than loopback needs AUTH_TOKENS.
   --port PORT          Port for clients [6789]; 0 = any free one.
@@ -68,7 +69,7 @@ Environment (flags win):
   RUST_LOG             What is logged to stderr, such as debug; info when not set.
 
 The exit code is 0 after an orderly stop, 1 after a failure, 2 for wrong usage, 3 when a port is in use, 4 when the data
-folder is in use by another broker, 5 when the data cannot be used.
+folder is in use by another broker, 5 when the data cannot be used, 130 when an import or a move is interrupted.
 ";
 
 /// What to do.
@@ -82,10 +83,8 @@ pub enum Action {
     Health,
     /// Run a broker.
     Run(Box<Settings>),
-    /// Do something with the data file.
-    Data(Errand, Box<BrokerConfig>),
-    /// Say what would move, ask unless `yes`, and move it.
-    Move { wanted: Move, yes: bool, config: Box<BrokerConfig> },
+    /// Run a maintenance command. `yes` skips the confirmation of a move.
+    Maintain { command: Maintenance, yes: bool, target: TargetFlags, config: Box<BrokerConfig> },
 }
 
 /// How to run it.
@@ -120,9 +119,9 @@ pub enum UsageError {
     /// Not a flag of ours.
     #[error("unknown argument {0:?}.")]
     Unknown(String),
-    /// A command without its file.
-    #[error("{0} needs the name of a file.")]
-    NoFile(&'static str),
+    /// The arguments of a maintenance command are wrong.
+    #[error("{0}")]
+    Maintenance(String),
     /// None, or several. They are not repeated: there may be a token in them.
     #[error("move needs one address, such as bunqueue://HOST:PORT.")]
     NoAddress,
@@ -159,10 +158,11 @@ struct Flags {
     completed_max: Option<usize>,
     tls_cert: Option<NamedFile>,
     tls_key: Option<NamedFile>,
+    renames: Vec<String>,
     dedup_window: Option<onceover_broker::common::config::DedupWindow>,
 }
 
-const VALUED: [&str; 10] = [
+const VALUED: [&str; 11] = [
     "--host",
     "--port",
     "--ui-host",
@@ -173,6 +173,7 @@ const VALUED: [&str; 10] = [
     "--max-connections",
     "--max-completed-jobs",
     "--dedup-window",
+    "--rename-queue",
 ];
 
 /// Reads the arguments behind the program's name, and the environment through `lookup`.
@@ -184,19 +185,21 @@ pub fn parse(
     lookup: impl Fn(&str) -> Option<String>,
 ) -> Result<Action, UsageError> {
     let mut flags = Flags::default();
-    let mut errand = None;
+    let (mut command, mut file) = (None, None);
     let mut args = args.into_iter().peekable();
     if args.next_if(|arg| arg == "move").is_some() {
         return parse_move(args, &lookup);
     }
     while let Some(arg) = args.next() {
-        if arg == "health" {
+        if command.is_none() && arg == "health" {
             return Ok(Action::Health);
         }
-        if errand.is_none()
-            && let Some(command) = COMMANDS.into_iter().find(|command| *command == arg)
-        {
-            errand = Some(Errand::parse(command, &mut args).ok_or(UsageError::NoFile(command))?);
+        if command.is_none() && Maintenance::NAMES.contains(&arg.as_str()) {
+            command = Some(arg);
+            continue;
+        }
+        if command.is_some() && file.is_none() && !arg.starts_with('-') {
+            file = Some(arg);
             continue;
         }
         let (name, inline) = match arg.split_once('=') {
@@ -220,11 +223,17 @@ pub fn parse(
             (None, _) => return Err(UsageError::Unknown(arg)),
         }
     }
-    match errand {
-        Some(errand) => Ok(Action::Data(errand, Box::new(BrokerConfig::new(flags.data_place(&lookup)?)))),
+    match command {
+        Some(name) => {
+            let command = Maintenance::parse(&name, file.as_deref(), &flags.renames, &lookup);
+            flags.maintain(command.map_err(UsageError::Maintenance)?, false, &lookup)
+        }
+        None if !flags.renames.is_empty() => Err(UsageError::Unknown("--rename-queue".to_owned())),
         None => flags.settings(&lookup).map(|settings| Action::Run(Box::new(settings))),
     }
 }
+
+const ONE_QUEUE: &str = "--queue can be given only once. Run move once for each queue.";
 
 /// The words behind `move`.
 fn parse_move(
@@ -238,7 +247,10 @@ fn parse_move(
         match name {
             "--help" | "-h" => return Ok(Action::Help),
             "--yes" if inline.is_none() => yes = true,
+            "--queue" if queue.is_some() => return Err(UsageError::Maintenance(ONE_QUEUE.to_owned())),
             "--queue" => queue = Some(value("--queue")?),
+            "--host" => flags.set("--host", &value("--host")?, lookup)?,
+            "--port" => flags.set("--port", &value("--port")?, lookup)?,
             "--data" => flags.set("--data", &value("--data")?, lookup)?,
             _ if arg.starts_with('-') => return Err(UsageError::Unknown(arg)),
             _ if address.is_some() => return Err(UsageError::NoAddress),
@@ -247,7 +259,7 @@ fn parse_move(
     }
     let token = Environment::read(lookup)?.auth_tokens.into_iter().next();
     let wanted = Move { address: address.ok_or(UsageError::NoAddress)?, token, queue, dry_run: false };
-    Ok(Action::Move { wanted, yes, config: Box::new(BrokerConfig::new(flags.data_place(lookup)?)) })
+    flags.maintain(Maintenance::Move(wanted), yes, lookup)
 }
 
 impl Flags {
@@ -268,9 +280,21 @@ impl Flags {
             "--tls-key" => self.tls_key = Some(NamedFile { setting: flag, path: path()? }),
             "--max-connections" => self.connections_max = Some(parse_connections_max(flag, value)?),
             "--max-completed-jobs" => self.completed_max = Some(parse_completed_max(flag, value)?),
+            "--rename-queue" => self.renames.push(value.to_owned()),
             _ => self.dedup_window = Some(parse_dedup_window(flag, value)?),
         }
         Ok(())
+    }
+
+    fn maintain(
+        &self,
+        command: Maintenance,
+        yes: bool,
+        lookup: &impl Fn(&str) -> Option<String>,
+    ) -> Result<Action, UsageError> {
+        let has_ui_address = self.ui_port.is_some() || self.ui.host.is_some();
+        let target = TargetFlags { has_data: self.data.is_some(), host: self.host, port: self.port, has_ui_address };
+        Ok(Action::Maintain { command, yes, target, config: Box::new(BrokerConfig::new(self.data_place(lookup)?)) })
     }
 
     fn data_place(&self, lookup: &impl Fn(&str) -> Option<String>) -> Result<DataPlace, UsageError> {

@@ -148,16 +148,40 @@ fn the_home_folder_is_meant_where_a_shell_does_not_put_it_in() {
 
 #[test]
 fn commands_for_the_data_file_name_it_as_the_broker_does() {
-    let errand = |args: &str, names: &[(&str, &str)]| match run(args, names) {
-        Ok(Action::Data(errand, config)) => (errand, config.data),
+    let command = |args: &str, names: &[(&str, &str)]| match run(args, names) {
+        Ok(Action::Maintain { command, config, .. }) => (command, config.data),
         other => panic!("{args}: {other:?}"),
     };
-    let folder = DataPlace::Folder("/d".into());
-    assert_eq!(errand("backup x --data /d", &[]), (Errand::BackUp("x".into()), folder.clone()));
-    assert_eq!(errand("--data=/d restore x", &[]), (Errand::Restore("x".into()), folder));
+    let (folder, here) = (DataPlace::Folder("/d".into()), std::env::current_dir().unwrap());
+    assert_eq!(command("backup x --data /d", &[]), (Maintenance::Backup(here.join("x")), folder.clone()));
+    assert_eq!(
+        command("backup --data /d ~/x", &[("HOME", "/h")]),
+        (Maintenance::Backup("/h/x".into()), folder.clone())
+    );
+    assert_eq!(command("--data=/d restore /x", &[]), (Maintenance::Restore("/x".into()), folder));
     // What only a running broker needs is not read.
     let names = [("DATA_PATH", "/a.db"), ("TCP_PORT", "no port")];
-    assert_eq!(errand("reset", &names), (Errand::Reset, DataPlace::File("/a.db".into())));
-    assert_eq!(run("backup --data /d", &[]), Err(UsageError::NoFile("backup")));
+    assert_eq!(command("reset", &names), (Maintenance::Reset, DataPlace::File("/a.db".into())));
+    assert_eq!(run("backup --help", &[]), Ok(Action::Help));
     assert_eq!(run("backup a restore", &[]), Err(UsageError::Unknown("restore".to_owned())));
+    for (args, cause) in [
+        ("backup --data /d", "needs the name of a file"),
+        ("reset redis://:secret@db", "reset takes no argument"),
+        ("backup x --rename-queue a=b", "only to import"),
+        ("import x --rename-queue a", "OLD=NEW"),
+        ("move bunqueue://db --queue a --queue b", "only once"),
+    ] {
+        let message = run(args, &[]).unwrap_err().to_string();
+        assert!(message.contains(cause) && !message.contains("secret"), "{args}: {message}");
+    }
+}
+
+#[test]
+fn a_queue_can_be_renamed_whatever_its_old_name() {
+    let Ok(Action::Maintain { command: Maintenance::Import(import), .. }) =
+        run("import /x --data /d --rename-queue a=b=c --rename-queue={mails}=mails", &[])
+    else {
+        panic!("not an import")
+    };
+    assert_eq!(import.rename_queues, [("a=b".into(), "c".into()), ("{mails}".into(), "mails".into())]);
 }

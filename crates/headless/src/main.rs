@@ -10,12 +10,12 @@ mod health;
 mod terminal;
 
 use crate::args::{Action, HELP, Settings, Ui};
-use onceover_broker::errand::{Errand, ErrandError};
 use onceover_broker::move_out::Move;
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Interface, Outside, Right, Rules, Sockets};
 use onceover_inspect::{HttpHost, Inspector, Places, Settings as WindowSettings};
+use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use std::io::{self, IsTerminal, Write};
 use std::net::IpAddr;
 use std::process::ExitCode;
@@ -28,6 +28,7 @@ const USAGE: u8 = 2;
 const PORT_IN_USE: u8 = 3;
 const DATA_IN_USE: u8 = 4;
 const DATA_NOT_USABLE: u8 = 5;
+const INTERRUPTED: u8 = 130;
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -48,32 +49,27 @@ fn main() -> ExitCode {
                 return fail(&failure.to_string(), failure.exit_code());
             }
         }
-        Ok(Action::Data(errand, config)) => {
+        Ok(Action::Maintain { command, yes, target, config }) => {
             start_log("warn");
-            return do_errand(errand, &config);
-        }
-        Ok(Action::Move { wanted, yes, config }) => {
-            start_log("warn");
-            return move_out(wanted, yes, &config);
+            return maintain(command, yes, target, &config);
         }
         Err(error) => return fail(&format!("{error} See --help."), USAGE),
     }
     ExitCode::SUCCESS
 }
 
-fn do_errand(errand: Errand, config: &BrokerConfig) -> ExitCode {
-    match errand.carry_out(config).map_err(Failure::from) {
-        Ok(done) => {
-            say(&done);
+/// Runs a maintenance command. A move is previewed first, and has to be confirmed unless `yes` is set.
+fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &BrokerConfig) -> ExitCode {
+    let run = |command| match maintenance::run(command, target, config.clone()).map_err(Failure::from) {
+        Ok(report) => {
+            say(&report);
             ExitCode::SUCCESS
         }
         Err(failure) => fail(&failure.to_string(), failure.exit_code()),
-    }
-}
-
-fn move_out(wanted: Move, yes: bool, config: &BrokerConfig) -> ExitCode {
-    match do_errand(Errand::Move(Move { dry_run: true, ..wanted.clone() }), config) {
-        ExitCode::SUCCESS if yes || terminal::is_confirmed("Move?") => do_errand(Errand::Move(wanted), config),
+    };
+    let Maintenance::Move(request) = &command else { return run(command) };
+    match run(Maintenance::Move(Move { dry_run: true, ..request.clone() })) {
+        ExitCode::SUCCESS if yes || terminal::is_confirmed("Move?") => run(command),
         ExitCode::SUCCESS => ExitCode::from(FAILURE),
         failed => failed,
     }
@@ -93,7 +89,7 @@ enum Failure {
     )]
     UiPort { port: u16 },
     #[error(transparent)]
-    Errand(#[from] ErrandError),
+    Maintenance(#[from] maintenance::Error),
     #[error("{message} {remedy}")]
     Broker { message: String, remedy: String },
     #[error("the operating system refuses: {0}")]
@@ -120,9 +116,14 @@ impl Failure {
             Failure::Port(_) | Failure::UiPort { .. } => PORT_IN_USE,
             Failure::DataInUse(_) => DATA_IN_USE,
             Failure::Start(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
-            Failure::Errand(ErrandError::Data(StartError::DataInUse(_)) | ErrandError::Silent { .. }) => DATA_IN_USE,
-            Failure::Errand(ErrandError::Data(StartError::Data(_) | StartError::Rows(_))) => DATA_NOT_USABLE,
-            Failure::Start(_) | Failure::Errand(_) | Failure::Broker { .. } | Failure::System(_) => FAILURE,
+            Failure::Maintenance(error) => match error {
+                maintenance::Error::Target(_) => USAGE,
+                maintenance::Error::Data(StartError::DataInUse(_)) | maintenance::Error::Unresponsive(_) => DATA_IN_USE,
+                maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
+                maintenance::Error::Interrupted(_) => INTERRUPTED,
+                _ => FAILURE,
+            },
+            Failure::Start(_) | Failure::Broker { .. } | Failure::System(_) => FAILURE,
         }
     }
 }
@@ -145,6 +146,7 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
     let ui = bind_ui(settings.ui, opening.host)?;
     let broker = Broker::start(settings.broker)?;
     let handle = broker.handle();
+    let maintenance = maintenance::Server::start(handle.clone());
     if let BrokerStatus::Listening { addr } = handle.status() {
         say(&format!("onceoverd listening on {addr}"));
     }
@@ -159,7 +161,7 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
         failure = failed(handle) => Err(failure),
     };
     tracing::info!("stopping");
-    drop(interface);
+    drop((interface, maintenance));
     // On another thread, because WebSockets end on this one meanwhile. The broker catches its own panics.
     let _ = tokio::task::spawn_blocking(move || broker.stop()).await;
     ended

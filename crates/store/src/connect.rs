@@ -77,7 +77,8 @@ fn fill(draft: &Path) -> Result<(), StoreError> {
 /// A new name survives a power cut once its folder is on the disk. Windows cannot and need not do this.
 pub(crate) fn sync_folder(file: &Path) -> io::Result<()> {
     if let (true, Some(folder)) = (cfg!(unix), file.parent()) {
-        File::open(folder)?.sync_all()?;
+        // The parent of a bare file name is the empty path.
+        File::open(Path::new(".").join(folder))?.sync_all()?;
     }
     Ok(())
 }

@@ -63,6 +63,10 @@ pub(crate) fn is_in_log_mode(file: &Path) -> bool {
 }
 
 fn read_header(file: &Path) -> io::Result<Vec<u8>> {
+    // Opening a named pipe would block until something writes to it.
+    if file.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir()) {
+        return Err(io::Error::other("it is not a regular file"));
+    }
     let mut header = Vec::with_capacity(HEADER_BYTES);
     File::open(file)?.take(HEADER_BYTES as u64).read_to_end(&mut header)?;
     Ok(header)
@@ -101,7 +105,9 @@ fn is_bunqueue(file: &Path) -> bool {
 /// release the locks that SQLite holds there.
 pub(crate) fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
-    Connection::open_with_flags(immutable_uri(file), flags)
+    // In a URI, a relative path would be read as starting at the root.
+    let file = std::path::absolute(file).map_err(|_| rusqlite::Error::InvalidPath(file.to_owned()))?;
+    Connection::open_with_flags(immutable_uri(&file), flags)
 }
 
 fn table_names(file: &Path) -> Result<Vec<String>, rusqlite::Error> {

@@ -145,9 +145,9 @@ pub enum DataError {
     /// The other data cannot be used.
     #[error(transparent)]
     Open(#[from] StartError),
-    /// Another version of the program asked.
-    #[error("this version of the broker does not know how to do that. Stop it, then repeat the command.")]
-    Unknown,
+    /// The caller canceled a restore or a reset before it took effect.
+    #[error("the command was canceled. The data was not replaced.")]
+    Canceled,
     /// What another broker kept cannot be; the text names it.
     #[error("{0}. Nothing more was taken over.")]
     Import(String),

@@ -1,7 +1,7 @@
 //! The data as a whole while the broker runs, also where no other program can read it.
 
 use crate::kit::connect;
-use onceover_broker::{Broker, BrokerConfig, DataPlace};
+use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress};
 use onceover_store::{Access, SqliteStore};
 use serde_json::json;
 
@@ -26,11 +26,11 @@ async fn data_is_backed_up_restored_and_begun_anew_where_nobody_else_can_read_it
     handle.back_up(backup.clone()).await.unwrap();
     assert!(handle.back_up(backup.clone()).await.is_err(), "it exists");
     add();
-    let kept = handle.start_afresh().await.unwrap();
+    let kept = handle.reset(Progress::default()).await.unwrap();
     assert_eq!(count(), 0);
-    handle.restore(backup).await.unwrap();
+    handle.restore(backup, Progress::default()).await.unwrap();
     assert_eq!(count(), 1);
-    handle.restore(kept).await.unwrap();
+    handle.restore(kept, Progress::default()).await.unwrap();
     assert_eq!(count(), 2);
     broker.stop();
 }

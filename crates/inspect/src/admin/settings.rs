@@ -11,6 +11,7 @@ use crate::api::view::{
 use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
 use onceover_broker::Progress;
+use onceover_broker::common::config::parse_path;
 use onceover_broker::import::Import;
 use onceover_broker::move_out::Move;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
@@ -206,12 +207,12 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
             exchanged(broker.back_up(target).await.map(|()| written))
         }
         SettingChange::Restore { path } => {
-            let restored = broker.restore(whole_path(&path)?).await;
+            let restored = broker.restore(whole_path(&path)?, Progress::default()).await;
             exchanged(restored.map(|kept| format!("The backup is open. {}", kept_in(&kept))))
         }
-        SettingChange::StartAfresh => {
-            exchanged(broker.start_afresh().await.map(|kept| format!("The queues are empty. {}", kept_in(&kept))))
-        }
+        SettingChange::StartAfresh => exchanged(
+            broker.reset(Progress::default()).await.map(|kept| format!("The queues are empty. {}", kept_in(&kept))),
+        ),
         SettingChange::Import { path } => {
             let import = Import { file: whole_path(&path)?, rename_queues: Vec::new() };
             exchanged(broker.import(import, Progress::default()).await.map(|done| done.to_string()))
@@ -266,10 +267,11 @@ fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16
 }
 
 fn whole_path(text: &str) -> Result<PathBuf, Failure> {
-    match Path::new(text.trim()) {
+    let expanded = parse_path("path", text.trim(), &|name| std::env::var(name).ok());
+    match expanded.map_err(|error| bad(&error.to_string()))? {
         path if path.as_os_str().is_empty() => Err(bad("path: must name a file or a folder")),
-        path if !path.is_absolute() => Err(bad("path: must be a whole path, from the root on")),
-        path => Ok(path.to_owned()),
+        path if !path.is_absolute() => Err(bad("path: must be an absolute path, or begin with ~/")),
+        path => Ok(path),
     }
 }
 

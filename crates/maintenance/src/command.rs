@@ -1,0 +1,138 @@
+//! The maintenance commands, and how a broker executes them.
+
+use onceover_broker::common::config::{ConfigError, parse_path};
+use onceover_broker::import::Import;
+use onceover_broker::move_out::Move;
+use onceover_broker::{BrokerHandle, DataError, Progress};
+use serde::{Deserialize, Serialize};
+use std::path::{Path, PathBuf};
+
+/// A maintenance command. Its paths are absolute, because the broker has another working directory than the caller.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Maintenance {
+    /// Copies the database to a file that must not exist yet.
+    Backup(PathBuf),
+    /// Replaces the database with a copy of a backup.
+    Restore(PathBuf),
+    /// Replaces the database with an empty one.
+    Reset,
+    /// Imports a bunqueue database.
+    Import(Import),
+    /// Moves queues to a bunqueue server.
+    Move(Move),
+}
+
+impl Maintenance {
+    /// The commands that both programs have.
+    pub const NAMES: [&str; 4] = ["backup", "restore", "reset", "import"];
+
+    /// Builds one of [`Maintenance::NAMES`] from its FILE argument and the values of `--rename-queue`. Expands `~` with the
+    /// environment in `lookup`, and resolves a relative path against the working directory.
+    ///
+    /// # Errors
+    /// A usage message if an argument is missing, unexpected or malformed.
+    pub fn parse(
+        name: &str,
+        file: Option<&str>,
+        renames: &[String],
+        lookup: &impl Fn(&str) -> Option<String>,
+    ) -> Result<Maintenance, String> {
+        if name != "import" && !renames.is_empty() {
+            return Err("--rename-queue applies only to import.".to_owned());
+        }
+        let path = || {
+            let file =
+                file.filter(|file| !file.is_empty()).ok_or_else(|| format!("{name} needs the name of a file."))?;
+            let path = parse_path("FILE", file, lookup).map_err(|error: ConfigError| error.to_string())?;
+            std::path::absolute(path).map_err(|cause| format!("cannot resolve {file}: {cause}."))
+        };
+        Ok(match name {
+            "backup" => Maintenance::Backup(path()?),
+            "restore" => Maintenance::Restore(path()?),
+            "import" => {
+                let rename_queues = renames.iter().map(|rename| parse_rename(rename)).collect::<Result<_, _>>()?;
+                Maintenance::Import(Import { file: path()?, rename_queues })
+            }
+            // Not echoed: it may be an address with a password.
+            _ if file.is_some() => {
+                return Err("reset takes no argument. Select a broker with --data or --port.".to_owned());
+            }
+            _ => Maintenance::Reset,
+        })
+    }
+
+    /// Returns the command's name on the command line.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Maintenance::Backup(_) => "backup",
+            Maintenance::Restore(_) => "restore",
+            Maintenance::Reset => "reset",
+            Maintenance::Import(_) => "import",
+            Maintenance::Move(request) if request.dry_run => "move preview",
+            Maintenance::Move(_) => "move",
+        }
+    }
+
+    /// Returns whether the command works in batches, so that it has progress to show and a partial result to report.
+    pub(crate) fn is_incremental(&self) -> bool {
+        matches!(self, Maintenance::Import(_) | Maintenance::Move(Move { dry_run: false, .. }))
+    }
+
+    /// Returns what to do if the result of the command is unknown.
+    pub(crate) fn advice_if_unknown(&self) -> &'static str {
+        match self {
+            Maintenance::Backup(_) => "The backup is complete if its file exists.",
+            Maintenance::Restore(_) | Maintenance::Reset => {
+                "Check whether the data was replaced before you repeat the command. Replaced data is kept in a .kept file."
+            }
+            Maintenance::Import(_) | Maintenance::Move(_) => "No job is lost: repeat the command to continue.",
+        }
+    }
+
+    /// Executes the command on an open broker, and returns the report for the user.
+    pub(crate) async fn execute(self, broker: &BrokerHandle, progress: Progress) -> Result<String, DataError> {
+        let file = broker.data_file();
+        Ok(match self {
+            Maintenance::Backup(target) => {
+                broker.back_up(target.clone()).await?;
+                backup_report(&file, &target)
+            }
+            Maintenance::Restore(backup) => {
+                let kept = broker.restore(backup.clone(), progress).await?;
+                restore_report(&file, &backup, Some(&kept))
+            }
+            Maintenance::Reset => reset_report(&file, Some(&broker.reset(progress).await?)),
+            Maintenance::Import(import) => broker.import(import, progress).await?.to_string(),
+            Maintenance::Move(request) => broker.move_out(request, progress).await?,
+        })
+    }
+}
+
+/// Splits at the last `=`: a name in a bunqueue database may contain one, a valid new name cannot.
+fn parse_rename(text: &str) -> Result<(String, String), String> {
+    match text.rsplit_once('=') {
+        Some((old, new)) if !new.is_empty() => Ok((old.to_owned(), new.to_owned())),
+        _ => Err(format!("--rename-queue must have the form OLD=NEW, not {text:?}.")),
+    }
+}
+
+pub(crate) fn backup_report(file: &Path, target: &Path) -> String {
+    format!("Backed up {} to {}.", file.display(), target.display())
+}
+
+pub(crate) fn restore_report(file: &Path, backup: &Path, kept: Option<&Path>) -> String {
+    format!("Restored {} from {}.{}", file.display(), backup.display(), kept_note(kept))
+}
+
+pub(crate) fn reset_report(file: &Path, kept: Option<&Path>) -> String {
+    match kept {
+        Some(_) => format!("Reset {}: the queues are empty.{}", file.display(), kept_note(kept)),
+        None => format!("Nothing to reset: {} does not exist.", file.display()),
+    }
+}
+
+fn kept_note(kept: Option<&Path>) -> String {
+    let kept = kept.filter(|kept| !kept.as_os_str().is_empty());
+    kept.map(|kept| format!(" The previous data is kept in {}.", kept.display())).unwrap_or_default()
+}

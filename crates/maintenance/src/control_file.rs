@@ -1,0 +1,57 @@
+//! The control file beside the database: the name of the broker's maintenance socket, and the secrets for it.
+//!
+//! Only the broker's account can read the file, so only those who can read the data can run maintenance commands.
+
+use onceover_store::{beside, remove};
+use serde::{Deserialize, Serialize};
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+/// The content of a control file. It is valid for one run of one broker.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Credentials {
+    pub(crate) socket: String,
+    /// Proves to the broker that the caller can read the file.
+    pub(crate) client_secret: String,
+    /// Proves to the caller that the broker wrote the file. After a crash, any process could take over the socket's name.
+    pub(crate) server_secret: String,
+}
+
+impl Credentials {
+    pub(crate) fn generate() -> io::Result<Credentials> {
+        Ok(Credentials {
+            socket: format!("onceover-{}", random()?),
+            client_secret: random()?,
+            server_secret: random()?,
+        })
+    }
+
+    pub(crate) fn read(database: &Path) -> io::Result<Credentials> {
+        Ok(serde_json::from_slice(&fs::read(path(database))?)?)
+    }
+
+    /// Writes a new file, so that the permissions of an earlier one do not carry over.
+    pub(crate) fn write(&self, database: &Path) -> io::Result<()> {
+        remove(&path(database))?;
+        let mut options = OpenOptions::new();
+        options.write(true).create_new(true);
+        #[cfg(unix)]
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        let written = options.open(path(database))?.write_all(&serde_json::to_vec(self)?);
+        // On a full disk an empty file would pass for a written one.
+        written.or_else(|error| remove(&path(database)).and(Err(error)))
+    }
+}
+
+pub(crate) fn path(database: &Path) -> PathBuf {
+    beside(database, ".control")
+}
+
+/// Returns 128 random bits in hexadecimal.
+fn random() -> io::Result<String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes)?;
+    Ok(format!("{:032x}", u128::from_ne_bytes(bytes)))
+}

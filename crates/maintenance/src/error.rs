@@ -1,0 +1,50 @@
+//! Errors of maintenance commands.
+
+use onceover_broker::{StartError, StoreError};
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+/// A command did not complete. Nothing was changed unless the message says otherwise.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The database or the named file cannot be used.
+    #[error(transparent)]
+    Data(#[from] StartError),
+    /// The command ran and failed.
+    #[error("{0}")]
+    Failed(String),
+    /// A signal stopped the command. The message says how far it got.
+    #[error("{0}")]
+    Interrupted(String),
+    /// The flags do not identify exactly one broker.
+    #[error("{0}")]
+    Target(String),
+    /// No broker was found at the address that the flags name.
+    #[error(
+        "no Onceover broker on this machine is listening on {0}. Check the port, or name the data folder with --data instead."
+    )]
+    NoBroker(SocketAddr),
+    /// A process has the database open, or listens on the port, but accepts no command.
+    #[error("the broker {0} does not respond. Stop it, then repeat the command.")]
+    Unresponsive(String),
+    /// The connection closed after the command was sent.
+    #[error(
+        "the broker that uses {file} stopped before it reported the result. {advice}", file = .file.display()
+    )]
+    Disconnected {
+        /// The database.
+        file: PathBuf,
+        /// What the user should do next.
+        advice: &'static str,
+    },
+    /// A system call failed.
+    #[error("cannot run the command: {0}")]
+    System(#[from] io::Error),
+}
+
+impl From<StoreError> for Error {
+    fn from(error: StoreError) -> Error {
+        Error::Data(error.into())
+    }
+}

@@ -1,0 +1,22 @@
+//! Maintenance commands: backup, restore, reset, import and move.
+//!
+//! If no broker has the database open, the calling process runs the command itself. Otherwise it sends the command to that
+//! broker's [`Server`] over a local socket. Each command has its own connection, so a response cannot reach another caller,
+//! and the broker cancels a command when its connection closes.
+
+mod client;
+mod command;
+mod control_file;
+mod error;
+mod protocol;
+mod run;
+mod server;
+mod socket;
+mod target;
+mod terminal;
+
+pub use command::Maintenance;
+pub use error::Error;
+pub use server::Server;
+pub use target::TargetFlags;
+pub use terminal::run;

@@ -1,0 +1,92 @@
+//! Runs a command from a command line: with a progress bar, and with a report of how far it got after Ctrl-C.
+
+use crate::command::Maintenance;
+use crate::error::Error;
+use crate::target::TargetFlags;
+use onceover_broker::signals::Signals;
+use onceover_broker::{BrokerConfig, Progress};
+use std::io::{self, IsTerminal, Write};
+use std::time::Duration;
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+
+const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
+/// How long an interrupted command may take to reach a safe point and report.
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(10);
+const BAR_WIDTH: u64 = 30;
+
+/// Runs a command on the database that `flags` and the environment select, and returns its report. `config` holds the
+/// settings that a broker would be started with.
+///
+/// After an import or a move (not its preview), signals no longer end this process by themselves.
+///
+/// # Errors
+/// See [`Error`].
+pub fn run(command: Maintenance, flags: TargetFlags, config: BrokerConfig) -> Result<String, Error> {
+    let (label, advice, is_incremental) = (command.name(), command.advice_if_unknown(), command.is_incremental());
+    let progress = Progress::default();
+    let work = {
+        let progress = progress.clone();
+        move || {
+            runtime()?.block_on(async {
+                let file = config.data.file();
+                let file = onceover_store::real_path(&file)
+                    .map_err(|cause| Error::Failed(format!("cannot open {}: {cause}", file.display())))?;
+                let database = flags.resolve(file, &|name| std::env::var(name).ok()).await?;
+                crate::run::run(&command, &database, &config, &progress).await
+            })
+        }
+    };
+    // The other commands are atomic. A signal ends this process, and the closed connection cancels them.
+    let result = if is_incremental { runtime()?.block_on(supervise(work, &progress, label, advice)) } else { work() };
+    show_status("");
+    result
+}
+
+fn runtime() -> io::Result<Runtime> {
+    Builder::new_current_thread().enable_all().build()
+}
+
+/// Does `work` on another thread while this one draws the progress bar and handles signals.
+async fn supervise(
+    work: impl FnOnce() -> Result<String, Error> + Send + 'static,
+    progress: &Progress,
+    label: &str,
+    advice: &str,
+) -> Result<String, Error> {
+    let mut signals = Signals::listen()?;
+    let (finish, mut finished) = oneshot::channel();
+    std::thread::Builder::new().spawn(move || finish.send(work()))?;
+    loop {
+        tokio::select! {
+            result = &mut finished => return result.map_err(io::Error::other)?,
+            _ = signals.next() => break,
+            () = sleep(REDRAW_INTERVAL) => {
+                if let Some((done, total)) = progress.counts() {
+                    show_status(&bar(label, done, total));
+                }
+            }
+        }
+    }
+    progress.cancel();
+    show_status("Stopping. Press Ctrl-C again to quit without a report.");
+    tokio::select! {
+        Ok(result) = finished => return result.map_err(|error| Error::Interrupted(error.to_string())),
+        _ = signals.next() => {}
+        () = sleep(CANCEL_TIMEOUT) => {}
+    }
+    Err(Error::Interrupted(format!("the {label} was canceled before it could report its result. {advice}")))
+}
+
+fn bar(label: &str, done: u64, total: u64) -> String {
+    let cells: String = (0..BAR_WIDTH).map(|cell| if cell < done * BAR_WIDTH / total { '#' } else { '-' }).collect();
+    format!("{label} [{cells}] {:>3}%  {done}/{total} jobs", done * 100 / total)
+}
+
+/// Replaces the status line on stderr, if that is a terminal.
+pub(crate) fn show_status(line: &str) {
+    if io::stderr().is_terminal() {
+        let _ = write!(io::stderr(), "\r\x1b[K{line}");
+    }
+}

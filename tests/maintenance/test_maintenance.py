@@ -1,0 +1,361 @@
+#!/usr/bin/env python3
+"""Maintenance commands act on the broker and the file that were named, and only while their caller lives."""
+import contextlib
+import json
+import os
+import pty
+import shutil
+import signal
+import socket
+import stat
+import subprocess
+import sys
+import tempfile
+import threading
+from pathlib import Path
+
+TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path[:0] = [TESTS, os.path.join(TESTS, "attach")]
+from bunqueue_servers import TOKEN, Server  # noqa: E402
+
+from kit.broker import NAMES, Broker, closed_port, program  # noqa: E402
+from kit.certificates import authority  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+
+checks = Checks("maintenance")
+USAGE, INTERRUPTED = 2, 130
+
+
+class Home:
+    """A user's home folder, with a working directory and the default data folder in it."""
+
+    def __enter__(self):
+        self.path = Path(tempfile.mkdtemp(prefix="onceover-home-"))
+        self.cwd, self.default_data = self.path / "work", str(self.path / ".local/share/onceover")
+        self.cwd.mkdir()
+        self.processes = []
+        return self
+
+    def __exit__(self, *_):
+        for process in self.processes:
+            process.kill()
+            process.wait(PATIENCE_S)
+        shutil.rmtree(self.path)
+
+    def start(self, *args, env=None, name="onceoverd", stderr=subprocess.STDOUT):
+        clean = {key: value for key, value in os.environ.items() if key not in [*NAMES, "XDG_DATA_HOME"]}
+        self.processes.append(subprocess.Popen(
+            [program(name), *map(str, args)], cwd=self.cwd, env={**clean, "HOME": str(self.path), **(env or {})},
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True,
+        ))
+        return self.processes[-1]
+
+    def run(self, *args, code=0, **options):
+        return finish(self.start(*args, **options), code)
+
+
+def finish(process, code):
+    output = process.communicate(timeout=PATIENCE_S)[0]
+    assert process.returncode == code, f"{process.args[1:]} exited with {process.returncode}, not {code}: {output}"
+    return output
+
+
+def add(broker, queue, count=1):
+    with broker.connect() as wire:
+        same(wire.call("PUSHB", queue=queue, jobs=[{"name": "n", "data": {}}] * count)["ok"], True)
+
+
+def queues(broker):
+    with broker.connect() as wire:
+        return sorted(wire.call("ListQueues")["queues"])
+
+
+def waiting(broker, queue):
+    with broker.connect() as wire:
+        return wire.call("Count", queue=queue)["count"]
+
+
+class Gate:
+    """Forwards connections to a port, and holds the first batch of jobs back until `opened` is set."""
+
+    def __init__(self, port):
+        self.port, self.reached, self.opened = port, threading.Event(), threading.Event()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = f"bunqueue://127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def _accept(self):
+        while True:
+            near, far = self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.port))
+            for ends in ((near, far), (far, near)):
+                threading.Thread(target=self._copy, args=ends, daemon=True).start()
+
+    def _copy(self, source, target):
+        with contextlib.suppress(OSError), source:
+            while data := source.recv(65536):
+                if b"PUSHB" in data:
+                    self.reached.set()
+                    self.opened.wait()
+                target.sendall(data)
+            target.shutdown(socket.SHUT_RDWR)
+
+
+class Terminal:
+    """A pseudo-terminal that records what is written to it."""
+
+    def __init__(self):
+        self.text, (reader, self.fd) = "", pty.openpty()
+        threading.Thread(target=self._read, args=(reader,), daemon=True).start()
+
+    def _read(self, reader):
+        while True:
+            self.text += os.read(reader, 4096).decode()
+
+    def shows(self, text):
+        until(f"the terminal shows {text!r}", lambda: text in self.text)
+
+
+def start_move(home, broker, server, queue, **options):
+    """Starts a move of 3,000 jobs, and returns once its first batch is held at the gate."""
+    add(broker, queue, 3_000)
+    gate = Gate(server.port)
+    move = home.start("move", gate.url, "--port", broker.port, "--yes", env={"AUTH_TOKENS": TOKEN}, **options)
+    until("the first batch is sent", lambda: gate.reached.is_set() or move.poll() is not None)
+    assert move.poll() is None, move.stdout.read()
+    return move, gate
+
+
+class Control:
+    """Speaks to the maintenance socket of a broker directly."""
+
+    def __init__(self, broker, secret=None):
+        database = os.path.join(broker.data, "onceover.db")
+        credentials = json.loads(Path(database + ".control").read_text())
+        self.socket = socket.socket(socket.AF_UNIX)
+        self.socket.settimeout(PATIENCE_S)
+        self.socket.connect("\0" + credentials["socket"])
+        self.send({"secret": secret or credentials["clientSecret"], "database": database})
+        with self.socket.makefile() as lines:
+            self.welcome = lines.readline()
+
+    def send(self, message):
+        self.socket.sendall(json.dumps(message).encode() + b"\n")
+
+
+@checks
+def relative_paths(server):
+    """bare, relative and ~ paths name the same file as in a shell, with and without a running broker"""
+    same(server.wire.call("PUSH", queue="theirs", data={}, durable=True)["ok"], True)
+    for is_running in (True, False):
+        with Home() as home, Broker(data=home.default_data) as broker:
+            for suffix in ("", "-wal"):
+                shutil.copy(server.file + suffix, home.cwd / f"bunq.db{suffix}")
+            (home.cwd / "a b").mkdir()
+            add(broker, "mine")
+            if not is_running:
+                broker.stop()
+            for name in ("jobs.db", "./dot.db", "a b/100%?.db", "../up.db", "~/home.db"):
+                home.run("backup", name)
+                assert (home.cwd / name.replace("~", "..")).is_file(), name
+                home.run("reset")
+                home.run("restore", name)
+            home.run("import", "bunq.db")
+            if not is_running:
+                broker.start()
+            same(queues(broker), ["mine", "theirs"])
+
+
+@checks
+def relative_is_not_absolute(_):
+    """a relative path is not confused with the absolute path that has the same components"""
+    with Home() as home, Broker(data=home.default_data) as broker:
+        absolute = home.path / "backup.db"
+        relative = absolute.relative_to("/")
+        (home.cwd / relative).parent.mkdir(parents=True)
+        home.run("backup", absolute)
+        add(broker, "meant")
+        home.run("backup", home.cwd / relative)
+        broker.stop()
+        home.run("restore", relative)
+        same(queues(broker.start()), ["meant"])
+
+
+@checks
+def port_selects(_):
+    """--port and TCP_PORT select the broker on that port, in both programs, and leave the default one alone"""
+    with Home() as home, Broker(data=home.default_data) as own, Broker() as other:
+        add(own, "mine")
+        for options in ({"name": "onceoverd"}, {"name": "onceover"}):
+            add(other, "theirs")
+            home.run("backup", "other.db", "--port", other.port, **options)
+            contains(home.run("reset", f"--port={other.port}", **options), other.data)
+            same(queues(other), [])
+            home.run("--port", other.port, "restore", "other.db", "--data", other.data, **options)
+            same(queues(other), ["theirs"])
+            home.run("reset", env={"TCP_PORT": str(other.port)}, **options)
+            same((queues(own), queues(other)), (["mine"], []))
+            (home.cwd / "other.db").unlink()
+
+
+@checks
+def port_with_tls(_):
+    """--port finds a broker that requires TLS and a token, and has no HTTP port"""
+    with Home() as home:
+        _, cert, key = authority(home.path, "test")
+        with Broker(args=["--no-ui", "--tls-cert", cert, "--tls-key", key], env={"AUTH_TOKENS": "secret"}) as broker:
+            contains(home.run("reset", "--port", broker.port), broker.data)
+
+
+@checks
+def ambiguous_target(server):
+    """flags that contradict each other, or name no broker, change nothing"""
+    with Home() as home, Broker(data=home.default_data) as own, Broker() as other, closed_port() as closed:
+        add(own, "mine")
+        add(other, "theirs")
+        for port in (other.port, closed):
+            contains(home.run("reset", "--port", port, "--data", own.data, code=USAGE), "--port and --data")
+        for port in (closed, server.port):
+            contains(home.run("reset", "--port", port, code=1), f"listening on 127.0.0.1:{port}")
+        contains(home.run("reset", env={"TCP_PORT": str(closed)}, code=USAGE), "TCP_PORT")
+        contains(home.run("reset", "--ui-port", closed, code=USAGE), "--ui-port")
+        contains(home.run("reset", "--host", "127.0.0.2", "--port", own.port, code=1), "127.0.0.2")
+        for name in ("onceoverd", "onceover"):
+            home.run("reset", f"redis://127.0.0.1:{closed}", name=name, code=USAGE)
+        own.stop()
+        for port in (other.port, server.port):
+            home.run("reset", "--port", port, "--data", own.data, code=USAGE)
+        home.run("reset", "--port", closed, code=1)
+        same((queues(own.start()), queues(other)), (["mine"], ["theirs"]))
+        own.stop()
+        # The flags that the stopped broker is started with.
+        home.run("reset", "--port", closed, "--ui-port", 0, "--data", own.data)
+        same(queues(own.start()), [])
+
+
+@checks
+def copied_data_folder(_):
+    """a copy of a running broker's data folder does not lead to that broker"""
+    with Home() as home, Broker() as broker:
+        add(broker, "mine")
+        shutil.copytree(broker.data, home.cwd / "copy")
+        contains(home.run("reset", "--data", "copy"), "copy/onceover.db.kept")
+        same(queues(broker), ["mine"])
+
+
+@checks
+def owner_only(_):
+    """the socket needs the secret from a file that only the owner can read, and that file comes and goes with the broker"""
+    with Home() as home, Broker() as broker:
+        control = Path(broker.data, "onceover.db.control")
+        same(stat.S_IMODE(control.stat().st_mode), 0o600)
+        same(Control(broker, secret="guess").welcome, "")
+        control.unlink()
+        home.run("reset", "--data", broker.data)
+        same(broker.stop(), 0)
+        same(control.exists(), False)
+
+
+@checks
+def abandoned_before_restart(_):
+    """a reset that was interrupted while the broker hung does not run at the next start"""
+    with Home() as home, Broker() as broker:
+        add(broker, "mine")
+        broker.process.send_signal(signal.SIGSTOP)
+        reset = home.start("reset", "--data", broker.data)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            reset.wait(1)
+        reset.send_signal(signal.SIGINT)
+        finish(reset, -signal.SIGINT)
+        broker.kill()
+        # What an earlier version leaves in this situation.
+        Path(broker.data, "onceover.db.asked").write_text("reset\n")
+        broker.start()
+        until("the old request is gone", lambda: not Path(broker.data, "onceover.db.asked").exists())
+        home.run("restore", "missing.db", "--data", broker.data, code=1)
+        same(queues(broker), ["mine"])
+
+
+@checks
+def abandoned_while_suspended(_):
+    """a reset whose caller died after sending it does not run when the broker resumes"""
+    with Home() as home, Broker() as broker:
+        add(broker, "mine")
+        control = Control(broker)
+        broker.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, broker.process.pid, os.WSTOPPED)
+        control.send("reset")
+        control.socket.close()
+        broker.process.send_signal(signal.SIGCONT)
+        # Commands run in order, so the reset has been handled when this one returns.
+        home.run("restore", "missing.db", "--data", broker.data, code=1)
+        same(queues(broker), ["mine"])
+
+
+@checks
+def named_pipe(_):
+    """a named pipe is refused, and does not block later commands"""
+    with Home() as home, Broker(data=home.default_data):
+        os.mkfifo(home.cwd / "pipe")
+        for command in ("restore", "import"):
+            contains(home.run(command, "pipe", code=1), "not a regular file")
+        home.run("reset")
+
+
+@checks
+def concurrent_commands(_):
+    """commands that are started together each get their own response"""
+    with Home() as home, Broker(data=home.default_data) as broker:
+        home.run("backup", "good.db")
+        commands = [
+            started for number in range(4) for started in (
+                (home.start("restore", f"missing-{number}.db"), 1, f"missing-{number}.db"),
+                (home.start("restore", "good.db"), 0, "from " + str(home.cwd / "good.db")),
+                (home.start("reset"), 0, "the queues are empty"),
+            )
+        ]
+        for process, code, text in commands:
+            contains(finish(process, code), text)
+        same(len(list(Path(broker.data).glob("onceover.db.kept*[!l]"))), 8)
+
+
+@checks
+def interrupted_move(server):
+    """Ctrl-C stops a move with a report, and drops a reset that waits behind it; repeating the move completes it"""
+    with Home() as home, Broker() as broker:
+        terminal, other_terminal = Terminal(), Terminal()
+        move, gate = start_move(home, broker, server, "interrupted", stderr=terminal.fd)
+        terminal.shows("0/3000 jobs")
+        reset = home.start("reset", "--port", broker.port, stderr=other_terminal.fd)
+        other_terminal.shows("Waiting for another")
+        reset.send_signal(signal.SIGINT)
+        finish(reset, -signal.SIGINT)
+        move.send_signal(signal.SIGINT)
+        until("the broker cancels the move", lambda: "move is being canceled" in "".join(broker.output))
+        gate.opened.set()
+        finish(move, INTERRUPTED)
+        terminal.shows("onceoverd: ")
+        left = waiting(broker, "interrupted")
+        assert 0 < left < 3_000, left
+        contains(home.run("restore", "missing.db", "--port", broker.port, code=1), "missing.db")
+        home.run("move", gate.url, "--port", broker.port, "--yes", env={"AUTH_TOKENS": TOKEN})
+        same((waiting(broker, "interrupted"), server.wire.call("Count", queue="interrupted")["count"]), (0, 3_000))
+
+
+@checks
+def killed_caller(server):
+    """a move stops when its caller is killed, and the next command gets its own response"""
+    with Home() as home, Broker() as broker:
+        move, gate = start_move(home, broker, server, "killed")
+        move.kill()
+        until("the broker cancels the move", lambda: "move is being canceled" in "".join(broker.output))
+        restore = home.start("restore", "missing.db", "--data", broker.data)
+        gate.opened.set()
+        contains(finish(restore, 1), "missing.db")
+        left = waiting(broker, "killed")
+        assert left > 0 and left + server.wire.call("Count", queue="killed")["count"] == 3_000, left
+
+
+if __name__ == "__main__":
+    with Server() as bunqueue:
+        code = checks.run(bunqueue)
+    sys.exit(code)
