@@ -60,6 +60,7 @@ STAGES = [
     Stage("format", "rustfmt and prettier would change nothing",
           [["cargo", "fmt", "--all", "--check"], ["cargo", "fmt", "--manifest-path", RUST_SDK, "--check"], npm("format:check")]),
     Stage("tidy", "who may depend on whom, the size of files, what no compiler checks", [python("tests/tidy.py")]),
+    Stage("linters", "ruff and ESLint find nothing in the files that they check", [python("tests/lint/run.py")]),
     Stage("ui-build", "the front end, which the programs carry inside", [npm("build")]),
     Stage("clients", "the official Rust client, and the programs that use it", [
         [*CARGO, "build", "--quiet", "--locked", "--manifest-path", RUST_SDK],
@@ -103,6 +104,7 @@ STAGES = [
           [python("tests/fleet/test_crossing.py"), python("tests/fleet/test_values.py"), python("tests/fleet/test_secure.py"), python("tests/fleet/test_restart.py")], ("build", "clients")),
     Stage("codegen", "a program copied from the window does what its add did", [python("tests/codegen/test_code.py")], ("build", "clients")),
     Stage("readme", "the examples of the manual run as they stand", [python("tests/readme.py")], ("build", "clients")),
+    Stage("docs", "the shell commands in the manual run as written", [python("tests/docs/test_commands.py")], ("build",)),
     Stage("bad-input", "what clients send wrongly is refused by name", [python("tests/badinput/test_wire.py")], ("build",)),
     Stage("bad-start", "wrong flags and files are refused by name", [python("tests/badinput/test_start.py")], ("build",)),
     Stage("bad-door", "who may not use the page's port is refused", [python("tests/badinput/test_door.py")], ("build",)),
@@ -136,7 +138,7 @@ STAGES = [
     Stage("audit", "no known hole in what others wrote", [python("tests/audit/test_audit.py")]),
 ]
 # Names that stand for others: those for after a change, and one that scripts may still use.
-GROUPS = {"quick": ["format", "tidy", "build", "unit", "dedup"], "lint": ["build"]}
+GROUPS = {"quick": ["format", "tidy", "build", "unit", "dedup"], "lint": ["build", "linters"]}
 
 
 def renew_bindings():

@@ -22,7 +22,7 @@ class Redis:
     """A server on a free port of 127.0.0.1 that keeps nothing; `options` are those of redis.conf."""
 
     def __init__(self, **options):
-        self.port, self.folder = free_port(), tempfile.mkdtemp(prefix="onceover-redis-")
+        self.port, self.folder = options.get("port") or free_port(), tempfile.mkdtemp(prefix="onceover-redis-")
         self.options, self.process, self.reader = options, None, None
         atexit.register(self.remove)
         self.start()
