@@ -315,7 +315,7 @@ def concurrent_commands(_):
         ]
         for process, code, text in commands:
             contains(finish(process, code), text)
-        same(len(list(Path(broker.data).glob("onceover.db.kept*[!l]"))), 8)
+        same(len([name for name in os.listdir(broker.data) if ".kept" in name and not name.endswith("-wal")]), 8)
 
 
 @checks
