@@ -119,6 +119,8 @@ STAGES = [
     Stage("bunqueue", "bunqueue servers are looked into; jobs come from them and move to them", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
     ], ("build",)),
+    Stage("move", "a move overwrites nothing and removes only what the server has stored", [python("tests/attach/test_move_safety.py")], ("build",)),
+    Stage("ratelimit", "a move waits for bunqueue's default rate limit (mostly idle)", [python("tests/attach/test_move_rate_limit.py")], ("build",)),
     Stage("browser", "the page in Chromium, as its users work", [python("tests/browser/test_browser.py"), python("tests/browser/test_backup.py")], ("build",)),
     Stage("markup", "texts of clients stay texts in the page", [python("tests/browser/test_markup.py")], ("build",)),
     Stage("playground", "the playground shows what a broker does", [python("tests/browser/test_playground.py")], ("build",)),

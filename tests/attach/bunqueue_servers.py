@@ -58,7 +58,7 @@ class Server:
 
     def start(self):
         clean = {key: value for key, value in os.environ.items() if key not in NAMES}
-        env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(free_port()), "AUTH_TOKENS": TOKEN, "RATE_LIMIT_MAX_REQUESTS": "1000000000"}
+        env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(free_port()), "AUTH_TOKENS": TOKEN}
         command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"]
         self.process = subprocess.Popen(command, env={**clean, **env, **self.storage}, **SILENT)
         self.wire = until("bunqueue listens", self._connect)

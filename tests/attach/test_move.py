@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """`onceoverd move` brings queues to a real bunqueue, each job once. `MOVED_JOBS=100000` tries the kills with more jobs."""
 import contextlib
+import itertools
 import os
-import socket
 import sqlite3
 import sys
-import threading
 
 import msgpack
 from playwright.sync_api import sync_playwright
 
+from bunqueue_relay import Disconnect, Relay
 from bunqueue_servers import TOKEN, Postgres, Server
 from servers import onceoverd
 from kit.broker import Broker, closed_port
@@ -17,7 +17,7 @@ from kit.checks import Checks, contains, same, until
 from kit.scenes import CHROMIUM, FLAGS, Stage
 
 checks = Checks("move")
-JOBS, HOUR = int(os.environ.get("MOVED_JOBS", 3_000)), 3_600_000
+JOBS, HOUR = int(os.environ.get("MOVED_JOBS", 2_000)), 3_600_000
 KEPT = ["name", "data", "state", "runAt", "priority", "lifo", "backoff", "backoffConfig", "timeout", "ttl", "tags", "groupId", "uniqueKey", "removeOnComplete"]
 
 
@@ -68,8 +68,8 @@ def arrives(url, there):
     with Broker() as broker, broker.connect() as here:
         before = {id_: record(here.call, id_) for id_ in fill(here.call)}
         told = move(broker, url, answer="n\n", code=1)
-        contains(told, "4 queues, 4 waiting or delayed jobs, 1 key and 1 schedule.", "1 key with a job that has ended cannot be held",
-                 "2 jobs with a parent, children or dependencies will stay", "1 deduplication rule will stay", "Nothing was changed")
+        contains(told, "4 queues, 4 waiting or delayed jobs, 1 key and 1 schedule.", "1 key with a finished job cannot be moved",
+                 "2 jobs with a parent, children or dependencies will stay", "1 deduplication rule will stay", "only in memory", "Nothing was changed")
         same(there("ListQueues")["queues"], [])
         contains(move(broker, url), ": 4 jobs, 1 key and 1 schedule.")
         # Another broker of a fleet learns of it a moment later.
@@ -97,31 +97,17 @@ def to_a_fleet():
         arrives(server.url, other.wire.call)
 
 
-class Relay:
-    """Passes commands on to a server. Its second batch is written there but not answered: `interrupt` is called instead."""
+def interrupt_second_batch(side):
+    """Returns a relay hook. The server writes the second batch, but `side` is killed instead of the response being passed on."""
+    batches = itertools.count(1)
 
-    def __init__(self, port):
-        self.port, self.interrupt, self.listener = port, None, socket.create_server(("127.0.0.1", 0))
-        self.url = f"bunqueue://127.0.0.1:{self.listener.getsockname()[1]}"
-        threading.Thread(target=self._serve, daemon=True).start()
-
-    def _serve(self):
-        while True:
-            with self.listener.accept()[0] as near, socket.create_connection(("127.0.0.1", self.port)) as far:
-                batches = 0
-                while command := self._frame(near):
-                    far.sendall(command)
-                    answer = self._frame(far)
-                    batches += b"PUSHB" in command
-                    if batches == 2 and self.interrupt:
-                        self.interrupt()
-                        break
-                    near.sendall(answer)
-
-    @staticmethod
-    def _frame(connection):
-        length = connection.recv(4, socket.MSG_WAITALL)
-        return length and length + connection.recv(int.from_bytes(length, "big"), socket.MSG_WAITALL)
+    def hook(command, forward):
+        response = forward(command)
+        if command["cmd"] == "PUSHB" and next(batches) == 2:
+            side.kill()
+            raise Disconnect
+        return response
+    return hook
 
 
 def stored(broker):
@@ -144,15 +130,15 @@ def killed():
         before, relay = stored(broker), Relay(server.port)
         same([len(rows) for rows in before], [JOBS, JOBS // 10])
         for side in (server, broker):
-            relay.interrupt = side.kill
-            contains(move(broker, relay.url, "--yes", code=1), "No job is lost", "repeat")
+            relay.hook = interrupt_second_batch(side)
+            contains(move(broker, relay.url, "--yes", code=1), "repeat", *(['leave queue "q" paused', ": 500 jobs"] if side is server else []))
             side.start()
             with broker.connect() as here:
                 same([wire.call("PULL", queue="q")["job"] for wire in (here, server.wire)], [None, None])
         contains(move(broker, server.url, code=1), "was interrupted. Repeat it first")
-        relay.interrupt = None
+        relay.hook = None
         broker.stop()
-        contains(move(broker, relay.url), f"{JOBS - 1_000} jobs")
+        contains(move(broker, relay.url), f"{JOBS - 1_500} jobs")
         same((stored(broker), server.wire.call("IsPaused", queue="q")["paused"]), ([[], []], False))
         server.kill()
         same(onceoverd("import", server.file, "--data", broker.data)[0], 0)
@@ -170,7 +156,7 @@ def refused():
         contains(move(broker, f"bunqueue://127.0.0.1:{nobody}", code=1), "No broker runs at")
         contains(move(broker, "somewhere", code=1), "must be bunqueue://")
         contains(move(broker, server.url, "--queue", "nope", code=1), 'no queue "nope"')
-        contains(move(broker, server.url, "--queue", "q"), ": 1 job.", "still here: 2", "job twin", "holds its key there")
+        contains(move(broker, server.url, "--queue", "q"), ": 1 job.", '"twin" in queue "q"', 'holds the key "taken"', 'refused the job (1 job):\n  "big"')
         same([row[0] for row in stored(broker)[0]], ["apart", "big", "twin"])
 
 
@@ -185,7 +171,7 @@ def by_button():
         stage.at("settings.move.address").fill(server.url.replace("//", "//a%20token@"))
         same(stage.at("settings.move.dialog.confirm").get_attribute("aria-disabled"), "true")
         stage.click("settings.move.look")
-        contains(stage.at("settings.move.preview").inner_text(), "4 waiting or delayed jobs", "cannot be held there")
+        contains(stage.at("settings.move.preview").inner_text(), "4 waiting or delayed jobs", "cannot be moved", "only in memory")
         stage.click("settings.move.dialog.confirm")
         contains(stage.at("settings.backup.done").inner_text(), "Moved to bunqueue", "4 jobs")
         same(server.wire.call("GetState", id="retried")["state"], "delayed")

@@ -89,14 +89,6 @@ impl Broker {
         self.is_bunqueue
     }
 
-    /// Sends a command that is MessagePack already. It never connects anew, so answers come from one run of the broker.
-    ///
-    /// # Errors
-    /// The connection is lost, or the broker refuses: then the cause is [`Cause::Other`].
-    pub async fn send(&self, command: &[u8]) -> Result<Value, Failure> {
-        self.talk.send(command).await
-    }
-
     /// Sends MessagePack commands in one round trip, without reconnecting, and returns their responses in the same order. The broker
     /// may execute them in any order. A command that the broker refuses has an error with [`Cause::Other`].
     ///

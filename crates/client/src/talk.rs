@@ -102,20 +102,6 @@ impl Talk {
         }
     }
 
-    /// The answer to a command in MessagePack. It is sent on the connection that answered last, or not at all.
-    pub async fn send(&self, command: &[u8]) -> Result<Value, Failure> {
-        let lost =
-            |error| Failure::new(Cause::Unreachable, format!("The connection to {} was lost: {error}.", self.place()));
-        let mut open = self.open.lock().await;
-        let Some(Line::Frames(stream, frames)) = open.take() else {
-            return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
-        };
-        let answer = by_frames(stream, frames, |out| out.extend_from_slice(command));
-        let (line, answer) = in_time(answer).await.map_err(lost)?;
-        *open = Some(line);
-        refused(answer)
-    }
-
     /// Implements [`crate::Broker::send_all`].
     pub async fn send_all(
         &self,

@@ -81,7 +81,9 @@
     >
   </div>
 {/if}
-{#if done}<p role="status" data-testid="settings.backup.done"><Sentence text={done} /></p>{/if}
+{#if done}<p role="status" style:white-space="pre-wrap" data-testid="settings.backup.done">
+    <Sentence text={done} />
+  </p>{/if}
 
 <ConfirmDialog
   bind:open={is('backUp'), close}

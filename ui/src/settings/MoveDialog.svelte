@@ -1,8 +1,9 @@
-<!-- @component Queues move to a bunqueue server. What would move and what would stay has to be seen first. -->
+<!-- @component Moves queues to a bunqueue server, after a required preview. -->
 <script lang="ts">
   import type { ActionResult } from '../bindings/ActionResult';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import { perform } from '../lib/actions';
+  import MoveReport from './MoveReport.svelte';
 
   let { open = $bindable(), ondone }: { open: boolean; ondone: (message: string) => void } = $props();
 
@@ -37,11 +38,14 @@
   bind:open
   title="Move to bunqueue"
   verb={moving ? 'Moving…' : 'Move'}
-  off={preview?.ok ? null : 'See first what would move.'}
+  off={preview?.ok ? null : 'Preview the move first.'}
   testid="settings.move.dialog"
   run={move}
 >
-  <p>Waiting and delayed jobs go there with their keys, and so do schedules and limits. Stop your producers first.</p>
+  <p>
+    Moves waiting and delayed jobs with their deduplication keys, schedules and limits. Nothing on the server is
+    overwritten. Stop your producers first.
+  </p>
   <form onsubmit={look}>
     <label>
       Server
@@ -56,17 +60,13 @@
     </label>
     <label>
       Queue
-      <input class="field mono" autocomplete="off" spellcheck="false" placeholder="all" bind:value={queue} />
+      <input class="field mono" autocomplete="off" spellcheck="false" placeholder="All queues" bind:value={queue} />
     </label>
-    <button class="btn" data-testid="settings.move.look">What would move?</button>
+    <button class="btn" data-testid="settings.move.look">Preview</button>
   </form>
   {#if preview}
-    {@const [moves, ...stays] = preview.message.split('\n')}
     <div class:bad={!preview.ok} role="status" data-testid="settings.move.preview">
-      <b>{moves}</b>
-      <ul>
-        {#each stays as line (line)}<li>{line}</li>{/each}
-      </ul>
+      <MoveReport text={preview.message} />
     </div>
   {/if}
 </ConfirmDialog>
@@ -79,10 +79,5 @@
     display: block;
     width: 100%;
     margin: 4px 0 8px;
-  }
-  ul {
-    margin-top: 6px;
-    padding-left: 18px;
-    list-style: disc;
   }
 </style>

@@ -1,107 +1,141 @@
-//! The bunqueue server that queues move to.
+//! The connection to the bunqueue server.
 
 use crate::common::error::DataError;
+use crate::common::progress::Progress;
 use bytes::BytesMut;
 use onceover_client::{Address, Broker};
-use onceover_engine::model::ids::JobId;
 use onceover_place::{Cause, Failure, Place};
-use onceover_wire::encode::command::push_batch;
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
 
-/// A job as it is sent.
-pub(super) struct Parcel {
-    pub(super) id: JobId,
-    pub(super) has_key: bool,
-    /// For PUSHB.
-    pub(super) entry: BytesMut,
-}
+/// Requests in one round trip.
+pub(super) const MAX_REQUESTS: usize = 500;
+/// Bytes of jobs in one round trip, unless a single job is larger.
+pub(super) const MAX_BYTES: usize = 1024 * 1024;
+
+/// A response, or the server's reason for refusing the command.
+pub(super) type Response = Result<Value, String>;
 
 pub(super) struct Server {
     broker: Broker,
-    place: String,
+    address: String,
+    progress: Progress,
+    /// Taken for the one extra connection that a canceled move may open.
+    reconnect_to: Option<Address>,
 }
 
 impl Server {
-    pub(super) async fn open(address: &str, token: Option<String>) -> Result<Server, DataError> {
-        let unknown =
+    pub(super) async fn open(address: &str, token: Option<String>, progress: Progress) -> Result<Server, DataError> {
+        let invalid =
             || DataError::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
-        let address = Address::parse(address).ok_or_else(unknown)?.map_err(failed)?.or_token(token);
-        let place = address.place();
-        let broker = Broker::open(address).await.map_err(failed)?;
+        let parsed = Address::parse(address).ok_or_else(invalid)?.map_err(failed)?.or_token(token);
+        let address = parsed.place();
+        let broker = Broker::open(parsed.clone()).await.map_err(failed)?;
         // It could be this very broker, which would confirm each job and then remove it.
         if !broker.is_bunqueue() {
             return Err(DataError::Move(format!(
-                "{place} is an Onceover. Bring the data there by backup and restore."
+                "{address} is an Onceover server, not bunqueue. Use backup and restore to transfer the data."
             )));
         }
-        Ok(Server { broker, place })
+        Ok(Server { broker, address, progress, reconnect_to: Some(parsed) })
     }
 
-    /// Host and port.
-    pub(super) fn place(&self) -> &str {
-        &self.place
+    /// Returns the host and port.
+    pub(super) fn address(&self) -> &str {
+        &self.address
     }
 
     pub(super) fn title(&self) -> &str {
         self.broker.title()
     }
 
-    /// The answer to a command that must not be refused.
-    pub(super) async fn ask(&self, command: &Value) -> Result<Value, DataError> {
-        let mut packed = BytesMut::new();
-        write_json(&mut packed, command);
-        self.broker.send(&packed).await.map_err(failed)
-    }
-
-    /// The answer to a command, or why it was refused.
-    pub(super) async fn offer(&self, command: &[u8]) -> Result<Result<Value, String>, DataError> {
-        match self.broker.send(command).await {
-            Err(Failure { cause: Cause::Other, text }) => Ok(Err(text)),
-            answer => answer.map(Ok).map_err(failed),
-        }
-    }
-
-    pub(super) async fn is_paused(&self, queue: &str) -> Result<bool, DataError> {
-        Ok(self.ask(&json!({ "cmd": "IsPaused", "queue": queue })).await?["paused"] == true)
-    }
-
-    pub(super) async fn set_paused(&self, queue: &str, paused: bool) -> Result<(), DataError> {
-        self.ask(&json!({ "cmd": if paused { "Pause" } else { "Resume" }, "queue": queue })).await.map(drop)
-    }
-
-    /// Sends jobs. For each: why the server does not have it afterwards.
-    pub(super) async fn push(&self, queue: &str, parcels: &[Parcel]) -> Result<Vec<Option<String>>, DataError> {
-        if let Ok(refusals) = self.push_together(queue, parcels).await? {
-            return Ok(refusals);
-        }
-        // One that is refused must not keep the others here.
-        let mut refusals = Vec::new();
-        for parcel in parcels {
-            match self.push_together(queue, std::slice::from_ref(parcel)).await? {
-                Ok(one) => refusals.extend(one),
-                Err(why) if self.has(&parcel.id).await? => return Err(DataError::Move(why)),
-                Err(why) => refusals.push(Some(why)),
+    /// Sends MessagePack commands, which the server may execute in any order, and returns their responses in order.
+    pub(super) async fn send_encoded(&mut self, commands: &[BytesMut]) -> Result<Vec<Response>, DataError> {
+        let mut responses: Vec<Option<Response>> = vec![None; commands.len()];
+        let mut first = 0;
+        loop {
+            let pending: Vec<usize> =
+                (first..commands.len()).filter(|index| responses[*index].is_none()).take(MAX_REQUESTS).collect();
+            let Some(&lowest) = pending.first() else { return Ok(responses.into_iter().flatten().collect()) };
+            first = lowest;
+            let encoded: Vec<&[u8]> = pending.iter().map(|index| &commands[*index][..]).collect();
+            let received = self.broker.send_all(&encoded, &|| !self.progress.is_canceled()).await.map_err(failed)?;
+            let is_rate_limited = received.iter().any(Option::is_none);
+            for (index, response) in pending.into_iter().zip(received) {
+                responses[index] = match response {
+                    Some(Err(Failure { cause: Cause::Other, text })) => Some(Err(reason(&text))),
+                    other => other.transpose().map_err(failed)?.map(Ok),
+                };
+            }
+            if is_rate_limited {
+                self.reconnect_after_cancel().await?;
             }
         }
-        Ok(refusals)
     }
 
-    async fn push_together(
-        &self,
-        queue: &str,
-        parcels: &[Parcel],
-    ) -> Result<Result<Vec<Option<String>>, String>, DataError> {
-        let answer = self.offer(&push_batch(queue, parcels.iter().map(|parcel| &parcel.entry[..]))).await?;
-        let refusal = |parcel: &Parcel, id: &Value| {
-            (id.as_str() != Some(&parcel.id.to_string())).then(|| format!("job {id} holds its key there."))
+    /// Lets a canceled move finish its batch and resume its queues without waiting a minute: the rate limit is per connection.
+    async fn reconnect_after_cancel(&mut self) -> Result<(), DataError> {
+        let limited = || DataError::Move("The move was canceled while it waited for the server's rate limit.".into());
+        self.broker = Broker::open(self.reconnect_to.take().ok_or_else(limited)?).await.map_err(failed)?;
+        Ok(())
+    }
+
+    pub(super) async fn send(&mut self, commands: Vec<Value>) -> Result<Vec<Response>, DataError> {
+        let encode = |command: &Value| {
+            let mut encoded = BytesMut::new();
+            write_json(&mut encoded, command);
+            encoded
         };
-        Ok(answer.map(|answer| parcels.iter().enumerate().map(|(at, one)| refusal(one, &answer["ids"][at])).collect()))
+        self.send_encoded(&commands.iter().map(encode).collect::<Vec<_>>()).await
     }
 
-    async fn has(&self, id: &JobId) -> Result<bool, DataError> {
-        Ok(self.ask(&json!({ "cmd": "GetState", "id": id.to_string() })).await?["state"] != "unknown")
+    /// Sends commands that must all succeed.
+    pub(super) async fn require(&mut self, commands: Vec<Value>) -> Result<Vec<Value>, DataError> {
+        self.send(commands).await?.into_iter().map(|response| response.map_err(refused)).collect()
     }
+
+    /// Sends lookups such as `GetJob` and returns `field` of each response, or `None` for an item that does not exist.
+    pub(super) async fn look_up(&mut self, commands: Vec<Value>, field: &str) -> Result<Vec<Option<Value>>, DataError> {
+        let found = |response: Response| match response {
+            Ok(mut response) => Ok(Some(response[field].take())),
+            Err(reason) if matches!(&*reason, "Job not found" | "Cron job not found") => Ok(None),
+            Err(reason) => Err(refused(reason)),
+        };
+        self.send(commands).await?.into_iter().map(found).collect()
+    }
+
+    /// Returns at most one job, counted from the newest of a queue. This bounds a response when the size of the jobs is unknown.
+    pub(super) async fn job_at(&mut self, queue: &str, offset: usize) -> Result<Option<Value>, DataError> {
+        let page = self.require(vec![newest_jobs(queue, offset, 1)]).await?;
+        Ok(page.into_iter().flat_map(jobs_of).next())
+    }
+}
+
+/// Builds a request for jobs in descending order of creation time and ID.
+pub(super) fn newest_jobs(queue: &str, offset: usize, limit: usize) -> Value {
+    json!({ "cmd": "GetJobs", "queue": queue, "offset": offset, "limit": limit, "asc": false })
+}
+
+/// Returns the jobs of a `GetJobs` response.
+pub(super) fn jobs_of(mut page: Value) -> Vec<Value> {
+    match page["jobs"].take() {
+        Value::Array(jobs) => jobs,
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the number of jobs in all states of a `GetJobCounts` response.
+pub(super) fn total_jobs(response: &Value) -> u64 {
+    response["counts"].as_object().into_iter().flat_map(|counts| counts.values()).filter_map(Value::as_u64).sum()
+}
+
+/// Removes the client's introduction from the text of a refusal.
+fn reason(text: &str) -> String {
+    text.split_once(": ").map_or(text, |(_, reason)| reason).to_owned()
+}
+
+fn refused(reason: String) -> DataError {
+    DataError::Move(format!("The server refused a request: {reason}"))
 }
 
 fn failed(failure: Failure) -> DataError {

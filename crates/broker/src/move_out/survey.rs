@@ -1,5 +1,6 @@
-//! What can move and what stays, found in steps between which the core serves its clients.
+//! Finds the local items that can move and counts those that stay. Works in steps, so that the core serves its clients in between.
 
+use super::LocalQueue;
 use crate::common::error::DataError;
 use crate::common::words::counted;
 use crate::observe::core_view::CoreView;
@@ -11,28 +12,42 @@ use onceover_engine::model::schedule::Schedule;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// Delayed ones first: one whose time comes meanwhile is then met twice, and not never.
+/// Delayed jobs come first, so one that becomes ready in the meantime is seen twice instead of never.
 const STATES: [JobState; 3] = [JobState::Delayed, JobState::Prioritized, JobState::Waiting];
 
-/// The queue that is wanted, or all that have jobs, settings or schedules.
-pub(super) fn queues(core: &CoreView<'_>, wanted: Option<String>) -> Result<Vec<Arc<str>>, DataError> {
+/// Returns the requested queue, or all queues that have jobs, settings or schedules, together with those of an interrupted move.
+pub(super) fn queues(
+    core: &CoreView<'_>,
+    requested: Option<String>,
+    interrupted: Vec<Arc<str>>,
+) -> Result<Vec<LocalQueue>, DataError> {
     let listed = core.engine.queue_totals().map(|(queue, _)| queue);
     let all: BTreeSet<_> = listed.chain(core.engine.schedules().map(|one| &one.rule.spec.queue)).cloned().collect();
-    match wanted {
-        None => Ok(all.into_iter().collect()),
-        Some(queue) if all.contains(&*queue) => Ok(vec![queue.into()]),
-        Some(queue) => Err(DataError::Move(format!("There is no queue {queue:?} here."))),
-    }
+    let mut names = match requested {
+        None => all,
+        Some(queue) if all.contains(&*queue) => BTreeSet::from([queue.into()]),
+        Some(queue) => return Err(DataError::Move(format!("The local broker has no queue {queue:?}."))),
+    };
+    names.extend(interrupted);
+    let with_jobs = |name: Arc<str>| {
+        let counts = core.engine.counts(Some(&name));
+        LocalQueue { jobs: counts.waiting + counts.prioritized + counts.delayed, name }
+    };
+    Ok(names.into_iter().map(with_jobs).collect())
 }
 
-/// The schedules of a queue that have runs left.
-pub(super) fn schedules<'a>(core: &'a CoreView<'_>, queue: &str) -> impl Iterator<Item = &'a Schedule> {
-    core.engine.schedules().filter(move |one| *one.rule.spec.queue == *queue && !one.is_exhausted())
+/// Returns the schedules of these queues that have runs left.
+pub(super) fn schedules(core: &CoreView<'_>, queues: &BTreeSet<Arc<str>>) -> Vec<Schedule> {
+    core.engine
+        .schedules()
+        .filter(|one| queues.contains(&one.rule.spec.queue) && !one.is_exhausted())
+        .cloned()
+        .collect()
 }
 
 enum Step {
     Jobs(JobsQuery),
-    /// Those behind this one.
+    /// The keys after this entry.
     Keys(Option<EntryId>),
     Rest,
 }
@@ -41,29 +56,27 @@ enum Step {
 pub(super) struct Survey {
     queues: BTreeSet<Arc<str>>,
     steps: VecDeque<Step>,
-    /// Those that can move, in the order of their adds.
+    /// The jobs that can move, in the order in which they were added.
     pub(super) jobs: BTreeSet<Generation>,
-    keys: u64,
-    /// Of `keys`, those with a TTL.
-    windows: u64,
-    schedules: u64,
+    /// Keys of `jobs` that have a TTL.
+    keys_with_ttl: u64,
     stays: Stays,
 }
 
 #[derive(Default)]
 struct Stays {
-    /// Keys whose jobs have ended.
-    windows: u64,
-    in_flows: u64,
+    keys_of_finished_jobs: u64,
+    queued_in_flows: u64,
+    waiting_for_children: u64,
     active: u64,
-    ended: u64,
+    finished: u64,
     rules: u64,
     webhooks: u64,
 }
 
 impl Survey {
-    pub(super) fn of_jobs(queue: Arc<str>) -> Survey {
-        Survey { steps: job_steps(&queue).into(), ..Survey::default() }
+    pub(super) fn of_jobs(queues: &[Arc<str>]) -> Survey {
+        Survey { steps: queues.iter().flat_map(job_steps).collect(), ..Survey::default() }
     }
 
     pub(super) fn of_everything(queues: Vec<Arc<str>>) -> Survey {
@@ -73,6 +86,11 @@ impl Survey {
 
     pub(super) fn is_done(&self) -> bool {
         self.steps.is_empty()
+    }
+
+    /// Returns the number of waiting and delayed jobs that stay because they belong to a flow.
+    pub(super) fn jobs_in_flows(&self) -> u64 {
+        self.stays.queued_in_flows
     }
 
     /// Runs on the core thread.
@@ -88,7 +106,7 @@ impl Survey {
 
     fn look_at_jobs(&mut self, core: &CoreView<'_>, query: JobsQuery) {
         let page = core.engine.jobs_page(&query, core.now, &mut |job| Look::take_if(!core.engine.is_in_flow(job)));
-        self.stays.in_flows += (page.scanned - page.jobs.len()) as u64;
+        self.stays.queued_in_flows += (page.scanned - page.jobs.len()) as u64;
         self.jobs.extend(page.jobs);
         if page.next.is_some() {
             self.steps.push_front(Step::Jobs(JobsQuery { after: page.next, ..query }));
@@ -100,10 +118,10 @@ impl Survey {
         for key in core.engine.keys_by_entry(after).take(PAGE_SCAN_MAX) {
             last = Some(key.entry);
             if self.jobs.contains(&key.owner) {
-                self.keys += 1;
-                self.windows += u64::from(key.expires_at().is_some());
+                self.keys_with_ttl += u64::from(key.expires_at().is_some());
             } else if self.queues.contains(core.engine.queue_name(key.queue)) {
-                self.stays.windows += u64::from(core.engine.job_by_key(key.owner).is_none_or(|job| !job.is_live()));
+                self.stays.keys_of_finished_jobs +=
+                    u64::from(core.engine.job_by_key(key.owner).is_none_or(|job| !job.is_live()));
             }
         }
         if last.is_some() {
@@ -114,38 +132,37 @@ impl Survey {
     fn look_at_rest(&mut self, core: &CoreView<'_>) {
         for queue in &self.queues {
             let counts = core.engine.counts(Some(queue));
-            self.schedules += schedules(core, queue).count() as u64;
-            self.stays.in_flows += counts.waiting_children;
+            self.stays.waiting_for_children += counts.waiting_children;
             self.stays.active += counts.active;
-            self.stays.ended += counts.completed + counts.failed;
+            self.stays.finished += counts.completed + counts.failed;
             self.stays.rules += u64::from(core.engine.rule_of(queue).is_some());
         }
         let concerns = |queue: &Option<Arc<str>>| queue.as_ref().is_none_or(|queue| self.queues.contains(queue));
         self.stays.webhooks = core.engine.webhooks().filter(|hook| concerns(&hook.queue)).count() as u64;
     }
 
-    /// What would move in the first line, then a line for each thing that the server cannot hold.
-    pub(super) fn told(&self, server: &str) -> String {
-        let moves = [
-            (self.queues.len() as u64, "queue"),
-            (self.jobs.len() as u64, "waiting or delayed job"),
-            (self.keys, "key"),
-            (self.schedules, "schedule"),
-        ];
-        let moves = format!("To move to {server}: {}.", counted(&moves).as_deref().unwrap_or("nothing"));
-        let Stays { windows, in_flows, active, ended, rules, webhooks } = self.stays;
+    /// Returns a line for each kind of item that bunqueue cannot take or treats differently.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let stays = &self.stays;
         let notes = [
-            (self.windows, "key with a TTL", "will end there as soon as the job does."),
-            (windows, "key with a job that has ended", "cannot be held there: a repeat will make a new job."),
-            (active, "active job", "will stay here. Move again if any comes back for a retry."),
-            (in_flows, "job with a parent, children or dependencies", "will stay here. Keep a worker for that."),
-            (ended, "completed or failed job", "will stay here."),
-            (rules, "deduplication rule", "will stay here: with bunqueue, programs have to name keys."),
-            (webhooks, "webhook", "will stay here: bunqueue does not store webhooks."),
+            (self.keys_with_ttl, "key with a TTL", "will be released early if the job finishes first."),
+            (
+                stays.keys_of_finished_jobs,
+                "key with a finished job",
+                "cannot be moved: a duplicate will create a new job.",
+            ),
+            (stays.active, "active job", "will stay local. Repeat the move to take any that are retried."),
+            (
+                stays.queued_in_flows + stays.waiting_for_children,
+                "job with a parent, children or dependencies",
+                "will stay local. Keep a local worker running.",
+            ),
+            (stays.finished, "completed or failed job", "will stay local."),
+            (stays.rules, "deduplication rule", "will stay local: with bunqueue, producers must set the keys."),
+            (stays.webhooks, "webhook", "will stay local: bunqueue does not store webhooks."),
         ];
-        let notes =
-            notes.into_iter().filter_map(|(count, what, fate)| Some(format!("{} {fate}", counted(&[(count, what)])?)));
-        std::iter::once(moves).chain(notes).collect::<Vec<_>>().join("\n")
+        let line = |(count, what, outcome)| Some(format!("{} {outcome}", counted(&[(count, what)])?));
+        notes.into_iter().filter_map(line).collect()
     }
 }
 

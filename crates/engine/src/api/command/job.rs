@@ -3,7 +3,7 @@
 use crate::api::worker_command::Claim;
 use crate::model::ids::{Generation, JobId};
 use crate::model::job_spec::Payload;
-use crate::time::Millis;
+use crate::time::{Millis, Timestamp};
 
 /// A change of one job. Each variant names its wire command; those of the app say so.
 #[derive(Clone, Debug, PartialEq)]
@@ -82,6 +82,14 @@ pub enum JobCommand {
         seen: u64,
         /// Its new payload.
         data: Option<Payload>,
+    },
+    /// Cancels a waiting or delayed job only if it is still as it was read, and has not joined a flow.
+    CancelUnchanged {
+        id: JobId,
+        generation: Generation,
+        fingerprint: u64,
+        priority: i32,
+        run_at: Timestamp,
     },
     /// The app's Retry: a failed or completed job.
     RetryJob {

@@ -1,0 +1,29 @@
+#!/usr/bin/env python3
+"""A move completes against bunqueue's default rate limit. This waits a minute for the limit's window, and is idle meanwhile."""
+import sys
+
+from bunqueue_servers import TOKEN, Server
+from kit.broker import Broker
+from kit.checks import Checks, contains, same
+from servers import onceoverd
+
+checks = Checks("move rate limit")
+# Each queue takes five requests, and the limit is 10,000.
+QUEUES = [f"queue-{number}" for number in range(2_600)]
+
+
+@checks
+def many_queues():
+    """all queues move, and none stays paused"""
+    with Server() as server, Broker() as broker:
+        with broker.connect() as local:
+            local.many({"cmd": "PUSH", "queue": queue, "name": "n", "data": {}} for queue in QUEUES)
+        code, out, err = onceoverd("move", server.url, "--data", broker.data, "--yes", AUTH_TOKENS=TOKEN)
+        assert code == 0, (out, err)
+        contains(out, f": {len(QUEUES)} jobs.")
+        same(server.wire.call("Stats")["stats"]["waiting"], len(QUEUES))
+        same({response["paused"] for response in server.wire.many({"cmd": "IsPaused", "queue": queue} for queue in QUEUES)}, {False})
+
+
+if __name__ == "__main__":
+    sys.exit(checks.run())

@@ -1,0 +1,214 @@
+#!/usr/bin/env python3
+"""`onceoverd move` overwrites nothing on a bunqueue server, and removes a local job only if the server has stored that very job."""
+import json
+import os
+import sys
+
+from bunqueue_relay import Disconnect, Relay
+from bunqueue_servers import TOKEN, Postgres, Server
+from kit.broker import Broker
+from kit.checks import Checks, contains, same
+from servers import onceoverd
+
+checks = Checks("move safety")
+
+
+def move(broker, url, confirm=True, code=0):
+    exit_code, out, err = onceoverd("move", url, "--data", broker.data, answer="y\n" if confirm else "n\n", AUTH_TOKENS=TOKEN)
+    assert exit_code == (code if confirm else 1), (exit_code, out, err)
+    return out + err
+
+
+def result_of(output):
+    return output[output.index("Moved to"):]
+
+
+def job_ids(wire, queue):
+    return sorted(job["id"] for job in wire.call("GetJobs", queue=queue, limit=10_000)["jobs"])
+
+
+def push(wire, queue, job_id, **options):
+    same(wire.call("PUSH", **{"queue": queue, "name": "n", "data": {}, "jobId": job_id, "durable": True, **options})["ok"], True)
+
+
+def finish(wire, queue, command):
+    pulled = wire.call("PULL", queue=queue, owner="test")
+    same(wire.call(command, id=pulled["job"]["id"], token=pulled.get("token"), error="failed")["ok"], True)
+
+
+def check_collisions(server, other_jobs):
+    remote, colliding = server.wire, ["completed", "dead", "live", "lookalike"]
+    push(remote, "theirs", "completed")
+    finish(remote, "theirs", "ACK")
+    push(remote, "theirs", "dead", maxAttempts=1)
+    finish(remote, "theirs", "FAIL")
+    push(remote, "theirs", "live", priority=3)
+    push(remote, "q", "lookalike", data={"from": "server"}, timestamp=1.7e12, delay=5)
+    push(remote, "q", "owner", uniqueKey="key")
+    remote.call("Cron", name="nightly", queue="q", jobName="n", data={"from": "server"}, schedule="0 3 29 2 *")
+
+    def snapshot():
+        return [remote.call("GetJob", id=job_id)["job"] for job_id in [*colliding, "owner"]], remote.call("CronGet", name="nightly")["cron"]
+
+    before = snapshot()
+    with Broker() as broker, broker.connect() as local:
+        for job_id in ("completed", "dead", "live"):
+            push(local, "q", job_id)
+        push(local, "q", "lookalike", data={"from": "local"}, timestamp=1.7e12, delay=5)
+        push(local, "q", "duplicate", uniqueKey="key")
+        local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": number} for number in range(other_jobs)])
+        for name in ("nightly", "free"):
+            local.call("Cron", name=name, queue="q", jobName="n", data={"from": "local"}, schedule="0 3 29 2 *")
+        listed = ["(4 jobs):", *[f'"{job_id}" in queue "q"' for job_id in colliding], 'job "owner" holds the key "key"', '"nightly" in queue "q"']
+        contains(move(broker, server.url, confirm=False), f"{other_jobs} waiting or delayed jobs and 1 schedule.", "only in memory", *listed)
+        contains(result_of(move(broker, server.url)), f": {other_jobs} jobs and 1 schedule.", *listed)
+        same(job_ids(local, "q"), sorted([*colliding, "duplicate"]))
+        same([schedule["name"] for schedule in local.call("CronList")["crons"]], ["nightly"])
+    same(snapshot(), before)
+
+
+@checks
+def collisions():
+    """jobs, keys and schedules that collide stay local and are listed, in a small move and in a large one"""
+    for other_jobs in (10, 1_000):
+        with Server() as server:
+            check_collisions(server, other_jobs)
+
+
+@checks
+def collisions_on_postgres():
+    """the same on PostgreSQL"""
+    with Postgres() as postgres, Server(postgres) as server:
+        check_collisions(server, 10)
+
+
+@checks
+def settings():
+    """the server keeps its own limits, settings and running state, and gets those that it lacks"""
+    def configure(wire, number):
+        wire.call("RateLimit", queue="q", limit=number, duration=1_000)
+        wire.call("SetStallConfig", queue="q", config={"maxStalls": number})
+        wire.call("SetDlqConfig", queue="q", config={"maxAutoRetries": number})
+        wire.call("SetGroupConcurrency", queue="q", groupId="g", concurrency=number)
+        wire.call("SetGroupRateLimit", queue="q", groupId="g", max=number, duration=1_000)
+
+    def snapshot(wire):
+        reads = ("GetStallConfig", "GetDlqConfig", "GetGroupConcurrency", "GetGroupRateLimit", "IsGroupPaused", "GetGroupRateLimitTtl", "IsPaused")
+        limits = wire.call("GetQueueLimits", queue="q")["data"]["limits"]
+        return limits["rateLimit"], [{**wire.call(read, queue="q", groupId="g"), "reqId": None} for read in reads]
+
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        configure(server.wire, 5)
+        push(server.wire, "q", "theirs", groupId="g")
+        configure(local, 9)
+        local.call("SetConcurrency", queue="q", limit=2)
+        local.call("Pause", queue="q")
+        for group in ("g", "new"):
+            local.call("PauseGroup", queue="q", groupId=group)
+            local.call("RateLimitGroup", queue="q", groupId=group, duration=3_600_000)
+        before = snapshot(server.wire)
+        output = move(broker, server.url)
+        same(output.count("the server has its own setting (8 settings):"), 2)
+        contains(output, 'concurrency limit of group "g" in queue "q": the server has 5', 'pause of queue "q"')
+        same(snapshot(server.wire), before)
+        same(server.wire.call("GetQueueLimits", queue="q")["data"]["limits"]["concurrencyLimit"], 2)
+        same(server.wire.call("IsGroupPaused", queue="q", groupId="new")["data"]["paused"], True)
+        assert server.wire.call("GetGroupRateLimitTtl", queue="q", groupId="new")["data"]["ttl"] > 0
+
+
+@checks
+def ok_is_not_proof():
+    """a job that is dropped, altered, preempted or changed locally on its way is not counted as moved, and is on one side at most"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        def interfere(command, forward):
+            if command["cmd"] != "PUSHB":
+                return forward(command)
+            push(server.wire, "theirs", "preempted")
+            local.call("Update", id="edited", data={"new": True})
+            for job_id in ("canceled", "replaced"):
+                local.call("Cancel", id=job_id)
+            push(local, "q", "replaced")
+            jobs = [{**job, "data": "other"} if job["customId"] == "altered" else job for job in command["jobs"] if job["customId"] != "dropped"]
+            return {**forward({**command, "jobs": jobs}), "ids": [job["customId"] for job in command["jobs"]]}
+
+        kept = ["altered", "dropped", "edited", "preempted", "replaced"]
+        for job_id in [*kept, "canceled", "fine"]:
+            push(local, "q", job_id)
+        result = result_of(move(broker, Relay(server.port, interfere).url))
+        contains(result, ": 1 job.", 'did not store it (1 job):\n  "dropped"', "during the move (3 jobs)", *kept)
+        same((job_ids(local, "q"), job_ids(server.wire, "q"), job_ids(server.wire, "theirs")), (kept, ["fine"], ["preempted"]))
+
+
+@checks
+def collision_during_a_large_move():
+    """a job that the server completes after the move has started is not overwritten"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        def interfere(command, forward):
+            if command["cmd"] == "PUSHB" and command["jobs"][0]["customId"] == "job-0":
+                push(server.wire, "theirs", "job-999", removeOnComplete=False)
+                finish(server.wire, "theirs", "ACK")
+            return forward(command)
+
+        local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}, "customId": f"job-{number}"} for number in range(1_000)])
+        contains(result_of(move(broker, Relay(server.port, interfere).url)), ": 999 jobs.")
+        same((job_ids(local, "q"), server.wire.call("GetState", id="job-999")["state"]), (["job-999"], "completed"))
+
+
+@checks
+def long_lists():
+    """a list of collisions is cut off and has a count"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        for wire, queue in ((server.wire, "theirs"), (local, "q")):
+            wire.call("PUSHB", queue=queue, jobs=[{"name": "n", "data": {}, "customId": f"job-{number}"} for number in range(50)])
+        result = result_of(move(broker, server.url))
+        contains(result, ": no jobs.", "(50 jobs):", "and 30 more")
+        same(result.count('in queue "q"'), 20)
+
+
+@checks
+def interrupted_schedule():
+    """a repeated move recognizes the schedule that it has sent"""
+    def disconnect(command, forward):
+        response = forward(command)
+        if command["cmd"] == "Cron":
+            raise Disconnect
+        return response
+
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        local.call("Cron", name="hourly", queue="q", jobName="n", data={}, repeatEvery=3_600_000)
+        relay = Relay(server.port, disconnect)
+        contains(move(broker, relay.url, code=1), "interrupted", 'leave queue "q" paused', ": no jobs.")
+        relay.hook = None
+        contains(result_of(move(broker, relay.url)), ": 1 schedule.")
+        same((local.call("CronList")["crons"], len(server.wire.call("CronList")["crons"])), ([], 1))
+
+
+@checks
+def single_queue_journal():
+    """a move resumes from a journal that has the fields of one queue at its top level"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        push(local, "q", "job")
+        for wire in (local, server.wire):
+            wire.call("Pause", queue="q")
+        with open(os.path.join(broker.data, "onceover.db.moving"), "w", encoding="utf-8") as file:
+            json.dump({"to": f"127.0.0.1:{server.port}", "queue": "q", "paused_here": False, "paused_there": False}, file)
+        contains(result_of(move(broker, server.url)), ": 1 job.")
+        same([wire.call("IsPaused", queue="q")["paused"] for wire in (local, server.wire)], [False, False])
+
+
+@checks
+def bounded_reads():
+    """a move takes few requests, and no round trip returns much more than 1 MB"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        for number in range(3):
+            push(server.wire, "q", f"theirs-{number}", data="x" * 900_000)
+        for size, count in ((10, 1_000), (1_000_000, 3), (100_000, 25), (10, 1_000)):
+            local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": "x" * size}] * count)
+        relay = Relay(server.port)
+        contains(result_of(move(broker, relay.url)), ": 2028 jobs.")
+        assert 1_000_000 < relay.most_response_bytes < 1_200_000, relay.most_response_bytes
+        assert relay.requests.total() < 150, relay.requests
+
+
+if __name__ == "__main__":
+    sys.exit(checks.run())
