@@ -2,12 +2,16 @@
 """`onceoverd move` overwrites nothing on a bunqueue server, and removes a local job only if the server has stored that very job."""
 import json
 import os
+import signal
+import subprocess
 import sys
+from urllib.parse import quote
 
+import msgpack
 from bunqueue_relay import Disconnect, Relay
 from bunqueue_servers import TOKEN, Postgres, Server
-from kit.broker import Broker
-from kit.checks import Checks, contains, same
+from kit.broker import Broker, program
+from kit.checks import PATIENCE_S, Checks, contains, same
 from servers import onceoverd
 
 checks = Checks("move safety")
@@ -181,6 +185,59 @@ def interrupted_schedule():
         relay.hook = None
         contains(result_of(move(broker, relay.url)), ": 1 schedule.")
         same((local.call("CronList")["crons"], len(server.wire.call("CronList")["crons"])), ([], 1))
+
+
+@checks
+def canceled():
+    """Ctrl-C ends the wait for the rate limit, finishes the batch, and resumes the queue unless jobs may be on both sides"""
+    def cancel_at(name, number):
+        """Runs a move whose connection is rate limited from the given request on, and interrupts it then."""
+        limited, first = set(), relay.requests[name]
+
+        def hook(command, forward):
+            if not limited and relay.requests[name] == first + number:
+                limited.add(relay.connections)
+                process.send_signal(signal.SIGINT)
+            return {"ok": False, "error": "Rate limit exceeded"} if relay.connections in limited else forward(command)
+
+        relay.hook = hook
+        command = [program(), "move", relay.url.replace("//", f"//{quote(TOKEN)}@"), "--data", broker.data, "--yes"]
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        output = process.communicate(timeout=PATIENCE_S)[0]
+        assert process.returncode != 0, output
+        return output
+
+    def disconnect(command, forward):
+        response = forward(command)
+        if command["cmd"] == "PUSHB":
+            raise Disconnect
+        return response
+
+    def state():
+        return [(len(job_ids(wire, "q")), wire.call("IsPaused", queue="q")["paused"]) for wire in (local, server.wire)]
+
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}}] * 510)
+        relay = Relay(server.port)
+        contains(cancel_at("PUSHB", 1), "canceled", "repeat the move", ": 500 jobs.")
+        same(state(), [(10, False), (500, False)])
+        relay.hook = disconnect
+        move(broker, relay.url, code=1)
+        contains(cancel_at("Pause", 1), "canceled", 'leave queue "q" paused')
+        same(state(), [(10, True), (510, True)])
+        relay.hook = None
+        contains(result_of(move(broker, relay.url)), ": 10 jobs.")
+        same(state(), [(0, False), (510, False)])
+
+
+@checks
+def undecodable_payload():
+    """a payload that the server cannot decode keeps only its own job local"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        for job_id, data in (("before", 1), ("odd", msgpack.ExtType(33, b"x")), ("later", 2)):
+            push(local, "q", job_id, data=data)
+        contains(result_of(move(broker, server.url)), ": 2 jobs.", '"odd" in queue "q": Invalid command format')
+        same((job_ids(local, "q"), job_ids(server.wire, "q")), (["odd"], ["before", "later"]))
 
 
 @checks

@@ -6,6 +6,7 @@ use bytes::{BufMut, BytesMut};
 use onceover_wire::frame::{FrameDecoder, write_frame};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::io;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
@@ -32,13 +33,9 @@ pub async fn run(
         }
         in_time(stream.write_all(&out)).await?;
         let mut accepted = 0;
-        for _ in &pending {
-            let response = in_time(read_response(stream, frames)).await?;
-            let index = response["reqId"].as_str().and_then(|id| id.parse::<usize>().ok());
-            let slot = index.filter(|index| pending.binary_search(index).is_ok()).map(|index| &mut responses[index]);
-            let slot = slot.ok_or_else(|| io::Error::other("a response matches no request"))?;
+        for (index, response) in read_responses(stream, frames, &pending).await? {
             if !rate_limit::is_refusal(&response) {
-                (*slot, accepted) = (Some(response), accepted + 1);
+                (responses[index], accepted) = (Some(response), accepted + 1);
             }
         }
         if accepted > 0 {
@@ -53,6 +50,27 @@ pub async fn run(
             return Ok(responses);
         }
     }
+}
+
+/// Reads one response for each request ID, and pairs them up.
+async fn read_responses(
+    stream: &mut TcpStream,
+    frames: &mut FrameDecoder,
+    ids: &[usize],
+) -> io::Result<Vec<(usize, Value)>> {
+    let mut unanswered: BTreeSet<usize> = ids.iter().copied().collect();
+    let (mut responses, mut without_id) = (Vec::new(), Vec::new());
+    for _ in ids {
+        let response = in_time(read_response(stream, frames)).await?;
+        match response["reqId"].as_str().and_then(|id| id.parse().ok()) {
+            Some(id) if unanswered.remove(&id) => responses.push((id, response)),
+            // The server cannot return the ID of a command that it fails to decode.
+            None if response["ok"] == false => without_id.push(response),
+            _ => return Err(io::Error::other("a response matches no request")),
+        }
+    }
+    responses.extend(unanswered.into_iter().zip(without_id));
+    Ok(responses)
 }
 
 /// Splits a MessagePack map into its number of fields and their bytes.

@@ -56,7 +56,7 @@ impl ReadBack {
         let mut missing: HashSet<&str> = jobs.iter().map(|job| &*job.local.id).collect();
         let mut records = HashMap::new();
         for requests in round_trips(requests) {
-            for record in server.require(requests).await?.into_iter().flat_map(jobs_of) {
+            for record in server.send(requests).await?.into_iter().flatten().flat_map(jobs_of) {
                 if let Some(id) = record["id"].as_str().and_then(|id| missing.take(id)) {
                     records.insert(id.to_owned(), record);
                 }
