@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`onceoverd import` takes over what a real bunqueue has written: jobs in all states, keys, schedules, settings."""
+"""`onceoverd import` imports what a real bunqueue has written: jobs in all states, keys, schedules, settings."""
 import contextlib
 import hashlib
 import os
@@ -92,8 +92,8 @@ def beside_no_broker():
     file, ids = written(lambda process: process.terminate())
     before = sums(file)
     with tempfile.TemporaryDirectory() as data:
-        contains(imported(file, data), f"Taken over: {ALL}.")
-        contains(imported(file, data), "Nothing in it is new", "is here already: 6")
+        contains(imported(file, data), f"Imported {ALL}.")
+        contains(imported(file, data), "Nothing new was imported", "Already imported earlier: 5 jobs, 1 schedule and 2 queues")
         same(sums(file), before)
         with Broker(data=data) as broker:
             is_all_there(broker, ids)
@@ -106,7 +106,7 @@ def into_a_running_broker():
     assert os.path.getsize(file + "-wal"), "a killed bunqueue leaves its log"
     before = sums(file)
     with Broker() as broker:
-        contains(imported(file, broker.data), f"Taken over: {ALL}.")
+        contains(imported(file, broker.data), f"Imported {ALL}.")
         same(sums(file), before)
         is_all_there(broker, ids)
 

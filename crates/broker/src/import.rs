@@ -1,31 +1,34 @@
-//! What a file of bunqueue holds comes into a running broker: jobs in all states with their keys, schedules, settings.
+//! Imports a bunqueue database into a running broker.
 //!
-//! Each part is one command among those of clients, so nobody waits long. What is here already stays as it is: an import that
-//! was interrupted can be repeated.
+//! A separate thread reads the database in batches. Each batch is one command, so clients are served in between. The engine
+//! commits a batch together with its entries in the import log, and a repeated import leaves out what that log has.
 
-mod commands;
+mod jobs;
+mod options;
+mod queue_names;
+mod reader;
+mod record;
+mod report;
+mod schedules;
+mod settings;
 
-use crate::common::error::DataError;
+pub use report::ImportReport;
+
+use crate::common::error::{BrokerDown, DataError};
 use crate::common::progress::Progress;
-use crate::common::words::counted;
 use crate::handle::BrokerHandle;
-use commands::{Item, items};
-use onceover_engine::api::command::{Command, ImportedEnd, ImportedJob, Query};
+use crate::observe::core_view::CoreView;
+use onceover_engine::api::command::{Command, ImportItem, ImportedState, SourceJob};
 use onceover_engine::api::reply::Reply;
-use onceover_engine::time::Timestamp;
-use onceover_store::BunqueueFile;
+use onceover_engine::model::ids::Generation;
+use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
+use onceover_store::{BunqueueError, BunqueueFile, StoreError};
+use queue_names::QueueNames;
+use reader::{Content, Entry, Stop};
 use serde::{Deserialize, Serialize};
-use std::collections::HashSet;
-use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::mpsc;
-
-/// Items that are read ahead.
-const AHEAD: usize = 1_000;
-/// What one command takes in at most.
-const JOBS_AT_ONCE: usize = 500;
-const BYTES_AT_ONCE: usize = 4 * 1024 * 1024;
 
 /// The bunqueue database to import, and how.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,140 +39,181 @@ pub struct Import {
     pub rename_queues: Vec<(String, String)>,
 }
 
-/// How much came in.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Imported {
-    pub waiting: u64,
-    pub delayed: u64,
-    pub failed: u64,
-    pub completed: u64,
-    pub keys: u64,
-    pub schedules: u64,
-    /// Queues whose settings came.
-    pub queues: u64,
-    /// Jobs and schedules whose names were taken.
-    pub known: u64,
-}
-
-impl fmt::Display for Imported {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let parts = [
-            (self.waiting, "waiting job"),
-            (self.delayed, "delayed job"),
-            (self.failed, "failed job"),
-            (self.completed, "completed job"),
-            (self.keys, "key"),
-            (self.schedules, "schedule"),
-            (self.queues, "queue with settings"),
-        ];
-        match counted(&parts) {
-            None => write!(out, "Nothing in it is new.")?,
-            Some(all) => write!(out, "Taken over: {all}.")?,
-        }
-        match self.known {
-            0 => Ok(()),
-            known => write!(out, " Left out, because the id or name is here already: {known}."),
-        }
-    }
+/// Why an import did not start or did not finish.
+#[derive(Debug, thiserror::Error)]
+enum ImportError {
+    #[error("it is this broker's own data file. Pass a bunqueue database.")]
+    OwnFile,
+    #[error("{0}")]
+    Rename(String),
+    #[error("the command was canceled.")]
+    Canceled,
+    #[error(transparent)]
+    Source(#[from] BunqueueError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Down(#[from] BrokerDown),
 }
 
 impl BrokerHandle {
-    /// Takes in what a file of bunqueue holds. The file stays as it is.
+    /// Imports everything in a bunqueue database that has not been imported yet. The database is not changed.
     ///
     /// # Errors
-    /// The file cannot be used: then nothing came in. Or the broker has ended.
-    pub async fn import(&self, import: Import, _progress: Progress) -> Result<Imported, DataError> {
-        let (file, now) = (import.file, self.now());
-        let source = self.aside(move || {
+    /// The import cannot start, is canceled or fails partway. The message includes what was imported until then.
+    pub async fn import(&self, import: Import, progress: Progress) -> Result<ImportReport, DataError> {
+        // A restore or a second import must not come between reading the import log and writing to it.
+        let _exclusive = self.0.switching.lock().await;
+        let file = import.file.display().to_string();
+        let (source, names) = self
+            .prepare_import(import, &progress)
+            .await
+            .map_err(|error| DataError::Import(format!("cannot import {file}: {error} Nothing was imported.")))?;
+        let mut report = ImportReport::new(names.renames());
+        match self.run_import(source, names, &progress, &mut report).await {
+            Ok(()) => Ok(report),
+            Err(error) => Err(DataError::Import(format!(
+                "the import of {file} stopped: {}.\nRepeat the command to continue. No job is imported twice.\n{}",
+                error.to_string().trim_end_matches('.'),
+                report.incomplete(),
+            ))),
+        }
+    }
+
+    /// Removes schedules from the import log, so that they can be imported again after a move to bunqueue.
+    pub(crate) async fn forget_imported_schedules(
+        &self,
+        names: impl Iterator<Item = Arc<str>>,
+    ) -> Result<(), BrokerDown> {
+        let items = names.map(|name| ImportItem::Log(ImportLogChange::RemoveSchedule(name))).collect();
+        self.act(Command::Import(items)).await.map(drop)
+    }
+
+    /// Opens the database and chooses the queue names. Changes nothing.
+    async fn prepare_import(
+        &self,
+        import: Import,
+        progress: &Progress,
+    ) -> Result<(BunqueueFile, QueueNames), ImportError> {
+        let Import { file, rename_queues } = import;
+        if onceover_store::is_same(&file, &self.data_file()) {
+            return Err(ImportError::OwnFile);
+        }
+        let open = move || {
             let source = BunqueueFile::open(&file)?;
-            // All of it is understood before any of it comes in.
-            items(&source, now, &mut |_| true)?;
-            Ok::<_, DataError>(source)
-        });
-        let source = source.await??;
-        let (give, read_items) = mpsc::channel(AHEAD);
-        let reader = self.aside(move || items(&source, now, &mut |item| give.blocking_send(item).is_ok()));
-        let (done, read) = tokio::join!(self.take_in(read_items, now), reader);
-        read??;
-        done
-    }
-
-    /// Drops `items` after a failure: whoever reads the file then stops.
-    async fn take_in(&self, mut items: mpsc::Receiver<Item>, now: Timestamp) -> Result<Imported, DataError> {
-        let mut done = Imported::default();
-        let known: HashSet<Arc<str>> = match self.act(Command::Query(Query::ListQueues)).await? {
-            Reply::Queues(queues) => queues.into_iter().collect(),
-            _ => HashSet::new(),
+            Ok::<_, BunqueueError>((source.queue_names()?, source.job_count()?, source))
         };
-        let (mut jobs, mut bytes, mut settled) = (Vec::new(), 0, HashSet::new());
-        while let Some(item) = items.recv().await {
-            match item {
-                Item::Setting { queue, command } => {
-                    if !known.contains(&queue) {
-                        self.carry_out(command).await?;
-                        settled.insert(queue);
-                    }
-                }
-                Item::Job(job) => {
-                    bytes += job.add.data.as_ref().map_or(0, |data| data.len());
-                    jobs.push(*job);
-                    if jobs.len() == JOBS_AT_ONCE || bytes > BYTES_AT_ONCE {
-                        self.import_jobs(std::mem::take(&mut jobs), now, &mut done).await?;
-                        bytes = 0;
-                    }
-                }
-                Item::Schedule { name, command } => {
-                    if self.view(move |core| core.engine.schedule(&name).is_some()).await? {
-                        done.known += 1;
-                    } else {
-                        self.carry_out(command).await?;
-                        done.schedules += 1;
-                    }
-                }
-            }
-        }
-        self.import_jobs(jobs, now, &mut done).await?;
-        done.queues = settled.len() as u64;
-        Ok(done)
+        let (in_file, job_count, source) = self.aside(open).await??;
+        progress.set_total(job_count);
+        let logged = self.view(|core| core.storage.import_log(ImportKind::Rename, None)).await??;
+        let local =
+            self.view(|core| core.engine.queues().into_iter().map(|queue| queue.name).collect::<Vec<_>>()).await?;
+        let names = QueueNames::choose(&in_file, &rename_queues, &local, logged).map_err(ImportError::Rename)?;
+        Ok((source, names))
     }
 
-    async fn import_jobs(&self, jobs: Vec<ImportedJob>, now: Timestamp, done: &mut Imported) -> Result<(), DataError> {
-        let ends: Vec<(Option<bool>, bool)> = jobs
-            .iter()
-            .map(|job| (job.end.as_ref().map(|end| matches!(end, ImportedEnd::Completed { .. })), job.run_at > now))
-            .collect();
-        if let Reply::Imported { taken, keys } = self.carry_out(Command::Import(jobs)).await? {
-            done.keys += keys;
-            for (is_new, end) in taken.into_iter().zip(ends) {
-                *match end {
-                    _ if !is_new => &mut done.known,
-                    (Some(true), _) => &mut done.completed,
-                    (Some(false), _) => &mut done.failed,
-                    (None, true) => &mut done.delayed,
-                    (None, false) => &mut done.waiting,
-                } += 1;
+    async fn run_import(
+        &self,
+        source: BunqueueFile,
+        names: QueueNames,
+        progress: &Progress,
+        report: &mut ImportReport,
+    ) -> Result<(), ImportError> {
+        let (sender, mut batches) = mpsc::channel(1);
+        let now = self.now();
+        let read = self.aside(move || reader::read(&source, &names, now, sender));
+        // Returning drops the receiver, which stops the reader.
+        let write = async move {
+            while let Some(batch) = batches.recv().await {
+                if progress.is_canceled() {
+                    return Err(ImportError::Canceled);
+                }
+                self.import_batch(batch, progress, report).await?;
+            }
+            Ok(())
+        };
+        let (written, read) = tokio::join!(write, read);
+        written?;
+        match read? {
+            Err(Stop::Failed(error)) => Err(error.into()),
+            Ok(()) | Err(Stop::Abandoned) => Ok(()),
+        }
+    }
+
+    async fn import_batch(
+        &self,
+        batch: Vec<Entry>,
+        progress: &Progress,
+        report: &mut ImportReport,
+    ) -> Result<(), ImportError> {
+        let batch = self.view(move |core| compare_with_log(core, batch)).await??;
+        let jobs = batch.iter().filter(|entry| entry.is_job()).count();
+        let (mut items, mut sent) = (Vec::new(), Vec::new());
+        for Entry { subject, content } in batch {
+            match (content, subject) {
+                (Content::Item(item, adjustments), subject) => {
+                    items.push(item);
+                    sent.push((subject, adjustments));
+                }
+                (Content::Skipped(note), Some(subject)) => report.add_note(&subject, note),
+                (Content::Logged, Some(subject)) => report.add_already_imported(&subject),
+                (Content::Skipped(_) | Content::Logged, None) => {}
             }
         }
+        if !items.is_empty() {
+            let Reply::Imported { outcomes, keys } = self.act(Command::Import(items)).await? else {
+                unreachable!("the engine never rejects an import command");
+            };
+            report.add_keys(keys);
+            for ((subject, adjustments), outcome) in sent.into_iter().zip(outcomes) {
+                if let Some(subject) = subject {
+                    report.add_outcome(&subject, outcome, adjustments);
+                }
+            }
+        }
+        progress.advance(jobs as u64);
         Ok(())
-    }
-
-    async fn carry_out(&self, command: Command) -> Result<Reply, DataError> {
-        match self.act(command).await? {
-            Reply::Rejected(why) => Err(DataError::Import(why.to_string())),
-            reply => Ok(reply),
-        }
     }
 }
 
-#[cfg(test)]
-mod import_tests {
-    use super::*;
-
-    #[test]
-    fn the_sentence_names_what_there_was() {
-        let done = Imported { waiting: 2, failed: 1, queues: 2, ..Imported::default() };
-        assert_eq!(done.to_string(), "Taken over: 2 waiting jobs, 1 failed job and 2 queues with settings.");
-        let known = Imported { known: 3, ..Imported::default() };
-        assert_eq!(known.to_string(), "Nothing in it is new. Left out, because the id or name is here already: 3.");
+/// Marks the entries that the import log already has, and adds what the log knows to the others.
+fn compare_with_log(core: &CoreView<'_>, mut batch: Vec<Entry>) -> Result<Vec<Entry>, StoreError> {
+    let log_start = core.storage.import_log_start()?;
+    let has = |entry: &ImportLogEntry| {
+        Ok::<_, StoreError>(
+            core.storage.import_log(entry.kind, Some(&entry.name))?.iter().any(|logged| logged.matches(entry)),
+        )
+    };
+    for entry in &mut batch {
+        let Content::Item(item, _) = &mut entry.content else { continue };
+        let is_logged = match item {
+            ImportItem::Job(job) => {
+                if let ImportedState::Blocked(dependencies) = &mut job.state {
+                    for dependency in dependencies {
+                        if let Some(pending) = &mut dependency.pending
+                            && look_up_job(core, pending, log_start)?
+                        {
+                            dependency.pending = None;
+                        }
+                    }
+                }
+                look_up_job(core, &mut job.source, log_start)?
+            }
+            ImportItem::Schedule(schedule) => has(&schedule.log_entry)?,
+            ImportItem::Settings { log_entry, .. } => has(log_entry)?,
+            ImportItem::CompletedId(_) | ImportItem::Log(_) => false,
+        };
+        if is_logged {
+            entry.content = Content::Logged;
+        }
     }
+    Ok(batch)
+}
+
+/// Returns whether the import log has the job, and fills in the earlier jobs with its ID.
+fn look_up_job(core: &CoreView<'_>, job: &mut SourceJob, log_start: Generation) -> Result<bool, StoreError> {
+    let logged = core.storage.import_log(ImportKind::Job, Some(&job.log_entry.name))?;
+    job.predecessors = logged.iter().map(|entry| entry.created_at).collect();
+    job.log_start = log_start;
+    Ok(logged.iter().any(|entry| entry.matches(&job.log_entry)))
 }

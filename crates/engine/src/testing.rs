@@ -103,6 +103,7 @@ pub(crate) fn project(engine: &Engine) -> Snapshot {
             | Change::DeleteGroup { .. }
             | Change::DeleteSchedule(_)
             | Change::DeleteCompletedId(_)
+            | Change::ImportLog(_)
             | Change::PutResult { .. }
             | Change::DeleteResult(_)
             | Change::DeleteEnd(_) => {}

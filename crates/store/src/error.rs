@@ -117,8 +117,8 @@ pub enum StoreError {
     },
     /// bunqueue wrote it.
     #[error(
-        "cannot open {file}: bunqueue wrote it. Choose another file or data folder; `{program} import {file}` then takes over \
-         what it holds. The file was not changed.", program = program(),
+        "cannot open {file}: bunqueue wrote it. Choose another file or data folder; `{program} import {file}` then imports \
+         its jobs. The file was not changed.", program = program(),
         file = .file.display()
     )]
     ForeignBunqueue { file: PathBuf },

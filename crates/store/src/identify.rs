@@ -9,8 +9,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-const MAGIC: &[u8; 16] = b"SQLite format 3\0";
-const HEADER_BYTES: usize = 100;
+pub(crate) const MAGIC: &[u8; 16] = b"SQLite format 3\0";
+pub(crate) const HEADER_BYTES: usize = 100;
 const WRITE_MODE_AT: usize = 18;
 const FORMAT_AT: usize = 60;
 const APPLICATION_AT: usize = 68;
@@ -107,7 +107,7 @@ pub(crate) fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     // In a URI, a relative path would be read as starting at the root.
     let file = std::path::absolute(file).map_err(|_| rusqlite::Error::InvalidPath(file.to_owned()))?;
-    Connection::open_with_flags(immutable_uri(&file), flags)
+    Connection::open_with_flags(format!("{}?immutable=1", file_uri(&file)), flags)
 }
 
 fn table_names(file: &Path) -> Result<Vec<String>, rusqlite::Error> {
@@ -127,7 +127,7 @@ fn log_makes_tables(log: &Path) -> io::Result<bool> {
 }
 
 /// A file name as an SQLite URI; every byte outside a small safe set is written as `%XX`.
-fn immutable_uri(file: &Path) -> String {
+pub(crate) fn file_uri(file: &Path) -> String {
     let mut uri = String::from("file://");
     let bytes = file.as_os_str().as_encoded_bytes();
     if !bytes.starts_with(b"/") {
@@ -141,7 +141,6 @@ fn immutable_uri(file: &Path) -> String {
             _ => uri.push_str(&format!("%{byte:02X}")),
         }
     }
-    uri.push_str("?immutable=1");
     uri
 }
 

@@ -5,7 +5,7 @@
 //! newer version wrote, is refused without a byte of it being changed.
 //!
 //! It decides nothing: no query answers a client, there is no secondary index, and uniqueness and order live in the engine.
-//! Only what the engine does not hold is read back: old payloads and results, and the history.
+//! Only what the engine does not hold is read back: old payloads and results, the history and the import log.
 
 mod backup;
 mod bunqueue;
@@ -13,6 +13,7 @@ mod checkpoint;
 mod connect;
 mod error;
 mod identify;
+mod import_log;
 mod last_adds;
 mod load;
 mod lock_file;
@@ -42,7 +43,7 @@ mod taken_key_tests;
 mod taken_list_tests;
 
 pub use backup::{Draft, back_up, exchange, is_in_use, is_same, put_back, remove};
-pub use bunqueue::{BunqueueFile, Cell, Row, Table};
+pub use bunqueue::{BunqueueError, BunqueueFile, Cell, Row, Table};
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use lock_file::beside;
@@ -57,6 +58,7 @@ pub use sim_store::{CommitFailure, SimDisk, SimStore};
 use onceover_engine::Engine;
 use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
+use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::{Change, Snapshot};
 use onceover_engine::time::Timestamp;
@@ -258,6 +260,22 @@ pub trait Storage: Send {
         Ok(Vec::new())
     }
 
+    /// Returns the entries of one kind in the import log: all of them, or those with this name.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn import_log(&self, _kind: ImportKind, _name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {
+        Ok(Vec::new())
+    }
+
+    /// Returns the first generation that the import log covers. Older jobs were added before the file had that log.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn import_log_start(&self) -> Result<Generation, StoreError> {
+        Ok(Generation(0))
+    }
+
     /// Bytes on disk, with what is not yet checkpointed into the main file.
     fn file_bytes(&self) -> u64;
 
@@ -353,6 +371,14 @@ impl Storage for Box<dyn Storage> {
 
     fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
         (**self).muted_alarms()
+    }
+
+    fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {
+        (**self).import_log(kind, name)
+    }
+
+    fn import_log_start(&self) -> Result<Generation, StoreError> {
+        (**self).import_log_start()
     }
 
     fn file_bytes(&self) -> u64 {

@@ -19,7 +19,7 @@ pub const NEWEST: u32 = STEPS.len() as u32;
 /// Step n makes format n of format n - 1.
 const STEPS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17,
 ];
 
 const FORMAT_1: &str = "
@@ -356,6 +356,18 @@ CREATE TABLE history (                      -- what happened in queues, in steps
 CREATE TABLE muted_alarms (
     cause TEXT PRIMARY KEY
 ) WITHOUT ROWID;
+";
+
+const FORMAT_17: &str = "
+CREATE TABLE import_log (                   -- what was imported from bunqueue; rows outlive their jobs
+    kind TEXT NOT NULL,                     -- job, schedule, settings, rename
+    name TEXT NOT NULL,                     -- the job ID, schedule name or queue name in bunqueue
+    queue TEXT NOT NULL,                    -- job, schedule: its queue in bunqueue; settings, rename: the queue here
+    created_at_ms INTEGER NOT NULL,         -- job: its timestamp; rename: the time of the import; otherwise 0
+    received_at_ms INTEGER NOT NULL,        -- job: when bunqueue received it, if known; otherwise 0
+    PRIMARY KEY (kind, name, queue, created_at_ms, received_at_ms)
+) WITHOUT ROWID;
+INSERT INTO meta SELECT 'import_log_starts_at_generation', value FROM meta WHERE name = 'numbers_reserved_below';
 ";
 
 /// The format of an open file; 0 when it has no tables yet.

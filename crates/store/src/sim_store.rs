@@ -7,13 +7,14 @@ use crate::error::StoreError;
 use crate::pieces::is;
 use crate::{PIECE_BYTES, RowSource, Storage};
 use onceover_engine::model::ids::{EntryId, Generation, QueueId};
+use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::{Change, EndRow, GroupRow, JobRow, KeyRow, Snapshot};
 use onceover_engine::model::schedule::{Schedule, ScheduleId};
 use onceover_engine::model::settings::{GroupSettings, QueueSettings};
 use onceover_engine::model::webhook::Webhook;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
@@ -68,6 +69,7 @@ struct Rows {
     ends: BTreeMap<u64, Arc<EndRow>>,
     completed_ids: BTreeMap<Generation, Arc<str>>,
     schedules: BTreeMap<ScheduleId, Arc<Schedule>>,
+    import_log: BTreeSet<ImportLogEntry>,
     reserved: u64,
 }
 
@@ -223,6 +225,11 @@ impl Storage for SimStore {
         Ok(self.disk.lock().rows.results.get(&job).cloned())
     }
 
+    fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {
+        let is_wanted = |entry: &&ImportLogEntry| entry.kind == kind && name.is_none_or(|name| *name == *entry.name);
+        Ok(self.disk.lock().rows.import_log.iter().filter(is_wanted).cloned().collect())
+    }
+
     fn file_bytes(&self) -> u64 {
         let disk = self.disk.lock();
         let blobs = disk.rows.payloads.values().chain(disk.rows.results.values());
@@ -286,6 +293,10 @@ impl Rows {
             Change::PutSchedule { schedule, whole } => self.put_schedule(schedule, whole)?,
             Change::DeleteSchedule(id) => drop(self.schedules.remove(&id)),
             Change::DeleteCompletedId(n) => drop(self.completed_ids.remove(&n)),
+            Change::ImportLog(ImportLogChange::Add(entry)) => drop(self.import_log.insert(entry.clone())),
+            Change::ImportLog(ImportLogChange::RemoveSchedule(name)) => {
+                self.import_log.retain(|entry| (entry.kind, &entry.name) != (ImportKind::Schedule, name));
+            }
         }
         Ok(())
     }

@@ -16,9 +16,10 @@ use crate::set_aside::set_aside;
 use crate::space::{self, STEP_EVERY, Space};
 use crate::volume::{self, Access};
 use crate::writer::{Scratch, Writer, row_id};
-use crate::{Loaded, PIECE_BYTES, RowSource, Storage, Stored, backup, last_adds, load, rights};
+use crate::{Loaded, PIECE_BYTES, RowSource, Storage, Stored, backup, import_log, last_adds, load, rights};
 use onceover_engine::model::history::Curve;
 use onceover_engine::model::ids::Generation;
+use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::rows::Snapshot;
 use onceover_engine::time::Timestamp;
@@ -301,6 +302,14 @@ impl Storage for SqliteStore {
 
     fn muted_alarms(&self) -> Result<Vec<String>, StoreError> {
         records::muted_alarms(&self.conn).map_err(self.unread())
+    }
+
+    fn import_log(&self, kind: ImportKind, name: Option<&str>) -> Result<Vec<ImportLogEntry>, StoreError> {
+        import_log::entries(&self.conn, kind, name).map_err(self.unread())
+    }
+
+    fn import_log_start(&self) -> Result<Generation, StoreError> {
+        import_log::start(&self.conn).map_err(self.unread())
     }
 
     fn file_bytes(&self) -> u64 {

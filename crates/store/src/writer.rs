@@ -9,6 +9,7 @@ use crate::error::StoreError;
 use crate::pieces::Pieces;
 use job_rows::{DATE_JOB, DELETE_TAKEN, DROP_TAKEN_KEY, Dirt, Fresh, SpecTexts};
 use onceover_engine::model::ids::{Generation, JobId};
+use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::model::rows::{Change, End, Ending};
 use onceover_engine::model::schedule::Schedule;
@@ -64,6 +65,10 @@ const PUT_END: &str = "
 INSERT OR REPLACE INTO dependency_ends (number, generation, dependency, queue, ending, result_generation, error)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)";
 
+const PUT_IMPORT: &str = "
+INSERT OR IGNORE INTO import_log (kind, name, queue, created_at_ms, received_at_ms) VALUES (?1, ?2, ?3, ?4, ?5)";
+
+const DELETE_IMPORT: &str = "DELETE FROM import_log WHERE kind = ?1 AND name = ?2";
 const DELETE_END: &str = "DELETE FROM dependency_ends WHERE number = ?1";
 const DELETE_RESULT: &str = "DELETE FROM results WHERE generation = ?1";
 const DELETE_KEY: &str = "DELETE FROM dedup_keys WHERE entry = ?1";
@@ -136,6 +141,20 @@ impl<'s> Writer<'s> {
             Change::PutSchedule { schedule, whole } => self.put_schedule(schedule, whole),
             Change::DeleteSchedule(id) => self.run(DELETE_SCHEDULE, params![row_id(id.0)]).map(drop),
             Change::DeleteCompletedId(n) => self.run(DELETE_COMPLETED_ID, params![row_id(n.0)]).map(drop),
+            Change::ImportLog(change) => self.change_import_log(change).map(drop),
+        }
+    }
+
+    #[cold]
+    fn change_import_log(&mut self, change: &ImportLogChange) -> Result<usize, StoreError> {
+        match change {
+            ImportLogChange::Add(ImportLogEntry { kind, name, queue, created_at, received_at }) => {
+                let received_at = received_at.map_or(0, |at| at.0);
+                self.run(PUT_IMPORT, params![kind.as_str(), &**name, &**queue, created_at.0, received_at])
+            }
+            ImportLogChange::RemoveSchedule(name) => {
+                self.run(DELETE_IMPORT, params![ImportKind::Schedule.as_str(), &**name])
+            }
         }
     }
 

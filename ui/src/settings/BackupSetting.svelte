@@ -7,6 +7,7 @@
   import { perform } from '../lib/actions';
   import { plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import { toasts } from '../lib/toasts.svelte';
   import MoveDialog from './MoveDialog.svelte';
 
   let { view }: { view: SettingsView } = $props();
@@ -37,6 +38,16 @@
     if (!result?.ok) return;
     done = result.message;
     if (change.setting === 'backUp') backup = change.path;
+  }
+
+  /** Shows the whole report on the page, even after a failure. A success toast has only its first line. */
+  async function runImport() {
+    const result = await perform({ type: 'changeSetting', change: { setting: 'import', path: source.trim() } }, true);
+    if (!result) return;
+    done = result.message;
+    const [summary = ''] = result.message.split('\n');
+    if (result.ok) toasts.done(summary);
+    else toasts.error(result.message);
   }
 </script>
 
@@ -70,7 +81,7 @@
       type="button"
       disabled={!live.canAct}
       data-testid="settings.import"
-      onclick={() => (asking = 'import')}>Open a bunqueue file…</button
+      onclick={() => (asking = 'import')}>Import from bunqueue…</button
     >
     <button
       class="btn"
@@ -146,15 +157,15 @@
 
 <ConfirmDialog
   bind:open={is('import'), close}
-  title="Take over from bunqueue"
-  verb="Take over"
+  title="Import from bunqueue"
+  verb="Import"
   danger={false}
-  off={source.trim() === '' ? 'Name the file first.' : null}
+  off={source.trim() === '' ? 'Enter the path of the database.' : null}
   testid="settings.import.dialog"
-  run={() => run({ setting: 'import', path: source.trim() })}
+  run={runImport}
 >
   <label>
-    File of bunqueue
+    bunqueue database
     <input
       class="field mono path"
       autocomplete="off"
@@ -165,8 +176,8 @@
     />
   </label>
   <p>
-    Its jobs, keys, schedules and settings come to those that are here. Stop bunqueue first; its file stays as it is.
-    What is here already is left out.
+    Adds the database's jobs, keys, schedules and settings to this broker. Stop bunqueue first; its database is not
+    changed. Jobs that were imported earlier are left out.
   </p>
 </ConfirmDialog>
 

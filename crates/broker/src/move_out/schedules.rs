@@ -93,6 +93,7 @@ impl Mover {
             })
         });
         let (unchanged, changed): (Vec<_>, Vec<_>) = sorted.await?;
+        self.broker.forget_imported_schedules(unchanged.iter().map(|schedule| Arc::clone(&schedule.rule.name))).await?;
         let delete =
             |schedule: &Schedule| Command::Schedule(ScheduleCommand::Delete { name: Arc::clone(&schedule.rule.name) });
         let rejections = self.apply(unchanged.iter().map(delete).collect()).await?;

@@ -1,5 +1,6 @@
 //! What the engine answers: one variant per shape of an answer, not per command.
 
+use crate::api::command::ImportOutcome;
 use crate::api::rejection::Rejection;
 use crate::model::deduplication_rule::DeduplicationRule;
 use crate::model::ids::{Generation, JobId};
@@ -211,9 +212,9 @@ pub enum Reply {
     Count(u64),
     /// To an import, which no client requests.
     Imported {
-        /// Of each job, whether it is new here.
-        taken: Vec<bool>,
-        /// Keys that came with them.
+        /// One for each item, in order.
+        outcomes: Vec<ImportOutcome>,
+        /// The number of deduplication keys that were imported.
         keys: u64,
     },
     /// RegisterWorker: `{ok, data: {workerId, …}}`

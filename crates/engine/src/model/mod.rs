@@ -5,6 +5,7 @@ pub mod deduplication_rule;
 pub mod histogram;
 pub mod history;
 pub mod ids;
+pub mod import_log;
 pub mod job;
 pub mod job_spec;
 pub mod job_state;

@@ -3,6 +3,7 @@
 //! There is no event format: a changed row is written as it stands at the turn's end.
 
 use crate::model::ids::{EntryId, Generation};
+use crate::model::import_log::ImportLogChange;
 use crate::model::job::Job;
 use crate::model::job_spec::Payload;
 use crate::model::key::KeyEntry;
@@ -132,6 +133,8 @@ pub enum Change<'a> {
     DeleteSchedule(ScheduleId),
     /// The id is in use again, or too old to be kept.
     DeleteCompletedId(Generation),
+    /// Add to or remove from the import log.
+    ImportLog(&'a ImportLogChange),
 }
 
 /// A group's row as it was read.

@@ -55,7 +55,7 @@ impl Engine {
                 let work = self.chunked_work(now, change);
                 return self.begin(now, origin, work, effects).transpose();
             }
-            Command::Import(jobs) => self.import(now, jobs),
+            Command::Import(items) => self.import(now, items, effects),
             Command::Query(query) => self.query(now, query)?,
         };
         Ok(Some(reply))
@@ -96,7 +96,7 @@ impl Engine {
         })
     }
 
-    fn change_queue(&mut self, now: Timestamp, change: QueueCommand, effects: &mut Effects) -> Reply {
+    pub(crate) fn change_queue(&mut self, now: Timestamp, change: QueueCommand, effects: &mut Effects) -> Reply {
         match change {
             QueueCommand::Pause { queue } => self.pause(now, &queue, effects),
             QueueCommand::Resume { queue } => self.resume(now, &queue, effects),

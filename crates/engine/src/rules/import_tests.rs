@@ -1,33 +1,82 @@
-//! Jobs of another broker in each state.
+//! Imported jobs in each state, and IDs that are already in use. Every step checks the engine's invariants.
 
-use crate::api::command::{Command, ImportedEnd, ImportedJob, Query};
+use crate::api::command::{
+    Command, ImportItem, ImportOutcome, ImportedDependency, ImportedJob, ImportedState, JobCommand, Query, SourceJob,
+};
 use crate::api::reply::Reply;
-use crate::model::ids::JobId;
+use crate::model::ids::{Generation, JobId};
+use crate::model::import_log::{ImportKind, ImportLogEntry};
 use crate::model::job::{Failure, FailureReason};
-use crate::model::job_spec::{Add, DedupRequest, JobSpec};
+use crate::model::job_spec::{Add, JobSpec, RareOptions};
 use crate::model::job_state::JobState;
+use crate::model::rows::Change;
 use crate::testing::{START, Stage, new_job};
 use crate::time::{Millis, Timestamp};
+use std::sync::Arc;
 
-/// A job that is ten seconds old.
-fn job(id: &str, key: Option<(&str, i64)>) -> ImportedJob {
-    let dedup = DedupRequest { ttl: key.map(|(_, ttl)| Millis(ttl)), ..DedupRequest::default() };
-    let add = Add { dedup_key: key.map(|(key, _)| key.into()), ..Add::new(JobSpec { dedup, ..new_job("q") }) };
+/// Returns a job with a custom ID that is ten seconds old.
+fn job(id: &str, state: ImportedState) -> ImportedJob {
     let created_at = START.plus(Millis(-10_000));
+    let log_entry = ImportLogEntry { created_at, ..ImportLogEntry::new(ImportKind::Job, id, "q") };
+    let (id, predecessors) = (JobId::parse(id), Vec::new());
     ImportedJob {
-        id: JobId::parse(id),
-        add,
-        created_at,
+        add: Add { custom_id: Some(id.clone()), ..Add::new(new_job("q")) },
+        source: SourceJob {
+            id,
+            queue: "q".into(),
+            has_custom_id: true,
+            log_entry,
+            predecessors,
+            log_start: Generation(0),
+        },
+        state,
         run_at: created_at,
         started_at: None,
         attempts: 0,
+        stall_count: 0,
+        progress: 0.0,
+        progress_message: None,
         stacktrace: Vec::new(),
-        end: None,
+        auto_retries: None,
+        failed_children: Vec::new(),
+        renamed_parent_queue: None,
     }
 }
 
-fn ended(id: &str, end: ImportedEnd) -> ImportedJob {
-    ImportedJob { end: Some(end), started_at: Some(START), attempts: 1, ..job(id, Some(("ended", 60_000))) }
+fn with_key(id: &str, key: &str, ttl: i64) -> ImportedJob {
+    let mut job = job(id, ImportedState::Queued);
+    job.add.dedup_key = Some(key.into());
+    Arc::make_mut(&mut job.add.spec).dedup.ttl = Some(Millis(ttl));
+    job
+}
+
+fn parent(id: &str, child: &ImportedJob) -> ImportedJob {
+    let dependency = ImportedDependency { id: child.source.id.clone(), pending: Some(child.source.clone()) };
+    let mut job = job(id, ImportedState::Blocked(vec![dependency]));
+    let ids = vec![child.source.id.clone()];
+    let rare = RareOptions { depends_on: ids.clone(), children_ids: ids, ..RareOptions::default() };
+    job.add.spec = Arc::new(JobSpec { rare: Some(Box::new(rare)), ..new_job("q") });
+    job
+}
+
+fn completed() -> ImportedState {
+    ImportedState::Completed { at: START, result: Some(vec![1].into()) }
+}
+
+fn failed() -> ImportedState {
+    let reason = FailureReason::MaxAttemptsExceeded;
+    let failure = Failure { reason, error: None, entered_at: START, next_retry_at: None, expires_at: None };
+    ImportedState::Failed { failure, attempts: Vec::new() }
+}
+
+fn import(stage: &mut Stage, jobs: &[ImportedJob]) -> Vec<ImportOutcome> {
+    let items = jobs.iter().map(|job| ImportItem::Job(Box::new(job.clone()))).collect();
+    let Reply::Imported { outcomes, .. } = stage.ask(Command::Import(items)) else { panic!("not imported") };
+    outcomes
+}
+
+fn imported(state: JobState) -> ImportOutcome {
+    ImportOutcome::Job { state, key_in_use: false }
 }
 
 fn state(stage: &mut Stage, id: &str) -> Option<JobState> {
@@ -38,31 +87,65 @@ fn state(stage: &mut Stage, id: &str) -> Option<JobState> {
 }
 
 #[test]
-fn jobs_come_in_their_states_and_keys_with_what_is_left_of_their_windows() {
+fn jobs_keep_their_states_and_keys_their_remaining_ttl() {
+    use JobState::{Completed, Delayed, Failed, Waiting, WaitingChildren};
     let mut stage = Stage::new();
-    let failure = Failure {
-        reason: FailureReason::MaxAttemptsExceeded,
-        error: Some("no template".to_owned()),
-        entered_at: START,
-        next_retry_at: None,
-        expires_at: None,
-    };
-    let jobs = vec![
-        ended("done", ImportedEnd::Completed { at: START, result: Some(vec![1].into()) }),
-        ended("dead", ImportedEnd::Failed { failure, attempts: Vec::new() }),
-        job("held", Some(("user-1", 60_000))),
-        job("late", Some(("user-2", 5_000))),
-        ImportedJob { run_at: START.plus(Millis(60_000)), ..job("later", None) },
+    let done = job("done", completed());
+    let jobs = [
+        done.clone(),
+        ImportedJob { state: completed(), ..parent("done-parent", &done) },
+        job("dead", failed()),
+        with_key("held", "user-1", 60_000),
+        with_key("expired", "user-2", 5_000),
+        ImportedJob { run_at: START.plus(Millis(60_000)), ..job("later", ImportedState::Queued) },
+        job("parked", ImportedState::Parked),
+        job("active", ImportedState::Active),
+        ImportedJob { attempts: 2, ..job("last-attempt", ImportedState::Active) },
     ];
-    let again = jobs.clone();
-    let Reply::Imported { taken, keys } = stage.ask(Command::Import(jobs)) else { panic!("not imported") };
-    assert_eq!((taken, keys), (vec![true; 5], 1));
-    let states = ["done", "dead", "held", "late", "later"].map(|id| state(&mut stage, id));
-    let waiting = JobState::Waiting;
-    assert_eq!(states, [JobState::Completed, JobState::Failed, waiting, waiting, JobState::Delayed].map(Some));
-    let end = stage.engine.keys().next().and_then(|entry| entry.expires_at());
-    assert_eq!(end, Some(Timestamp(START.0 + 50_000)), "the window began with the job");
+    let states = [Completed, Completed, Failed, Waiting, Waiting, Delayed, WaitingChildren, Waiting, Failed];
+    assert_eq!(import(&mut stage, &jobs), states.map(imported));
+    let ends: Vec<_> = stage.engine.keys().map(|entry| entry.expires_at()).collect();
+    assert_eq!(ends, [Some(Timestamp(START.0 + 50_000))]);
 
-    let Reply::Imported { taken, keys } = stage.ask(Command::Import(again)) else { panic!("not imported") };
-    assert_eq!((taken, keys), (vec![false; 5], 0), "an import that was interrupted can be repeated");
+    let mut logged = 0;
+    let counted: Result<(), ()> = stage.engine.for_each_change(&mut |change| {
+        logged += usize::from(matches!(change, Change::ImportLog(_)));
+        Ok(())
+    });
+    assert_eq!((counted, logged), (Ok(()), jobs.len()), "the log is part of the same commit");
+    assert_eq!(import(&mut stage, &jobs), vec![ImportOutcome::AlreadyImported; jobs.len()]);
+}
+
+#[test]
+fn a_parent_does_not_wait_for_an_unrelated_job_with_the_same_id() {
+    let mut stage = Stage::new();
+    let child = job("child", ImportedState::Queued);
+    stage.ask(Command::Push { add: child.add.clone(), replay_of: None });
+    let flow = [parent("parent", &child), child.clone()];
+    let skipped = [ImportOutcome::DependencyIdInUse(child.source.id.clone()), ImportOutcome::NameInUse];
+    assert_eq!(import(&mut stage, &flow), skipped);
+
+    stage.ask(Command::Job(JobCommand::Cancel { id: child.source.id }));
+    assert_eq!(import(&mut stage, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
+}
+
+#[test]
+fn a_child_that_is_imported_later_releases_its_parent() {
+    let mut stage = Stage::new();
+    let child = job("child", completed());
+    import(&mut stage, &[parent("parent", &child)]);
+    import(&mut stage, &[child]);
+    assert_eq!(state(&mut stage, "parent"), Some(JobState::Waiting));
+}
+
+#[test]
+fn a_completed_custom_id_is_reused_unless_it_is_older_than_the_log() {
+    let mut stage = Stage::new();
+    let child = job("child", ImportedState::Queued);
+    stage.ask(Command::Import(vec![ImportItem::CompletedId(child.source.id.clone())]));
+    let mut unlogged = child.clone();
+    unlogged.source.log_start = Generation(100);
+    assert_eq!(import(&mut stage, &[unlogged]), [ImportOutcome::PossiblyCompleted]);
+    let flow = [parent("parent", &child), child];
+    assert_eq!(import(&mut stage, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
 }

@@ -80,7 +80,7 @@ impl Engine {
                 write(Change::PutCompletedId { n: *key, id: &id.to_string() })?;
             }
         }
-        Ok(())
+        dirty.import_log.iter().try_for_each(|change| write(Change::ImportLog(change)))
     }
 
     fn for_each_changed_job<E>(&self, write: &mut dyn FnMut(Change<'_>) -> Result<(), E>) -> Result<(), E> {

@@ -1,6 +1,7 @@
 //! Which rows changed since the last commit. A row is written as it stands at the turn's end, however often it changed.
 
 use crate::model::ids::{EntryId, Generation, JobId};
+use crate::model::import_log::ImportLogChange;
 use crate::model::schedule::ScheduleId;
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,6 +44,7 @@ pub(crate) struct Dirty {
     /// Whether the whole row must be written.
     pub(crate) schedules: BTreeMap<ScheduleId, bool>,
     pub(crate) schedules_gone: Vec<ScheduleId>,
+    pub(crate) import_log: Vec<ImportLogChange>,
     pub(crate) reserve: bool,
 }
 
@@ -66,6 +68,7 @@ impl Dirty {
             && self.completed_ids_gone.is_empty()
             && self.schedules.is_empty()
             && self.schedules_gone.is_empty()
+            && self.import_log.is_empty()
             && !self.reserve
     }
 

@@ -26,6 +26,10 @@ impl CompletedIds {
         CompletedIds { by_key: BTreeMap::new(), by_id: HashMap::with_hasher(keyed.clone()) }
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.by_key.len()
+    }
+
     pub(crate) fn contains(&self, id: &JobId) -> bool {
         self.by_id.contains_key(id)
     }

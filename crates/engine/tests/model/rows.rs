@@ -93,6 +93,7 @@ impl Rows {
             }
             Change::DeleteSchedule(id) => drop(self.schedules.remove(&id)),
             Change::DeleteCompletedId(n) => drop(self.completed_ids.remove(&n)),
+            Change::ImportLog(_) => {}
         }
         Ok(())
     }

@@ -215,7 +215,10 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         ),
         SettingChange::Import { path } => {
             let import = Import { file: whole_path(&path)?, rename_queues: Vec::new() };
-            exchanged(broker.import(import, Progress::default()).await.map(|done| done.to_string()))
+            match broker.import(import, Progress::default()).await {
+                Ok(report) => done(report.to_string()),
+                Err(error) => refused(RefusalCode::NotPossible, sentence(&error.to_string())),
+            }
         }
         SettingChange::MoveOut { address, queue, preview } => {
             let request = Move { address, token: None, queue, dry_run: preview };

@@ -267,7 +267,7 @@ fn write(rows: &mut Snapshot, engine: &Engine) {
                 rows.groups.retain(|row| (&*row.queue, &*row.group) != (queue, group));
             }
             Change::PutWebhook(webhook) => rows.webhooks.push(webhook.clone()),
-            Change::DeleteWebhook(_) => {}
+            Change::DeleteWebhook(_) | Change::ImportLog(_) => {}
             Change::Reserve(number) => rows.reserved = number,
             Change::PutCompletedId { n, id } => rows.completed_ids.push((n, Arc::from(id))),
             Change::DeleteCompletedId(n) => rows.completed_ids.retain(|(other, _)| *other != n),

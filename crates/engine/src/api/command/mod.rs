@@ -20,7 +20,10 @@ pub use chunked::ChunkedCommand;
 pub use dead_letter::{DeadLetterCommand, DlqFilter, DlqPatch};
 pub use flow::{FlowCommand, Planned};
 pub use group::{GroupAction, GroupCommand};
-pub use import::{ImportedEnd, ImportedJob};
+pub use import::{
+    ImportItem, ImportOutcome, ImportedDependency, ImportedJob, ImportedSchedule, ImportedSetting, ImportedState,
+    SourceJob,
+};
 pub use job::JobCommand;
 pub use key::{KeyCommand, WindowChange};
 pub use limit::LimitCommand;
@@ -122,8 +125,8 @@ pub enum Command {
     Rule(RuleCommand),
     /// Changes of many jobs.
     Chunked(ChunkedCommand),
-    /// What another broker kept.
-    Import(Vec<ImportedJob>),
+    /// Part of a bunqueue database. Clients cannot send this command.
+    Import(Vec<ImportItem>),
     /// Questions.
     Query(Query),
 }

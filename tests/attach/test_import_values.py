@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""`import` takes everything it can from a bunqueue database, and reports what it adjusted, renamed or skipped."""
+import os
+import shutil
+import sys
+import tempfile
+
+from import_tools import ok, process_all, run_embedded, run_import, sql
+
+from kit.broker import Broker
+from kit.checks import Checks, contains, same
+
+checks = Checks("import values")
+DAY = 86_400_000
+SCRIPT = """
+const options = {
+  plain: {}, none: { attempts: 0 }, endless: { attempts: Infinity }, many: { attempts: 5000 }, urgent: { priority: 2097152 },
+  slow: { timeout: 2 * 86400000, backoff: 2 * 86400000 }, late: { delay: 400 * 86400000 }, broken: {},
+};
+for (const [id, more] of Object.entries(options)) await queue('mails').add('job', { id }, { jobId: id, durable: true, ...more });
+for (const name of ['Send Email', 'tenant/42', 'tenant 42', '{mails}']) await queue(name).add('job', {}, { jobId: name, durable: true });
+queue('tenant/42').pause();
+await queue('Send Email').upsertJobScheduler('digest', { pattern: '0 3 * * *' }, { name: 'digest', data: {}, opts: { attempts: 0 } });
+"""
+
+
+def copy_of(source):
+    return shutil.copytree(source, tempfile.mkdtemp(dir=os.path.dirname(source)), dirs_exist_ok=True) + "/app.db"
+
+
+def job(wire, job_id):
+    return ok(wire.call("GetJob", id=job_id))["job"]
+
+
+@checks
+def unusual_values(source):
+    """values and queue names that a new job cannot have are kept, adjusted or renamed, and reported"""
+    with Broker() as broker, broker.connect() as wire:
+        report = run_import(copy_of(source), broker.data)
+        contains(report, "Imported 11 waiting jobs, 1 delayed job, 1 schedule and 1 queue with settings.")
+        contains(report, "3 jobs: the number of attempts", 'endless in queue "mails": maxAttempts was Infinity, now 1000', "1 job: the priority")
+        contains(report, "1 schedule: the number of attempts", '"Send Email" -> Send-Email', '"{mails}" -> mails-2')
+        same([job(wire, name)["maxAttempts"] for name in ("none", "endless", "many")], [1, 1000, 1000])
+        broker.stop()
+        with broker.start().connect() as restarted:
+            slow, late = job(restarted, "slow"), job(restarted, "late")
+            same((slow["timeout"], slow["backoff"], late["runAt"] - late["createdAt"]), (2 * DAY, 2 * DAY, 400 * DAY))
+            queues = [job(restarted, name)["queue"] for name in ("Send Email", "tenant 42", "tenant/42", "{mails}")]
+            same(queues, ["Send-Email", "tenant-42", "tenant-42-2", "mails-2"])
+            same([restarted.call("IsPaused", queue=name)["paused"] for name in ("tenant-42", "tenant-42-2")], [False, True])
+            same([schedule["queue"] for schedule in restarted.call("CronList")["crons"]], ["Send-Email"])
+
+
+@checks
+def requested_names(source):
+    """--rename-queue chooses a name, and a mistake in it is refused before anything is imported"""
+    file = copy_of(source)
+    with Broker() as broker, broker.connect() as wire:
+        contains(run_import(file, broker.data, "--rename-queue", "Send Mail=emails", code=1), 'no queue "Send Mail"', '"Send Email"')
+        contains(run_import(file, broker.data, "--rename-queue", "mails=my mails", code=1), '"my mails" is not a valid queue name')
+        same(wire.call("ListQueues")["queues"], [])
+        run_import(file, broker.data, "--rename-queue", "Send Email=emails", "--rename-queue", "mails=tenant-42")
+        same([job(wire, name)["queue"] for name in ("Send Email", "plain", "tenant 42")], ["emails", "tenant-42", "tenant-42-2"])
+
+
+@checks
+def skipped_then_imported(source):
+    """a skipped job is reported with a remedy, and is imported once the cause is fixed"""
+    file = copy_of(source)
+    sql(file, "UPDATE jobs SET data = x'c1' WHERE id = 'broken'")
+    with Broker() as broker, broker.connect() as wire:
+        ok(wire.call("PUSH", queue="local", name="job", data={}, jobId="plain", removeOnComplete=True))
+        report = run_import(file, broker.data)
+        contains(report, "Skipped:", 'broken in queue "mails": data cannot be decoded', "same ID. Remove that job", 'plain in queue "mails"')
+        same(process_all(wire, "local"), ["plain"])
+        sql(file, "UPDATE jobs SET data = x'80' WHERE id = 'broken'")
+        run_embedded(file, "await queue('Send Email').add('job', {}, { jobId: 'new', durable: true });")
+        contains(run_import(file, broker.data), "Imported 3 waiting jobs.", "Already imported earlier: 10 jobs, 1 schedule")
+        same([job(wire, name)["queue"] for name in ("plain", "broken", "new")], ["mails", "mails", "Send-Email"])
+
+
+@checks
+def dead_letter_limit(source):
+    """dead letters beyond a queue's limit are skipped instead of displacing others"""
+    file = copy_of(source)
+    run_embedded(file, """
+        const { Worker } = await import('bunqueue/client');
+        for (const jobId of ['dead-1', 'dead-2']) await queue('dead').add('job', {}, { jobId, attempts: 1, durable: true });
+        new Worker('dead', async () => { throw new Error('no'); }, { embedded: true });
+        while (queue('dead').getDlq().length < 2) await Bun.sleep(10);""")
+    with Broker() as broker, broker.connect() as wire:
+        ok(wire.call("SetDlqConfig", queue="dead", config={"maxEntries": 1}))
+        contains(run_import(file, broker.data), "1 failed job", "1 job: the queue's dead letter limit is reached")
+        ok(wire.call("SetDlqConfig", queue="dead", config={"maxEntries": 2}))
+        contains(run_import(file, broker.data), "Imported 1 failed job.")
+        same(len(wire.call("Dlq", queue="dead")["entries"]), 2)
+
+
+@checks
+def too_many_schedules(source):
+    """schedules beyond the limit are skipped, and the UI reports what was imported"""
+    file = copy_of(source)
+    sql(file, """WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000)
+        INSERT INTO cron_jobs (name, queue, data, repeat_every, next_run) SELECT 'tenant-' || i, 'reports', x'80', 1e12, 2e12 FROM n""")
+    with Broker() as broker:
+        result = broker.rpc({"type": "changeSetting", "change": {"setting": "import", "path": file}})
+        contains(result["message"], "11 waiting jobs", "10000 schedules and", "1 schedule: the limit of 10000 schedules is reached")
+
+
+@checks
+def truncated(source):
+    """a truncated database is reported as damaged, wherever it ends"""
+    file = copy_of(source)
+    sql(file, "PRAGMA wal_checkpoint(TRUNCATE)")
+    size = os.path.getsize(file)
+    with Broker() as broker:
+        for length in (size - 1, size - 4096, 8192, 50, 0):
+            os.truncate(file, length)
+            contains(run_import(file, broker.data, code=1), "damaged", "Nothing was imported")
+        contains(run_import(os.path.join(broker.data, "onceover.db"), broker.data, code=1), "own data file")
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder:
+        os.mkdir(os.path.join(folder, "source"))
+        run_embedded(os.path.join(folder, "source", "app.db"), SCRIPT)
+        sys.exit(checks.run(os.path.join(folder, "source")))
