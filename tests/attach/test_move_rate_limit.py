@@ -3,9 +3,10 @@
 import sys
 
 from bunqueue_servers import TOKEN, Server
+from servers import onceoverd
+
 from kit.broker import Broker
 from kit.checks import Checks, contains, same
-from servers import onceoverd
 
 checks = Checks("move rate limit")
 # Each queue takes five requests, and the limit is 10,000.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`onceoverd move` overwrites nothing on a bunqueue server, and removes a local job only if the server has stored that very job."""
+import itertools
 import json
 import os
 import signal
@@ -10,9 +11,10 @@ from urllib.parse import quote
 import msgpack
 from bunqueue_relay import Disconnect, Relay
 from bunqueue_servers import TOKEN, Postgres, Server
+from servers import onceoverd, rows
+
 from kit.broker import Broker, program
 from kit.checks import PATIENCE_S, Checks, contains, same
-from servers import onceoverd
 
 checks = Checks("move safety")
 
@@ -185,6 +187,23 @@ def interrupted_schedule():
         relay.hook = None
         contains(result_of(move(broker, relay.url)), ": 1 schedule.")
         same((local.call("CronList")["crons"], len(server.wire.call("CronList")["crons"])), ([], 1))
+
+
+@checks
+def rate_limited_requests():
+    """any request that the rate limit refuses is sent again, by a move and by other commands"""
+    requests = itertools.count()
+
+    def refuse_some(command, forward):
+        return {"ok": False, "error": "Rate limit exceeded"} if next(requests) % 3 == 0 else forward(command)
+
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        for queue in ("a", "b", "c"):
+            push(local, queue, f"job-{queue}", uniqueKey="key")
+        url = Relay(server.port, refuse_some).url
+        contains(result_of(move(broker, url)), ": 3 jobs and 3 keys.")
+        same([server.wire.call("IsPaused", queue=queue)["paused"] for queue in ("a", "b", "c")], [False] * 3)
+        same(len(rows("keys", url, AUTH_TOKENS=TOKEN)), 3)
 
 
 @checks
