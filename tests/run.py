@@ -114,7 +114,7 @@ STAGES = [
     ], ("build",)),
     Stage("attach", "queues of BullMQ are read and mended beside real programs", [
         python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
-        python("tests/attach/test_history.py"), python("tests/attach/test_paused.py"),
+        python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
     ], ("build",)),
     Stage("bunqueue", "bunqueue servers are looked into; jobs come from them and move to them", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),

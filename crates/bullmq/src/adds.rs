@@ -2,15 +2,19 @@
 
 use crate::decide::{Decider, Told, settled};
 use crate::describe::Describer;
-use crate::events::{AT_ONCE, Entry, after, before};
+use crate::events::{self, Entry, Page, after, before};
 use crate::finder::Finder;
 use crate::link::Link;
 use crate::monitor::Monitor;
 use crate::names::Names;
 use onceover_place::{Add, Answer, Failure, Part, Parts};
+use std::time::{Duration, Instant};
 
 /// Parts of a queue's stream that are read at most before a part is given out.
 const READS_MAX: usize = 10;
+/// Pages and time after which a live read of one queue returns, even if events arrive faster than they are read.
+const LIVE_PAGES_MAX: usize = 200;
+const LIVE_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// From the newest add back.
 pub struct Back {
@@ -89,11 +93,11 @@ impl Past {
         for _ in 0..READS_MAX {
             if !self.at_end {
                 let oldest = self.entries.first().map(|entry| entry.id);
-                let (mut older, counter) = before(&self.link, &self.names, oldest).await?;
+                let Page { entries: mut older, counter, at_end } = before(&self.link, &self.names, oldest).await?;
                 if oldest.is_none() {
                     self.newest = counter;
                 }
-                self.at_end = older.len() < AT_ONCE;
+                self.at_end = at_end;
                 older.append(&mut self.entries);
                 self.entries = older;
             }
@@ -192,7 +196,7 @@ fn watching<'a>(monitors: &'a mut Vec<Monitor>, link: &Link) -> &'a Monitor {
 impl Present {
     /// Begins at the newest entry.
     async fn open(link: &Link, names: Names) -> Result<Present, Failure> {
-        let (entries, newest) = before(link, &names, None).await?;
+        let Page { entries, counter: newest, .. } = events::newest(link, &names).await?;
         Ok(Present {
             link: link.clone(),
             names,
@@ -205,9 +209,9 @@ impl Present {
     }
 
     async fn news(&mut self, monitor: Option<&Monitor>) -> Result<Vec<Add>, Failure> {
-        loop {
-            let (mut entries, newest) = after(&self.link, &self.names, self.last).await?;
-            let at_end = entries.len() < AT_ONCE;
+        let began = Instant::now();
+        for _ in (0..LIVE_PAGES_MAX).take_while(|_| began.elapsed() < LIVE_TIME_MAX) {
+            let Page { mut entries, counter: newest, at_end } = after(&self.link, &self.names, self.last).await?;
             self.last = entries.last().map_or(self.last, |entry| entry.id);
             self.entries.append(&mut entries);
             let (read, told) = self.decider.read(&self.entries, at_end);

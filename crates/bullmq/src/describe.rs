@@ -1,12 +1,14 @@
 //! What else can be said of adds: from the jobs that they made, and from the keys that held them off.
 
 use crate::decide::Told;
+use crate::fields::{self, Selection};
+use crate::jobs::label;
 use crate::link::Link;
 use crate::lists::Lists;
 use crate::names::Names;
-use crate::owners::{AT_ONCE, Wanted, read};
+use crate::owners::{AT_ONCE, Wanted, key_batches, read};
 use crate::value::{list, text};
-use onceover_place::{Add, Decision, Failure, Key};
+use onceover_place::{Add, Content, Decision, Failure, Key};
 use redis::Pipeline;
 use std::collections::{BTreeSet, HashMap};
 
@@ -15,6 +17,8 @@ const SAME_MS: i64 = 20;
 
 /// Keys that are remembered.
 const KEYS_MAX: usize = 20_000;
+/// Bytes of data that are loaded for one batch of adds. Further adds have only the size of theirs.
+const DATA_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// Remembers what it saw of a queue's keys, so that changes tell what an add did.
 #[derive(Default)]
@@ -32,7 +36,7 @@ pub struct Describer {
 #[derive(Default)]
 struct Made {
     name: Option<String>,
-    data: Option<String>,
+    data: Option<Content>,
     key: Option<String>,
     ttl_ms: Option<i64>,
 }
@@ -98,7 +102,7 @@ impl Describer {
                 put_off_until: told.put_off_until,
                 schedule: told.job.as_deref().and_then(schedule),
                 name: told.name.clone().or(job.name).or(sent.name),
-                data: job.data.or(sent.data).map(Into::into),
+                data: job.data.or(sent.data),
                 client: Some(sent.client).filter(|client| !client.is_empty()),
                 held: held.cloned(),
                 why: None,
@@ -139,19 +143,19 @@ impl Describer {
 async fn jobs(link: &Link, names: &Names, told: &[Told]) -> Result<HashMap<String, Made>, Failure> {
     let is_new = |told: &&Told| matches!(told.decision, Decision::Created | Decision::Replaced);
     let ids: Vec<&String> = told.iter().filter(is_new).filter_map(|told| told.job.as_ref()).collect();
-    let mut found = HashMap::new();
+    let (mut found, mut loaded) = (HashMap::new(), 0);
     for part in ids.chunks(AT_ONCE) {
-        let mut commands = Pipeline::new();
-        for id in part {
-            commands.cmd("HMGET").arg(names.at(id)).arg(&["name", "data", "deid", "opts"]);
-        }
-        for (id, answer) in part.iter().zip(link.all(&commands).await?) {
-            let fields: Vec<Option<String>> = list(&answer).iter().map(text).collect();
-            let [name, data, key, options] = &fields[..] else { continue };
+        let fields = ["name", "deid", "opts", "data"];
+        let (values, sizes) = fields.split_at(fields.len() - usize::from(loaded > DATA_BYTES_MAX));
+        let hashes: Vec<String> = part.iter().map(|id| names.at(id)).collect();
+        let records = fields::read(link, &hashes, Selection { values, sizes, ..Selection::default() }).await?;
+        for (id, mut record) in part.iter().zip(records) {
             let options =
-                options.as_deref().and_then(|options| serde_json::from_str::<serde_json::Value>(options).ok());
+                record.text("opts").and_then(|options| serde_json::from_str::<serde_json::Value>(options).ok());
             let ttl_ms = options.and_then(|options| options["de"]["ttl"].as_f64()).map(|ttl| ttl as i64);
-            found.insert((*id).clone(), Made { name: name.clone(), data: data.clone(), key: key.clone(), ttl_ms });
+            let (name, data) = (record.take("name").map(label), record.take("data"));
+            loaded += data.as_ref().map_or(0, |data| data.known_text().len());
+            found.insert((*id).clone(), Made { name, data, key: record.text("deid").map(str::to_owned), ttl_ms });
         }
     }
     Ok(found)
@@ -170,7 +174,7 @@ async fn was_kept(link: &Link, names: &Names, told: &Told, made: &HashMap<String
 /// The numbers of the adds that are kept for these keys.
 async fn kept(link: &Link, names: &Names, wanted: &[Wanted]) -> Result<HashMap<String, String>, Failure> {
     let mut found = HashMap::new();
-    for part in wanted.chunks(AT_ONCE) {
+    for part in key_batches(link, wanted, |one| &one.key).await? {
         let mut commands = Pipeline::new();
         for one in part {
             commands.cmd("HMGET").arg(names.next(&one.key)).arg("jid");

@@ -75,11 +75,12 @@ impl Finder {
         let (link, mut found) = (walk.link.clone(), Vec::new());
         let mut at_end = false;
         for _ in 0..STEPS {
+            let before = walk.seen;
             let Some(names) = walk.next().await? else {
                 at_end = true;
                 break;
             };
-            self.seen += crate::walk::COUNT;
+            self.seen += walk.seen - before;
             let maybe: Vec<&str> = names.iter().filter_map(|name| name.strip_suffix(":meta")).collect();
             let known = are_queues(&link, &maybe).await?;
             found.extend(maybe.iter().zip(known).filter(|(_, known)| *known).map(|(one, _)| Names::new(one)));

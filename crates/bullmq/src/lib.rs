@@ -1,24 +1,32 @@
 //! Reads the queues that BullMQ keeps in Redis, and mends them, without BullMQ and without getting into its way.
 //!
 //! Guarantees: looking never changes anything. A change is made by one script or transaction that compares first, so it acts only
-//! if all is as it was read. No command takes Redis longer than a millisecond, however much it holds. A password is shown nowhere.
+//! if all is as it was read. Every round trip is bounded in rows and bytes (see `budget`), however much Redis holds. A password is
+//! shown nowhere.
 
 mod address;
 mod adds;
+mod budget;
+mod cache;
 mod change;
+mod children;
 mod decide;
 mod describe;
+mod detail;
 mod events;
+mod fields;
 mod finder;
 mod jobs;
 mod link;
 mod lists;
+mod logs;
 mod metrics;
 mod monitor;
 mod names;
 mod owners;
 mod pass;
 mod queues;
+mod ranges;
 mod release;
 mod replay;
 mod schedules;
@@ -31,14 +39,15 @@ mod walk;
 
 pub use address::{Address, AddressError};
 
+use crate::detail::Scope;
 use crate::finder::Finder;
 use crate::link::Link;
 use crate::lists::Lists;
 use crate::owners::Wanted;
 use crate::servers::Servers;
 use onceover_place::{
-    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobsQuery, Key, MinuteCount, Outcome,
-    Parts, Place, Queue, Replayed, Schedule,
+    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobField, JobsQuery, Key, MinuteCount,
+    Outcome, Parts, Place, Queue, Replayed, Schedule,
 };
 use redis::Pipeline;
 
@@ -80,7 +89,7 @@ impl Place for BullMq {
                 "This Redis throws keys away when its memory is full (`{policy}`). BullMQ needs `maxmemory-policy noeviction`."
             )
         };
-        policy.map(text).collect()
+        policy.map(text).chain(self.servers.missing_permissions()).collect()
     }
 
     fn lacks(&self, feature: Feature) -> Option<String> {
@@ -136,12 +145,16 @@ impl Place for BullMq {
     }
 
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(jobs::detail(&self.servers, queue, id))
+        self.load_job(queue, id, &[])
+    }
+
+    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
+        Box::pin(detail::find(&self.servers, queue, id, Scope::Full(fields)))
     }
 
     fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
         let (queue, id) = name.rsplit_once(':').unwrap_or_default();
-        self.job(queue, id)
+        Box::pin(detail::find(&self.servers, queue, id, Scope::Relative))
     }
 
     fn minutes<'a>(&'a self, queue: &'a str, since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {

@@ -1,15 +1,23 @@
 //! The connection to one server. It is opened when it is needed, and anew after it was lost.
 
 use crate::address::Address;
+use crate::budget::Room;
+use crate::cache::Cache;
 use crate::trouble;
+use crate::value::text;
 use onceover_place::{Cause, Failure};
 use redis::{Client, Connection, ConnectionInfo, ConnectionLike, Pipeline, RedisResult, Value};
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 /// Our commands take less than a millisecond each, but others' may be before them, or a slow tunnel between.
 const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a reading of the server's free memory is reused.
+const ROOM_MAX_AGE: Duration = Duration::from_millis(250);
+/// How long a denied command is not tried again. Each attempt adds to the server's `ACL LOG`.
+const DENIAL_MAX_AGE: Duration = Duration::from_secs(300);
 
 /// A way to a server. All copies share one connection.
 #[derive(Clone)]
@@ -18,6 +26,9 @@ pub struct Link {
     pub address: Address,
     open: Arc<Mutex<Option<Connection>>>,
     lost: Arc<AtomicBool>,
+    room: Arc<Mutex<Option<(Room, Instant)>>>,
+    denied: Arc<Mutex<HashMap<&'static str, Instant>>>,
+    cache: Arc<Mutex<Cache>>,
 }
 
 /// Whether commands may be sent a second time when the connection turns out to have been closed.
@@ -32,7 +43,54 @@ pub enum Again {
 impl Link {
     /// Nothing is opened yet.
     pub fn new(address: Address) -> Link {
-        Link { address, open: Arc::default(), lost: Arc::default() }
+        Link {
+            address,
+            open: Arc::default(),
+            lost: Arc::default(),
+            room: Arc::default(),
+            denied: Arc::default(),
+            cache: Arc::default(),
+        }
+    }
+
+    /// Returns the server's free memory as of a moment ago.
+    pub async fn room(&self) -> Result<Room, Failure> {
+        let known = *locked(&self.room);
+        match known {
+            Some((room, read_at)) if read_at.elapsed() < ROOM_MAX_AGE => Ok(room),
+            _ => self.current_room().await,
+        }
+    }
+
+    /// Asks the server for its free memory.
+    pub async fn current_room(&self) -> Result<Room, Failure> {
+        if self.is_denied("INFO") {
+            return Ok(Room::Unknown);
+        }
+        let mut command = Pipeline::new();
+        command.cmd("INFO").arg("memory");
+        let response = self.try_all(&command).await?.pop().unwrap_or_default();
+        if trouble::is_unavailable(&response) {
+            self.deny("INFO");
+        }
+        let room = Room::parse(&text(&response).unwrap_or_default());
+        *locked(&self.room) = Some((room, Instant::now()));
+        Ok(room)
+    }
+
+    /// Records that the server refused an optional command.
+    pub fn deny(&self, command: &'static str) {
+        locked(&self.denied).insert(command, Instant::now());
+    }
+
+    /// Returns whether the server refused this command recently.
+    pub fn is_denied(&self, command: &str) -> bool {
+        locked(&self.denied).get(command).is_some_and(|at| at.elapsed() < DENIAL_MAX_AGE)
+    }
+
+    /// Locks the values that were read from this server.
+    pub fn cache(&self) -> MutexGuard<'_, Cache> {
+        locked(&self.cache)
     }
 
     /// Whether the last question found nobody, or a server that has become a replica: others may have taken its place.
@@ -56,7 +114,7 @@ impl Link {
     ) -> Result<T, Failure> {
         let (open, info) = (Arc::clone(&self.open), self.address.info.clone());
         let done = tokio::task::spawn_blocking(move || {
-            let mut open = open.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut open = locked(&open);
             exchange(&mut open, info, again, &work)
         });
         let done = match done.await {
@@ -100,6 +158,11 @@ impl Link {
             answer => Ok(answer),
         }
     }
+}
+
+/// Locks a mutex even if it is poisoned: every change leaves the guarded value consistent.
+pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn exchange<T>(

@@ -3,14 +3,15 @@
 //! It can halve what a busy server does, so it ends as soon as nobody asks. Its connection is read at all times by a thread: Redis
 //! keeps without limit what a slow reader has not taken.
 
+use crate::budget::Room;
 use crate::decide::Told;
-use crate::link::{Again, Link};
+use crate::link::{Again, Link, locked};
 use crate::names::Names;
 use crate::sent::{Event, Found, Reader, Sent};
-use onceover_place::{Cause, Decision, Failure};
+use onceover_place::{Cause, Decision, Failure, format_bytes};
 use redis::{Connection, RedisResult, Value};
 use std::collections::{HashMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// It ends when nobody has asked for so long.
@@ -19,6 +20,10 @@ const UNASKED_MAX: Duration = Duration::from_secs(5);
 const BYTES_PER_S_MAX: usize = 20_000_000;
 /// Adds that are remembered until their events are read.
 const ADDS_MAX: usize = 20_000;
+/// Bytes of their names, keys and data.
+const ADD_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Free memory that Redis needs. It buffers a copy of every command for us, and counts that against `maxmemory`.
+const FREE_BYTES_MIN: u64 = 64 * 1024 * 1024;
 /// How often it is looked whether the lines of a moment have come, and how long between.
 const LOOKS_MAX: usize = 200;
 const LOOK_EVERY: Duration = Duration::from_millis(2);
@@ -36,6 +41,7 @@ struct Shared {
     until: i64,
     adds: HashMap<(Names, Event), VecDeque<Sent>>,
     count: usize,
+    bytes: usize,
     asked: Instant,
     /// How it ended.
     end: Option<Result<(), Failure>>,
@@ -45,13 +51,16 @@ impl Monitor {
     /// Begins to watch. Whether that is allowed shows with the first question.
     pub fn new(link: &Link) -> Monitor {
         let (count, asked) = (0, Instant::now());
-        let shared = Arc::new(Mutex::new(Shared { until: 0, adds: HashMap::new(), count, asked, end: None }));
+        let shared = Arc::new(Mutex::new(Shared { until: 0, adds: HashMap::new(), count, bytes: 0, asked, end: None }));
         let (own, at, thread) = (Link::new(link.address.clone()), link.address.clone(), Arc::clone(&shared));
         tokio::spawn(async move {
             let (watched, database) = (Arc::clone(&thread), at.database());
-            let ended = own.with(Again::No, move |connection| watch(connection, database, &watched)).await;
+            let ended = match check_room(&own).await {
+                Ok(()) => own.with(Again::No, move |connection| watch(connection, database, &watched)).await,
+                Err(failure) => Err(failure),
+            };
             let busy = || Failure::new(Cause::Other, format!("{at} is too busy to be watched closely."));
-            locked(&thread).end = Some(ended.and_then(|calm| if calm { Ok(()) } else { Err(busy()) }));
+            locked(&thread).end.get_or_insert(ended.and_then(|calm| if calm { Ok(()) } else { Err(busy()) }));
         });
         Monitor { link: link.clone(), shared }
     }
@@ -68,6 +77,10 @@ impl Monitor {
 
     /// Adds to what the events of a queue tell how the programs sent it.
     pub async fn explain(&self, names: &Names, told: Vec<Told>) -> Result<Vec<Told>, Failure> {
+        if let Err(failure) = check_room(&self.link).await {
+            locked(&self.shared).end = Some(Ok(()));
+            return Err(failure);
+        }
         let newest = told.last().map_or(0, |told| i64::try_from(told.id.0).unwrap_or(i64::MAX));
         for _ in 0..LOOKS_MAX {
             if locked(&self.shared).is_up_to(newest)? {
@@ -80,6 +93,19 @@ impl Monitor {
         let mut shared = locked(&self.shared);
         Ok(told.into_iter().flat_map(|told| shared.explain(names, told)).collect())
     }
+}
+
+/// Checks that Redis has enough free memory for the output of `MONITOR`.
+async fn check_room(link: &Link) -> Result<(), Failure> {
+    let needed = format_bytes(FREE_BYTES_MIN);
+    let reason = match link.room().await? {
+        Room::Free(free) if free < FREE_BYTES_MIN => {
+            format!("Redis has only {}. Free some memory or raise maxmemory.", format_bytes(free))
+        }
+        Room::Unknown => "Redis does not report how much it has. Grant +info.".to_owned(),
+        Room::Free(_) | Room::Unlimited => return Ok(()),
+    };
+    Err(Failure::new(Cause::TooLarge, format!("Live capture (MONITOR) needs {needed} of free memory, but {reason}")))
 }
 
 /// Reads until nobody asks any more. Says whether the server was calm enough.
@@ -103,7 +129,7 @@ fn watch(connection: &mut Connection, database: i64, shared: &Mutex<Shared>) -> 
         }
         let Some((at, found)) = reader.take(&line) else { continue };
         let mut shared = locked(shared);
-        if shared.asked.elapsed() > UNASKED_MAX {
+        if shared.end.is_some() || shared.asked.elapsed() > UNASKED_MAX {
             return Ok(true);
         }
         shared.until = at;
@@ -128,11 +154,12 @@ impl Shared {
     }
 
     fn keep(&mut self, Found { names, event, sent }: Found) {
-        if self.count >= ADDS_MAX {
+        if self.count >= ADDS_MAX || self.bytes >= ADD_BYTES_MAX {
             self.adds.clear();
-            self.count = 0;
+            (self.count, self.bytes) = (0, 0);
         }
         self.count += 1;
+        self.bytes += bytes_of(&sent);
         self.adds.entry((names, event)).or_default().push_back(sent);
     }
 
@@ -144,6 +171,7 @@ impl Shared {
             self.adds.remove(&at);
         }
         self.count -= usize::from(sent.is_some());
+        self.bytes -= sent.as_ref().map_or(0, bytes_of);
         sent
     }
 
@@ -172,7 +200,7 @@ impl Shared {
     }
 }
 
-/// What is guarded is whole after each step.
-fn locked(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
+fn bytes_of(sent: &Sent) -> usize {
+    let texts = [sent.name.as_deref(), sent.key.as_deref(), sent.data.as_ref().map(|data| data.known_text())];
+    texts.into_iter().flatten().map(str::len).sum()
 }

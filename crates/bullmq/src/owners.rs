@@ -1,17 +1,21 @@
 //! Who holds a key, and where that job stands. Each key is read in one `MULTI`, so that its facts belong together.
 
+use crate::budget::batches;
+use crate::fields::{self, Selection};
 use crate::link::Link;
 use crate::lists::Lists;
 use crate::names::Names;
 use crate::state;
 use crate::value::{clock, list, number, text};
-use onceover_place::{Dedup, Failure, JobState, Key, Owner};
+use onceover_place::{Cause, Dedup, Failure, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 
 /// Keys that are read in one go. Redis serves nobody else meanwhile.
 pub const AT_ONCE: usize = 50;
 /// How often a key is read again because it went to another owner between two commands.
 const CHASES_MAX: usize = 5;
+/// How often the text of a key appears in the commands that read it and in their responses.
+const KEY_COPIES: usize = 4;
 
 /// A key that is to be read.
 #[derive(Clone, Debug)]
@@ -39,7 +43,7 @@ enum Seen {
 pub async fn read(link: &Link, lists: &mut Lists, wanted: &[Wanted]) -> Result<Vec<Key>, Failure> {
     let mut found = Vec::new();
     let mut unlisted = Vec::new();
-    for part in wanted.chunks(AT_ONCE) {
+    for part in key_batches(link, wanted, |one| &one.key).await? {
         let mut held = holders(link, part, &mut found).await?;
         for chase in 0.. {
             let seen = look(link, &held).await?;
@@ -61,7 +65,32 @@ pub async fn read(link: &Link, lists: &mut Lists, wanted: &[Wanted]) -> Result<V
         }
     }
     find_in_lists(link, lists, unlisted, &mut found).await?;
+    read_options(link, &mut found).await?;
     Ok(found)
+}
+
+/// Splits keys into batches that fit into one round trip. A key can be as long as a payload.
+pub async fn key_batches<'a, T>(link: &Link, keys: &'a [T], text: fn(&T) -> &String) -> Result<Vec<&'a [T]>, Failure> {
+    if keys.is_empty() {
+        return Ok(Vec::new());
+    }
+    Ok(batches(keys, AT_ONCE, link.room().await?.budget(), |key| KEY_COPIES * text(key).len()))
+}
+
+/// Fills in how each owner asked for deduplication. That stays unknown where the job's options are too large to load.
+async fn read_options(link: &Link, keys: &mut [Key]) -> Result<(), Failure> {
+    let owners = keys.iter_mut().filter_map(|key| Some((Names::from(&key.queue), key.owner.as_mut()?)));
+    let owners = owners.filter(|(_, owner)| owner.state != JobState::Gone);
+    let (hashes, owners): (Vec<String>, Vec<&mut Owner>) =
+        owners.map(|(names, owner)| (names.at(&owner.id), owner)).unzip();
+    let records = match fields::read(link, &hashes, Selection { values: &["opts"], ..Selection::default() }).await {
+        Err(failure) if failure.cause == Cause::TooLarge => return Ok(()),
+        records => records?,
+    };
+    for (owner, record) in owners.into_iter().zip(records) {
+        owner.dedup = record.text("opts").and_then(dedup);
+    }
+    Ok(())
 }
 
 /// The keys that somebody holds, with the id of that job. Adds that are kept for a free key go to `found`.
@@ -113,7 +142,7 @@ pub fn ask(commands: &mut Pipeline, one: &Wanted, owner: &str) {
     commands.cmd("PTTL").arg(names.owner(&one.key));
     commands.cmd("EXISTS").arg(names.next(&one.key));
     commands.cmd("EXISTS").arg(&job);
-    commands.cmd("HMGET").arg(&job).arg(&["deid", "gid", "timestamp", "finishedOn", "opts"]);
+    commands.cmd("HMGET").arg(&job).arg(&["deid", "gid", "timestamp", "finishedOn"]);
     state::ask(commands, names, owner);
     commands.cmd("EXEC");
 }
@@ -128,7 +157,7 @@ fn understand(one: &Wanted, owner: &str, facts: &[Value], now: i64) -> Seen {
         None => return Seen::Nothing,
     }
     let job: Vec<Option<String>> = list(job).iter().map(text).collect();
-    let [carries, group, added, ended, options] = &job[..] else { return Seen::Nothing };
+    let [carries, group, added, ended] = &job[..] else { return Seen::Nothing };
     let standing = state::understand(standing);
     let state = match standing.state {
         _ if number(exists) == Some(0) => Some(JobState::Gone),
@@ -145,7 +174,7 @@ fn understand(one: &Wanted, owner: &str, facts: &[Value], now: i64) -> Seen {
         added_at: added.as_ref().and_then(|added| added.parse().ok()),
         runs_at: standing.runs_at,
         ended_at: ended.as_ref().and_then(|ended| ended.parse().ok()),
-        dedup: options.as_deref().and_then(dedup),
+        dedup: None,
     };
     let ttl_ms = number(ttl).and_then(|ttl| u64::try_from(ttl).ok());
     let key = key_of(one, Some(owner), ttl_ms, next, now);
@@ -184,7 +213,7 @@ async fn find_in_lists(
         }
     }
     missing.iter().for_each(|(one, _)| lists.forget(&one.names));
-    for part in missing.chunks(AT_ONCE) {
+    for part in key_batches(link, &missing, |(one, _)| &one.key).await? {
         find_again(link, lists, part, found).await?;
     }
     Ok(())

@@ -3,6 +3,7 @@
 use crate::finder::Finder;
 use crate::link::Link;
 use crate::names::{Names, PREFIX, literally};
+use crate::owners::AT_ONCE;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::walk::{Walk, are_queues};
@@ -23,7 +24,9 @@ const COUNTS: [(&str, &str, JobState); 8] = [
     ("ZCARD", "completed", JobState::Completed),
 ];
 /// Clients of a server up to which it is asked for their names: 1 ms.
-const CLIENTS_MAX: i64 = 500;
+const CLIENTS_MAX: usize = 500;
+/// Bytes that `CLIENT LIST` returns per client, roughly.
+const CLIENT_BYTES: usize = 400;
 
 /// The queue under the typed name, or under the usual prefix.
 pub async fn usual(link: &Link, queue: &str) -> Result<Option<Names>, Failure> {
@@ -70,17 +73,20 @@ pub async fn named(servers: &Servers, queue: &str) -> Result<(Link, Names), Fail
 
 /// How queues of one server stand.
 pub async fn read(link: &Link, queues: &[Names]) -> Result<Vec<Queue>, Failure> {
-    let mut commands = Pipeline::new();
-    for names in queues {
-        commands.cmd("HMGET").arg(names.at("meta")).arg(&["paused", "version", "library"]);
-        for (command, name, _) in COUNTS {
-            commands.cmd(command).arg(names.at(name));
-        }
-    }
     if queues.is_empty() {
         return Ok(Vec::new());
     }
-    let answers = link.all(&commands).await?;
+    let mut answers = Vec::new();
+    for part in queues.chunks(AT_ONCE) {
+        let mut commands = Pipeline::new();
+        for names in part {
+            commands.cmd("HMGET").arg(names.at("meta")).arg(&["paused", "version", "library"]);
+            for (command, name, _) in COUNTS {
+                commands.cmd(command).arg(names.at(name));
+            }
+        }
+        answers.extend(link.all(&commands).await?);
+    }
     let workers = workers(link).await?;
     Ok(queues
         .iter()
@@ -111,7 +117,8 @@ pub async fn read(link: &Link, queues: &[Names]) -> Result<Vec<Queue>, Failure> 
 async fn workers(link: &Link) -> Result<Option<Vec<String>>, Failure> {
     let about = text(&ask(link, &["INFO", "clients"]).await?).unwrap_or_default();
     let clients = about.lines().find_map(|line| line.strip_prefix("connected_clients:")?.trim().parse().ok());
-    if clients.is_none_or(|clients: i64| clients > CLIENTS_MAX) {
+    let clients_max = CLIENTS_MAX.min(link.room().await?.budget() / CLIENT_BYTES);
+    if clients.is_none_or(|clients: usize| clients > clients_max) {
         return Ok(None);
     }
     let clients = text(&ask(link, &["CLIENT", "LIST"]).await?);

@@ -4,7 +4,7 @@
 use crate::link::{Again, Link};
 use crate::lists::Lists;
 use crate::names::Names;
-use crate::owners::{AT_ONCE, Wanted, read};
+use crate::owners::{Wanted, key_batches, read};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use onceover_place::{Failure, JobState, Key, Outcome, Verdict};
@@ -136,8 +136,13 @@ async fn parts<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Link, &'a 
             _ => same_server.push((link, from..end)),
         }
     }
-    let parts = |(link, part): (Link, Range<usize>)| keys[part].chunks(AT_ONCE).map(move |part| (link.clone(), part));
-    Ok(same_server.into_iter().flat_map(parts).collect())
+    let mut parts = Vec::new();
+    for (link, range) in same_server {
+        parts.extend(
+            key_batches(&link, &keys[range], |key| &key.key).await?.into_iter().map(|part| (link.clone(), part)),
+        );
+    }
+    Ok(parts)
 }
 
 /// The same for users who may not run scripts.

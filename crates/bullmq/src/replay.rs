@@ -1,6 +1,7 @@
 //! Sends the add of a job again. It leaves the same in Redis as BullMQ's own `add`.
 
 use crate::change::eval;
+use crate::fields::{self, Selection};
 use crate::link::Link;
 use crate::names::Names;
 use crate::servers::Servers;
@@ -29,7 +30,7 @@ struct New {
 pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<Replayed, Failure> {
     let names = Names::from(&job.queue);
     let link = servers.of(&names).await?;
-    let mut new = read(&link, &names, job).await?;
+    let mut new = read(&link, &names, job, data.is_none()).await?;
     if let Some(data) = data {
         if let Err(error) = serde_json::from_str::<Json>(data) {
             return Err(Failure::new(Cause::Name, format!("The data is no JSON: {error}.")));
@@ -41,6 +42,8 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
         let text = "This queue was last used by a version of BullMQ before 5, whose workers find such jobs late.";
         return Err(Failure::new(Cause::Forbidden, text));
     }
+    let bytes = new.name.len() + new.data.len() + new.options.len() + new.key.len();
+    link.current_room().await?.check_write("the job", bytes as u64)?;
     let key = new.key.as_str();
     for _ in 0..TRIES_MAX {
         let holder = if key.is_empty() { String::new() } else { holder(&link, &names, key).await? };
@@ -57,15 +60,19 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
     Err(Failure::new(Cause::Other, "The key goes from job to job so fast that the add found no moment for itself."))
 }
 
-async fn read(link: &Link, names: &Names, job: &Job) -> Result<New, Failure> {
+async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<New, Failure> {
     let refuse = |text: &str| Err(Failure::new(Cause::Forbidden, text));
-    let mut question = Pipeline::new();
+    let (hash, values) = (names.at(&job.id), ["name", "opts", "deid", "data"]);
+    let values = &values[..values.len() - usize::from(!with_data)];
     // `rjk` names the job's schedule, `deid` its deduplication key.
-    let fields = ["name", "data", "opts", "parentKey", "rjk", "deid"];
-    question.cmd("HMGET").arg(names.at(&job.id)).arg(&fields);
-    let answers = link.all(&question).await?;
-    let fields: Vec<Option<String>> = answers.first().map_or(&[][..], list).iter().map(text).collect();
-    let [Some(name), Some(data), Some(options), parent, schedule, key] = &fields[..] else {
+    let selection = Selection { short: &["parentKey", "rjk"], values, ..Selection::default() };
+    let mut record = fields::read(link, std::slice::from_ref(&hash), selection).await?.pop().unwrap_or_default();
+    for (field, what) in [("name", "the job's name"), ("opts", "the job's options"), ("data", "the job's data")] {
+        record.load(link, &hash, field, what).await?;
+    }
+    let [name, options, key, data, parent, schedule] =
+        ["name", "opts", "deid", "data", "parentKey", "rjk"].map(|field| record.text(field));
+    let (Some(name), Some(options), Some(data)) = (name, options, if with_data { data } else { Some("") }) else {
         return Err(Failure::new(Cause::Name, format!("Job {} is gone, and its data with it.", job.id)));
     };
     if parent.is_some() {
@@ -75,8 +82,8 @@ async fn read(link: &Link, names: &Names, job: &Job) -> Result<New, Failure> {
     if schedule.is_some() || !asked["repeat"].is_null() {
         return refuse("The job belongs to a schedule, which adds the next one by itself.");
     }
-    let key = key.clone().unwrap_or_default();
-    Ok(New { name: name.clone(), data: data.clone(), options: options.clone(), asked, key })
+    let key = key.unwrap_or_default().to_owned();
+    Ok(New { name: name.to_owned(), data: data.to_owned(), options: options.to_owned(), asked, key })
 }
 
 /// The job that holds a key; empty for none.

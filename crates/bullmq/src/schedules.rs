@@ -1,6 +1,8 @@
 //! What adds jobs by the clock.
 
+use crate::fields::{self, Selection};
 use crate::finder::Finder;
+use crate::jobs::label;
 use crate::link::Link;
 use crate::names::Names;
 use crate::owners::AT_ONCE;
@@ -36,21 +38,17 @@ async fn read(link: &Link, names: &Names) -> Result<Vec<Schedule>, Failure> {
         if found.is_empty() {
             return Ok(rows);
         }
-        let mut commands = Pipeline::new();
-        for (id, _) in &found {
-            let fields = ["name", "pattern", "tz", "every"];
-            commands.cmd("HMGET").arg(names.at(&format!("repeat:{id}"))).arg(&fields);
-        }
-        for ((id, next), answer) in found.iter().zip(link.all(&commands).await?) {
-            let fields: Vec<Option<String>> = list(&answer).iter().map(text).collect();
-            let [name, pattern, time_zone, every] = &fields[..] else { continue };
+        let hashes: Vec<String> = found.iter().map(|(id, _)| names.at(&format!("repeat:{id}"))).collect();
+        let selection =
+            Selection { short: &["pattern", "tz", "every"], values: &["name"], sizes: &[], allow_stale: true };
+        for ((id, next), mut record) in found.iter().zip(fields::read(link, &hashes, selection).await?) {
             rows.push(Schedule {
                 queue: names.queue(),
                 id: id.clone(),
-                name: name.clone(),
-                pattern: pattern.clone(),
-                time_zone: time_zone.clone(),
-                every_ms: every.as_ref().and_then(|every| every.parse().ok()),
+                name: record.take("name").map(label),
+                pattern: record.text("pattern").map(str::to_owned),
+                time_zone: record.text("tz").map(str::to_owned),
+                every_ms: record.text("every").and_then(|every| every.parse().ok()),
                 next_at: next.parse::<f64>().ok().map(|next| next as i64),
             });
         }

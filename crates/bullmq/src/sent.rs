@@ -2,6 +2,7 @@
 //! name and so on. The commands of the script follow, and with them the event by which the add is known later.
 
 use crate::names::Names;
+use onceover_place::{Content, LARGE_BYTES};
 use std::str::{Bytes, from_utf8};
 
 /// An add as its program sent it.
@@ -14,7 +15,7 @@ pub struct Sent {
     /// Its deduplication key.
     pub key: Option<String>,
     /// Its data, as JSON.
-    pub data: Option<String>,
+    pub data: Option<Content>,
 }
 
 /// What the events tell of an add.
@@ -96,7 +97,10 @@ impl Found {
             client: client.to_owned(),
             name: Some(name.to_owned()),
             key: key.map(str::to_owned),
-            data: from_utf8(data).ok().map(str::to_owned),
+            data: match data.len() {
+                0..=LARGE_BYTES => from_utf8(data).ok().map(Content::from),
+                bytes => Some(Content::not_loaded(Some(bytes as u64))),
+            },
         };
         Some(Found { names: Names::new(&beginning[..beginning.len() - 1]), event: Event::Silent, sent })
     }

@@ -17,7 +17,7 @@ fn an_add_is_told_with_its_client_and_data_once_its_script_has_ended() {
         client: "127.0.0.1:60866".to_owned(),
         name: Some("ship".to_owned()),
         key: Some("k \"1\"".to_owned()),
-        data: Some(r#"{"city":"München"}"#.to_owned()),
+        data: Some(r#"{"city":"München"}"#.into()),
     };
     let found = Found { names: Names::new("bull:orders"), event: Event::Absorbed("9".to_owned()), sent };
     assert_eq!(read(&[ADD, absorbed, next]), std::slice::from_ref(&found));

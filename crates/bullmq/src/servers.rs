@@ -3,6 +3,7 @@
 use crate::address::Address;
 use crate::link::Link;
 use crate::names::Names;
+use crate::ranges::EVAL_COMMANDS;
 use crate::trouble;
 use crate::value::{list, number, text};
 use onceover_place::{Cause, Failure};
@@ -94,6 +95,22 @@ impl Servers {
     /// The same way to a queue as before, or a new one if the server was lost.
     pub async fn still(&self, link: &Link, names: &Names) -> Result<Link, Failure> {
         if link.is_lost() { self.of(names).await } else { Ok(link.clone()) }
+    }
+
+    /// Returns a warning if reads are slow because this user was denied the commands that check sizes.
+    pub fn missing_permissions(&self) -> Option<String> {
+        let links = self.known().links;
+        let lacks = |commands: &[&str]| links.iter().any(|link| commands.iter().all(|command| link.is_denied(command)));
+        let missing =
+            [(lacks(&["HSTRLEN"]), "`+hstrlen`"), (lacks(&EVAL_COMMANDS), "`+eval_ro` (`+eval` before Redis 7)")];
+        let missing: Vec<&str> =
+            missing.into_iter().filter_map(|(is_missing, name)| is_missing.then_some(name)).collect();
+        (!missing.is_empty()).then(|| {
+            format!(
+                "This Redis user may not check the size of values. Reading is slower, and stops when Redis is low on memory. Grant {}.",
+                missing.join(" and ")
+            )
+        })
     }
 
     fn known(&self) -> Found {

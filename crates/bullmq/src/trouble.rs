@@ -61,6 +61,14 @@ pub fn lacks_command(answer: &Value) -> bool {
     }
 }
 
+/// Returns whether a response says that a command is denied to this user, or that the server does not offer it.
+pub fn is_unavailable(response: &Value) -> bool {
+    let Value::ServerError(error) = response else { return false };
+    let details = error.details().unwrap_or_default().to_lowercase();
+    error.code() == "NOPERM"
+        || ["unknown command", "unknown subcommand", "not allowed"].iter().any(|text| details.contains(text))
+}
+
 fn login(text: &str, address: &Address) -> Failure {
     let text = match text {
         text if text.contains("without any password configured") => {

@@ -29,6 +29,15 @@ pub fn list(value: &Value) -> &[Value] {
     }
 }
 
+/// Returns the bytes of all strings in a response.
+pub fn size(value: &Value) -> usize {
+    match value {
+        Value::BulkString(bytes) => bytes.len(),
+        Value::Array(items) => items.iter().map(size).sum(),
+        _ => 0,
+    }
+}
+
 /// Whether there is anything.
 pub fn is_there(value: &Value) -> bool {
     !matches!(value, Value::Nil | Value::ServerError(_))

@@ -1,22 +1,25 @@
 //! Goes through the names of all keys of a server, for what cannot be found otherwise: there is no list of them. It takes its
 //! time, so that the server has a fifth of a core to do for it at most.
 
+use crate::budget::batches;
 use crate::link::Link;
 use crate::names::{Names, beginnings};
 use crate::owners::AT_ONCE;
 use crate::trouble;
-use crate::value::{list, number, text};
+use crate::value::{self, list, number, text};
 use onceover_place::Failure;
 use redis::{Pipeline, Value};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// Names that Redis looks at in one go: 0.4 ms.
-pub const COUNT: u64 = 250;
+const COUNT: u64 = 250;
+/// A walk starts with one name, because deduplication keys can be as long as payloads, and grows by this factor.
+const GROWTH: u64 = 4;
 /// Five times as long as that.
 const PAUSE: Duration = Duration::from_millis(2);
-/// Steps of a first glance. The names are in no order, so a queue with many keys shows in any thousand of them.
-const GLANCE: usize = 4;
+/// Names of a first glance. The names are in no order, so a queue with many keys shows in any thousand of them.
+const GLANCE: u64 = 1_000;
 
 /// The names that match a pattern.
 pub struct Walk {
@@ -27,6 +30,10 @@ pub struct Walk {
     cursor: Option<String>,
     /// Names looked at so far, about.
     pub seen: u64,
+    /// Names to look at in the next step.
+    count: u64,
+    /// Bytes of the longest name so far.
+    longest: usize,
     /// When the last names came.
     told_at: Option<Instant>,
 }
@@ -34,7 +41,7 @@ pub struct Walk {
 impl Walk {
     /// From the beginning.
     pub fn new(link: Link, pattern: String) -> Walk {
-        Walk { link, pattern, cursor: Some("0".to_owned()), seen: 0, told_at: None }
+        Walk { link, pattern, cursor: Some("0".to_owned()), seen: 0, count: 1, longest: 1, told_at: None }
     }
 
     /// Some names, which may have been told before; none at the end.
@@ -44,8 +51,9 @@ impl Walk {
         if let Some(left) = self.told_at.and_then(|told| PAUSE.checked_sub(told.elapsed())) {
             tokio::time::sleep(left).await;
         }
+        let budget = self.link.room().await?.budget();
         let mut scan = Pipeline::new();
-        scan.cmd("SCAN").arg(cursor).arg("MATCH").arg(&self.pattern).arg("COUNT").arg(COUNT);
+        scan.cmd("SCAN").arg(cursor).arg("MATCH").arg(&self.pattern).arg("COUNT").arg(self.count);
         let answers = self.link.all(&scan).await?;
         self.told_at = Some(Instant::now());
         let [cursor, names] = answers.first().map_or(&[][..], list) else {
@@ -53,7 +61,10 @@ impl Walk {
             return Ok(None);
         };
         self.cursor = text(cursor).filter(|cursor| cursor != "0");
-        self.seen += COUNT;
+        self.seen += self.count;
+        self.longest = list(names).iter().map(value::size).fold(self.longest, usize::max);
+        let fitting = (budget / self.longest) as u64;
+        self.count = (self.count * GROWTH).min(fitting).clamp(1, COUNT);
         // BullMQ writes no name that is not UTF-8.
         Ok(Some(list(names).iter().filter_map(text).collect()))
     }
@@ -62,7 +73,7 @@ impl Walk {
 /// The queues that show at once, without a walk to the end.
 pub async fn glance(link: &Link) -> Result<Vec<Names>, Failure> {
     let (mut walk, mut maybe) = (Walk::new(link.clone(), "*".to_owned()), BTreeSet::new());
-    for _ in 0..GLANCE {
+    while walk.seen < GLANCE {
         let Some(names) = walk.next().await? else { break };
         maybe.extend(names.iter().flat_map(|name| beginnings(name)).map(str::to_owned));
     }
@@ -74,7 +85,10 @@ pub async fn glance(link: &Link) -> Result<Vec<Names>, Failure> {
 /// Whether BullMQ keeps a queue under these beginnings. Other programs have names with `:de:` too, such as translations.
 pub async fn are_queues(link: &Link, beginnings: &[&str]) -> Result<Vec<bool>, Failure> {
     let mut found = Vec::with_capacity(beginnings.len());
-    for part in beginnings.chunks(AT_ONCE) {
+    if beginnings.is_empty() {
+        return Ok(found);
+    }
+    for part in batches(beginnings, AT_ONCE, link.room().await?.budget(), |beginning| 2 * beginning.len()) {
         let mut commands = Pipeline::new();
         for beginning in part {
             let names = Names::new(beginning);

@@ -127,6 +127,7 @@ const TYPES: &[Exported] = &types![
     LeftAlone,
     LogLine,
     Named,
+    NotLoaded,
     NavCounts,
     Notice,
     NewAdd,

@@ -6,6 +6,7 @@ import type { JobRow } from "./JobRow";
 import type { LifeSpan } from "./LifeSpan";
 import type { LogLine } from "./LogLine";
 import type { Named } from "./Named";
+import type { NotLoaded } from "./NotLoaded";
 import type { Text } from "./Text";
 import type { TimeEntry } from "./TimeEntry";
 import type { TimelineEntry } from "./TimelineEntry";
@@ -86,6 +87,10 @@ logs: Array<LogLine>,
  * The job record as a client would get it, as text.
  */
 raw: Text, 
+/**
+ * Parts that a remote server has, but that are too large to load without being asked for with `JobData`.
+ */
+notLoaded: Array<NotLoaded>, 
 /**
  * Possible actions.
  */

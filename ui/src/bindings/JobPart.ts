@@ -3,4 +3,4 @@
 /**
  * The long texts of a job.
  */
-export type JobPart = "data" | "result" | "record";
+export type JobPart = "data" | "result" | "options" | "progress" | "errors" | "logs" | "record";

@@ -64,4 +64,8 @@ reason: string | null,
 /**
  * Where a searched word stands, when no other member of the row has it.
  */
-found: Found | null, };
+found: Found | null, 
+/**
+ * Size of its data in bytes, if that is too large to be loaded with a list from a remote server.
+ */
+largeBytes: number | null, };

@@ -300,7 +300,11 @@
   {#if p.pager.note}
     <Banner kind="warn" testid="{screen}.note">
       <span>{p.pager.note}</span>
-      <button class="btn" type="button" data-testid="{screen}.continue" onclick={() => p.pager.grow()}>Continue</button>
+      {#if p.pager.last?.next}
+        <button class="btn" type="button" data-testid="{screen}.continue" onclick={() => p.pager.grow()}
+          >Continue</button
+        >
+      {/if}
     </Banner>
   {/if}
   {@render p.notes?.()}

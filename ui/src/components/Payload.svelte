@@ -1,11 +1,11 @@
 <!-- @component A payload as the broker rendered it. Long ones scroll in their own box; what was cut is said, and can be had
-  whole: loaded into an editor that draws only what is visible, copied, saved. -->
+  whole: loaded into an editor that draws only what is visible, copied, saved. Of a large value on a remote server only the
+  size is known until the user loads it. -->
 <script lang="ts">
   import type { Text } from '../bindings/Text';
   import { copyText } from '../lib/actions';
   import { saveFile } from '../lib/export';
   import { bytes } from '../lib/format';
-  import { toasts } from '../lib/toasts.svelte';
   import CopyButton from './CopyButton.svelte';
   import Icon from './Icon.svelte';
   import JsonEditor from './JsonEditor.svelte';
@@ -25,15 +25,24 @@
   let busy = $state(false);
   /** What was loaded belongs to the payload that is shown, not to the one before. */
   const all = $derived(loaded?.of.bytes === text.bytes && loaded.of.text === text.text ? loaded.text : null);
+  const notLoaded = $derived(!text.complete && text.text === '');
+  const size = $derived.by(() => {
+    if (!notLoaded) return bytes(text.bytes);
+    if (all !== null) return bytes(new Blob([all]).size);
+    return text.bytes === 0 ? 'size unknown' : bytes(text.bytes);
+  });
+  /** Why the last attempt to load it failed, for example because the server is low on memory. */
+  let error = $state<string | null>(null);
 
   async function get(plain: boolean): Promise<string | null> {
     busy = true;
+    error = null;
     try {
       return (await whole!(plain)).text;
     } catch (reason) {
       // What is gone can still be taken along as it stands here.
       if (plain && text.complete) return text.text;
-      toasts.error(reason instanceof Error ? reason.message : String(reason));
+      error = reason instanceof Error ? reason.message : String(reason);
       return null;
     } finally {
       busy = false;
@@ -58,12 +67,12 @@
 
 <div class="payload">
   <div class="meta t3">
-    <span class="num">{bytes(text.bytes)}</span>
+    <span class="num">{size}</span>
     {#if !text.complete && all === null}
-      <span class="warn">shown in part</span>
+      <span class="warn">{notLoaded ? 'not loaded' : 'shown in part'}</span>
       {#if whole}
         <button class="link" type="button" disabled={busy} data-testid="{testid}.all" onclick={() => void load()}>
-          {busy ? 'Loading…' : `Load all ${bytes(text.bytes)}`}
+          {busy ? 'Loading…' : notLoaded ? `Load ${what}` : `Load all ${bytes(text.bytes)}`}
         </button>
         <button class="link" type="button" disabled={busy} data-testid="{testid}.save" onclick={() => void save()}
           >Save…</button
@@ -72,7 +81,7 @@
     {/if}
     <span class="copy">
       {#if !whole}
-        <CopyButton text={text.text} {what} />
+        {#if !notLoaded}<CopyButton text={text.text} {what} />{/if}
       {:else}
         <button
           class="btn bare"
@@ -86,8 +95,17 @@
       {/if}
     </span>
   </div>
+  {#if error}<p class="message bad" role="alert" data-testid="{testid}.error">{error}</p>{/if}
   {#if all !== null}
     <JsonEditor bind:value={() => all ?? '', () => {}} label={what} testid="{testid}.whole" readOnly />
+  {:else if notLoaded}
+    {#if !error}
+      <p class="message t2" data-testid="{testid}.notLoaded">
+        {whole
+          ? 'Large values are loaded only on request, to protect the server.'
+          : 'This value was too large to keep.'}
+      </p>
+    {/if}
   {:else}
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
     <pre tabindex="0" data-testid={testid}>{text.text}</pre>
@@ -110,6 +128,9 @@
   }
   .copy {
     margin-left: auto;
+  }
+  .message {
+    padding: 8px;
   }
   pre {
     max-height: 320px;

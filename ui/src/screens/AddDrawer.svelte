@@ -42,6 +42,11 @@
   });
   // What was decided stays; whether a replay is possible and the owner's data are known can change.
   followPulse(1000, () => void detail.load(fetchAdd, false));
+
+  /** Returns a function that loads all the data of a job. */
+  function jobData(id: string | null) {
+    return id === null ? undefined : (plain: boolean) => ask({ type: 'jobData', id, part: 'data', plain });
+  }
 </script>
 
 {#snippet face(name: string, key: KeyFace | null, testid: string)}
@@ -87,7 +92,9 @@
   {/if}
   {#if add && row}
     <p class="why" data-testid="adds.why"><Sentence text={row.why} /></p>
-    {#if add.data && add.ownerData}
+    {#if elsewhere && add.data && add.ownerData && !(add.data.complete && add.ownerData.complete)}
+      <p class="t2" data-testid="adds.notCompared">The payloads are too large to compare.</p>
+    {:else if add.data && add.ownerData}
       <h3>What was lost</h3>
       <Diff left={add.data.text} right={add.ownerData.text} leftName="lost" rightName="the owner's, which counts" />
       <p class="t2 remedy">
@@ -148,27 +155,36 @@
     {/if}
 
     <h3>Data</h3>
-    {#if add.data}
-      <Payload
-        text={add.data}
-        what="the data"
-        testid="adds.data"
-        file="add-{seq}.json"
-        whole={add.can.some((can) => can.action === 'replay' && can.allowed)
-          ? (plain) => ask({ type: 'addData', seq, plain })
-          : undefined}
-      />
-    {:else if elsewhere}
-      <p class="t2">{elsewhere.unknown ?? 'Its data is not kept.'}</p>
-      {#if add.ownerData}
-        <p class="t2 gap">The job that stands for it has:</p>
-        <Payload text={add.ownerData} what="the data" testid="adds.ownerData" />
+    {#key row.seq}
+      {#if add.data}
+        <Payload
+          text={add.data}
+          what="the data"
+          testid="adds.data"
+          file="add-{seq}.json"
+          whole={add.can.some((can) => can.action === 'replay' && can.allowed)
+            ? (plain) => ask({ type: 'addData', seq, plain })
+            : elsewhere && !add.data.complete && ['created', 'replaced'].includes(row.decision)
+              ? jobData(row.jobId)
+              : undefined}
+        />
+      {:else if elsewhere}
+        <p class="t2">{elsewhere.unknown ?? 'Its data is not kept.'}</p>
+        {#if add.ownerData}
+          <p class="t2 gap">The job that stands for it has:</p>
+          <Payload
+            text={add.ownerData}
+            what="the data"
+            testid="adds.ownerData"
+            whole={add.ownerData.complete ? undefined : jobData(row.jobId)}
+          />
+        {/if}
+      {:else}
+        <p class="t2">
+          The log did not keep this payload. {row.dataPreview ? 'Its start:' : ''} <code>{row.dataPreview}</code>
+        </p>
       {/if}
-    {:else}
-      <p class="t2">
-        The log did not keep this payload. {row.dataPreview ? 'Its start:' : ''} <code>{row.dataPreview}</code>
-      </p>
-    {/if}
+    {/key}
 
     {#if !elsewhere}
       <h3>Asked</h3>

@@ -37,6 +37,7 @@
   /** As it is shown, where that is all of it: in lines instead of one. */
   const dataToEdit = async () => (job?.data.complete ? job.data.text : (await whole('data')(true)).text);
   const row = $derived(job?.row ?? null);
+  const hasErrors = $derived(!!job && (job.errors.length > 0 || job.notLoaded.some((one) => one.part === 'errors')));
   const tabs = $derived(TABS.filter((name) => name !== 'Flow' || job?.inFlow));
   const tab = $derived(tabs.find((name) => name === route.place.params.tab) ?? 'Overview');
 
@@ -61,6 +62,20 @@
     return name === 'Result' ? (job?.errors.length ?? 0) : 0;
   }
 </script>
+
+{#snippet large(part: JobPart, heading: string, what: string)}
+  {@const value = job?.notLoaded.find((one) => one.part === part)}
+  {#if value}
+    <h3>{heading}</h3>
+    <Payload
+      text={{ text: '', bytes: value.bytes ?? 0, complete: false }}
+      {what}
+      testid="jobs.large.{part}"
+      file="job-{part}.txt"
+      whole={whole(part)}
+    />
+  {/if}
+{/snippet}
 
 <Drawer label="Job {visible(plainId(id))}" testid="jobs" {grab} {onclose}>
   {#snippet title()}
@@ -97,106 +112,114 @@
       </div>
     {/if}
     <div class:past={detail.gone || !live.connected}>
-      <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>
-        <Tabs.List class={job.inFlow ? 'tabs tight' : 'tabs'} aria-label="Parts of the job">
-          {#each tabs as name (name)}
-            {@const n = tabCount(name)}
-            <Tabs.Trigger value={name} class="tab" data-testid="jobs.tab.{name.toLowerCase()}">
-              {name === 'Result' && (job?.errors.length ?? 0) > 0 ? 'Errors' : name}{#if n > 0}<span class="t3 num"
-                  >&nbsp;{n}</span
-                >{/if}
-            </Tabs.Trigger>
-          {/each}
-        </Tabs.List>
+      {#key row.id}
+        <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>
+          <Tabs.List class={job.inFlow ? 'tabs tight' : 'tabs'} aria-label="Parts of the job">
+            {#each tabs as name (name)}
+              {@const n = tabCount(name)}
+              <Tabs.Trigger value={name} class="tab" data-testid="jobs.tab.{name.toLowerCase()}">
+                {name === 'Result' && hasErrors ? 'Errors' : name}{#if n > 0}<span class="t3 num">&nbsp;{n}</span>{/if}
+              </Tabs.Trigger>
+            {/each}
+          </Tabs.List>
 
-        <Tabs.Content value="Overview"><JobOverview {job} /></Tabs.Content>
-        {#if job.inFlow}<Tabs.Content value="Flow"
-            >{#if tab === 'Flow'}<FlowTree {id} />{/if}</Tabs.Content
-          >{/if}
-        <Tabs.Content value="Data">
-          <div class="part">
-            {#if asking.what === 'edit'}
-              <JobEditor {job} ondone={() => (asking.what = null)} />
-            {:else}<Payload
-                text={job.data}
-                what="the data"
-                testid="jobs.data"
-                file="job-data.json"
-                whole={whole('data')}
-              />{/if}
-          </div>
-        </Tabs.Content>
-        <Tabs.Content value="Result">
-          {#if job.result}<h3>Result</h3>
-            <Payload
-              text={job.result}
-              what="the result"
-              testid="jobs.result"
-              file="job-result.json"
-              whole={whole('result')}
-            />{/if}
-          {#each job.errors as error (error.attempt)}
-            <h3 class="num">
-              Attempt {error.attempt}{#if error.at !== null}, <Moment at={error.at} log />{/if}
-            </h3>
-            <div class="head">
-              <p class="bad wrap" data-testid="jobs.failure"><code>{visibleLines(error.message)}</code></p>
-              <CopyButton text={error.message} what="the error" />
+          <Tabs.Content value="Overview"
+            ><JobOverview {job} />{@render large('options', 'Options', 'the options')}{@render large(
+              'progress',
+              'Progress',
+              'the progress',
+            )}</Tabs.Content
+          >
+          {#if job.inFlow}<Tabs.Content value="Flow"
+              >{#if tab === 'Flow'}<FlowTree {id} />{/if}</Tabs.Content
+            >{/if}
+          <Tabs.Content value="Data">
+            <div class="part">
+              {#if asking.what === 'edit'}
+                <JobEditor {job} ondone={() => (asking.what = null)} />
+              {:else}<Payload
+                  text={job.data}
+                  what="the data"
+                  testid="jobs.data"
+                  file="job-data.json"
+                  whole={whole('data')}
+                />{/if}
             </div>
-            {#if error.stack}
+          </Tabs.Content>
+          <Tabs.Content value="Result">
+            {#if job.result}<h3>Result</h3>
               <Payload
-                text={{ text: visibleLines(error.stack), bytes: error.stack.length, complete: true }}
-                what="the stack"
+                text={job.result}
+                what="the result"
+                testid="jobs.result"
+                file="job-result.json"
+                whole={whole('result')}
+              />{/if}
+            {#each job.errors as error (error.attempt)}
+              <h3 class="num">
+                Attempt {error.attempt}{#if error.at !== null}, <Moment at={error.at} log />{/if}
+              </h3>
+              <div class="head">
+                <p class="bad wrap" data-testid="jobs.failure"><code>{visibleLines(error.message)}</code></p>
+                <CopyButton text={error.message} what="the error" />
+              </div>
+              {#if error.stack}
+                <Payload
+                  text={{ text: visibleLines(error.stack), bytes: error.stack.length, complete: true }}
+                  what="the stack"
+                />
+              {/if}
+            {/each}
+            {@render large('errors', 'Errors', 'the errors')}
+            {#if !job.result && !hasErrors}<p class="note t2">Neither a result nor an error yet.</p>{/if}
+          </Tabs.Content>
+          <Tabs.Content value="Timeline">
+            <ol class="timeline" data-testid="jobs.timeline">
+              {#each job.timeline as entry, i (i)}
+                <li>
+                  <span class="t3"><Moment at={entry.at} log /></span> <b>{entry.label}</b>
+                  {#if entry.addSeq !== null}
+                    {@const seq = entry.addSeq}
+                    <button class="link num" type="button" onclick={() => go('adds', { open: String(seq) })}
+                      >#{seq}</button
+                    >
+                  {/if}
+                  {#if entry.text}<div class="t2 wrap"><Sentence text={entry.text} /></div>{/if}
+                </li>
+              {/each}
+            </ol>
+          </Tabs.Content>
+          <Tabs.Content value="Logs">
+            {@render large('logs', 'Full log', 'the log')}
+            {#if job.logs.length === 0}<p class="note t2">The worker logged nothing.</p>
+            {:else}
+              <input
+                class="field find"
+                type="text"
+                placeholder="find in the logs"
+                aria-label="Find in the logs"
+                data-testid="jobs.logs.find"
+                bind:value={logFilter}
               />
+              {#if logs.length === 0}<p class="note t2">No line has that.</p>{/if}
             {/if}
-          {/each}
-          {#if !job.result && job.errors.length === 0}<p class="note t2">Neither a result nor an error yet.</p>{/if}
-        </Tabs.Content>
-        <Tabs.Content value="Timeline">
-          <ol class="timeline" data-testid="jobs.timeline">
-            {#each job.timeline as entry, i (i)}
-              <li>
-                <span class="t3"><Moment at={entry.at} log /></span> <b>{entry.label}</b>
-                {#if entry.addSeq !== null}
-                  {@const seq = entry.addSeq}
-                  <button class="link num" type="button" onclick={() => go('adds', { open: String(seq) })}
-                    >#{seq}</button
-                  >
-                {/if}
-                {#if entry.text}<div class="t2 wrap"><Sentence text={entry.text} /></div>{/if}
-              </li>
-            {/each}
-          </ol>
-        </Tabs.Content>
-        <Tabs.Content value="Logs">
-          {#if job.logs.length === 0}<p class="note t2">The worker logged nothing.</p>
-          {:else}
-            <input
-              class="field find"
-              type="text"
-              placeholder="find in the logs"
-              aria-label="Find in the logs"
-              data-testid="jobs.logs.find"
-              bind:value={logFilter}
-            />
-            {#if logs.length === 0}<p class="note t2">No line has that.</p>{/if}
-          {/if}
-          <ol class="logs mono" data-testid="jobs.logs">
-            {#each logs as line, i (i)}
-              <li class="wrap">
-                {#if line.at !== null}<span class="t3"><Moment at={line.at} log /></span>{/if}
-                {#if line.level}<span class="t2">{visible(line.level)}</span>{/if}
-                {visibleLines(line.text)}
-              </li>
-            {/each}
-          </ol>
-        </Tabs.Content>
-        <Tabs.Content value="Raw"
-          ><div class="part">
-            <Payload text={job.raw} what="the job record" testid="jobs.raw" file="job.json" whole={whole('record')} />
-          </div></Tabs.Content
-        >
-      </Tabs.Root>
+            <ol class="logs mono" data-testid="jobs.logs">
+              {#each logs as line, i (i)}
+                <li class="wrap">
+                  {#if line.at !== null}<span class="t3"><Moment at={line.at} log /></span>{/if}
+                  {#if line.level}<span class="t2">{visible(line.level)}</span>{/if}
+                  {visibleLines(line.text)}
+                </li>
+              {/each}
+            </ol>
+          </Tabs.Content>
+          <Tabs.Content value="Raw"
+            ><div class="part">
+              <Payload text={job.raw} what="the job record" testid="jobs.raw" file="job.json" whole={whole('record')} />
+            </div></Tabs.Content
+          >
+        </Tabs.Root>
+      {/key}
     </div>
   {/if}
 </Drawer>

@@ -15,7 +15,7 @@
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import { JOB_ACTIONS, byState } from '../jobs/jobActions.svelte';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
-  import { plural, visible } from '../lib/format';
+  import { bytes, plural, visible } from '../lib/format';
   import { hasWords, JOBS_FIELDS } from '../lib/filter';
   import { ask } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
@@ -40,6 +40,13 @@
   const LEASE: Column = { id: 'lease', label: 'LEASE LEFT', width: 116 };
   const REASON: Column = { id: 'reason', label: 'REASON', title: 'Why it is a dead letter', width: 136, off: true };
   const FOUND: Column = { id: 'found', label: 'FOUND', title: 'Where the word stands', width: 150, grow: 2 };
+  const SIZE: Column = {
+    id: 'size',
+    label: 'DATA',
+    title: 'Size of large data, which is loaded on request',
+    width: 84,
+    align: 'right',
+  };
   const ENTERED: Column = { id: 'entered', label: 'FAILED', width: 84, drop: 3 };
   const ERROR: Column = { id: 'error', label: 'ERROR', width: 130, grow: 1.4, drop: 8 };
 
@@ -66,7 +73,12 @@
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
   const jobState = $derived((params.state ?? '') as JobState | '');
-  const columns = $derived(hasWords(params.q ?? '') ? withFound(columnsOf(jobState)) : columnsOf(jobState));
+  /** Stays set once a job with large data was listed, so that the columns do not change while scrolling. */
+  let hasLargeData = $state(false);
+  const columns = $derived([
+    ...(hasWords(params.q ?? '') ? withFound(columnsOf(jobState)) : columnsOf(jobState)),
+    ...(hasLargeData ? [SIZE] : []),
+  ]);
 
   const pager: Pager<JobRow, JobsPage> = new Pager<JobRow, JobsPage>((after) =>
     ask({
@@ -79,6 +91,9 @@
       limit: PAGE_ROWS,
     }),
   );
+  $effect(() => {
+    if (pager.last?.rows.some((row) => row.largeBytes !== null)) hasLargeData = true;
+  });
   const counts = $derived(pager.last?.counts);
   const chips = $derived([
     { id: '', label: 'All', n: counts?.all },
@@ -168,6 +183,8 @@
           <code class="t2">{visible(before)}<mark>{visible(word)}</mark>{visible(after)}</code></span
         >
       {/if}
+    {:else if column === 'size'}
+      {#if row.largeBytes !== null}<span class="t2 num" data-testid="jobs.size">{bytes(row.largeBytes)}</span>{/if}
     {:else if column === 'attempts'}
       {#if row.stalls > 0}<span class="warn" title="Lost its worker or lease {plural(row.stalls, 'time')}"
           ><Icon name="warn" size={12} /><span class="num">{row.stalls}</span></span

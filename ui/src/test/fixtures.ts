@@ -277,6 +277,7 @@ export function jobRow(over: Partial<JobRow> = {}): JobRow {
     holder: null,
     reason: null,
     found: null,
+    largeBytes: null,
     ...over,
   };
 }
@@ -327,6 +328,7 @@ export function jobDetail(row: JobRow, over: Partial<JobDetail> = {}): JobDetail
     inFlow: false,
     family: { parent: null, children: [], childrenTotal: 0, waitsFor: [], note: null },
     generation: 7,
+    notLoaded: [],
     dataMark: '00000000000000a1',
     addSeq: 790,
     progress: null,

@@ -9,11 +9,14 @@ use onceover_inspect::place::shown;
 use onceover_place::{Add, AddsWay, Cause, Failure, Feature, Place};
 use serde::Serialize;
 use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 use std::time::Duration;
 
 /// Time between two questions for news.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Bytes of data that are kept while adds are collected and sorted. Older adds are printed with the size of their data only.
+const DATA_BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// An add as a line of JSON. Scripts rely on these names.
 #[derive(Serialize)]
@@ -35,6 +38,9 @@ struct Line<'a> {
     data: Option<&'a RawValue>,
     client: Option<&'a str>,
     why: &'a str,
+    /// The size of `data` in bytes, if known, when that is null because it is too large.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    not_loaded: BTreeMap<&'static str, Option<u64>>,
 }
 
 /// Prints the adds that are wanted.
@@ -47,7 +53,14 @@ pub async fn list(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure>
         return follow(place, wanted).await;
     }
     let (mut adds, mut parts) = (Vec::new(), place.adds(wanted.queue.as_deref(), AddsWay::Back));
-    while let Some(part) = parts.next().await? {
+    let mut bytes_left = if wanted.json { DATA_BYTES_MAX } else { 0 };
+    while let Some(mut part) = parts.next().await? {
+        for data in part.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
+            match bytes_left.checked_sub(data.known_text().len()) {
+                Some(left) => bytes_left = left,
+                None => data.truncate(0),
+            }
+        }
         adds.extend(part.rows);
         progress(&format!("{} adds found", adds.len()));
     }
@@ -119,6 +132,7 @@ fn as_json(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
         data: add.data.as_ref().and_then(|data| serde_json::from_str(data.text()?).ok()),
         client: add.client.as_deref(),
         why,
+        not_loaded: add.data.iter().filter(|data| !data.is_loaded()).map(|data| ("data", data.bytes())).collect(),
     };
     write_json(out, &line)
 }

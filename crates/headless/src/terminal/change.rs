@@ -1,8 +1,9 @@
 //! `onceoverd retry`, `promote` and `remove`: what can be done with jobs.
 
 use crate::terminal::asked::ChangeWanted;
+use crate::terminal::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_inspect::place::{shown, text_or_size};
+use onceover_inspect::place::shown;
 use onceover_place::{Failure, Job, JobChange, JobState, JobsQuery, Outcome, Place};
 use serde_json::json;
 
@@ -28,9 +29,8 @@ pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Fail
         ([], Some(id)) => note(&format!("There is no {kind}job {} in {queue}.", shown(id))),
         ([], None) => note(&format!("There is no {kind}job in {queue}.")),
         ([job], _) => {
-            let told = job.error.as_ref().filter(|error| error.bytes() != Some(0)).unwrap_or(&job.data);
             note(&format!("Job {} ({}) in {queue} on {}", shown(&job.id), job.state.as_str(), place.title()));
-            note(&format!("{} {}", shown(&job.name), shown(&text_or_size(told))));
+            note(&format!("{} {}", shown(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
         }
         (jobs, _) => note(&format!("{} {kind}jobs in {queue} on {}", jobs.len(), place.title())),
     }
@@ -69,7 +69,13 @@ async fn find(place: &dyn Place, wanted: &ChangeWanted, state: Option<JobState>)
     let query = JobsQuery { queue: Some(wanted.queue.clone()), states, words: String::new(), skip_data: true };
     let (mut found, mut parts) = (Vec::new(), place.jobs(query));
     while let Some(part) = parts.next().await? {
-        found.extend(part.rows);
+        found.extend(part.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
+    }
+    // The prompt shows the data of a single job, which the list has skipped.
+    if let [job] = &mut found[..]
+        && let Some(detail) = place.job(&wanted.queue, &job.id).await?
+    {
+        job.data = detail.job.data;
     }
     Ok(found)
 }

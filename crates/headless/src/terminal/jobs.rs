@@ -3,14 +3,17 @@
 use crate::terminal::adds::time;
 use crate::terminal::asked::{JobWanted, JobsWanted};
 use crate::terminal::{CHANGED, note, table, write_json};
-use onceover_inspect::place::{shown, text_or_size};
-use onceover_place::{Content, Failure, Job, JobDetail, Place};
+use onceover_inspect::place::{shown, text_or_size, unsearched_note};
+use onceover_place::{Cause, Content, Failure, Job, JobDetail, JobField, Place};
 use serde::Serialize;
 use serde_json::value::RawValue;
+use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 
 /// Characters of data or an error in a row.
 const SHORT: usize = 80;
+/// Bytes of data or an error that are shown before a confirmation prompt.
+pub const PROMPT_BYTES_MAX: usize = 1_000;
 
 /// A job for programs. Scripts rely on these names.
 #[derive(Serialize)]
@@ -31,6 +34,9 @@ struct Line<'a> {
     data: Option<&'a RawValue>,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     more: Option<More<'a>>,
+    /// The fields that are null or incomplete because they are too large, each with its size in bytes if that is known.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    not_loaded: BTreeMap<&'static str, Option<u64>>,
 }
 
 /// What only a single job has.
@@ -50,33 +56,39 @@ struct More<'a> {
 
 /// Prints the jobs that are wanted.
 pub async fn list(place: &dyn Place, wanted: &JobsWanted) -> Result<u8, Failure> {
-    let (mut jobs, mut parts) = (Vec::new(), place.jobs(wanted.query.clone()));
-    while jobs.len() <= wanted.limit
+    let (mut parts, mut rows, mut found) = (place.jobs(wanted.query.clone()), Vec::new(), 0);
+    while found <= wanted.limit
         && let Some(part) = parts.next().await?
     {
-        jobs.extend(part.rows);
+        // Jobs are not collected, because their data adds up.
+        let mut jobs = part.rows.iter().take(wanted.limit - found);
+        found += part.rows.len();
+        let mut out = BufWriter::new(io::stdout().lock());
+        if !wanted.json {
+            rows.extend(jobs.map(cells));
+        } else if jobs.try_for_each(|job| write_json(&mut out, &line(job, None))).and_then(|()| out.flush()).is_err() {
+            // The reader, such as `head`, has closed the pipe.
+            return Ok(0);
+        }
     }
-    let has_more = jobs.len() > wanted.limit;
-    jobs.truncate(wanted.limit);
-    let mut out = BufWriter::new(io::stdout().lock());
-    let written = match wanted.json {
-        true => jobs.iter().try_for_each(|job| write_json(&mut out, &line(job, None))),
-        false if jobs.is_empty() => Ok(()),
-        false => as_table(&mut out, &jobs),
-    };
-    // Whoever reads may have seen enough.
-    let _ = written.and_then(|()| out.flush());
-    if jobs.is_empty() {
+    if !rows.is_empty() {
+        let mut out = BufWriter::new(io::stdout().lock());
+        let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR DATA"];
+        let _ = table::print(&mut out, heading, rows).and_then(|()| out.flush());
+    }
+    let unsearched = unsearched_note(parts.unsearched(), "job");
+    if found == 0 && unsearched.is_none() {
         note("No such job.");
-    } else if has_more {
+    } else if found > wanted.limit {
         note(&format!("There are more than {} jobs: --limit shows more, --find fewer.", wanted.limit));
     }
+    unsearched.iter().for_each(|text| note(text));
     Ok(0)
 }
 
-/// Prints one job.
+/// Prints one job, including those of its large values that the server has room to send.
 pub async fn show(place: &dyn Place, wanted: &JobWanted) -> Result<u8, Failure> {
-    let Some(found) = place.job(&wanted.queue, &wanted.id).await? else {
+    let Some(found) = load(place, wanted).await? else {
         note(&format!("There is no job {} in {}.", shown(&wanted.id), shown(&wanted.queue)));
         return Ok(CHANGED);
     };
@@ -87,6 +99,31 @@ pub async fn show(place: &dyn Place, wanted: &JobWanted) -> Result<u8, Failure> 
     };
     let _ = written.and_then(|()| out.flush());
     Ok(0)
+}
+
+/// Reads a job and then its large values. One that the server has no room to send stays unloaded, with a note that says why.
+async fn load(place: &dyn Place, wanted: &JobWanted) -> Result<Option<JobDetail>, Failure> {
+    let Some(mut job) = place.job(&wanted.queue, &wanted.id).await? else { return Ok(None) };
+    for (field, _) in job.not_loaded() {
+        let loaded = match place.load_job(&wanted.queue, &wanted.id, &[field]).await {
+            Err(failure) if failure.cause == Cause::TooLarge => {
+                note(&failure.text);
+                continue;
+            }
+            loaded => loaded?,
+        };
+        // The job was removed meanwhile, or its ID was reused.
+        let Some(loaded) = loaded.filter(|loaded| loaded.job.added_at == job.job.added_at) else { break };
+        match field {
+            JobField::Data => job.job.data = loaded.job.data,
+            JobField::Options => job.options = loaded.options,
+            JobField::Progress => job.progress = loaded.progress,
+            JobField::Result => job.result = loaded.result,
+            JobField::Errors => (job.job.error, job.errors) = (loaded.job.error, loaded.errors),
+            JobField::Logs => (job.logs, job.logs_total) = (loaded.logs, loaded.logs_total),
+        }
+    }
+    Ok(Some(job))
 }
 
 fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
@@ -104,6 +141,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         ended_at: job.ended_at,
         error: job.error.as_ref().and_then(Content::text),
         data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
+        not_loaded: not_loaded(job, detail),
         more: detail.map(|detail| {
             let json = |value: &'a Content| serde_json::from_str(value.text()?).ok();
             More {
@@ -121,25 +159,44 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
     }
 }
 
-fn as_table(out: &mut impl Write, jobs: &[Job]) -> io::Result<()> {
-    let short = |text: &str| match text.char_indices().nth(SHORT) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
+fn not_loaded(job: &Job, detail: Option<&JobDetail>) -> BTreeMap<&'static str, Option<u64>> {
+    let mut fields: Vec<(&str, &Content)> = vec![("data", &job.data)];
+    fields.extend(job.error.iter().map(|error| ("error", error)));
+    if let Some(detail) = detail {
+        fields.push(("options", &detail.options));
+        fields.extend(detail.result.iter().map(|result| ("result", result)));
+        fields.extend(detail.progress.iter().map(|progress| ("progress", progress)));
+        fields.extend(detail.errors.iter().map(|error| ("errors", error)));
+        fields.extend(detail.logs.iter().map(|line| ("logs", line)));
+    }
+    let mut sizes = BTreeMap::new();
+    for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_loaded()) {
+        let total = sizes.entry(name).or_insert(Some(0));
+        *total = total.zip(value.bytes()).map(|(total, bytes)| total + bytes);
+    }
+    sizes
+}
+
+fn cells(job: &Job) -> [String; 6] {
+    let summary = text_or_size(error_or_data(job));
+    let summary = match summary.char_indices().nth(SHORT) {
+        Some((end, _)) => format!("{}…", &summary[..end]),
+        None => summary.into_owned(),
     };
-    let cells = |job: &Job| {
-        let told = job.error.as_ref().filter(|error| error.bytes() != Some(0)).unwrap_or(&job.data);
-        let added = job.added_at.map(time).unwrap_or_default();
-        [
-            shown(&job.id),
-            shown(&job.queue.to_string()),
-            shown(&job.name),
-            job.state.as_str().to_owned(),
-            added,
-            shown(&short(&text_or_size(told))),
-        ]
-    };
-    let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR DATA"];
-    table::print(out, heading, jobs.iter().map(cells).collect())
+    let (queue, added) = (job.queue.to_string(), job.added_at.map(time).unwrap_or_default());
+    [shown(&job.id), shown(&queue), shown(&job.name), job.state.as_str().to_owned(), added, shown(&summary)]
+}
+
+/// Returns a job's error if it has one, otherwise its data.
+pub fn error_or_data(job: &Job) -> &Content {
+    job.error.as_ref().filter(|error| error.bytes() != Some(0)).unwrap_or(&job.data)
+}
+
+/// Returns a value as one line that is safe to print. A longer one is truncated, and says so.
+pub fn excerpt(value: &Content, max_bytes: usize) -> String {
+    let mut value = value.clone();
+    value.truncate(max_bytes);
+    shown(&text_or_size(&value))
 }
 
 /// A job, one fact a line.

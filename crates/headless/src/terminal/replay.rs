@@ -1,10 +1,11 @@
 //! `onceoverd replay`: sends the add of a job again.
 
 use crate::terminal::asked::ReplayWanted;
+use crate::terminal::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
 use onceover_inspect::place::adds::replayed;
-use onceover_inspect::place::{shown, text_or_size};
-use onceover_place::{Decision, Failure, Place};
+use onceover_inspect::place::shown;
+use onceover_place::{Content, Decision, Failure, Place};
 use serde_json::json;
 
 /// Adds what a job was made of.
@@ -13,9 +14,9 @@ pub async fn replay(place: &dyn Place, wanted: &ReplayWanted) -> Result<u8, Fail
         note(&format!("There is no job {} in {}, so its data is gone.", shown(&wanted.id), shown(&wanted.queue)));
         return Ok(CHANGED);
     };
-    let job = found.job;
+    let (job, data) = (found.job, wanted.data.as_deref().map(Content::from));
     note(&format!("The add of job {} in {} on {}", shown(&job.id), shown(&job.queue.to_string()), place.title()));
-    note(&format!("{} {}", shown(&job.name), shown(wanted.data.as_deref().unwrap_or(&text_or_size(&job.data)))));
+    note(&format!("{} {}", shown(&job.name), excerpt(data.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
     if !wanted.yes && !is_confirmed("Send it again?") {
         return Ok(FAILURE);
     }

@@ -36,11 +36,13 @@ pub fn page(at: &Attached, query: &AddsQuery) -> Result<AddsPage, Failure> {
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let known = at.known();
     let (mut counts, mut rows, mut next) = (AddCounts::default(), Vec::new(), None);
-    let (mut total, mut newer) = (0, 0);
+    let (mut total, mut newer, mut unsearched) = (0, 0, 0);
     for seen in known.adds() {
         counts.all += seen.add.count;
         counts.collapsed += if seen.is_absorbed() { seen.add.count } else { 0 };
-        if !seen.is_in(query.chip) || !filter.accepts(&seen) {
+        let matches = if seen.is_in(query.chip) { filter.decide(&seen) } else { Some(false) };
+        unsearched += u64::from(matches.is_none());
+        if matches != Some(true) {
             continue;
         }
         total += 1;
@@ -63,7 +65,7 @@ pub fn page(at: &Attached, query: &AddsQuery) -> Result<AddsPage, Failure> {
         total,
         hidden: (known.log.len() as u64).saturating_sub(total),
         counts,
-        note: None,
+        note: sentences::unsearched_note(unsearched, "add"),
         gap: at.place.lacks(Feature::PastAdds),
     })
 }
@@ -259,5 +261,12 @@ impl Row<Field> for Seen<'_> {
             add.data.as_ref().map(Content::known_text),
         ];
         texts.into_iter().flatten().any(|text| word.is_in(text.as_bytes()))
+    }
+
+    fn is_partial(&self, field: Option<Field>) -> bool {
+        self.add.data.as_ref().is_some_and(|data| match field {
+            None => !data.is_loaded(),
+            Some(field) => matches!(field, Field::Size) && data.bytes().is_none(),
+        })
     }
 }

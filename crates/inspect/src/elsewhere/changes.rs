@@ -10,8 +10,9 @@ use crate::elsewhere::names::job_name;
 use crate::jobs::bulk::{BulkAction, bad, were};
 use crate::jobs::row::filter;
 use crate::place::adds::replayed;
+use crate::place::unsearched_note;
 use crate::query::core_access::{done, refused};
-use crate::query::limits::{BULK_JOBS_MAX, LEFT_ALONE_MAX, PLACE_AT_ONCE, SAMPLE_ROWS};
+use crate::query::limits::{BULK_JOBS_MAX, LEFT_ALONE_MAX, PLACE_AT_ONCE, PLACE_ROW_BYTES_MAX, SAMPLE_ROWS};
 use crate::text::words::count;
 use onceover_place::{Cause, Decision, Job, JobChange, Outcome, Place};
 use serde_json::Value;
@@ -40,7 +41,7 @@ pub async fn many(at: &Attached, action: Action, chosen: JobsChosen) -> Result<A
         BulkAction::Remove => JobChange::Remove,
         BulkAction::Promote => JobChange::Promote,
     };
-    let (jobs, _) = find(at, chosen).await?;
+    let Matches { jobs, unsearched, .. } = find(at, chosen).await?;
     let (possible, others): (Vec<Job>, Vec<Job>) = jobs.into_iter().partition(|job| refusal(action, job).is_none());
     let mut left: Vec<LeftAlone> = Vec::new();
     let mut leave = |at: &Attached, job: &Job, reason: String| {
@@ -74,6 +75,9 @@ pub async fn many(at: &Attached, action: Action, chosen: JobsChosen) -> Result<A
     if !left.is_empty() {
         message.push_str(&format!(" {} left alone.", were(left.len() as u64)));
     }
+    if let Some(note) = unsearched_note(unsearched, "job") {
+        message.push_str(&format!(" {note}"));
+    }
     if let Some(error) = &error {
         message.push_str(&format!(" Then it ended: {error}"));
     }
@@ -89,7 +93,9 @@ pub async fn many(at: &Attached, action: Action, chosen: JobsChosen) -> Result<A
 /// Not an action on jobs, a filter with a mistake, or the place does not answer.
 pub async fn preview(at: &Attached, action: Action, chosen: JobsChosen) -> Result<JobsPreview, Failure> {
     BulkAction::of(action)?;
-    let (jobs, more) = find(at, chosen).await?;
+    let Matches { jobs, has_more, unsearched } = find(at, chosen).await?;
+    let more = has_more
+        .then(|| format!("More match than one action takes: these are the first {}.", count(BULK_JOBS_MAX as u64)));
     let known = at.known();
     let mut counts = JobCounts { all: jobs.len() as u64, ..JobCounts::default() };
     for job in &jobs {
@@ -114,13 +120,25 @@ pub async fn preview(at: &Attached, action: Action, chosen: JobsChosen) -> Resul
         keys: rows.iter().filter(|row| row.key.as_ref().is_some_and(|key| key.held)).count() as u64,
         sample: rows.into_iter().take(SAMPLE_ROWS).collect(),
         note: more
-            .then(|| format!("More match than one action takes: these are the first {}.", count(BULK_JOBS_MAX as u64))),
+            .into_iter()
+            .chain(unsearched_note(unsearched, "job"))
+            .reduce(|first, second| format!("{first} {second}")),
     })
 }
 
-/// The jobs that a choice means, and whether there are more. Those from the screen are taken as they were there.
-async fn find(at: &Attached, chosen: JobsChosen) -> Result<(Vec<Job>, bool), Failure> {
-    let mut found = Vec::new();
+/// The jobs that a choice means.
+#[derive(Default)]
+struct Matches {
+    jobs: Vec<Job>,
+    /// More jobs match than one action takes.
+    has_more: bool,
+    /// Jobs that were left out because a value that could match was not loaded.
+    unsearched: u64,
+}
+
+/// Finds the jobs that a choice means. Those from the screen are taken as they were there.
+async fn find(at: &Attached, chosen: JobsChosen) -> Result<Matches, Failure> {
+    let mut found = Matches::default();
     let query = match chosen {
         JobsChosen::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
             return Err(bad(&format!("jobs: at most {} at once", count(BULK_JOBS_MAX as u64))));
@@ -128,27 +146,33 @@ async fn find(at: &Attached, chosen: JobsChosen) -> Result<(Vec<Job>, bool), Fai
         JobsChosen::Ids { ids } => {
             for id in ids {
                 match on_screen(at, &id) {
-                    Some(job) => found.push(job),
-                    None => found.push(read(at, &id).await?.job),
+                    Some(job) => found.jobs.push(job),
+                    None => found.jobs.push(read(at, &id).await?.job.truncated(PLACE_ROW_BYTES_MAX)),
                 }
             }
-            return Ok((found, false));
+            return Ok(found);
         }
         JobsChosen::Matching { queue, state, filter, exactly } => {
             JobsQuery { queue, state, filter, exactly, after: None, limit: 0 }
         }
     };
     let filter = filter(&query)?;
-    let mut rest = at.place.jobs(wanted(at, &query));
+    let mut rest = at.place.jobs(wanted(at, &query, &filter));
     while let Some(part) = rest.next().await? {
         let known = at.known();
-        found.extend(part.rows.into_iter().filter(|job| filter.accepts(&Seen::new(&known, job))));
-        if found.len() > BULK_JOBS_MAX {
-            found.truncate(BULK_JOBS_MAX);
-            return Ok((found, true));
+        for job in part.rows {
+            match filter.decide(&Seen::new(&known, &job)) {
+                Some(true) => found.jobs.push(job.truncated(PLACE_ROW_BYTES_MAX)),
+                Some(false) => {}
+                None => found.unsearched += 1,
+            }
+        }
+        if found.jobs.len() > BULK_JOBS_MAX {
+            found.jobs.truncate(BULK_JOBS_MAX);
+            return Ok(Matches { has_more: true, ..found });
         }
     }
-    Ok((found, false))
+    Ok(found)
 }
 
 fn on_screen(at: &Attached, name: &str) -> Option<Job> {

@@ -7,11 +7,12 @@ use crate::elsewhere::attached::{Attached, locked};
 use crate::elsewhere::known::Known;
 use crate::history::curves::{period, shown};
 use crate::history::hotspots::{EndedJob, Hotspots};
-use crate::query::limits::{PLACE_ADD_BYTES_MAX, PLACE_HISTORY_JOBS_MAX, PLACE_HISTORY_QUEUES_MAX};
+use crate::place::text_or_size;
+use crate::query::limits::{PLACE_HISTORY_JOBS_MAX, PLACE_HISTORY_QUEUES_MAX, PLACE_ROW_BYTES_MAX};
 use crate::text::words::{ago, is_deduplicated, plural};
 use onceover_engine::model::history::Curve;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_place::{Content, Job, JobState, JobsQuery, MinuteCount, Place, QueueName};
+use onceover_place::{Job, JobState, JobsQuery, MinuteCount, Place, QueueName};
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -63,13 +64,14 @@ pub async fn hotspots(at: &Attached, query: HotspotsQuery) -> Result<HotspotsVie
     let (from, sample) = (query.from, sample(at, query.queue.as_deref()).await?);
     let (known, mut found) = (at.known(), Hotspots::new(query));
     for job in &sample.jobs {
+        let error = job.error.as_ref().map(text_or_size);
         found.take_job(&EndedJob {
             queue: known.names.of(&job.queue),
             name: &job.name,
             started_at: job.started_at,
             ended_at: job.ended_at.unwrap_or_default(),
             failed: job.state == JobState::Failed,
-            error: job.error.as_ref().map(Content::known_text),
+            error: error.as_deref(),
         });
     }
     for add in known.log.since(from.min(known.now())).filter(|add| is_deduplicated(code(&add.decision))) {
@@ -120,7 +122,7 @@ async fn sample(at: &Attached, queue: Option<&str>) -> Result<Arc<Sample>, Failu
             while jobs.len() < enough
                 && let Some(part) = parts.next().await?
             {
-                jobs.extend(part.rows.into_iter().map(|job| job.truncated(PLACE_ADD_BYTES_MAX)));
+                jobs.extend(part.rows.into_iter().map(|job| job.truncated(PLACE_ROW_BYTES_MAX)));
             }
         }
     }

@@ -2,8 +2,8 @@
 
 use crate::api::request::JobPart;
 use crate::api::view::{
-    Action, Can, Failure, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine, Named, Text, TimeEntry,
-    TimelineEntry,
+    Action, Can, Failure, FailureCode, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine, Named,
+    NotLoaded, Text, TimeEntry, TimelineEntry,
 };
 use crate::elsewhere::adds::{chip_of, text};
 use crate::elsewhere::attached::Attached;
@@ -16,8 +16,12 @@ use crate::place::text_or_size;
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
 use crate::text::words::{chip_word, count};
-use onceover_place::{Add, Content, Feature, Job, JobDetail as Found, JobState, Place};
+use onceover_place::{Add, Content, Feature, Job, JobDetail as Found, JobField, JobState, Place};
 use serde_json::{Value, json};
+
+/// The fields that a job's record includes.
+const RECORD_FIELDS: [JobField; 5] =
+    [JobField::Data, JobField::Options, JobField::Progress, JobField::Result, JobField::Errors];
 
 /// One job in full.
 ///
@@ -38,22 +42,23 @@ pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
         options: named(&options),
         times: times.collect(),
         life: life(&found, &options, known.now()),
-        in_flow: found.parent.is_some() || !found.children.is_empty(),
+        in_flow: found.parent.is_some() || !found.children.is_empty() || found.has_more_children,
         family: family(&found),
         generation: 0,
         data_mark: String::new(),
         add_seq: made.map(|(seq, _)| seq),
-        progress: found
-            .progress
-            .as_ref()
-            .map(|progress| text_or_size(progress).into_owned())
-            .filter(|progress| progress != "0"),
+        progress: found.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
         data: text(&job.data),
         result: found.result.as_ref().map(text),
         errors: errors(&found.errors),
         timeline: known.timeline(job),
         logs: logs(&found),
-        raw: text(&record(&found).to_string().into()),
+        raw: raw(&found),
+        not_loaded: found
+            .not_loaded()
+            .into_iter()
+            .map(|(field, bytes)| NotLoaded { part: part_of(field), bytes })
+            .collect(),
         can: can(at, job),
         row,
     })
@@ -61,25 +66,70 @@ pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
 
 /// The job behind a name that the window has.
 pub async fn read(at: &Attached, name: &str) -> Result<Found, Failure> {
+    load(at, name, &[]).await
+}
+
+/// Reads a job, with these fields even if they are large.
+async fn load(at: &Attached, name: &str, fields: &[JobField]) -> Result<Found, Failure> {
     let gone = || not_found("There is no such job.".to_owned());
     let (queue, id) = job_of(name).ok_or_else(gone)?;
     let queue = at.known().names.full(&queue);
-    at.place.job(&queue, id).await?.ok_or_else(gone)
+    let found = if fields.is_empty() { at.place.job(&queue, id) } else { at.place.load_job(&queue, id, fields) };
+    found.await?.ok_or_else(gone)
 }
 
 /// A long text of a job from end to end.
 ///
 /// # Errors
-/// The job does not exist, or the place does not answer.
+/// The job does not exist, the server does not respond, or it has no room to send the text.
 pub async fn data(at: &Attached, name: &str, part: JobPart) -> Result<Text, Failure> {
-    let job = read(at, name).await?;
-    let text = match part {
-        JobPart::Data => job.job.data,
-        JobPart::Result => job.result.unwrap_or_default(),
-        JobPart::Record => record(&job).to_string().into(),
+    let fields: &[JobField] = match part {
+        JobPart::Data => &[JobField::Data],
+        JobPart::Result => &[JobField::Result],
+        JobPart::Options => &[JobField::Options],
+        JobPart::Progress => &[JobField::Progress],
+        JobPart::Errors => &[JobField::Errors],
+        JobPart::Logs => &[JobField::Logs],
+        JobPart::Record => &RECORD_FIELDS,
     };
-    let text = text.known_text().to_owned();
+    let found = load(at, name, fields).await?;
+    if found.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
+        let message = format!("This value is too large for {} to send.", at.place.title());
+        return Err(Failure { code: FailureCode::Refused, message });
+    }
+    let values = match part {
+        JobPart::Data => vec![found.job.data],
+        JobPart::Result => found.result.into_iter().collect(),
+        JobPart::Options => vec![found.options],
+        JobPart::Progress => found.progress.into_iter().collect(),
+        JobPart::Errors if found.errors.is_empty() => found.job.error.into_iter().collect(),
+        JobPart::Errors => found.errors,
+        JobPart::Logs => found.logs,
+        JobPart::Record => vec![record(&found).to_string().into()],
+    };
+    let text = values.iter().map(Content::known_text).collect::<Vec<_>>().join("\n");
     Ok(Text { bytes: text.len() as u64, text, complete: true })
+}
+
+fn part_of(field: JobField) -> JobPart {
+    match field {
+        JobField::Data => JobPart::Data,
+        JobField::Options => JobPart::Options,
+        JobField::Progress => JobPart::Progress,
+        JobField::Result => JobPart::Result,
+        JobField::Errors => JobPart::Errors,
+        JobField::Logs => JobPart::Logs,
+    }
+}
+
+/// Returns the job's record, marked as incomplete if it has placeholders for large values.
+fn raw(found: &Found) -> Text {
+    let mut raw = text(&record(found).to_string().into());
+    for (_, bytes) in found.not_loaded().into_iter().filter(|(field, _)| RECORD_FIELDS.contains(field)) {
+        raw.bytes += bytes.unwrap_or(0);
+        raw.complete = false;
+    }
+    raw
 }
 
 /// Why something cannot be done with a job in its state.
@@ -151,7 +201,13 @@ fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
     let to = job.started_at.filter(|_| has_run).or(job.ended_at);
     let before = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
     let delay = options["delay"].as_i64().unwrap_or_default();
-    let mut spans = if found.errors.len() > usize::from(job.state == JobState::Failed) {
+    let is_known = found.errors.iter().all(Content::is_loaded);
+    let errors = if is_known {
+        found.errors.len() as u64
+    } else {
+        job.attempts - u64::from(job.state == JobState::Completed).min(job.attempts)
+    };
+    let mut spans = if errors > u64::from(job.state == JobState::Failed) {
         vec![before(Drawn::Delayed, "Waited, ran and paused; this place does not keep when")]
     } else if !found.children.is_empty() {
         vec![before(Drawn::WaitingChildren, "Waited for other jobs")]
@@ -184,12 +240,12 @@ fn family(job: &Found) -> Family {
 /// Newest attempt first. The first line is the message, what follows the stack.
 fn errors(errors: &[Content]) -> Vec<JobError> {
     let one = |(at, error): (usize, &Content)| {
-        let error = &*text_or_size(error);
+        let error = error.known_text();
         let (message, stack) = error.split_once('\n').unwrap_or((error, ""));
         let attempt = u32::try_from(at + 1).unwrap_or(u32::MAX);
         JobError { attempt, at: None, message: message.to_owned(), stack: stack.to_owned() }
     };
-    errors.iter().enumerate().rev().map(one).collect()
+    errors.iter().enumerate().rev().filter(|(_, error)| error.is_loaded()).map(one).collect()
 }
 
 fn logs(job: &Found) -> Vec<LogLine> {

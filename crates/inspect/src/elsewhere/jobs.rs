@@ -9,10 +9,11 @@ use crate::elsewhere::names::job_name;
 use crate::jobs::found::around;
 use crate::jobs::row::{Field, count_of, filter};
 use crate::payload::Needle;
+use crate::place::{text_or_size, unsearched_note};
 use crate::query::filter::{Filter, Row};
-use crate::query::limits::{PAGE_ROWS_MAX, SEARCH_TIME_MAX};
+use crate::query::limits::{PAGE_ROWS_MAX, PLACE_ROW_BYTES_MAX, SEARCH_TIME_MAX};
 use crate::text::words::count;
-use onceover_place::{Content, Job, JobState, JobsQuery as Wanted, Key, Parts, Place};
+use onceover_place::{Content, Job, JobState, JobsQuery as Wanted, Key, LARGE_BYTES, Parts, Place};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
@@ -26,8 +27,13 @@ const SEARCHES_MAX: usize = 4;
 pub struct Search {
     question: JobsQuery,
     began: Instant,
+    /// Their data and errors are truncated.
     pub rows: Vec<Job>,
+    /// For each row, where a searched word was found.
+    found: Vec<Option<Found>>,
     looked: u64,
+    /// Jobs that were left out because a value that could match was not loaded.
+    unsearched: u64,
     rest: Option<Box<dyn Parts<Job>>>,
 }
 
@@ -50,7 +56,16 @@ pub async fn page(at: &Attached, query: &JobsQuery) -> Result<JobsPage, Failure>
         };
         let known = at.known();
         search.looked += part.rows.len() as u64;
-        search.rows.extend(part.rows.into_iter().filter(|job| filter.accepts(&Seen::new(&known, job))));
+        for job in part.rows {
+            match filter.decide(&Seen::new(&known, &job)) {
+                Some(true) => {
+                    search.found.push(found(&job, &filter, &known));
+                    search.rows.push(job.truncated(PLACE_ROW_BYTES_MAX));
+                }
+                Some(false) => {}
+                None => search.unsearched += 1,
+            }
+        }
         drop(known);
         if began.elapsed() >= SEARCH_TIME_MAX {
             break;
@@ -74,18 +89,26 @@ fn search(at: &Attached, query: &JobsQuery, filter: &Filter<Field>) -> Search {
     {
         return searches.remove(found);
     }
-    let rest = at.place.jobs(wanted(at, query));
-    Search { question, began: Instant::now(), rows: Vec::new(), looked: 0, rest: Some(rest) }
+    let rest = at.place.jobs(wanted(at, query, filter));
+    Search {
+        question,
+        began: Instant::now(),
+        rows: Vec::new(),
+        found: Vec::new(),
+        looked: 0,
+        unsearched: 0,
+        rest: Some(rest),
+    }
 }
 
 /// Queue and state of a question as the place understands them. What else is wanted is sorted out here.
-pub fn wanted(at: &Attached, query: &JobsQuery) -> Wanted {
+pub fn wanted(at: &Attached, query: &JobsQuery, filter: &Filter<Field>) -> Wanted {
     let is_wanted = |one: &JobState| Some(state(*one)) == query.state;
     Wanted {
         queue: query.queue.as_ref().map(|queue| at.known().names.full(queue)),
         states: JobState::LISTED.into_iter().filter(is_wanted).collect(),
         words: String::new(),
-        skip_data: false,
+        skip_data: !filter.has_words(),
     }
 }
 
@@ -120,11 +143,14 @@ impl Known {
         let of = query.state.map_or(counts.all, |state| count_of(&counts, state));
         let is_whole = search.rest.is_none();
         let total = if filter.is_empty() { of } else { search.rows.len() as u64 };
-        let rows = search.rows.iter().skip(page.start).take(page.len());
-        let row = |job| JobRow { found: found(job, filter, self), ..self.job_row(job, &Value::Null) };
+        let rows = search.rows.iter().zip(&search.found).skip(page.start).take(page.len());
+        let row =
+            |(job, found): (&Job, &Option<Found>)| JobRow { found: found.clone(), ..self.job_row(job, &Value::Null) };
         let rows: Vec<JobRow> = rows.map(row).collect();
         let end = page.start + rows.len();
         let is_stopped = !is_whole && search.rows.len() <= page.end && !filter.is_empty();
+        let progress = is_stopped.then(|| format!("Searched {} of {} jobs.", count(search.looked.min(of)), count(of)));
+        let notes = progress.into_iter().chain(unsearched_note(search.unsearched, "job"));
         JobsPage {
             revision: self.revision,
             now: self.now(),
@@ -133,7 +159,7 @@ impl Known {
             counted: filter.is_empty() || is_whole,
             hidden: self.job_counts(None).all.saturating_sub(total),
             counts,
-            note: is_stopped.then(|| format!("Searched {} of {} jobs.", count(search.looked.min(of)), count(of))),
+            note: notes.reduce(|first, second| format!("{first} {second}")),
             rows,
         }
     }
@@ -159,11 +185,12 @@ impl Known {
             run_at: job.runs_at.filter(|_| job.state == JobState::Delayed),
             started_at: job.started_at,
             finished_at: job.ended_at,
-            error: job.error.as_ref().and_then(|error| error.known_text().lines().next()).map(str::to_owned),
+            error: job.error.as_ref().and_then(|error| text_or_size(error).lines().next().map(str::to_owned)),
             stalls: 0,
             holder: None,
             reason: None,
             found: None,
+            large_bytes: job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64),
         }
     }
 
@@ -254,6 +281,14 @@ impl Row<Field> for Seen<'_> {
             Some(job.data.known_text()),
         ];
         texts.into_iter().flatten().any(|text| word.is_in(text.as_bytes()))
+    }
+
+    fn is_partial(&self, field: Option<Field>) -> bool {
+        let has_error = self.job.error.as_ref().is_none_or(Content::is_loaded);
+        match field {
+            None => !has_error || !self.job.data.is_loaded(),
+            Some(field) => !has_error && matches!(field, Field::Error),
+        }
     }
 }
 

@@ -74,6 +74,24 @@ async fn jobs_are_found_by_words_of_their_data() {
 }
 
 #[tokio::test]
+async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
+    let (fake, at) = open().await;
+    fake.change(|content| content.jobs[0].job.data = Content::not_loaded(Some(1_000_000)));
+    assert_eq!(listed(&at, "").await.rows[0].large_bytes, Some(1_000_000));
+    for (filter, rows) in [("köln", 1), ("-köln", 0), ("-berlin", 1)] {
+        let page = listed(&at, filter).await;
+        assert_eq!(
+            (page.rows.len(), page.note.as_deref()),
+            (rows, Some("Left out 1 job with values too large to search."))
+        );
+    }
+    assert_eq!(listed(&at, "köln state:failed").await.note, None);
+    let jobs = JobsChosen::Matching { queue: None, state: None, filter: "-köln".to_owned(), exactly: None };
+    done(&at, Request::BulkJobs { action: Action::Remove, jobs }).await;
+    assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(2));
+}
+
+#[tokio::test]
 async fn a_job_is_shown_in_full() {
     let (_, at) = open().await;
     let name = listed(&at, "id:2").await.rows[0].id.clone();

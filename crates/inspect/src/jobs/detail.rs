@@ -68,11 +68,13 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
         errors: errors(job),
         timeline: timeline(core, job),
         logs: job.rare().map_or_else(Vec::new, |rare| rare.logs.iter().map(log_line).collect()),
+        not_loaded: Vec::new(),
         can: allowed::all(core, job),
     })
 }
 
-/// A text of a job from end to end, such that it can be read back, or as plain JSON. None when there is no such job.
+/// A text of a job from end to end, such that it can be read back, or as plain JSON. None when there is no such job,
+/// and for the parts that a local job's detail always includes.
 pub fn whole(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> Option<Text> {
     let text_of = if plain { payload::json } else { payload::edit };
     let job = core.engine.job_by_id(&JobId::parse(id))?;
@@ -84,6 +86,7 @@ pub fn whole(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> Optio
     let (complete, text, bytes) = match part {
         JobPart::Data => edited(data.as_deref()),
         JobPart::Result => edited(result.as_deref()),
+        JobPart::Options | JobPart::Progress | JobPart::Errors | JobPart::Logs => return None,
         JobPart::Record => {
             let body = |bytes: &[u8]| text_of(bytes).unwrap_or_else(|| "null".to_owned());
             let text = record(core, job, data.as_deref(), result.as_deref(), body);

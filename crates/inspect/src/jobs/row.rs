@@ -352,6 +352,7 @@ pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobR
         holder: holder(core, inspector, job),
         reason: job.failure().map(|failure| failure.reason.as_str().to_owned()),
         found: None,
+        large_bytes: None,
     }
 }
 

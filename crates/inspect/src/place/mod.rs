@@ -28,6 +28,11 @@ pub fn text_or_size(value: &Content) -> Cow<'_, str> {
     }
 }
 
+/// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
+pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
+    (rows > 0).then(|| format!("Left out {} with values too large to search.", plural(rows, noun)))
+}
+
 /// What holds a key, and whether that will end.
 pub fn holder(key: &Key) -> String {
     let Some(owner) = &key.owner else {

@@ -40,6 +40,11 @@ pub trait Row<F> {
 
     /// Whether a free word stands anywhere in the row.
     fn has_word(&self, word: &Needle) -> bool;
+
+    /// Returns whether a field is not loaded completely, or for `None`, any text that free words are searched in.
+    fn is_partial(&self, _field: Option<F>) -> bool {
+        false
+    }
 }
 
 /// Asks about an id's text without allocating it: a page asks about thousands.
@@ -137,6 +142,28 @@ impl<F: Copy + 'static> Filter<F> {
     /// Whether the row passes.
     pub fn accepts(&self, row: &impl Row<F>) -> bool {
         self.terms.iter().all(|term| term.test.holds(row) != term.negated)
+    }
+
+    /// Returns whether the row passes; `None` if that depends on a value that is not loaded.
+    pub fn decide(&self, row: &impl Row<F>) -> Option<bool> {
+        let mut is_certain = true;
+        for term in &self.terms {
+            let field = match term.test {
+                Test::Word(_) => None,
+                Test::Text { field, .. } | Test::Number { field, .. } => Some(field),
+            };
+            match term.test.holds(row) {
+                false if row.is_partial(field) => is_certain = false,
+                holds if holds == term.negated => return Some(false),
+                _ => {}
+            }
+        }
+        is_certain.then_some(true)
+    }
+
+    /// Returns whether any term searches for a free word, negated or not.
+    pub fn has_words(&self) -> bool {
+        self.terms.iter().any(|term| matches!(term.test, Test::Word(_)))
     }
 }
 

@@ -55,6 +55,8 @@ pub const PLACE_KEYS_MAX: usize = 200_000;
 pub const PLACE_ADDS_MAX: usize = 50_000;
 /// Bytes of data that are remembered of each; the job has all of it.
 pub const PLACE_ADD_BYTES_MAX: usize = 1_024;
+/// Bytes of data and of the error that are kept of each job in a list.
+pub const PLACE_ROW_BYTES_MAX: usize = 1_024;
 /// Keys that a place reads anew or changes in one go.
 pub const PLACE_AT_ONCE: usize = 100;
 /// So long a place is read for one request, so that its answer is never far.

@@ -1,14 +1,23 @@
 //! Answers as text: one fact a line.
 
 use crate::terminal::adds::time;
+use crate::terminal::jobs::{as_text, excerpt};
 use onceover_inspect::place::adds::sentence;
-use onceover_inspect::place::{holder, shown, text_or_size, time_left};
-use onceover_place::{Add, Failure, Job, Key, Part, Parts, Queue};
+use onceover_inspect::place::{holder, shown, time_left, unsearched_note};
+use onceover_place::{Add, Failure, Job, JobDetail, Key, LARGE_BYTES, Part, Parts, Queue, format_bytes};
 use std::time::{Duration, Instant};
 
 /// Rows of an answer when the assistant names no number, and the most that it can name.
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
+/// Bytes of an answer. Clients reject answers above about 25,000 tokens.
+const ANSWER_BYTES_MAX: usize = 60_000;
+/// Bytes of one row of a list, and of the data or error in it.
+const ROW_BYTES_MAX: usize = 4_000;
+const ROW_VALUE_BYTES_MAX: usize = 500;
+/// Bytes of each value of a single job, and of each of its stack traces and log lines.
+const VALUE_BYTES_MAX: usize = 8_000;
+const LINE_BYTES_MAX: usize = 2_000;
 /// Assistants give up after a minute.
 const LOOK_FOR: Duration = Duration::from_secs(20);
 
@@ -34,22 +43,56 @@ pub async fn list<T>(
             looked = None;
             break;
         };
-        lines.extend(rows.iter().filter(|row| wanted(row)).map(&write));
+        lines.extend(rows.iter().filter(|row| wanted(row)).map(|row| truncated(write(row), ROW_BYTES_MAX)));
         looked = Some((seen, of));
     }
     let has_more = lines.len() > limit;
     lines.truncate(limit);
+    let mut bytes = 0;
+    let fits = |line: &&String| {
+        bytes += line.len() + 1;
+        bytes <= ANSWER_BYTES_MAX
+    };
+    let fitting = lines.iter().take_while(fits).count();
+    let is_too_long = fitting < lines.len();
+    lines.truncate(fitting);
     if lines.is_empty() {
         lines.push("None found.".to_owned());
     }
     match looked {
+        _ if is_too_long => {
+            lines.push(format!("Only the first {fitting} rows fit into a response. Narrow the request."))
+        }
         _ if has_more => lines.push(format!("There are more than {limit}. Name a queue, or a higher limit.")),
         Some((seen, Some(of))) if seen < of => {
             lines.push(format!("Looked at {seen} of {of} so far. Name a queue to see the rest of it."));
         }
         Some(_) | None => {}
     }
+    lines.extend(unsearched_note(parts.unsearched(), "row"));
     Ok(lines.join("\n"))
+}
+
+/// Returns one job, with long values truncated.
+pub fn job_detail(mut found: JobDetail) -> Answer {
+    found.job = found.job.truncated(VALUE_BYTES_MAX);
+    let values = found.result.iter_mut().chain(&mut found.progress).chain([&mut found.options]);
+    values.for_each(|value| value.truncate(VALUE_BYTES_MAX));
+    found.errors.iter_mut().chain(&mut found.logs).for_each(|line| line.truncate(LINE_BYTES_MAX));
+    let mut text = Vec::new();
+    as_text(&mut text, &found).map_err(|error| error.to_string())?;
+    let is_complete = found.not_loaded().is_empty() && text.len() <= ANSWER_BYTES_MAX;
+    let hint =
+        "\nLarge values are truncated or not loaded. `onceoverd jobs --queue QUEUE --id ID` prints them in full.";
+    Ok(truncated(String::from_utf8_lossy(&text).into_owned(), ANSWER_BYTES_MAX) + if is_complete { "" } else { hint })
+}
+
+fn truncated(mut text: String, max_bytes: usize) -> String {
+    if text.len() > max_bytes {
+        text.truncate(text.floor_char_boundary(max_bytes));
+        text.push_str("… (truncated)");
+    }
+    text
 }
 
 /// Who holds a key, and for how long.
@@ -59,7 +102,7 @@ pub fn key(key: &Key) -> String {
 
 /// What became of an add, and why.
 pub fn add(add: &Add) -> String {
-    let data = add.data.as_ref().map(|data| text_or_size(data).into_owned());
+    let data = add.data.as_ref().map(|data| excerpt(data, ROW_VALUE_BYTES_MAX));
     let facts = [("key", &add.key), ("job", &add.job), ("name", &add.name), ("data", &data), ("from", &add.client)];
     let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", shown(text.as_deref()?))));
     let facts: Vec<String> = facts.collect();
@@ -68,10 +111,12 @@ pub fn add(add: &Add) -> String {
 
 /// A job in a list.
 pub fn job(job: &Job) -> String {
-    let error = job.error.as_ref().map(text_or_size).filter(|error| !error.is_empty());
-    let error = error.map(|error| format!(", error: {}", shown(&error))).unwrap_or_default();
+    let error = job.error.as_ref().map(|error| excerpt(error, ROW_VALUE_BYTES_MAX)).filter(|error| !error.is_empty());
+    let error = error.map(|error| format!(", error: {error}")).unwrap_or_default();
+    let large = job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64);
+    let size = large.map(|bytes| format!(", data: {}", format_bytes(bytes))).unwrap_or_default();
     let (queue, added) = (shown(&job.queue.to_string()), job.added_at.map(time).unwrap_or_default());
-    format!("{} {} ({}) in {queue}, added {added}{error}", shown(&job.id), shown(&job.name), job.state.as_str())
+    format!("{} {} ({}) in {queue}, added {added}{size}{error}", shown(&job.id), shown(&job.name), job.state.as_str())
 }
 
 /// A queue with its jobs.

@@ -1,6 +1,5 @@
 //! Tools that only look.
 
-use crate::terminal::jobs::as_text;
 use crate::terminal::mcp::Assistant;
 use crate::terminal::mcp::answer::{self, Answer, failed, list};
 use onceover_inspect::place::{release, shown};
@@ -122,14 +121,11 @@ impl Assistant {
     }
 
     #[tool(
-        description = "Tells all that is known of one job: its data, options, result, errors and log.",
+        description = "Tells all that is known of one job: its data, options, result, errors and log. Large values are truncated.",
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        let found = self.found(&asked.queue, &asked.id).await?;
-        let mut text = Vec::new();
-        as_text(&mut text, &found).map_err(|error| error.to_string())?;
-        Ok(String::from_utf8_lossy(&text).into_owned())
+        answer::job_detail(self.found(&asked.queue, &asked.id).await?)
     }
 }
 

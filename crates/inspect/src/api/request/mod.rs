@@ -336,6 +336,14 @@ pub enum JobPart {
     Data,
     /// What its worker returned.
     Result,
+    /// The options that it was added with.
+    Options,
+    /// What its worker last reported as progress.
+    Progress,
+    /// The errors of its attempts, with their stack traces.
+    Errors,
+    /// The newest lines of its log.
+    Logs,
     /// Everything, as a client reads it.
     Record,
 }

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Can, JobState, LifeSpan, Named, Strategy, Text};
+use crate::api::request::JobPart;
 
 /// A page of jobs: active, ready (next to run first), delayed (soonest first), waiting for children, failed and completed
 /// (newest first); within a state queue by queue.
@@ -103,6 +104,8 @@ pub struct JobRow {
     pub reason: Option<String>,
     /// Where a searched word stands, when no other member of the row has it.
     pub found: Option<Found>,
+    /// Size of its data in bytes, if that is too large to be loaded with a list from a remote server.
+    pub large_bytes: Option<u64>,
 }
 
 /// Who has an active job, and for how long.
@@ -189,8 +192,20 @@ pub struct JobDetail {
     pub logs: Vec<LogLine>,
     /// The job record as a client would get it, as text.
     pub raw: Text,
+    /// Parts that a remote server has, but that are too large to load without being asked for with `JobData`.
+    pub not_loaded: Vec<NotLoaded>,
     /// Possible actions.
     pub can: Vec<Can>,
+}
+
+/// A part of a job that was not loaded.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct NotLoaded {
+    pub part: JobPart,
+    /// Its size in bytes, if the server reports it.
+    pub bytes: Option<u64>,
 }
 
 /// A job's place among others.

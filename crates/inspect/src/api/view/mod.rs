@@ -30,8 +30,8 @@ pub use compose::{AddRead, DraftView, DryRun, ExportPart, RunProgress, RunView};
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{AbsorbingKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
-    Family, Found, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine, Relative,
-    TimeEntry, TimelineEntry,
+    Family, Found, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine,
+    NotLoaded, Relative, TimeEntry, TimelineEntry,
 };
 pub use keys::{
     Attention, AttentionCause, AttentionCode, AttentionView, EndedKey, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow,

@@ -1,0 +1,29 @@
+//! Byte budgets at different amounts of free memory.
+
+use super::*;
+
+#[test]
+fn the_budget_shrinks_with_the_free_memory() {
+    let room = |max: u64| Room::parse(&format!("used_memory:9000000\r\nused_memory_rss:1\r\nmaxmemory:{max}\r\n"));
+    assert_eq!(
+        [0, 900_000_000, 10_000_000, 8_000_000].map(|max| room(max).budget()),
+        [1 << 20, 1 << 20, 125_000, 16_384]
+    );
+    assert_eq!(Room::parse(""), Room::Unknown);
+}
+
+#[test]
+fn a_large_value_needs_free_memory() {
+    let reads = |room: Room, bytes| room.check_read("the data", bytes).is_ok();
+    assert!(
+        reads(Room::Unlimited, 50_000_000) && reads(Room::Free(0), 1_000) && reads(Room::Free(2_000_000), 1_000_000)
+    );
+    assert!(!reads(Room::Free(1_900_000), 1_000_000) && !reads(Room::Unknown, 50_000_000));
+    assert!(Room::Free(3_000_000).check_write("the job", 1_000_000).is_err());
+}
+
+#[test]
+fn batches_are_limited_by_rows_and_bytes() {
+    let split = batches(&[1, 1, 1, 1, 20, 6, 5], 3, 10, |bytes| *bytes);
+    assert_eq!(split, [&[1, 1, 1][..], &[1], &[20], &[6], &[5]]);
+}

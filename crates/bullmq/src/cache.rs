@@ -1,0 +1,45 @@
+//! Values that were read from a server, so that a list that is refreshed does not fetch them again.
+
+use onceover_place::Content;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+/// Bytes kept per server. A full cache is emptied.
+const BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Bytes that an entry takes besides its key and values, roughly.
+const ENTRY_BYTES: usize = 200;
+/// How long a value is reused that can change without a trace in its job, such as data after `updateData`.
+pub const MUTABLE_MAX_AGE: Duration = Duration::from_secs(60);
+
+/// Values by Redis key and field.
+#[derive(Default)]
+pub struct Cache {
+    entries: HashMap<(String, &'static str), Entry>,
+    bytes: usize,
+}
+
+struct Entry {
+    version: String,
+    values: Vec<Content>,
+    read_at: Instant,
+    bytes: usize,
+}
+
+impl Cache {
+    /// Returns the values that were stored with this version, unless they are older than `max_age`.
+    pub fn get(&self, key: &str, field: &'static str, version: &str, max_age: Duration) -> Option<Vec<Content>> {
+        let entry = self.entries.get(&(key.to_owned(), field))?;
+        (entry.version == version && entry.read_at.elapsed() < max_age).then(|| entry.values.clone())
+    }
+
+    /// Stores values. `version` is any text that changes when they do.
+    pub fn insert(&mut self, key: &str, field: &'static str, version: &str, values: Vec<Content>) {
+        let bytes = ENTRY_BYTES + key.len() + values.iter().map(|value| value.known_text().len()).sum::<usize>();
+        if self.bytes + bytes > BYTES_MAX {
+            *self = Cache::default();
+        }
+        let entry = Entry { version: version.to_owned(), values, read_at: Instant::now(), bytes };
+        self.bytes += bytes;
+        self.bytes -= self.entries.insert((key.to_owned(), field), entry).map_or(0, |replaced| replaced.bytes);
+    }
+}

@@ -1,0 +1,67 @@
+//! The children of a job in a flow. BullMQ stores their results and errors beside their names; only the names are needed.
+
+use crate::budget::BUDGET_MAX;
+use crate::link::Link;
+use crate::names::Names;
+use crate::trouble;
+use crate::value::{list, number, size, text};
+use onceover_place::Failure;
+use redis::{Pipeline, Value};
+
+/// Children of each kind that one scan asks for.
+const SCAN_COUNT: usize = 20;
+/// Finished children up to which all their names are read in one command.
+const NAMES_MAX: i64 = 1_000;
+
+/// Returns some of the jobs that a job waits or waited for, and whether there are more. A user without permission gets none.
+pub async fn read(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, bool), Failure> {
+    let key = |kind: &str| names.at(&format!("{id}:{kind}"));
+    let mut commands = Pipeline::new();
+    commands.cmd("SSCAN").arg(key("dependencies")).arg(0).arg("COUNT").arg(SCAN_COUNT);
+    // Those that made it fail.
+    commands.cmd("ZSCAN").arg(key("unsuccessful")).arg(0).arg("COUNT").arg(SCAN_COUNT);
+    commands.cmd("EXISTS").arg(key("processed"));
+    commands.cmd("EXISTS").arg(key("failed"));
+    let responses = link.try_all(&commands).await?;
+    let [pending, unsuccessful, exist @ ..] = &responses[..] else { return Ok((Vec::new(), false)) };
+    let (mut children, cursor) = scanned(pending, 1);
+    let mut has_more = cursor.is_some();
+    for (kind, _) in ["processed", "failed"].into_iter().zip(exist).filter(|(_, exists)| number(exists) == Some(1)) {
+        let (finished, more) = hash_fields(link, &key(kind)).await?;
+        children.extend(finished);
+        has_more |= more;
+    }
+    let (unsuccessful, cursor) = scanned(unsuccessful, 2);
+    children.extend(unsuccessful);
+    Ok((children, has_more || cursor.is_some()))
+}
+
+/// Returns field names of a hash whose values can be large, and whether there are more.
+async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Failure> {
+    let ask = async |command: &mut Pipeline| Ok::<_, Failure>(link.try_all(command).await?.pop().unwrap_or_default());
+    let room = link.room().await?;
+    // A child's name is its queue and ID, so it is about as long as the name of the hash.
+    let names_max = NAMES_MAX.min((room.budget() / key.len()) as i64);
+    if number(&ask(Pipeline::new().cmd("HLEN").arg(key)).await?).is_some_and(|length| length <= names_max) {
+        let fields = ask(Pipeline::new().cmd("HKEYS").arg(key)).await?;
+        if !trouble::is_unavailable(&fields) {
+            return Ok((list(&fields).iter().filter_map(text).collect(), false));
+        }
+    }
+    // `HSCAN` returns values too, and even with `COUNT 1` all fields of one hash bucket.
+    let has_room = room.check_read("results", 2 * BUDGET_MAX as u64).is_ok();
+    let (mut fields, mut cursor, mut bytes) = (Vec::new(), Some("0".to_owned()), 0);
+    while let Some(from) = cursor.as_ref().filter(|_| has_room && fields.len() < SCAN_COUNT && bytes < room.budget()) {
+        let response = ask(Pipeline::new().cmd("HSCAN").arg(key).arg(from).arg("COUNT").arg(1)).await?;
+        let (found, next) = scanned(&response, 2);
+        fields.extend(found);
+        (cursor, bytes) = (next, bytes + size(&response));
+    }
+    Ok((fields, cursor.is_some()))
+}
+
+/// Returns every `step`th item of a scan's response, and the cursor unless the scan is complete.
+fn scanned(response: &Value, step: usize) -> (Vec<String>, Option<String>) {
+    let [cursor, items] = list(response) else { return (Vec::new(), None) };
+    (list(items).iter().step_by(step).filter_map(text).collect(), text(cursor).filter(|cursor| cursor != "0"))
+}

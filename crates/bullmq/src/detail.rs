@@ -1,0 +1,112 @@
+//! One job with all that is known of it.
+
+use crate::fields::{self, Record, Selection};
+use crate::jobs::{label, row};
+use crate::link::Link;
+use crate::lists::Lists;
+use crate::names::Names;
+use crate::servers::Servers;
+use crate::value::{list, text};
+use crate::{children, logs, queues, state};
+use onceover_place::{Content, Failure, JobDetail, JobField, JobState};
+use redis::Pipeline;
+
+const SHORT: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
+/// The fields of the hash behind each field of a job, and what errors call them.
+const LOADABLE: [(JobField, &str, &str); 6] = [
+    (JobField::Data, "data", "the job's data"),
+    (JobField::Options, "opts", "the job's options"),
+    (JobField::Progress, "progress", "the job's progress"),
+    (JobField::Result, "returnvalue", "the job's result"),
+    (JobField::Errors, "failedReason", "the job's error"),
+    (JobField::Errors, "stacktrace", "the job's stack traces"),
+];
+
+/// How much of a job to read.
+#[derive(Clone, Copy)]
+pub enum Scope<'a> {
+    /// What a flow tree shows: no data, result, progress, stack traces or log.
+    Relative,
+    /// Everything, but of large values only those in these fields.
+    Full(&'a [JobField]),
+}
+
+/// Reads a job of the queue with this name.
+pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Failure> {
+    let (link, names) = queues::named(servers, queue).await?;
+    read(&link, &names, id, scope).await
+}
+
+/// Reads a job; `None` if it does not exist.
+pub async fn read(link: &Link, names: &Names, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Failure> {
+    let mut commands = Pipeline::new();
+    commands.cmd("MULTI");
+    commands.cmd("TYPE").arg(names.at(id));
+    state::ask(&mut commands, names, id);
+    commands.cmd("EXEC");
+    let answers = link.all(&commands).await?;
+    let [kind, standing @ ..] = answers.last().map_or(&[][..], list) else { return Ok(None) };
+    // An id may be a name that BullMQ uses for something else.
+    if text(kind).as_deref() != Some("hash") || ["meta", "repeat"].contains(&id) {
+        return Ok(None);
+    }
+    let standing = state::understand(standing);
+    let mut record = read_hash(link, &names.at(id), scope).await?;
+    // A schedule and its jobs are called alike.
+    if id.starts_with("repeat:") && record.get("timestamp").is_none() {
+        return Ok(None);
+    }
+    let state = match standing.state {
+        Some(state) => state,
+        None if record.get("gid").is_some() || Lists::default().has(link, names, id).await? => JobState::Waiting,
+        None => JobState::InNoList,
+    };
+    let (logs, logs_total) = match scope {
+        Scope::Relative => (Vec::new(), 0),
+        Scope::Full(load) => {
+            logs::read(link, &names.logs(id), &record.version(), load.contains(&JobField::Logs)).await?
+        }
+    };
+    let (children, has_more_children) = children::read(link, names, id).await?;
+    let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
+    Ok(Some(JobDetail {
+        job: row(names, id, state, standing.runs_at, &mut record),
+        options: record.take("opts").unwrap_or_default(),
+        result: record.take("returnvalue"),
+        progress: record.take("progress"),
+        worker: record.take("pb").map(label),
+        is_locked: standing.is_locked,
+        errors: record.take("stacktrace").map(stack_traces).unwrap_or_default(),
+        logs,
+        logs_total,
+        parent: record.text("parentKey").map(str::to_owned),
+        children,
+        has_more_children,
+        // `removeDependencyOnFailure` and `ignoreDependencyOnFailure`, as they are stored.
+        may_fail: ["rdof", "idof"].iter().any(|name| options[name] == true),
+    }))
+}
+
+async fn read_hash(link: &Link, hash: &str, scope: Scope<'_>) -> Result<Record, Failure> {
+    let all = ["name", "deid", "pb", "opts", "failedReason", "data", "progress", "returnvalue", "stacktrace"];
+    let (values, sizes, load) = match scope {
+        Scope::Relative => (&["name", "deid", "opts", "failedReason"][..], &["data"][..], &[][..]),
+        Scope::Full(load) => (&all[..], &[][..], load),
+    };
+    let selection = Selection { short: &SHORT, values, sizes, allow_stale: false };
+    let mut record = fields::read(link, &[hash.to_owned()], selection).await?.pop().unwrap_or_default();
+    for (field, name, what) in LOADABLE {
+        if load.contains(&field) {
+            record.load(link, hash, name, what).await?;
+        }
+    }
+    Ok(record)
+}
+
+/// Splits the JSON array in which BullMQ keeps the stack trace of each attempt.
+fn stack_traces(array: Content) -> Vec<Content> {
+    match array.text() {
+        Some(json) => serde_json::from_str::<Vec<String>>(json).into_iter().flatten().map(Content::from).collect(),
+        None => vec![array],
+    }
+}

@@ -1,0 +1,35 @@
+-- Reads stream entries one at a time, and returns only the short fields that describe adds. Changes nothing.
+-- KEYS events, id
+-- ARGV XRANGE or XREVRANGE, first ID, last ID, entries at most, bytes to examine at most, size of the largest value to return
+-- Returns the entries, the queue's job counter, and 1 if there are no more entries.
+local wanted = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true}
+local from, budget, value_max = ARGV[2], tonumber(ARGV[5]), tonumber(ARGV[6])
+local entries, at_end = {}, 0
+for index = 1, tonumber(ARGV[4]) do
+  local entry = redis.call(ARGV[1], KEYS[1], from, ARGV[3], 'COUNT', '1')[1]
+  if not entry then
+    at_end = 1
+    break
+  end
+  local fields, kept = entry[2], {}
+  for at = 1, #fields, 2 do
+    local name, value = fields[at], fields[at + 1]
+    budget = budget - #value
+    if wanted[name] and #value <= value_max then
+      kept[#kept + 1] = name
+      kept[#kept + 1] = value
+    end
+  end
+  entries[index] = {entry[1], kept}
+  if budget <= 0 then break end
+  -- Exclusive ranges need Redis 6.2.
+  local ms, sequence = string.match(entry[1], '(%d+)-(%d+)')
+  if ARGV[1] == 'XRANGE' then
+    from = ms .. '-' .. (sequence + 1)
+  elseif sequence == '0' then
+    from = string.format('%.0f', ms - 1)
+  else
+    from = ms .. '-' .. (sequence - 1)
+  end
+end
+return {entries, redis.call('GET', KEYS[2]), at_end}
