@@ -111,6 +111,7 @@ STAGES = [
     Stage("http", "REST, rules, event streams, WebSockets, webhooks, metrics", [
         python("tests/http/test_rest.py"), python("tests/http/test_rules.py"), python("tests/http/test_events.py"), python("tests/http/test_websocket.py"), python("tests/http/test_webhooks.py"),
         python("tests/http/test_metrics.py"), python("tests/http/test_elsewhere.py"),
+        python("tests/http/test_long_numbers.py"), python("tests/http/test_rule_input.py"), python("tests/http/test_ingest.py"),
     ], ("build",)),
     Stage("attach", "queues of BullMQ are read and mended beside real programs", [
         python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),

@@ -125,7 +125,7 @@ def by_terminal(broker):
     contains(rule("mails", "--same", "user,kind", "--within", "10m"), text)
     contains(rule(), text)
     contains(rule("mails", "--json"), '"ttl":600000')
-    contains(rule("mails", "--same", "a.b.c", code=1), "same[0] must go down two levels at most")
+    contains(rule("mails", "--same", "a;b", code=1), "same[0] must be one field")
     contains(rule("mails", "--stop"), "Its keys are free, jobs stay")
     contains(rule("mails", "--stop", code=3), "has no rule")
 

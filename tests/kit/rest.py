@@ -10,7 +10,7 @@ from .checks import PATIENCE_S, until
 
 
 class Client:
-    """One request at a time, as JSON."""
+    """One request at a time, as JSON. A body of bytes is sent as it is."""
 
     def __init__(self, broker, **headers):
         host, port = broker.url.removeprefix("http://").rsplit(":", 1)
@@ -19,7 +19,7 @@ class Client:
     def raw(self, method, path, body=None, **headers):
         connection = http.client.HTTPConnection(*self.place, timeout=PATIENCE_S)
         try:
-            text = None if body is None else json.dumps(body)
+            text = body if body is None or isinstance(body, bytes) else json.dumps(body)
             kind = {} if body is None else {"Content-Type": "application/json"}
             connection.request(method, path, text, {**kind, **self.headers, **headers})
             answer = connection.getresponse()

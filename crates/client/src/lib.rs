@@ -11,6 +11,7 @@ mod parts;
 mod pipeline;
 mod rate_limit;
 mod read;
+mod replay_data;
 mod rules;
 mod talk;
 mod trust;
@@ -187,12 +188,11 @@ impl Broker {
             let text = "The job belongs to a flow or repeats itself. It cannot be added again alone.";
             return Err(Failure::new(Cause::Forbidden, text));
         }
-        let data = match data {
-            Some(data) => serde_json::from_str(data)
-                .map_err(|error| Failure::new(Cause::Name, format!("The data is no JSON: {error}.")))?,
-            None => record["data"].clone(),
+        let record = match data {
+            Some(data) => replay_data::with_data(record, data)?,
+            None => record,
         };
-        let mut add = json!({ "cmd": "PUSH", "queue": job.queue.name, "name": job.name, "data": data });
+        let mut add = json!({ "cmd": "PUSH", "queue": job.queue.name, "name": job.name, "data": record["data"] });
         for name in OPTIONS.into_iter().filter(|name| !record[*name].is_null()) {
             add[name] = record[name].clone();
         }

@@ -119,7 +119,10 @@ impl Stage {
                 _ => panic!("unknown word {word}"),
             }
         }
-        self.run(Command::Push { add: Add { spec: Arc::new(spec), custom_id, dedup_key, data }, replay_of: None });
+        self.run(Command::Push {
+            add: Add { spec: Arc::new(spec), custom_id, dedup_key, data, notes: None },
+            replay_of: None,
+        });
     }
 
     fn step(&mut self, step: &str) {

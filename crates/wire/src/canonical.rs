@@ -10,6 +10,7 @@
 //!
 //! Text that is not UTF-8 has no canonical form and is refused, because replacing bytes would merge different payloads.
 
+use crate::long_integer::{self, IMPRECISE_FROM};
 use crate::msgpack::read::{Reader, Token, key_text};
 use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED, Malformed};
 use sha2::{Digest, Sha256};
@@ -42,10 +43,7 @@ impl From<Malformed> for CanonicalError {
 /// # Errors
 /// [`CanonicalError`]; `TooLong` as soon as the text has passed `json_bytes_max` bytes by more than one scalar value.
 pub fn canonical_json(payload: &[u8], json_bytes_max: usize) -> Result<String, CanonicalError> {
-    let mut reader = Reader::new(payload);
-    let mut writer = Canonical { json: String::with_capacity(payload.len()), json_bytes_max };
-    writer.value(&mut reader, 0)?;
-    if reader.rest().is_empty() { Ok(writer.json) } else { Err(CanonicalError::Malformed) }
+    Canonical::of(payload, json_bytes_max).map(|canonical| canonical.json)
 }
 
 /// The lower-case hexadecimal SHA-256 of the canonical JSON text.
@@ -69,12 +67,23 @@ struct Member<'a> {
     span: Range<usize>,
 }
 
-struct Canonical {
-    json: String,
+/// A canonical JSON text.
+pub(crate) struct Canonical {
+    pub(crate) json: String,
+    /// The smallest magnitude among its floats of 2^53 or more, which may be integers that have lost digits.
+    pub(crate) least_imprecise: Option<f64>,
     json_bytes_max: usize,
 }
 
 impl Canonical {
+    pub(crate) fn of(payload: &[u8], json_bytes_max: usize) -> Result<Canonical, CanonicalError> {
+        let mut reader = Reader::new(payload);
+        let mut writer =
+            Canonical { json: String::with_capacity(payload.len()), least_imprecise: None, json_bytes_max };
+        writer.value(&mut reader, 0)?;
+        if reader.rest().is_empty() { Ok(writer) } else { Err(CanonicalError::Malformed) }
+    }
+
     fn value(&mut self, reader: &mut Reader<'_>, depth: usize) -> Result<(), CanonicalError> {
         let token = reader.token()?;
         self.token(token, reader, depth)
@@ -90,12 +99,18 @@ impl Canonical {
             Token::Bool(false) => self.json.push_str("false"),
             Token::Int(number) => self.json.push_str(&number.to_string()),
             Token::Float(number) if number.is_finite() => {
+                if number.abs() >= IMPRECISE_FROM {
+                    self.least_imprecise = Some(number.abs().min(self.least_imprecise.unwrap_or(f64::MAX)));
+                }
                 self.json.push_str(ryu_js::Buffer::new().format_finite(number));
             }
             Token::Float(_) => self.json.push_str("null"),
             Token::Str(text) => self.text(utf8(text)?),
             Token::Bin(bytes) => self.text(&base64("data:", bytes)),
-            Token::Ext(kind, data) => self.text(&base64(&format!("ext:{kind}:"), data)),
+            Token::Ext(kind, data) => match long_integer::digits(kind, data) {
+                Some(digits) => self.json.push_str(digits),
+                None => self.text(&base64(&format!("ext:{kind}:"), data)),
+            },
             Token::Array(count) => self.array(count, reader, deeper(depth)?)?,
             Token::Map(count) => self.object(count, reader, deeper(depth)?)?,
         }

@@ -5,6 +5,7 @@
 //! equality and keeps nobody out who looks for a collision. Of members sent twice all count, so such data seem to differ
 //! from what they mean. It is made where everybody waits, so data of very many values is told by its bytes alone.
 
+use crate::long_integer;
 use crate::msgpack::read::{Token, key_text};
 use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED, Malformed, Reader};
 use rustc_hash::FxHasher;
@@ -62,10 +63,13 @@ fn add<'a>(
         Token::Float(value) => float(hasher, value),
         Token::Str(text) => bytes(Kind::Text, text),
         Token::Bin(data) => bytes(Kind::Binary, data),
-        Token::Ext(kind, data) => {
-            bytes(Kind::Extension, data);
-            hasher.write_i8(kind);
-        }
+        Token::Ext(kind, data) => match long_integer::digits(kind, data).and_then(as_64_bits) {
+            Some(value) => integer(hasher, value),
+            None => {
+                bytes(Kind::Extension, data);
+                hasher.write_i8(kind);
+            }
+        },
         Token::Array(_) | Token::Map(_) if depth_left == 0 => return Err(Malformed::Depth),
         Token::Array(count) => {
             hasher.write_u64(Kind::Array as u64 | u64::from(count) << 8);
@@ -113,6 +117,11 @@ fn mixed(mut value: u64) -> u64 {
     value = (value ^ value >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     value = (value ^ value >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
     value ^ value >> 31
+}
+
+/// Parses a long integer that a client could also send as int64 or uint64.
+fn as_64_bits(digits: &str) -> Option<i128> {
+    digits.parse().ok().filter(|value| (i128::from(i64::MIN)..=i128::from(u64::MAX)).contains(value))
 }
 
 fn integer(hasher: &mut FxHasher, value: i128) {

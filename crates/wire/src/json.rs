@@ -4,13 +4,14 @@
 //! `undefined` elsewhere is null, as are NaN and the infinities; a `Date` is its ISO text; binary is its base64 behind `data:`,
 //! another extension its base64 behind `ext:<type>:`. Bytes that are not UTF-8 are replaced, because a text for people is better than none.
 //!
-//! What comes as JSON is taken as JavaScript would, too: whole numbers beyond 2^53 are rounded, or the clients that read them as
-//! a type of their own would fail at their sums, and half of a character becomes a replacement character.
+//! In JSON input, integers of 2^53 or more keep their digits (see [`crate::long_integer`]), and half of a surrogate pair becomes a
+//! replacement character.
 
 use crate::canonical::base64;
+use crate::long_integer::{self, NumberLiterals};
 use crate::moment::{MOMENT, to_iso};
 use crate::msgpack::{ANSWER_LEVELS_MAX, DEPTH_MAX, Malformed, Raw, Value, write};
-use bytes::BytesMut;
+use bytes::{BufMut, BytesMut};
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Deserialize, Serialize, Serializer};
@@ -41,7 +42,10 @@ impl Serialize for AsJson<'_> {
             Value::Str(text) => to.serialize_str(&String::from_utf8_lossy(text)),
             Value::Bin(bytes) => to.serialize_str(&base64("data:", bytes)),
             Value::Ext(MOMENT, bytes) => to_iso(bytes).serialize(to),
-            Value::Ext(kind, bytes) => to.serialize_str(&base64(&format!("ext:{kind}:"), bytes)),
+            Value::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
+                Some(digits) => digits.parse::<serde_json::Number>().ok().serialize(to),
+                None => to.serialize_str(&base64(&format!("ext:{kind}:"), bytes)),
+            },
             Value::Array(items) => {
                 let mut list = to.serialize_seq(Some(items.len()))?;
                 items.iter().try_for_each(|item| list.serialize_element(&AsJson(item)))?;
@@ -72,7 +76,7 @@ pub fn to_tree(value: &[u8]) -> serde_json::Value {
     raw.and_then(|raw| serde_json::to_value(AsJson(raw)).ok()).unwrap_or_default()
 }
 
-/// One JSON value as MessagePack.
+/// Converts one JSON value to MessagePack for this broker's decoder. No other program can read its long integers.
 ///
 /// # Errors
 /// The text is not exactly one JSON value, or is nested deeper than [`DEPTH_MAX`] levels.
@@ -99,7 +103,11 @@ fn packed(text: &[u8], depth_max: usize) -> Result<BytesMut, serde_json::Error> 
     let mut out = BytesMut::with_capacity(text.len());
     let mut json = serde_json::Deserializer::from_slice(text);
     json.disable_recursion_limit();
-    json.deserialize_any(Writing { out: &mut out, depth_left: depth_max })?;
+    json.deserialize_any(Writing {
+        out: &mut out,
+        literals: &mut Some(NumberLiterals::new(text)),
+        depth_left: depth_max,
+    })?;
     json.end()?;
     Ok(out)
 }
@@ -126,27 +134,46 @@ fn whole_characters(text: &[u8]) -> Option<Vec<u8>> {
     (halves > 0).then_some(whole)
 }
 
-/// Appends a tree of JSON.
+/// Appends a tree of JSON. Integers beyond 2^53 are written as int64 or uint64, so that they keep their digits.
 pub fn write_json(out: &mut BytesMut, value: &serde_json::Value) {
     // What is in memory has been bounded, and may stand in something of ours.
-    let writing = Writing { out, depth_left: usize::MAX };
+    let writing = Writing { out, literals: &mut None, depth_left: usize::MAX };
     value.deserialize_any(writing).expect("a tree in memory can be written as it stands");
 }
 
 /// Appends what it is shown.
-struct Writing<'o> {
+struct Writing<'o, 't> {
     out: &'o mut BytesMut,
+    /// Of the text that is being parsed; `None` for a tree.
+    literals: &'o mut Option<NumberLiterals<'t>>,
     depth_left: usize,
 }
 
-impl Writing<'_> {
+impl Writing<'_, '_> {
+    /// Appends the number that was just parsed if it is a long integer, and returns whether it is one.
+    fn long_integer(&mut self, value: f64) -> bool {
+        let digits = self.literals.as_mut().and_then(|literals| literals.next_long(value));
+        digits.map(|digits| long_integer::write(self.out, digits)).is_some()
+    }
+
+    fn integer(mut self, value: i128) {
+        if self.long_integer(value as f64) {
+            return;
+        }
+        if value.unsigned_abs() <= u128::from(EXACT) {
+            return write::number(self.out, value as f64);
+        }
+        self.out.put_u8(if value < 0 { 0xd3 } else { 0xcf });
+        self.out.put_u64(value as u64);
+    }
+
     /// For what stands in an array or a map.
     fn deeper<E: serde::de::Error>(&self) -> Result<usize, E> {
         self.depth_left.checked_sub(1).ok_or_else(|| E::custom(format_args!("a value {}", Malformed::Depth)))
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Writing<'_> {
+impl<'de> DeserializeSeed<'de> for Writing<'_, '_> {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<(), D::Error> {
@@ -154,7 +181,7 @@ impl<'de> DeserializeSeed<'de> for Writing<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Writing<'_> {
+impl<'de> Visitor<'de> for Writing<'_, '_> {
     type Value = ();
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -172,17 +199,19 @@ impl<'de> Visitor<'de> for Writing<'_> {
     }
 
     fn visit_u64<E>(self, value: u64) -> Result<(), E> {
-        write::number(self.out, value as f64);
+        self.integer(value.into());
         Ok(())
     }
 
     fn visit_i64<E>(self, value: i64) -> Result<(), E> {
-        write::number(self.out, value as f64);
+        self.integer(value.into());
         Ok(())
     }
 
-    fn visit_f64<E>(self, value: f64) -> Result<(), E> {
-        write::float(self.out, value);
+    fn visit_f64<E>(mut self, value: f64) -> Result<(), E> {
+        if !self.long_integer(value) {
+            write::float(self.out, value);
+        }
         Ok(())
     }
 
@@ -195,7 +224,7 @@ impl<'de> Visitor<'de> for Writing<'_> {
         let depth_left = self.deeper()?;
         let begun = write::begin_array(self.out);
         let mut count = 0_u32;
-        while items.next_element_seed(Writing { out: self.out, depth_left })?.is_some() {
+        while items.next_element_seed(Writing { out: self.out, literals: self.literals, depth_left })?.is_some() {
             count += 1;
         }
         write::end(self.out, begun, count);
@@ -206,8 +235,8 @@ impl<'de> Visitor<'de> for Writing<'_> {
         let depth_left = self.deeper()?;
         let begun = write::begin_map(self.out);
         let mut count = 0_u32;
-        while members.next_key_seed(Writing { out: self.out, depth_left })?.is_some() {
-            members.next_value_seed(Writing { out: self.out, depth_left })?;
+        while members.next_key_seed(Writing { out: self.out, literals: self.literals, depth_left })?.is_some() {
+            members.next_value_seed(Writing { out: self.out, literals: self.literals, depth_left })?;
             count += 1;
         }
         write::end(self.out, begun, count);

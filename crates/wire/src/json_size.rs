@@ -4,6 +4,7 @@
 //! memory, reads each byte once and ends early, so that a payload that is too large costs no more than one that is not.
 
 use crate::canonical::CanonicalError;
+use crate::long_integer;
 use crate::msgpack::read::{Reader, Token, key_text};
 use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED};
 
@@ -39,6 +40,7 @@ impl Counter {
             Token::Float(_) => self.add(4),
             Token::Str(text) => self.text(text),
             Token::Bin(bytes) => self.add(base64("data:".len(), bytes)),
+            Token::Ext(kind, data) if long_integer::digits(kind, data).is_some() => self.add(data.len()),
             Token::Ext(kind, data) => self.add(base64("ext::".len() + digits(kind.into()), data)),
             Token::Array(_) | Token::Map(_) if depth_left == 0 => Err(CanonicalError::Malformed),
             Token::Array(count) => self.array(count, reader, depth_left - 1),

@@ -16,6 +16,7 @@ fn what_json_says_comes_back() {
         "-129",
         "4294967296",
         "9007199254740992",
+        "[9007199254740993,-1234567890123456789]",
         "0.1",
         "5e-324",
         "1.2345678901234566e-7",
@@ -38,8 +39,6 @@ fn a_time_is_a_double_on_the_wire_and_an_integer_in_json() {
 #[test]
 fn what_javascript_would_change_is_changed() {
     for (sent, read) in [
-        // Beyond 2^53 the nearest double.
-        ("[9007199254740993,1234567890123456789]", "[9007199254740992,1.2345678901234568e+18]"),
         // Texts that were cut within an emoji: halves alone, in the wrong order, behind a backslash, before a whole one.
         (r#""a\ud83d""#, "\"a\u{fffd}\""),
         (r#""\udE00\ud83d""#, "\"\u{fffd}\u{fffd}\""),

@@ -11,11 +11,13 @@ pub mod canonical;
 pub mod decode;
 pub mod encode;
 mod envelope;
+mod field_path;
 mod fingerprint;
 pub mod frame;
 pub mod json;
 mod json_size;
 mod limits;
+pub mod long_integer;
 pub mod markers;
 pub mod moment;
 pub mod msgpack;
@@ -26,9 +28,10 @@ pub mod request;
 mod rule_key;
 
 pub use decode::decode;
+pub use field_path::field_at;
 pub use fingerprint::fingerprint;
 pub use outline::outline;
-pub use rule_key::{part_of, rule_key};
+pub use rule_key::rule_key;
 
 #[cfg(test)]
 mod canonical_tests;
@@ -58,6 +61,8 @@ mod frame_tests;
 mod json_size_tests;
 #[cfg(test)]
 mod json_tests;
+#[cfg(test)]
+mod long_integer_tests;
 #[cfg(test)]
 mod msgpack_tests;
 #[cfg(test)]

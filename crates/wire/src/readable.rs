@@ -4,20 +4,23 @@
 //! not UTF-8 or a moment that is none, so that one such job would keep its worker from all others. Nor does any other language
 //! know JavaScript's `undefined`: what it makes of that cannot be written as JSON. What is not like that is written anew when it
 //! arrives: keys as texts, with replacement characters, an invalid `Date` as null, and `undefined` as JSON has it.
+//! Long integers become doubles.
 
+use crate::long_integer;
 use crate::moment::{self, MOMENT};
 use crate::msgpack::read::{Token, key_text};
 use crate::msgpack::{EXT_UNDEFINED, Raw, Reader, write};
 use bytes::{BufMut, BytesMut};
+use onceover_engine::model::add_notes::LongInteger;
 use std::borrow::Cow;
 
-/// The payload, written anew if some client could not read it.
-pub fn readable(payload: Raw<'_>) -> Cow<'_, [u8]> {
+/// The payload, written anew if some client could not read it. Appends the long integers that it replaces to `long`.
+pub fn readable<'a>(payload: Raw<'a>, long: &mut Vec<LongInteger>) -> Cow<'a, [u8]> {
     if is_readable(&mut Reader::new(payload.bytes())) {
         return Cow::Borrowed(payload.bytes());
     }
     let mut out = BytesMut::with_capacity(payload.bytes().len());
-    rewrite(&mut Reader::new(payload.bytes()), &mut out);
+    rewrite(&mut Reader::new(payload.bytes()), &mut out, long);
     Cow::Owned(out.to_vec())
 }
 
@@ -51,26 +54,32 @@ fn is_known(kind: i8, bytes: &[u8]) -> bool {
     match kind {
         EXT_UNDEFINED => false,
         MOMENT => moment::is_valid(bytes),
-        _ => true,
+        _ => long_integer::digits(kind, bytes).is_none(),
     }
 }
 
-fn rewrite(reader: &mut Reader<'_>, out: &mut BytesMut) {
+fn rewrite(reader: &mut Reader<'_>, out: &mut BytesMut, long: &mut Vec<LongInteger>) {
     let before = reader.rest();
     match reader.token() {
         Ok(Token::Str(text)) => write::str(out, &String::from_utf8_lossy(text)),
-        Ok(Token::Ext(kind, bytes)) if !is_known(kind, bytes) => write::nil(out),
+        Ok(Token::Ext(kind, bytes)) if !is_known(kind, bytes) => match long_integer::digits(kind, bytes) {
+            Some(digits) => {
+                long.push(LongInteger { offset: out.len(), digits: digits.into() });
+                write::float(out, digits.parse().unwrap_or_default());
+            }
+            None => write::nil(out),
+        },
         Ok(Token::Array(count)) => {
             write::array(out, count as usize);
-            (0..count).for_each(|_| rewrite(reader, out));
+            (0..count).for_each(|_| rewrite(reader, out, long));
         }
-        Ok(Token::Map(count)) => rewrite_members(reader, count, out),
+        Ok(Token::Map(count)) => rewrite_members(reader, count, out, long),
         _ => out.put_slice(&before[..before.len() - reader.rest().len()]),
     }
 }
 
 /// Without those that are `undefined`.
-fn rewrite_members(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut) {
+fn rewrite_members(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut, long: &mut Vec<LongInteger>) {
     let begun = write::begin_map(out);
     let mut written = 0;
     for _ in 0..count {
@@ -80,7 +89,7 @@ fn rewrite_members(reader: &mut Reader<'_>, count: u32, out: &mut BytesMut) {
             continue;
         }
         write::str(out, &String::from_utf8_lossy(&key));
-        rewrite(reader, out);
+        rewrite(reader, out, long);
         written += 1;
     }
     write::end(out, begun, written);
@@ -97,7 +106,9 @@ mod readable_tests {
         let payload = pack(&json!({"é": [1, null, {"a": "b"}]}));
         let extension = [0x81, 0xa1, b'a', 0xd6, 0xff, 1, 2, 3, 4];
         for bytes in [&payload[..], &extension, &[0xc4, 2, 0xff, 0xfe]] {
-            assert!(matches!(readable(Raw::parse(bytes).unwrap()), Cow::Borrowed(same) if same == bytes));
+            assert!(
+                matches!(readable(Raw::parse(bytes).unwrap(), &mut Vec::new()), Cow::Borrowed(same) if same == bytes)
+            );
         }
     }
 
@@ -116,7 +127,7 @@ mod readable_tests {
             (b"\x81\xd6\xff\0\0\0\0\x01".to_vec(), json!({"1970-01-01T00:00:00.000Z": 1})),
             (b"\x92\xd4\xff\xff\x07".to_vec(), json!([null, 7])),
         ] {
-            assert_eq!(unpack(&readable(Raw::parse(&sent).unwrap())), read, "{sent:02x?}");
+            assert_eq!(unpack(&readable(Raw::parse(&sent).unwrap(), &mut Vec::new())), read, "{sent:02x?}");
         }
     }
 
@@ -124,6 +135,6 @@ mod readable_tests {
     fn what_stands_beside_it_is_copied() {
         // A moment beside a key that is a number.
         let sent = b"\x92\x81\x01\x02\xd6\xff\x01\x02\x03\x04";
-        assert!(readable(Raw::parse(sent).unwrap()).ends_with(&sent[4..]));
+        assert!(readable(Raw::parse(sent).unwrap(), &mut Vec::new()).ends_with(&sent[4..]));
     }
 }

@@ -1,8 +1,11 @@
 //! The key that a queue's rule gives to an add: equal for two adds that the rule takes for the same.
 
-use crate::canonical::{canonical_json, sha256};
-use crate::msgpack::{Map, Raw, Value};
+use crate::canonical::{Canonical, sha256};
+use crate::field_path::field_at;
+use crate::msgpack::Raw;
+use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, key_of_rule};
+use std::sync::Arc;
 
 /// What is longer than its hash is replaced by it.
 const TEXT_BYTES_MAX: usize = 64;
@@ -12,36 +15,34 @@ const NIL: &[u8] = &[0xc0];
 /// The key of an add with this job name and these MessagePack data. Jobs of different names do different things, so they are
 /// never the same.
 ///
-/// None where a part is missing or the data has no canonical form: that add stays a job of its own.
-#[must_use]
-pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Option<String> {
+/// `data` must hold the digits that were sent, see [`crate::long_integer::exact_payload`].
+///
+/// # Errors
+/// Why the rule cannot be applied. Such an add creates a job of its own.
+pub fn rule_key(rule: &DeduplicationRule, name: &str, data: Option<&[u8]>) -> Result<String, SkipCause> {
     let data = data.unwrap_or(NIL);
-    let mut text = serde_json::to_string(name).ok()?;
+    let mut text = serde_json::to_string(name).map_err(|_| SkipCause::NotText)?;
     match &rule.same {
-        None => {
-            text.push(',');
-            text.push_str(&canonical_json(data, usize::MAX).ok()?);
-        }
-        Some(parts) => {
-            let Value::Map(data) = Raw::parse(data).ok()?.value() else { return None };
-            for part in parts {
-                text.push(',');
-                text.push_str(&canonical_json(part_of(data, part)?.bytes(), usize::MAX).ok()?);
+        None => append(&mut text, data, None)?,
+        Some(paths) => {
+            let data = Raw::parse(data).ok();
+            for path in paths {
+                let value = data.and_then(|data| field_at(data, path));
+                let value = value.ok_or_else(|| SkipCause::Missing(Arc::clone(path)))?;
+                append(&mut text, value.bytes(), Some(path))?;
             }
         }
     }
     let text = if text.len() > TEXT_BYTES_MAX { sha256(&text) } else { text };
-    Some(key_of_rule(&text))
+    Ok(key_of_rule(&text))
 }
 
-/// A part of the data by its name: a member or, where no member is called so, `customer.id` is the `id` of the `customer`.
-#[must_use]
-pub fn part_of<'a>(data: Map<'a>, part: &str) -> Option<Raw<'a>> {
-    data.get(part).or_else(|| {
-        let (outer, inner) = part.split_once('.')?;
-        match data.get(outer)?.value() {
-            Value::Map(members) => members.get(inner),
-            _ => None,
-        }
-    })
+fn append(text: &mut String, value: &[u8], path: Option<&Arc<str>>) -> Result<(), SkipCause> {
+    let canonical = Canonical::of(value, usize::MAX).map_err(|_| SkipCause::NotText)?;
+    if canonical.least_imprecise.is_some() {
+        return Err(SkipCause::Imprecise(path.cloned()));
+    }
+    text.push(',');
+    text.push_str(&canonical.json);
+    Ok(())
 }

@@ -2,6 +2,7 @@
 
 use crate::rule_key;
 use crate::testing::pack;
+use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_key_of_rule};
 use serde_json::{Value as Json, json};
 
@@ -11,7 +12,7 @@ fn rule(same: Json) -> DeduplicationRule {
 }
 
 fn key(same: Json, name: &str, data: &Json) -> Option<String> {
-    rule_key(&rule(same), name, Some(&pack(data)))
+    rule_key(&rule(same), name, Some(&pack(data))).ok()
 }
 
 #[test]
@@ -32,8 +33,8 @@ fn an_add_without_a_part_has_no_key() {
     for data in [json!({}), json!({"invoice": undefined}), json!(["invoice"]), json!("invoice"), json!(null)] {
         assert_eq!(key(json!(["invoice"]), "paid", &data), None, "{data}");
     }
-    assert_eq!(rule_key(&rule(json!(["invoice"])), "paid", None), None);
-    assert_eq!(rule_key(&rule(json!(["invoice"])), "paid", Some(b"\x81\xa7invoice\xa1\xff")), None, "no text");
+    assert_eq!(rule_key(&rule(json!(["invoice"])), "paid", None), Err(SkipCause::Missing("invoice".into())));
+    assert_eq!(rule_key(&rule(json!(["invoice"])), "paid", Some(b"\x81\xa7invoice\xa1\xff")), Err(SkipCause::NotText));
     assert!(key(json!(["invoice"]), "paid", &json!({"invoice": null})).is_some(), "null is a value");
 }
 
@@ -41,9 +42,36 @@ fn an_add_without_a_part_has_no_key() {
 fn all_data_is_compared_whatever_its_order_and_length() {
     let all = Json::Null;
     assert_eq!(key(all.clone(), "n", &json!({"b": 1, "a": [2]})).as_deref(), Some(r#"rule:["n",{"a":[2],"b":1}]"#));
-    assert_eq!(rule_key(&rule(all.clone()), "n", None), key(all.clone(), "n", &Json::Null));
+    assert_eq!(rule_key(&rule(all.clone()), "n", None).ok(), key(all.clone(), "n", &Json::Null));
     let long = key(all.clone(), "n", &json!({"text": "x".repeat(1_000)})).unwrap();
     assert_eq!(long.len(), "rule:[]".len() + 64);
     assert_ne!(Some(&long), key(all, "n", &json!({"text": "x".repeat(1_001)})).as_ref());
     assert!(is_key_of_rule(&long) && !is_key_of_rule("rule:42"));
+}
+
+#[test]
+fn paths_reach_nested_fields_and_list_elements() {
+    let data =
+        json!({"data": {"object": {"id": 1}}, "items": [{"id": 2}], "k8s.io": {"name": 3}, "user[id]": 4, "id": 5});
+    for (path, value) in [
+        ("data.object.id", 1),
+        ("items.0.id", 2),
+        ("items[0].id", 2),
+        ("$.items[0]['id']", 2),
+        ("k8s.io.name", 3),
+        ("user[id]", 4),
+        ("$.id", 5),
+    ] {
+        assert_eq!(key(json!([path]), "n", &data), Some(format!(r#"rule:["n",{value}]"#)), "{path}");
+    }
+    assert_eq!(key(json!(["$.id"]), "n", &json!({"$": {"id": 6}, "id": 5})).as_deref(), Some(r#"rule:["n",6]"#));
+    assert_eq!(key(json!(["items.1.id"]), "n", &data), None);
+}
+
+#[test]
+fn a_float_that_may_have_lost_digits_gives_no_key() {
+    let data = pack(&json!({"id": 9_007_199_254_740_992.0, "safe": 9_007_199_254_740_991.0}));
+    assert_eq!(rule_key(&rule(json!(["id"])), "n", Some(&data)), Err(SkipCause::Imprecise(Some("id".into()))));
+    assert_eq!(rule_key(&rule(Json::Null), "n", Some(&data)), Err(SkipCause::Imprecise(None)));
+    assert!(rule_key(&rule(json!(["safe"])), "n", Some(&data)).is_ok());
 }

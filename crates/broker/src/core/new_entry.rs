@@ -39,6 +39,9 @@ pub(crate) fn as_answered(record: &AddRecord) -> AddRecord {
         record.decision.code = DecisionCode::Created;
         record.decision.owner = None;
     }
+    if record.add.rule_skipped().is_some_and(|skipped| skipped.dry_run) {
+        record.add.set_rule_skipped(None);
+    }
     record
 }
 

@@ -6,8 +6,10 @@
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame};
 use onceover_engine::api::command::Command;
+use onceover_engine::model::add_notes::{RuleSkipped, SkipCause};
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_for};
 use onceover_engine::model::job_spec::Add;
+use onceover_wire::long_integer::exact_payload;
 use onceover_wire::rule_key;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -94,6 +96,13 @@ impl RuleBook {
 
 fn give_keys_of(rule: &DeduplicationRule, adds: &mut [Add]) {
     for add in adds.iter_mut().filter(|add| is_for(add)) {
-        add.dedup_key = rule_key(rule, &add.spec.name, add.data.as_deref()).map(Arc::from);
+        let data = add.data.as_deref().map(|data| exact_payload(add, data));
+        let key = rule_key(rule, &add.spec.name, data.as_deref());
+        // A replayed job has only its rounded payload, but brings the key that the rule made of the exact digits.
+        if matches!(key, Err(SkipCause::Imprecise(_))) && add.dedup_key.is_some() {
+            continue;
+        }
+        add.dedup_key = key.as_deref().ok().map(Arc::from);
+        add.set_rule_skipped(key.err().map(|cause| RuleSkipped { cause, dry_run: rule.mark }));
     }
 }

@@ -200,7 +200,9 @@ fn add_bytes(add: &Add) -> usize {
         let ids = rare.depends_on.len() + rare.children_ids.len();
         ids * 48 + rare.tags.iter().map(|tag| tag.len() + 24).sum::<usize>()
     });
-    spec.queue.len() + spec.name.len() + key + data + rare
+    let long =
+        add.notes.as_ref().map_or(0, |notes| notes.long_integers.iter().map(|long| long.digits.len() + 40).sum());
+    spec.queue.len() + spec.name.len() + key + data + rare + long
 }
 
 /// What entries are picked by. The log keeps the numbers of each mark's entries, so that a page of them needs no search.

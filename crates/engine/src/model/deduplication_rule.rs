@@ -10,6 +10,8 @@ use std::sync::Arc;
 pub const RULE_PARTS_MAX: usize = 16;
 /// Characters of a part, at most.
 pub const RULE_PART_CHARS_MAX: usize = 256;
+/// Maximum number of levels in a field path: `data.object.id` has three.
+pub const RULE_PATH_LEVELS_MAX: usize = 10;
 
 /// The rule of one queue. Its JSON form is the same wherever it is read and written; `ttl`, `extend` and `replace` mean what they
 /// mean beside a key.
@@ -59,7 +61,9 @@ impl DeduplicationRule {
             if parts.len() > RULE_PARTS_MAX {
                 return bad(format!("same must name at most {RULE_PARTS_MAX} parts"));
             }
-            parts.iter().enumerate().try_for_each(|(at, part)| check_part(at, part))?;
+            for (at, path) in parts.iter().enumerate() {
+                check_path(path).map_err(|cause| BadRule(format!("same[{at}] {cause}")))?;
+            }
             parts.sort_unstable();
             parts.dedup();
         }
@@ -96,7 +100,8 @@ pub fn is_for(add: &Add) -> bool {
 
 /// The add as its program sent it, without what a rule gave it.
 #[must_use]
-pub fn as_sent(add: Add) -> Add {
+pub fn as_sent(mut add: Add) -> Add {
+    add.set_rule_skipped(None);
     if !add.dedup_key.as_deref().is_some_and(is_key_of_rule) {
         return add;
     }
@@ -104,18 +109,31 @@ pub fn as_sent(add: Add) -> Add {
     Add { spec: Arc::new(spec), dedup_key: None, ..add }
 }
 
-fn check_part(at: usize, part: &str) -> Result<(), BadRule> {
-    let bad = |cause: String| Err(BadRule(format!("same[{at}] {cause}")));
-    if part.split('.').any(str::is_empty) {
-        return bad("must be the name of a part, such as `invoice` or `customer.id`".to_owned());
+/// Checks that a rule can name a field by this path.
+///
+/// # Errors
+/// The cause, worded to follow the name of the rule's field.
+pub fn check_path(path: &str) -> Result<(), String> {
+    if path.split('.').any(str::is_empty) {
+        return Err("must be the name of a part, such as `invoice` or `customer.id`".to_owned());
     }
-    if part.chars().count() > RULE_PART_CHARS_MAX {
-        return bad(format!("must have at most {RULE_PART_CHARS_MAX} characters"));
+    if path.chars().count() > RULE_PART_CHARS_MAX {
+        return Err(format!("must have at most {RULE_PART_CHARS_MAX} characters"));
     }
-    match part.matches('.').count() {
-        0 | 1 => Ok(()),
-        _ => bad("must go down two levels at most, as `customer.id` does".to_owned()),
+    if path.contains([',', ';']) {
+        return Err(format!(
+            "must be one field, not `{path}`. List each field separately: [\"a\", \"b\"], or --same a,b"
+        ));
     }
+    if path.split(['.', '[', ']']).any(|level| level == "*") {
+        return Err(format!(
+            "cannot contain a wildcard: `{path}`. Name the whole list, or one element as in `items.0.id`"
+        ));
+    }
+    if path.split(['.', '[']).count() > RULE_PATH_LEVELS_MAX {
+        return Err(format!("must have at most {RULE_PATH_LEVELS_MAX} levels"));
+    }
+    Ok(())
 }
 
 /// What the keys of rules begin and end with, so that they are told from those of programs.

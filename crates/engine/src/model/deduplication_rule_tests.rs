@@ -33,7 +33,15 @@ fn what_cannot_be_meant_is_refused_by_the_name_of_its_field() {
         (rule(&many), "same must name at most 16 parts"),
         (rule(&["invoice", ""]), "same[1] must be the name of a part, such as `invoice` or `customer.id`"),
         (rule(&["customer."]), "same[0] must be the name of a part, such as `invoice` or `customer.id`"),
-        (rule(&["customer.address.zip"]), "same[0] must go down two levels at most, as `customer.id` does"),
+        (rule(&["a.b.c.d.e.f.g.h.i.j.k"]), "same[0] must have at most 10 levels"),
+        (
+            rule(&["a;b"]),
+            r#"same[0] must be one field, not `a;b`. List each field separately: ["a", "b"], or --same a,b"#,
+        ),
+        (
+            rule(&["a[*].b"]),
+            "same[0] cannot contain a wildcard: `a[*].b`. Name the whole list, or one element as in `items.0.id`",
+        ),
         (rule(&[&"x".repeat(RULE_PART_CHARS_MAX + 1)]), "same[0] must have at most 256 characters"),
         (DeduplicationRule { ttl: Some(Millis(0)), ..good() }, "ttl must be at least 1"),
         (DeduplicationRule { ttl: Some(Millis(31_536_000_001)), ..good() }, "ttl must be at most 31536000000"),

@@ -2,6 +2,7 @@
 //!
 //! Times are milliseconds. Payloads are opaque MessagePack bytes: the engine never looks inside.
 
+use crate::model::add_notes::AddNotes;
 use crate::model::ids::JobId;
 use crate::model::schedule::Timing;
 use crate::time::calendar::Zones;
@@ -116,13 +117,16 @@ pub struct Add {
     /// The payload; absent in the request = absent in the record. Stored as hexadecimal text where the add is stored as JSON.
     #[serde(with = "payload_as_hex", default, skip_serializing_if = "Option::is_none")]
     pub data: Option<Payload>,
+    /// Rounded numbers and a skipped rule, for the add log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notes: Option<Arc<AddNotes>>,
 }
 
 impl Add {
     /// An add without payload, key and job id.
     #[must_use]
     pub fn new(spec: impl Into<Arc<JobSpec>>) -> Add {
-        Add { spec: spec.into(), custom_id: None, dedup_key: None, data: None }
+        Add { spec: spec.into(), custom_id: None, dedup_key: None, data: None, notes: None }
     }
 }
 

@@ -1,5 +1,6 @@
 //! What is stored: plain data, without rules.
 
+pub mod add_notes;
 pub(crate) mod clock_error;
 pub mod deduplication_rule;
 pub mod histogram;

@@ -47,7 +47,7 @@ fn add(words: &str) -> Add {
             _ => panic!("unknown word {word}"),
         }
     }
-    Add { spec: Arc::new(spec), custom_id, dedup_key, data }
+    Add { spec: Arc::new(spec), custom_id, dedup_key, data, notes: None }
 }
 
 fn run(engine: &mut Engine, command: Command) -> Effects {

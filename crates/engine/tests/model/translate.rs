@@ -179,7 +179,7 @@ impl Stage {
             rare,
         };
         let custom_id = spec.id.map(|id| self.job_id(id));
-        Add { spec: Arc::new(new), custom_id, dedup_key, data: Some(Payload::from(step.label.to_le_bytes())) }
+        Add { custom_id, dedup_key, data: Some(Payload::from(step.label.to_le_bytes())), ..Add::new(new) }
     }
 
     /// The claim's job and token, for both sides.

@@ -42,13 +42,13 @@ machine is asked.
   --queue QUEUE   Only this queue. With a prefix of its own: PREFIX:QUEUE.
   --stray         Only keys that nothing will ever end.
   --follow        Adds as they come, until it is stopped.
-  --state STATE   waiting, prioritized, delayed, active, waiting-children, failed or completed.
-  --find WORDS    Only jobs that have all these words in id, name, key, error or data.
+  --state STATE   waiting, prioritized, delayed, active, waiting-children, failed or completed. May be repeated.
+  --find WORDS    Only jobs that have all these words in id, name, key, error or data. May be repeated.
   --limit N       So many jobs at most [100].
   --owner ID      Release the key only if this job holds it.
   --drop-kept     Also remove the add that BullMQ keeps for the end of the owner.
   --data JSON     Send this data instead.
-  --same PARTS    Two adds are the same when these parts of their data are equal: invoice,customer.id
+  --same PARTS    Two adds are the same when these parts of their data are equal: invoice,data.object.id. May be repeated.
   --all           ... when all their data is.
   --within TIME   ... and no more than 30s, 10m, 1h or 1d lie between them. Without it: until the job ends.
   --extend        A repeat starts that time anew.
@@ -204,6 +204,9 @@ pub enum UsageError {
     /// A flag without its value.
     #[error("{0} needs a value.")]
     NoValue(&'static str),
+    /// A flag that takes one value was given several.
+    #[error("{0} cannot be used more than once.")]
+    Repeated(&'static str),
     /// A value that a flag without one does not take.
     #[error("{0} takes no value.")]
     NeedlessValue(&'static str),
@@ -297,15 +300,17 @@ fn what(command: &str, words: &mut Words) -> Result<Do, UsageError> {
 
 fn jobs(words: &Words, queue: Option<String>, json: bool) -> Result<JobsWanted, UsageError> {
     let bad_state = || UsageError::BadValue("--state", "the state of a job, such as failed");
-    let state = words.value("--state").map(|state| JobState::parse(&state).ok_or_else(bad_state)).transpose()?;
+    let mut states = Vec::new();
+    for state in words.values("--state") {
+        let state = JobState::parse(state).ok_or_else(bad_state)?;
+        if !states.contains(&state) {
+            states.push(state);
+        }
+    }
     let bad_limit = |_| UsageError::BadValue("--limit", "a number");
     let limit = words.value("--limit").map(|limit| limit.parse().map_err(bad_limit)).transpose()?;
-    let query = JobsQuery {
-        queue,
-        states: state.into_iter().collect(),
-        words: words.value("--find").unwrap_or_default(),
-        skip_data: false,
-    };
+    let find = words.values("--find").collect::<Vec<_>>().join(" ");
+    let query = JobsQuery { queue, states, words: find, skip_data: false };
     Ok(JobsWanted { query, limit: limit.unwrap_or(LIMIT_DEFAULT), json })
 }
 

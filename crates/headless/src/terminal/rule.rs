@@ -98,10 +98,12 @@ fn wish(words: &mut Words) -> Result<Wish, UsageError> {
     if !sets {
         return Ok(Wish::Show(queue));
     }
-    let same = match (words.value("--same"), words.has("--all")) {
-        (Some(_), true) => return Err(UsageError::Together("--same", "--all")),
-        (None, false) => return Err(UsageError::Missing("what two adds have in common with --same or --all")),
-        (parts, _) => parts.map(|parts| parts.split(',').map(|part| part.trim().to_owned()).collect::<Vec<_>>()),
+    let fields: Vec<&str> = words.values("--same").flat_map(|fields| fields.split(',')).map(str::trim).collect();
+    let same = match (fields.is_empty(), words.has("--all")) {
+        (false, true) => return Err(UsageError::Together("--same", "--all")),
+        (true, false) => return Err(UsageError::Missing("what two adds have in common with --same or --all")),
+        (false, false) => Some(fields),
+        (true, true) => None,
     };
     let bad_time = || UsageError::BadValue("--within", "a time such as 30s, 10m, 1h or 1d");
     let ttl = words.value("--within").map(|text| millis(&text).ok_or_else(bad_time)).transpose()?;
@@ -136,6 +138,7 @@ mod rule_tests {
         assert_eq!(wish("mails --stop"), Ok(Wish::Stop("mails".to_owned())));
         let parts = json!({"queue": "mails", "same": ["user", "mail.kind"], "ttl": 600_000, "extend": true, "replace": false, "mark": true});
         assert_eq!(wish("mails --same user,mail.kind --within 10m --extend --mark"), Ok(Wish::Set(parts)));
+        assert_eq!(wish("mails --same a --same=b,c"), wish("mails --same a,b,c"));
         let all = json!({"queue": "mails", "same": null, "ttl": null, "extend": false, "replace": true, "mark": false});
         assert_eq!(wish("--all --replace mails"), Ok(Wish::Set(all)));
         for (words, text) in [
@@ -143,6 +146,8 @@ mod rule_tests {
             ("mails --all --within soon", "--within must be a time such as 30s, 10m, 1h or 1d."),
             ("mails --all --same a", "--same and --all exclude each other."),
             ("mails --all --stop", "--stop and another option exclude each other."),
+            ("mails --all --within 1s --within 2s", "--within cannot be used more than once."),
+            ("mails --same --mark", "--same needs a value."),
             ("--all", "name the QUEUE."),
             ("mails --sames a", "it knows no --sames."),
         ] {

@@ -21,6 +21,8 @@ const PLAIN: [&str; 13] = [
     "--help",
     "-h",
 ];
+/// Flags whose values add up when they are repeated.
+const REPEATABLE: [&str; 3] = ["--same", "--state", "--find"];
 /// Flags that every command knows.
 const COMMON: [&str; 5] = ["--host", "--port", "--json", "--help", "-h"];
 
@@ -50,8 +52,9 @@ impl Words {
             }
             let (name, inline) = arg.split_once('=').map_or((arg.as_str(), None), |(name, value)| (name, Some(value)));
             if let Some(flag) = VALUED.into_iter().filter(known).find(|flag| *flag == name) {
-                let value = inline.map(str::to_owned).or_else(|| args.next().cloned());
-                words.values.push((flag, value.ok_or(UsageError::NoValue(flag))?));
+                // In `--same --mark`, the value was forgotten.
+                let value = inline.or_else(|| args.next().map(String::as_str).filter(|next| !known(next)));
+                words.set(flag, value.ok_or(UsageError::NoValue(flag))?)?;
                 continue;
             }
             match (PLAIN.into_iter().filter(known).find(|flag| *flag == name), inline) {
@@ -63,14 +66,27 @@ impl Words {
         Ok(words)
     }
 
+    fn set(&mut self, flag: &'static str, value: &str) -> Result<(), UsageError> {
+        if !REPEATABLE.contains(&flag) && self.values(flag).any(|earlier| earlier != value) {
+            return Err(UsageError::Repeated(flag));
+        }
+        self.values.push((flag, value.to_owned()));
+        Ok(())
+    }
+
     /// Whether a flag was given.
     pub fn has(&self, flag: &str) -> bool {
         self.plain.contains(&flag)
     }
 
-    /// The last value of a flag.
+    /// Returns the value of a flag that cannot be repeated.
     pub fn value(&self, flag: &str) -> Option<String> {
-        self.values.iter().rev().find(|(name, _)| *name == flag).map(|(_, value)| value.clone())
+        self.values(flag).next().map(str::to_owned)
+    }
+
+    /// Returns all values of a flag, in order.
+    pub fn values(&self, flag: &str) -> impl Iterator<Item = &str> {
+        self.values.iter().filter(move |(name, _)| *name == flag).map(|(_, value)| value.as_str())
     }
 
     /// The last loose word, which is not the address then.

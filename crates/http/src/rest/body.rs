@@ -31,14 +31,31 @@ enum NoBody {
     EndedEarly,
 }
 
-/// The address and body of a request. The permit is the body's share of `ALL_BYTES_MAX`; a small one needs none.
-pub async fn read(rest: &Rest, request: Request) -> Result<(Uri, Body, Option<SemaphorePermit<'_>>), Box<Response>> {
+/// Turns the bytes of a body into JSON, or says what is wrong with them.
+pub type Parse = fn(&[u8]) -> Result<Body, String>;
+
+/// The address and body of a request, and the body's share of `ALL_BYTES_MAX`; a small one needs none.
+type Read<'r> = Result<(Uri, Body, Option<SemaphorePermit<'r>>), Box<Response>>;
+
+/// Reads a body that holds the fields of a command.
+pub async fn read(rest: &Rest, request: Request) -> Read<'_> {
+    read_json(rest, request, Body::parse).await
+}
+
+/// Reads a body with the content type `application/json`.
+pub async fn read_json(rest: &Rest, request: Request, parse: Parse) -> Read<'_> {
+    // Other pages can send forms and plain text without asking first, but not JSON.
+    if !is_json(request.headers()) {
+        let text = "The body must have the content type application/json";
+        return Err(Box::new(answer(StatusCode::UNSUPPORTED_MEDIA_TYPE, &Answer::error(text))));
+    }
+    read_unchecked(rest, request, parse).await
+}
+
+/// Reads a body whose content type the caller has checked.
+pub async fn read_unchecked(rest: &Rest, request: Request, parse: Parse) -> Read<'_> {
     let (parts, body) = request.into_parts();
     let refuse = |status, text: &str| Err(Box::new(answer(status, &Answer::error(text))));
-    // Other pages can send forms and plain text without asking first, but not JSON.
-    if !is_json(&parts.headers) {
-        return refuse(StatusCode::UNSUPPORTED_MEDIA_TYPE, "The body must have the content type application/json");
-    }
     let said = parts.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
     let mut pieces = body.into_data_stream();
     let collected = timeout(TIMEOUT, collect(rest, said, &mut pieces)).await;
@@ -59,10 +76,10 @@ pub async fn read(rest: &Rest, request: Request) -> Result<(Uri, Body, Option<Se
         Err(_elapsed) => return refuse(StatusCode::REQUEST_TIMEOUT, "The body did not come in time"),
     };
     let parsed = if text.len() <= SMALL_BYTES {
-        Body::parse(&text)
+        parse(&text)
     } else {
         // On another thread, since this one serves other requests, too.
-        tokio::task::spawn_blocking(move || Body::parse(&text)).await.unwrap_or_else(|error| Err(error.to_string()))
+        tokio::task::spawn_blocking(move || parse(&text)).await.unwrap_or_else(|error| Err(error.to_string()))
     };
     match parsed {
         Ok(body) => Ok((parts.uri, body, room)),

@@ -11,6 +11,7 @@ pub mod body;
 mod commands;
 pub mod cors;
 pub mod events;
+mod ingest;
 mod openapi;
 pub mod routes;
 mod views;
@@ -20,9 +21,9 @@ use crate::guard::{Guard, Right, bearer};
 use crate::interface::Rules;
 use crate::listener::Connection;
 use crate::outside::Outside;
-use crate::rest::body::read;
+use crate::rest::body::read_json;
 use crate::rest::events::Hub;
-use crate::rest::routes::{ROUTES, Route};
+use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::VIEWS;
 use axum::Router;
 use axum::body::Body as HttpBody;
@@ -36,7 +37,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, get, on};
 use onceover_broker::BrokerHandle;
-use onceover_inspect::compose::http_frame::Answer;
+use onceover_inspect::compose::http_frame::{Answer, Body};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
@@ -138,7 +139,10 @@ async fn guarded(State(rest): State<Arc<Rest>>, mut request: Request, next: Next
     let is_probe = matches!(path, "/health" | "/healthz" | "/live" | "/ready");
     // Commands say themselves whether they change something.
     let looks = matches!(*request.method(), Method::GET | Method::HEAD) || path.starts_with("/commands/");
-    let right = rest.right_in(headers).or(is_probe.then_some(Right::Look));
+    let by_url = || {
+        ingest::has_url_token(&rest, &request).then_some(if rest.rules.read_only { Right::Look } else { Right::Change })
+    };
+    let right = rest.right_in(headers).or_else(by_url).or(is_probe.then_some(Right::Look));
     let mut response = if !rest.guard.is_our_host_in(headers) || !allowed || headers.get_all(ORIGIN).iter().count() > 1
     {
         answer(StatusCode::FORBIDDEN, &Answer::error("This origin or host is not allowed"))
@@ -182,17 +186,19 @@ async fn run(
     params: RawPathParams,
     request: Request,
 ) -> Response {
-    let (uri, body, _room) = match read(&rest, request).await {
+    // An add that is no object gets an error of its own.
+    let parse = if route.with == With::Add { Body::parse_any } else { Body::parse };
+    let (uri, body, _room) = match read_json(&rest, request, parse).await {
         Ok(read) => read,
         Err(refused) => return *refused,
     };
+    if let Err(text) = routes::check(route, &body) {
+        return answer(StatusCode::BAD_REQUEST, &Answer::error(&text));
+    }
     let params: Vec<(&str, &str)> = params.iter().collect();
     let call = routes::call(route, &params, &uri, &body);
     match call.run(&rest.broker).await {
-        Ok(done) if done.ok => match routes::ignored(route, &body) {
-            none if none.is_empty() => answer(StatusCode::OK, &done),
-            ignored => answer(StatusCode::OK, &done.with("ignored", &ignored.into_iter().collect())),
-        },
+        Ok(done) if done.ok => answer(StatusCode::OK, &done),
         Ok(done) => answer(StatusCode::from_u16(route.refused).unwrap_or(StatusCode::BAD_REQUEST), &done),
         Err(down) => unavailable(&down.to_string()),
     }

@@ -1,6 +1,7 @@
 //! The interface as an OpenAPI document. It is generated from the tables of routes and from `docs/commands.md`, which
 //! is generated from the decoder, so it cannot differ from what the broker accepts.
 
+use crate::rest::ingest;
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::{VIEWS, View};
 use axum::http::header::CONTENT_TYPE;
@@ -83,12 +84,23 @@ fn of_command(route: &Route) -> Value {
 fn of_view(view: &View) -> Value {
     let words = view.path.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.fold(view.method.to_lowercase(), |name, word| format!("{name}_{word}"));
-    json!({
+    let mut operation = json!({
         "operationId": name,
         "summary": view.about,
         "parameters": parameters(&in_path(view.path), view.query),
         "responses": { "default": { "description": view.about } },
-    })
+    });
+    if view.path == ingest::PATH {
+        let example = json!({ "id": "evt_1", "type": "invoice.paid", "data": { "object": { "id": "in_1" } } });
+        let content = json!({ "application/json": { "schema": {}, "example": example } });
+        operation["requestBody"] =
+            json!({ "description": "The payload: any JSON value", "required": true, "content": content });
+        operation["responses"] = json!({
+            "200": { "description": "Done", "content": as_json(&schema("Done")) },
+            "400": { "description": "Refused", "content": as_json(&schema("Refused")) },
+        });
+    }
+    operation
 }
 
 fn body(route: &Route, in_path: &[&str]) -> Value {

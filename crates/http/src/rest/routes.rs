@@ -3,11 +3,10 @@
 //! Names in a path are fields of the command. Unlike bunqueue's, all of them are percent-decoded, and a body is not cut
 //! down to some of a command's fields: `dedup` works for every add.
 
-use With::{Add, Batch, Clean, Concurrency, Config, ListQuery, Nothing, NumbersQuery, Schedule};
+use With::{Add, Batch, Clean, Concurrency, Config, ListQuery, Nothing, NumbersQuery, Rule, Schedule};
 use axum::http::Uri;
 use onceover_inspect::compose::http_frame::{Body, Call};
 use serde_json::{Value, json};
-use std::collections::BTreeSet;
 
 /// One of them.
 pub struct Route {
@@ -36,6 +35,8 @@ pub enum With {
     Batch,
     /// A schedule, likewise.
     Schedule,
+    /// A deduplication rule: the body's members are fields, and there must be a body.
+    Rule,
     /// A clean: an age that is no number is 0.
     Clean,
     /// `concurrency` or `limit`.
@@ -78,7 +79,7 @@ pub const ROUTES: &[Route] = &[
     route("DELETE", "/queues/{queue}/concurrency", "ClearConcurrency", 200, Nothing),
     route("GET", "/deduplication-rules", "ListDeduplicationRules", 200, Nothing),
     route("GET", "/queues/{queue}/deduplication-rule", "GetDeduplicationRule", 200, Nothing),
-    route("PUT", "/queues/{queue}/deduplication-rule", "SetDeduplicationRule", 400, With::Body),
+    route("PUT", "/queues/{queue}/deduplication-rule", "SetDeduplicationRule", 400, Rule),
     route("DELETE", "/queues/{queue}/deduplication-rule", "RemoveDeduplicationRule", 200, Nothing),
     route("GET", "/queues/{queue}/stall-config", "GetStallConfig", 200, Nothing),
     route("PUT", "/queues/{queue}/stall-config", "SetStallConfig", 200, Config),
@@ -129,10 +130,10 @@ pub fn call(route: &Route, params: &[(&str, &str)], uri: &Uri, body: &Body) -> C
     let call = Call::new(route.cmd);
     let call = match route.with {
         Nothing => call,
-        With::Body => call.take_all(body),
+        With::Body | Rule => call.take_all(body),
         Add => {
             let call = call.text("name", "default").take_all(body);
-            if body.has("maxAttempts") { call } else { call.take_as(body, "attempts", "maxAttempts") }
+            if body.has("maxAttempts") { call } else { call.rename("attempts", "maxAttempts") }
         }
         Batch => call.take_adds(body, "attempts", "maxAttempts"),
         Schedule => call.text("jobName", "default").take_all(body),
@@ -149,16 +150,23 @@ pub fn call(route: &Route, params: &[(&str, &str)], uri: &Uri, body: &Body) -> C
     params.iter().fold(call, |call, (name, value)| call.text(name, value))
 }
 
-/// Members of an add that mean nothing, such as a misspelt option. They are no reason to refuse it: programs may send more
-/// than there is a use for.
-pub fn ignored(route: &Route, body: &Body) -> BTreeSet<String> {
-    let mut ignored = match route.with {
-        Add => body.ignored_by_add(),
-        Batch => body.ignored_by_batch(),
-        _ => BTreeSet::new(),
-    };
-    ignored.remove("attempts");
-    ignored
+/// Refuses bodies that the command would accept, but that cannot be what their sender meant.
+///
+/// # Errors
+/// The text for the response.
+pub fn check(route: &Route, body: &Body) -> Result<(), String> {
+    const ADVICE: &str = "Put the payload in `data`, or POST it as it is to /queues/:queue/ingest.";
+    match route.with {
+        Add if body.is_empty() => Err(format!("The body is empty. {ADVICE}")),
+        Add if body.is_bare_payload() => Err(format!("The body is not an add: it has no `data`. {ADVICE}")),
+        Batch => body
+            .bare_payload_in_batch()
+            .map_or(Ok(()), |at| Err(format!("jobs[{at}] is not an add: it has no `data`. {ADVICE}"))),
+        Rule if body.is_empty() => {
+            Err(r#"The body is empty. Send a rule such as {"same": ["id"]}, or {} to compare all data."#.to_owned())
+        }
+        _ => Ok(()),
+    }
 }
 
 /// `state`, `status` or `states`, each as often as one likes, with commas too.

@@ -4,7 +4,7 @@
 use crate::listener::Connection;
 use crate::rest::body::read;
 use crate::rest::routes::{number, query};
-use crate::rest::{Rest, answer, commands, events, openapi, param, unavailable, websocket};
+use crate::rest::{Rest, answer, commands, events, ingest, openapi, param, unavailable, websocket};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::{ACCEPT, ALLOW, CONTENT_TYPE};
@@ -77,6 +77,7 @@ pub const VIEWS: &[View] = &[
     look("/queues/{queue}/workers", &[], "workers of a queue", || get(queue_workers)),
     look("/queues/{queue}/dlq", PAGE, "a page of dead letters, and how many there are", || get(dead_letters)),
     look("/queues/{queue}/dlq/stats", &[], "counts of dead letters by reason", || get(dead_letter_stats)),
+    View { query: ingest::QUERY, ..act(ingest::PATH, "an add whose whole body is the payload, for webhooks of other services", || post(ingest::add)) },
     act("/queues/{queue}/jobs/pull", "`PULL`; `timeout` up to 60,000 ms", || post(pull)),
     act("/queues/{queue}/jobs/pull-batch", "`PULLB`; `timeout` up to 60,000 ms", || post(pull_batch)),
     act("/commands/{cmd}", "any command but `PULL` and `PULLB`, with its fields as members of the body", || post(commands::run)),

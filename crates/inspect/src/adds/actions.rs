@@ -6,6 +6,7 @@ use crate::compose;
 use crate::query::core_access::{Outcome, done, down, read_core, refused, reply_of};
 use crate::query::data::{can_replay, whole_data};
 use crate::text::explain::sentence;
+use crate::text::notes;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{Answered, BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
@@ -55,7 +56,8 @@ async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcom
     let reply = reply_of(broker, reply)?;
     let explained = move |core: &CoreView<'_>| {
         let record = core.activity.get(seq?)?.decided()?;
-        Some((sentence(record), record.decision.job.as_ref().map(ToString::to_string)))
+        let rounded = record.add.rounded().map(|rounded| format!(" {}", notes::rounded(rounded)));
+        Some((sentence(record) + &rounded.unwrap_or_default(), record.decision.job.as_ref().map(ToString::to_string)))
     };
     let (why, job_id) = read_core(broker, explained).await?.unzip();
     let result = match reply {

@@ -103,7 +103,7 @@ fn add_of(dice: &mut Dice, data: &[u8]) -> Add {
         durable: dice.flip(),
         rare: rare.map(Box::new),
     };
-    Add { spec: Arc::new(spec), custom_id, dedup_key, data: Some(Arc::from(data)) }
+    Add { spec: Arc::new(spec), custom_id, dedup_key, data: Some(Arc::from(data)), notes: None }
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! A command that comes over HTTP: its fields are put into the frame that a client would send and decoded by the same
 //! rules, so no rule about a command is written twice. The answer is the client's as JSON, without a request number.
 
+use crate::compose::remarks::{self, as_map};
 use crate::text::explain;
 use bytes::BytesMut;
 use onceover_broker::observe::monitor;
@@ -15,9 +16,12 @@ use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Array, Map, Raw, Value};
 use onceover_wire::request::Request;
 use serde_json::Value as Json;
-use std::collections::BTreeSet;
 
-/// A body: a JSON object. The empty text is one without members.
+/// The field that wraps a WebSocket command's `reqId` together with the remarks for its response. The broker echoes `reqId`, so
+/// they reach the right response whatever the order of responses.
+const REMARKS: &str = "\0remarks";
+
+/// A body: one JSON value, or nothing. Only an object has members.
 #[derive(Clone, Debug, Default)]
 pub struct Body(Vec<u8>);
 
@@ -30,9 +34,24 @@ pub struct Answer {
 }
 
 impl Body {
+    /// Parses the fields of a command.
+    ///
     /// # Errors
-    /// The text is not a JSON object.
+    /// The text is neither empty nor a JSON object.
     pub fn parse(text: &[u8]) -> Result<Body, String> {
+        let body = Body::parse_any(text)?;
+        if body.is_empty() || body.members().is_some() {
+            Ok(body)
+        } else {
+            Err("The body must be a JSON object".to_owned())
+        }
+    }
+
+    /// Parses a body that is a payload.
+    ///
+    /// # Errors
+    /// The text is neither empty nor one JSON value.
+    pub fn parse_any(text: &[u8]) -> Result<Body, String> {
         // Some editors put a byte order mark in front of what they save.
         let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         if text.iter().all(u8::is_ascii_whitespace) {
@@ -41,18 +60,17 @@ impl Body {
         if matches!(text, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..]) {
             return Err("The body is UTF-16; JSON is sent as UTF-8".to_owned());
         }
-        let value = from_json(text).map_err(|cause| format!("Invalid JSON body: {cause}"))?;
-        match Raw::parse(&value).map(Raw::value) {
-            Ok(Value::Map(_)) => Ok(Body(value.to_vec())),
-            Ok(_) | Err(_) => Err("The body must be a JSON object".to_owned()),
-        }
+        from_json(text).map(|value| Body(value.into())).map_err(|cause| format!("Invalid JSON body: {cause}"))
     }
 
     fn members(&self) -> Option<Map<'_>> {
-        match Raw::parse(&self.0).ok()?.value() {
-            Value::Map(map) => Some(map),
-            _ => None,
-        }
+        as_map(Raw::parse(&self.0).ok()?)
+    }
+
+    /// Returns whether nothing but white space was sent. `{}` is not empty.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// Whether there is such a member.
@@ -61,17 +79,16 @@ impl Body {
         self.members().is_some_and(|map| map.get(name).is_some())
     }
 
-    /// Members that mean nothing to an add, such as a misspelt option.
+    /// Returns whether the body of an add is a payload that was not wrapped in `data`.
     #[must_use]
-    pub fn ignored_by_add(&self) -> BTreeSet<String> {
-        ignored(self.members().into_iter(), "")
+    pub fn is_bare_payload(&self) -> bool {
+        self.members().map_or(!self.is_empty(), remarks::is_bare_payload)
     }
 
-    /// The same for the adds of a batch.
+    /// Returns the position of the first such add in a batch.
     #[must_use]
-    pub fn ignored_by_batch(&self) -> BTreeSet<String> {
-        let adds = self.jobs().into_iter().flat_map(Array::iter);
-        ignored(adds.filter_map(|add| if let Value::Map(map) = add.value() { Some(map) } else { None }), "customId")
+    pub fn bare_payload_in_batch(&self) -> Option<usize> {
+        remarks::jobs(self.members()?).find(|(_, add)| remarks::is_bare_payload(*add)).map(|(at, _)| at)
     }
 
     fn jobs(&self) -> Option<Array<'_>> {
@@ -143,6 +160,13 @@ impl Call {
         self
     }
 
+    /// Renames a field.
+    #[must_use]
+    pub fn rename(mut self, name: &str, field: &str) -> Call {
+        self.fields.iter_mut().filter(|(known, _)| known == name).for_each(|(known, _)| field.clone_into(known));
+        self
+    }
+
     /// Takes all members of a batch. In its adds `name` becomes `field`, except in those that have a `field` already.
     #[must_use]
     pub fn take_adds(mut self, body: &Body, name: &str, field: &str) -> Call {
@@ -164,7 +188,7 @@ impl Call {
     /// Takes the whole body as one field.
     #[must_use]
     pub fn nest(mut self, body: &Body, field: &str) -> Call {
-        if body.members().is_some() {
+        if !body.is_empty() {
             self.fields.push((field.to_owned(), body.0.clone()));
         }
         self
@@ -197,13 +221,20 @@ impl Call {
         }
     }
 
-    /// Carries it out. The answer to an add holds what was decided about it.
+    /// Runs the command. The response holds the decision about an add, and names unknown fields and rounded numbers.
     ///
     /// # Errors
     /// The broker has ended, or the file cannot be written.
     pub async fn run(&self, broker: &BrokerHandle) -> Result<Answer, BrokerDown> {
+        let frame = self.frame();
+        let answer = Call::run_frame(&frame, broker).await?;
+        let remarks = if answer.ok { remarks::of(&frame) } else { serde_json::Map::new() };
+        Ok(remarks.iter().fold(answer, |answer, (name, value)| answer.with(name, value)))
+    }
+
+    async fn run_frame(frame: &[u8], broker: &BrokerHandle) -> Result<Answer, BrokerDown> {
         let mut out = BytesMut::new();
-        match decode(&self.frame()).result {
+        match decode(frame).result {
             Ok(Request::Engine(command)) => {
                 let is_batch = matches!(command, Command::PushBulk { .. });
                 let (reply, mut decided) = broker.act_for_client(command, decision).await;
@@ -228,14 +259,6 @@ impl Call {
         }
         Ok(told(&out))
     }
-}
-
-/// Names of members that are no options of an add. `known` is one more that is accepted.
-fn ignored<'a>(adds: impl Iterator<Item = Map<'a>>, known: &str) -> BTreeSet<String> {
-    let names = adds.flat_map(Map::iter).map(|(name, _)| name);
-    let strange =
-        names.filter(|name| std::str::from_utf8(name).is_ok_and(|name| name != known && !decode::is_push_field(name)));
-    strange.map(|name| String::from_utf8_lossy(&name).into_owned()).collect()
 }
 
 fn write_renamed(out: &mut BytesMut, add: Map<'_>, name: &str, field: &str) {
@@ -270,16 +293,58 @@ fn decision(record: &AddRecord) -> Json {
 /// The text is not JSON.
 pub fn frame_of(text: &[u8]) -> Result<BytesMut, String> {
     let value = from_json(text).map_err(|_| "Invalid JSON".to_owned())?;
+    let value = with_remarks(&value).unwrap_or(value);
     let mut out = BytesMut::with_capacity(FRAME_HEADER_BYTES + value.len());
     write_frame(&mut out, |out| out.extend_from_slice(&value)).ok_or_else(|| "The command is too large".to_owned())?;
     Ok(out)
+}
+
+/// Puts the remarks about a command, if there are any, into its `reqId`.
+fn with_remarks(command: &[u8]) -> Option<BytesMut> {
+    let remarks = Some(remarks::of(command)).filter(|remarks| !remarks.is_empty())?;
+    let fields = as_map(Raw::parse(command).ok()?)?;
+    let mut out = BytesMut::with_capacity(command.len());
+    write::map(&mut out, fields.len() + 1);
+    for (name, value) in fields.spans() {
+        write::raw(&mut out, name.bytes());
+        write::raw(&mut out, value.bytes());
+    }
+    // Of fields that are sent twice, the last one counts.
+    write::str(&mut out, "reqId");
+    let mut wrapper = MapWriter::begin(&mut out);
+    write_json(wrapper.key(REMARKS), &Json::Object(remarks));
+    if let Some(req_id) = fields.get("reqId") {
+        wrapper.raw("reqId", req_id.bytes());
+    }
+    drop(wrapper);
+    Some(out)
+}
+
+/// Reverses [`with_remarks`] in a response: restores its `reqId`, and adds the remarks unless the command failed.
+fn unwrap_remarks(response: &[u8]) -> Option<BytesMut> {
+    let fields = as_map(Raw::parse(response).ok()?)?;
+    let wrapper = as_map(fields.get("reqId")?)?;
+    let remarks = as_map(wrapper.get(REMARKS)?)?;
+    let is_ok = fields.get("ok").is_some_and(|ok| ok.value() == Value::Bool(true));
+    let mut out = BytesMut::with_capacity(response.len());
+    let mut map = MapWriter::begin(&mut out);
+    for (name, value) in fields.iter().filter(|(name, _)| **name != *b"reqId").chain(remarks.iter().filter(|_| is_ok)) {
+        map.raw(&String::from_utf8_lossy(&name), value.bytes());
+    }
+    if let Some(req_id) = wrapper.get("reqId") {
+        map.raw("reqId", req_id.bytes());
+    }
+    drop(map);
+    Some(out)
 }
 
 /// Takes the first frame out of the broker's answers to a WebSocket, as JSON; none while it is not complete.
 pub fn next_text(answers: &mut BytesMut) -> Option<String> {
     let header = *answers.first_chunk::<FRAME_HEADER_BYTES>()?;
     let end = FRAME_HEADER_BYTES + u32::from_be_bytes(header) as usize;
-    (answers.len() >= end).then(|| to_json(&answers.split_to(end)[FRAME_HEADER_BYTES..]))
+    let frame = (answers.len() >= end).then(|| answers.split_to(end))?;
+    let response = &frame[FRAME_HEADER_BYTES..];
+    Some(to_json(unwrap_remarks(response).as_deref().unwrap_or(response)))
 }
 
 impl Answer {

@@ -15,7 +15,9 @@ async fn a_body_is_spliced_in_and_the_answer_is_the_clients() {
         Body::parse(br#"{"name": "n", "data": {"z": 1, "a": [9007199254740993]}, "cmd": "Obliterate", "jobId": "j"}"#);
     let added = Call::new("PUSH").take_all(&body.unwrap()).text("queue", "q").run(&broker.handle()).await.unwrap();
     let why = "Created. No unfinished job had the ID `j`.";
-    assert_eq!(added.tree(), json!({ "ok": true, "id": "j", "decision": { "code": "created", "why": why } }));
+    let added = added.tree();
+    assert_eq!((&added["id"], &added["decision"]), (&json!("j"), &json!({ "code": "created", "why": why })));
+    assert_eq!(added["rounded"], json!(["data.a[0]"]));
     let job = Call::new("GetJob").text("id", "j").run(&broker.handle()).await.unwrap().json;
     // Rounded as JavaScript does: its workers would get a BigInt otherwise.
     assert!(job.contains(r#""data":{"z":1,"a":[9007199254740992]}"#), "{job}");
@@ -67,9 +69,9 @@ async fn the_adds_of_a_batch_are_read_as_single_ones_are() {
     let broker = broker();
     let body = br#"{"jobs": [{"jobId": "a", "attempts": 7}, {"customId": "b", "attempts": 7, "maxAttempts": 2, "prioriti": 1}]}"#;
     let body = Body::parse(body).unwrap();
-    assert_eq!(Vec::from_iter(body.ignored_by_batch()), ["attempts", "prioriti"]);
     let call = Call::new("PUSHB").take_adds(&body, "attempts", "maxAttempts").text("queue", "q");
-    assert_eq!(call.run(&broker.handle()).await.unwrap().tree()["ids"], json!(["a", "b"]));
+    let answer = call.run(&broker.handle()).await.unwrap().tree();
+    assert_eq!((&answer["ids"], &answer["ignored"]), (&json!(["a", "b"]), &json!(["attempts", "prioriti"])));
     for (id, attempts) in [("a", 7), ("b", 2)] {
         let job = Call::new("GetJob").text("id", id).run(&broker.handle()).await.unwrap().tree();
         assert_eq!(job["job"]["maxAttempts"], attempts);

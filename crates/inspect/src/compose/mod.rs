@@ -4,6 +4,7 @@
 pub(crate) mod draft;
 mod dry_run;
 pub mod http_frame;
+mod remarks;
 pub(crate) mod runs;
 pub(crate) mod send;
 
@@ -18,6 +19,7 @@ use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_spec::{Add, Payload};
 use onceover_wire::decode;
+use onceover_wire::long_integer::{exact_payload, for_each_rounded};
 use onceover_wire::msgpack::{Raw, Value};
 use onceover_wire::request::{DecodeErrorKind, Request};
 
@@ -85,7 +87,7 @@ pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<T
 /// A command from its JSON text.
 pub fn read(text: &str, origin: Option<u64>) -> AddRead {
     let blank = AddRead { revision: 0, add: None, error: None, ignored: Vec::new() };
-    let command = match payload::parse(text, None) {
+    let command = match payload::parse_exact(text, None) {
         Ok(command) => command,
         Err(error) => return AddRead { error: Some(error.to_string().replace("The data is", "This is")), ..blank },
     };
@@ -93,7 +95,9 @@ pub fn read(text: &str, origin: Option<u64>) -> AddRead {
         return AddRead { error: Some("The command must be an object.".to_owned()), ..blank };
     };
     let names = members.iter().map(|(name, _)| String::from_utf8_lossy(&name).into_owned());
-    let ignored = names.filter(|name| !OPTIONS.contains(&name.as_str())).collect();
+    let mut ignored: Vec<String> =
+        names.filter(|name| name != "deduplication" && !OPTIONS.contains(&name.as_str())).collect();
+    ignored.extend(remarks::ignored_in_dedup(members));
     let added = match decode(&command).result {
         Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
         Ok(_) => Err("cmd must be \"PUSH\"".to_owned()),
@@ -102,7 +106,8 @@ pub fn read(text: &str, origin: Option<u64>) -> AddRead {
     };
     match added {
         Ok(add) => {
-            let data_text = Some(add.data.as_deref().and_then(payload::edit).unwrap_or_default());
+            let data_text = add.data.as_deref().and_then(|data| payload::edit(&exact_payload(&add, data)));
+            let data_text = Some(data_text.unwrap_or_default());
             AddRead { add: Some(NewAdd { origin, data_text, ..draft::options(&add) }), ignored, ..blank }
         }
         Err(error) => AddRead { error: Some(error), ignored, ..blank },
@@ -146,31 +151,45 @@ pub async fn data(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Option<P
     };
     // A payload that is written in full needs no other, whatever became of the one it was made from.
     Ok(match &new.data_text {
-        Some(text) => typed(text, origin.ok().flatten().as_deref()),
+        Some(text) => parse_exact(text, origin.ok().flatten().as_deref()),
         None => origin,
     })
 }
 
-/// The payload of the add that the draft was made from, or why it is not there.
+/// Returns the payload of the add that the draft was made from, with the digits that were sent, or why it is not there.
 fn origin(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, String> {
     let Some(entry) = core.activity.get(seq) else { return Err(format!("Add #{seq} is not in the log any more.")) };
     let data = whole_data(core, entry);
     let can = can_replay(entry, data.is_some());
-    can.reason.map_or(Ok(data), Err)
+    let exact = entry.decided().zip(data).map(|(record, data)| Payload::from(exact_payload(&record.add, &data)));
+    can.reason.map_or(Ok(exact), Err)
 }
 
-/// A payload from its text, none for an empty text. What was not changed of `base` stays as it is there.
+/// Parses the edited payload of a job; an empty text is none. What was not changed of `base` stays as it is there.
 ///
 /// # Errors
-/// Not JSON, or too large, as a client would be told.
+/// Not JSON, or too large, as a client would be told. Or an integer would have to be rounded.
 pub fn typed(text: &str, base: Option<&[u8]>) -> Result<Option<Payload>, String> {
+    let Some(exact) = parse_exact(text, base)? else { return Ok(None) };
+    let mut rounded = None;
+    for_each_rounded(&exact, &mut |_, sent, _| {
+        rounded.get_or_insert_with(|| format!("The number {sent} would be rounded. Write it as a string."));
+    });
+    if let Some(error) = rounded {
+        return Err(error);
+    }
+    payload::parse(text, base).map(|bytes| Some(Payload::from(bytes))).map_err(|error| error.to_string())
+}
+
+/// Parses a payload for the decoder, which rounds its long integers; an empty text is none.
+fn parse_exact(text: &str, base: Option<&[u8]>) -> Result<Option<Payload>, String> {
     if text.len() > DATA_TEXT_BYTES_MAX {
         return Err("Job data too large (max 10MB)".to_owned());
     }
     if text.trim().is_empty() {
         return Ok(None);
     }
-    payload::parse(text, base).map(|bytes| Some(Payload::from(bytes))).map_err(|error| error.to_string())
+    payload::parse_exact(text, base).map(|bytes| Some(Payload::from(bytes))).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

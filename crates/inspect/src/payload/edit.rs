@@ -7,6 +7,7 @@
 
 use super::base64;
 use super::show::quote;
+use onceover_wire::long_integer;
 use onceover_wire::msgpack::{EXT_UNDEFINED, Raw, Value};
 use std::fmt::Write as _;
 
@@ -35,7 +36,10 @@ fn value(out: &mut String, raw: Raw<'_>, depth: usize) {
         Value::Str(bytes) => text(out, bytes),
         Value::Bin(bytes) => put(out, format_args!("{{\"$bytes\": \"{}\"}}", base64::encode(bytes))),
         Value::Absent => extension(out, EXT_UNDEFINED, undefined(raw.bytes())),
-        Value::Ext(kind, bytes) => extension(out, kind, bytes),
+        Value::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
+            Some(digits) => out.push_str(digits),
+            None => extension(out, kind, bytes),
+        },
         Value::Array(items) => list(out, depth, ('[', ']'), items.iter(), |out, item| value(out, item, depth + 1)),
         Value::Map(map) if map.spans().all(|(key, _)| is_plain(key)) && !looks_tagged(raw) => {
             list(out, depth, ('{', '}'), map.spans(), |out, (key, member)| {

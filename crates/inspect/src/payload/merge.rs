@@ -5,6 +5,7 @@
 //! beginning and its end are compared.
 
 use super::parse::Node;
+use onceover_wire::long_integer;
 use onceover_wire::msgpack::{EXT_UNDEFINED, Raw, Value};
 use std::collections::HashMap;
 
@@ -50,6 +51,8 @@ fn same(node: &Node, raw: Raw<'_>) -> bool {
         (Node::Bool(value), Value::Bool(base)) => *value == base,
         (Node::UInt(value), Value::Int(base)) => i128::from(*value) == base,
         (Node::Int(value), Value::Int(base)) => i128::from(*value) == base,
+        (Node::UInt(value), Value::Ext(kind, base)) => long_integer::digits(kind, base) == Some(&value.to_string()),
+        (Node::Int(value), Value::Ext(kind, base)) => long_integer::digits(kind, base) == Some(&value.to_string()),
         (Node::Float(value), Value::Float(base)) if value.is_nan() => base.is_nan(),
         (Node::Float(value), Value::Float(base)) if raw.bytes()[0] == 0xca => {
             (*value as f32).to_bits() == (base as f32).to_bits()

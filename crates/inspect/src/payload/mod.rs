@@ -15,7 +15,7 @@ use onceover_wire::json::AsJson;
 use onceover_wire::msgpack::Raw;
 
 pub use edit::edit;
-pub use parse::parse;
+pub use parse::{parse, parse_exact};
 pub use search::{Needle, contains, find};
 pub use show::{line, quoted, text, utc};
 

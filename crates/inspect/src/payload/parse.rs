@@ -6,6 +6,7 @@
 
 use super::base64;
 use super::merge::write;
+use onceover_wire::long_integer::{LONG_INTEGER, NumberLiterals};
 use onceover_wire::msgpack::Raw;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::fmt;
@@ -37,17 +38,37 @@ pub enum Node {
 /// # Errors
 /// The text is not one JSON value, or is nested deeper than 128 levels.
 pub fn parse(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
+    read(text, base, None)
+}
+
+/// Parses the payload of an add. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result must go through
+/// the decoder.
+///
+/// # Errors
+/// As for [`parse`].
+pub fn parse_exact(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
+    read(text, base, Some(NumberLiterals::new(text.as_bytes())))
+}
+
+fn read(text: &str, base: Option<&[u8]>, mut literals: Option<NumberLiterals<'_>>) -> Result<Vec<u8>, ParseError> {
     let mut json = serde_json::Deserializer::from_str(text);
-    let node = json.deserialize_any(Reading).map_err(|error| ParseError(error.to_string()))?;
+    let node = json.deserialize_any(Reading(&mut literals)).map_err(|error| ParseError(error.to_string()))?;
     json.end().map_err(|error| ParseError(error.to_string()))?;
     let mut out = Vec::new();
     write(&node, base.and_then(|bytes| Raw::parse(bytes).ok()), &mut out);
     Ok(out)
 }
 
-struct Reading;
+struct Reading<'r, 't>(&'r mut Option<NumberLiterals<'t>>);
 
-impl<'de> serde::de::DeserializeSeed<'de> for Reading {
+impl<'t> Reading<'_, 't> {
+    /// Returns the digits of the number that was just parsed, if it is a long integer that is to be kept.
+    fn long_integer(self, value: f64) -> Option<&'t str> {
+        self.0.as_mut()?.next_long(value)
+    }
+}
+
+impl<'de> serde::de::DeserializeSeed<'de> for Reading<'_, '_> {
     type Value = Node;
 
     fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Node, D::Error> {
@@ -55,7 +76,7 @@ impl<'de> serde::de::DeserializeSeed<'de> for Reading {
     }
 }
 
-impl<'de> Visitor<'de> for Reading {
+impl<'de> Visitor<'de> for Reading<'_, '_> {
     type Value = Node;
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -71,15 +92,18 @@ impl<'de> Visitor<'de> for Reading {
     }
 
     fn visit_u64<E>(self, value: u64) -> Result<Node, E> {
+        self.long_integer(value as f64);
         Ok(Node::UInt(value))
     }
 
     fn visit_i64<E>(self, value: i64) -> Result<Node, E> {
+        self.long_integer(value as f64);
         Ok(u64::try_from(value).map_or(Node::Int(value), Node::UInt))
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Node, E> {
-        Ok(Node::Float(value))
+        let digits = self.long_integer(value);
+        Ok(digits.map_or(Node::Float(value), |digits| Node::Ext(LONG_INTEGER, digits.as_bytes().into())))
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Node, E> {
@@ -88,7 +112,7 @@ impl<'de> Visitor<'de> for Reading {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut members: A) -> Result<Node, A::Error> {
         let mut items = Vec::new();
-        while let Some(member) = members.next_element_seed(Reading)? {
+        while let Some(member) = members.next_element_seed(Reading(self.0))? {
             items.push(member);
         }
         Ok(Node::Array(items))
@@ -96,8 +120,8 @@ impl<'de> Visitor<'de> for Reading {
 
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Node, A::Error> {
         let mut pairs = Vec::new();
-        while let Some(key) = members.next_key_seed(Reading)? {
-            pairs.push((key, members.next_value_seed(Reading)?));
+        while let Some(key) = members.next_key_seed(Reading(self.0))? {
+            pairs.push((key, members.next_value_seed(Reading(self.0))?));
         }
         untagged(pairs).map_err(A::Error::custom)
     }

@@ -4,6 +4,7 @@
 use super::read::{Broken, Item, Reader};
 use crate::text::hidden::marked;
 use crate::text::words::count;
+use onceover_wire::long_integer;
 use onceover_wire::moment::{MOMENT, parts};
 use std::fmt::Write as _;
 
@@ -136,7 +137,10 @@ impl Printer {
             Item::F64(value) => self.put(format_args!("{value:?}")),
             Item::Str(bytes) => self.string(bytes),
             Item::Bin(bytes) => self.put(format_args!("<bytes {}>", count(bytes.len() as u64))),
-            Item::Ext(kind, bytes) => self.extension(kind, bytes),
+            Item::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
+                Some(digits) => self.out.push_str(digits),
+                None => self.extension(kind, bytes),
+            },
             Item::Array(_) | Item::Map(_) => unreachable!("containers are printed by value()"),
         }
     }

@@ -298,7 +298,7 @@ fn job(lane: &LaneSpec, queue: &str, key: &str, data: Payload) -> Add {
         backoff: Backoff { delay: Millis(BACKOFF_MS), fixed: true, as_object: true },
         ..JobSpec::new(queue, "job")
     };
-    Add { spec: spec.into(), custom_id, dedup_key, data: Some(data) }
+    Add { spec: spec.into(), custom_id, dedup_key, data: Some(data), notes: None }
 }
 
 fn dedup(lane: &LaneSpec) -> DedupRequest {

@@ -4,6 +4,7 @@
 //! later, so a row keeps saying what was true when it was made.
 
 use crate::api::view::{Fact, KeyFace};
+use crate::text::notes;
 use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, span, state_word, visible};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
@@ -126,7 +127,10 @@ fn created(record: &AddRecord) -> String {
         }
         (Some(_), _) => format!("Created. No live job held {key} in {queue}."),
         (None, Some(id)) => format!("Created. No unfinished job had the ID {}.", code(&id.to_string())),
-        (None, None) => "Created. The add carried neither key nor job ID.".to_owned(),
+        (None, None) => match notes::rule_skipped(&record.add) {
+            Some(why) => format!("Created. {why}"),
+            None => "Created. The add carried neither key nor job ID.".to_owned(),
+        },
     }
 }
 
@@ -189,6 +193,7 @@ pub fn steps(record: &AddRecord) -> Vec<String> {
         let (rule, owner) = (rule_of(record), owner_id(record));
         steps.push(format!("The add named no key. For {rule} it is a repeat of {owner}, but that rule only marks."));
     }
+    steps.extend(notes::rule_skipped(&record.add));
     steps.push(outcome(record));
     steps
 }
@@ -279,7 +284,7 @@ fn outcome(record: &AddRecord) -> String {
 
 /// What else to know about the add, above all what was dropped without an error.
 pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
-    let mut facts = Vec::new();
+    let mut facts: Vec<Fact> = notes::facts(&record.add).collect();
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let noted = record.decision.facts;
     if noted.data_differs {

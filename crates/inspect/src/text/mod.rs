@@ -3,6 +3,7 @@
 pub(crate) mod explain;
 pub(crate) mod fold;
 pub(crate) mod hidden;
+pub(crate) mod notes;
 pub(crate) mod options;
 pub mod rule;
 pub(crate) mod short;

@@ -3,6 +3,7 @@
 //! Its first word is that of the decision. The row shows the key or id beside it, so it says "this key" and "this ID".
 
 use crate::text::explain::{has_left, hold, is_under_rule, owner_word, state_after_admission, ttl_text};
+use crate::text::notes::skip_cause;
 use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, visible};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::ids::JobId;
@@ -109,7 +110,13 @@ fn created(record: &AddRecord) -> String {
         }
         (Some(_), _) => format!("{new}: no job held this key."),
         (None, Some(_)) => "Created: no job had this ID.".to_owned(),
-        (None, None) => format!("{new}: the add carried neither key nor job ID."),
+        (None, None) => match record.add.rule_skipped() {
+            Some(skipped) => first_that_fits(
+                format!("{new} without the rule: {}.", skip_cause(&skipped.cause)),
+                format!("{new}: the rule could not be applied to its data."),
+            ),
+            None => format!("{new}: the add carried neither key nor job ID."),
+        },
     }
 }
 

@@ -62,7 +62,7 @@ fn add(dice: &mut Dice) -> Add {
 }
 
 fn key(rule: &DeduplicationRule, add: &Add) -> Option<String> {
-    rule_key(rule, &add.spec.name, add.data.as_deref())
+    rule_key(rule, &add.spec.name, add.data.as_deref()).ok()
 }
 
 fn rule(dice: &mut Dice) -> DeduplicationRule {

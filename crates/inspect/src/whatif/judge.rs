@@ -47,7 +47,7 @@ impl Judgement {
     /// Judges by the rule, or by the one that is proposed.
     pub fn new(mut copied: Copied, rule: Option<DeduplicationRule>) -> Judgement {
         copied.adds.reverse();
-        let mut parts = Parts::default();
+        let mut parts = Parts::including(rule.as_ref().and_then(|rule| rule.same.clone()).unwrap_or_default());
         copied.adds.iter().for_each(|add| parts.take(add.data.as_deref().unwrap_or_default(), add.at));
         let rule = rule.unwrap_or_else(|| proposed(copied.queue(), &parts));
         let (judged, guessed) = judged(&copied.adds, &rule);
@@ -99,7 +99,7 @@ fn judged(adds: &[Added], rule: &DeduplicationRule) -> (Vec<Judged>, Guessed) {
     let after = |at: Timestamp, time: Option<Millis>| Some(at.plus(time.unwrap_or_default()));
     let judged = adds.iter().map(|add| Judged {
         at: add.at,
-        key: rule_key(rule, &add.spec.name, add.data.as_deref()),
+        key: rule_key(rule, &add.spec.name, add.data.as_deref()).ok(),
         life: add.life.unwrap_or_else(|| Life { started: after(add.at, waited), ended: after(add.at, lasted) }),
     });
     let gone = adds.iter().filter(|add| add.life.is_none()).count() as u64;

@@ -6,9 +6,9 @@ use crate::payload::line;
 use crate::text::words::visible;
 use crate::whatif::foretell::Told;
 use crate::whatif::judge::{Group, Judgement};
+use onceover_wire::field_at;
 use onceover_wire::fingerprint;
-use onceover_wire::msgpack::{Map, Raw, Value};
-use onceover_wire::part_of;
+use onceover_wire::msgpack::{Raw, Value};
 use std::cmp::Reverse;
 
 /// Adds shown of a group.
@@ -50,11 +50,8 @@ impl Judgement {
         self.copied.adds[add].data.as_deref().unwrap_or_default()
     }
 
-    fn members(&self, add: usize) -> Option<Map<'_>> {
-        match Raw::parse(self.data(add)).ok()?.value() {
-            Value::Map(members) => Some(members),
-            _ => None,
-        }
+    fn members(&self, add: usize) -> Option<Raw<'_>> {
+        Raw::parse(self.data(add)).ok()
     }
 
     /// The parts that name a group: those of the rule, in the order in which they come, without what is always the same.
@@ -71,7 +68,7 @@ impl Judgement {
         let Some(members) = self.members(add).filter(|_| !names.is_empty()) else {
             return line(self.data(add), TITLE_CHARS_MAX);
         };
-        let part = |name: &&str| part_of(members, name).map_or_else(|| "–".to_owned(), short);
+        let part = |name: &&str| field_at(members, name).map_or_else(|| "–".to_owned(), short);
         names.iter().map(part).collect::<Vec<_>>().join(" · ")
     }
 
@@ -97,7 +94,7 @@ impl Judgement {
         let is_shared =
             |name: &str| self.rule.same.as_ref().is_some_and(|same| same.iter().any(|part| **part == *name));
         let named = self.parts.named().filter(|(name, part)| !part.tells_time() && !is_shared(name));
-        let of = |add: usize, name: &str| Some(fingerprint(part_of(self.members(add)?, name)?.bytes()));
+        let of = |add: usize, name: &str| Some(fingerprint(field_at(self.members(add)?, name)?.bytes()));
         let shown = &group.adds[..group.adds.len().min(ADDS_SHOWN_MAX)];
         let is_one = |name: &str| shown.windows(2).all(|pair| of(pair[0], name) == of(pair[1], name));
         let mut names: Vec<&str> = named.map(|(name, _)| name).take(PARTS_COMPARED_MAX).collect();
@@ -110,8 +107,8 @@ impl Judgement {
         let Some(members) = self.members(add) else { return Vec::new() };
         let owner = self.told[add].owner().and_then(|owner| self.members(owner));
         let value = |name: &&str| {
-            let found = part_of(members, name)?;
-            let before = owner.map(|owner| part_of(owner, name).map(|value| fingerprint(value.bytes())));
+            let found = field_at(members, name)?;
+            let before = owner.map(|owner| field_at(owner, name).map(|value| fingerprint(value.bytes())));
             let differs = before.is_some_and(|before| before != Some(fingerprint(found.bytes())));
             Some(WhatIfValue { part: visible(name), text: short(found), differs })
         };

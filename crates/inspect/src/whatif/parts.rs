@@ -1,11 +1,14 @@
-//! The parts of adds' data, down to two levels as a rule names them: which there are, how many values each has, and which of
-//! them an add has. Values are compared by their fingerprints, so a part costs each add a few bytes.
+//! The fields of adds' data that a rule can name: which there are, how many values each has, and which of them an add has. Covers
+//! two levels, an `id` on the third (as in `data.object.id`), and the fields of the rule that is tried. Values are compared by
+//! their fingerprints, so a field costs each add a few bytes.
 
+use onceover_engine::model::deduplication_rule::check_path;
 use onceover_engine::time::Timestamp;
-use onceover_wire::fingerprint;
 use onceover_wire::moment;
 use onceover_wire::msgpack::{Map, Raw, Value};
+use onceover_wire::{field_at, fingerprint};
 use rustc_hash::FxHashSet;
+use std::sync::Arc;
 
 /// Parts that are told apart. Data may have a member for each user; what is beyond these is taken as one part that no rule can
 /// name.
@@ -21,6 +24,8 @@ pub struct Parts {
     values: Vec<PartValue>,
     /// Where the values of each add end.
     ends: Vec<usize>,
+    /// The fields of the rule that is tried, which may lie deeper than the others.
+    paths: Vec<Arc<str>>,
 }
 
 /// A part of the data.
@@ -61,6 +66,10 @@ impl Part {
 }
 
 impl Parts {
+    pub fn including(paths: Vec<Arc<str>>) -> Parts {
+        Parts { paths, ..Parts::default() }
+    }
+
     /// How many adds were taken.
     pub fn adds(&self) -> usize {
         self.ends.len()
@@ -77,8 +86,24 @@ impl Parts {
                 self.take_value(whole, fingerprint(data), false);
             }
         }
+        self.take_paths(start, data);
         self.values[start..].sort_unstable_by_key(|value| (value.part, value.value));
         self.ends.push(self.values.len());
+    }
+
+    /// Takes the rule's fields that are not yet among the add's values, which begin at `start`.
+    fn take_paths(&mut self, start: usize, data: &[u8]) {
+        for at in 0..self.paths.len() {
+            let path = Arc::clone(&self.paths[at]);
+            let is_it = |value: &PartValue| self.known[usize::from(value.part)].name.as_deref() == Some(&*path);
+            if self.values[start..].iter().any(is_it) {
+                continue;
+            }
+            if let Some(value) = Raw::parse(data).ok().and_then(|data| field_at(data, &path)) {
+                let part = self.part(None, path.as_bytes());
+                self.take_value(part, fingerprint(value.bytes()), false);
+            }
+        }
     }
 
     fn take_members(&mut self, parent: Option<u8>, members: Map<'_>, at: Timestamp) {
@@ -96,6 +121,13 @@ impl Parts {
                     let near = self.known[usize::from(part)].near && is_near(read, at);
                     let of = if part == OTHERS { fingerprint(&name).rotate_left(1) } else { 0 };
                     self.take_value(part, fingerprint(value.bytes()) ^ of, near);
+                    if let Value::Map(inner) = read
+                        && part != OTHERS
+                        && let Some(id) = inner.get("id")
+                    {
+                        let part = self.part(Some(part), b"id");
+                        self.take_value(part, fingerprint(id.bytes()), false);
+                    }
                 }
             }
         }
@@ -129,15 +161,14 @@ impl Parts {
         new
     }
 
-    /// A point stands between two levels, of which there are two at most.
+    /// Joins the levels with dots.
     fn name(&self, parent: Option<u8>, member: &[u8]) -> Option<String> {
         let member = std::str::from_utf8(member).ok()?;
         let name = match parent {
             None => member.to_owned(),
             Some(parent) => format!("{}.{member}", self.known[usize::from(parent)].name.as_ref()?),
         };
-        let can_be_said = name.split('.').all(|level| !level.is_empty()) && name.split('.').count() <= 2;
-        can_be_said.then_some(name)
+        check_path(&name).is_ok().then_some(name)
     }
 
     /// Those that adds have a value in and that a rule can name, in the order in which they came.

@@ -14,6 +14,8 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::{Add, JobSpec, Payload};
 use onceover_engine::model::key::{DecisionCode, DedupWindow, Outcome};
 use onceover_engine::time::Timestamp;
+use onceover_wire::long_integer::exact_payload;
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,6 +28,7 @@ pub struct Added {
     pub seq: u64,
     pub at: Timestamp,
     pub spec: Arc<JobSpec>,
+    /// With the digits that were sent.
     pub data: Option<Payload>,
     pub source: AddSource,
     /// Whether it brought a key or a job id.
@@ -97,7 +100,10 @@ impl Copied {
             seq: entry.seq,
             at: record.at,
             spec: record.add.spec.clone(),
-            data: record.add.data.clone(),
+            data: record.add.data.as_ref().map(|data| match exact_payload(&record.add, data) {
+                Cow::Borrowed(_) => Arc::clone(data),
+                Cow::Owned(exact) => exact.into(),
+            }),
             source: entry.source.clone(),
             has_own: own,
             life: made.and_then(|made| core.engine.job_by_key(made)).map(life),

@@ -2,7 +2,9 @@
 
 use crate::text::words::{code, count, duration, plural, span};
 use crate::whatif::judge::Judgement;
+use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DedupWindow;
+use onceover_wire::rule_key;
 
 /// The answer.
 pub fn answer(judged: &Judgement, spoiled_by: &[String]) -> String {
@@ -55,15 +57,7 @@ pub fn data(judged: &Judgement) -> String {
 pub fn notes(judged: &Judgement) -> Vec<String> {
     let copied = &judged.copied;
     let mut notes = Vec::new();
-    let keyless = judged.keys.iter().filter(|key| key.is_none()).count() as u64;
-    if keyless > 0 {
-        let lacks = match &judged.rule.same {
-            Some(same) => format!("no {}", listed(lacking(judged, same), "or")),
-            None => "text that is not UTF-8".to_owned(),
-        };
-        let (who, have) = (plural(keyless, "add"), if keyless == 1 { "has" } else { "have" });
-        notes.push(format!("{who} {have} {lacks}: each would stay a job of its own."));
-    }
+    notes.extend(skipped(judged));
     let stamps = judged.parts.named().filter(|(_, part)| part.tells_time()).map(|(name, _)| code(name));
     let stamps: Vec<String> = stamps.collect();
     if !stamps.is_empty() {
@@ -79,6 +73,28 @@ pub fn notes(judged: &Judgement) -> Vec<String> {
     }
     notes.extend(guess(judged));
     notes
+}
+
+/// Explains the adds to which the rule gives no key, one sentence for each kind of cause.
+fn skipped(judged: &Judgement) -> impl Iterator<Item = String> {
+    let (mut missing, mut imprecise, mut not_text) = (0, 0, 0);
+    let keyless = judged.keys.iter().zip(&judged.copied.adds).filter(|(key, _)| key.is_none());
+    for (_, add) in keyless {
+        match rule_key(&judged.rule, &add.spec.name, add.data.as_deref()) {
+            Err(SkipCause::Missing(_)) => missing += 1,
+            Err(SkipCause::Imprecise(_)) => imprecise += 1,
+            Err(SkipCause::NotText) | Ok(_) => not_text += 1,
+        }
+    }
+    let kinds = [
+        (missing, format!("no {}", listed(lacking(judged, judged.rule.same.as_deref().unwrap_or_default()), "or"))),
+        (imprecise, "a float of 2^53 or more, which may have lost digits".to_owned()),
+        (not_text, "text that is not UTF-8".to_owned()),
+    ];
+    kinds.into_iter().filter(|(adds, _)| *adds > 0).map(|(adds, cause)| {
+        let (who, have) = (plural(adds, "add"), if adds == 1 { "has" } else { "have" });
+        format!("{who} {have} {cause}: each would stay a job of its own.")
+    })
 }
 
 /// Chosen parts that not every add has.

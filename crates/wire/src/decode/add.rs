@@ -6,12 +6,14 @@
 use super::fields::{Bounds, Fields, Places, utf8};
 use super::names::{self, DAY, GROUP_PRIORITY, PRIORITY, YEAR};
 use super::{Hints, Result, engine, repeat};
-use crate::canonical::canonical_hash;
+use crate::canonical::{Canonical, sha256};
 use crate::envelope;
+use crate::long_integer;
 use crate::markers::{PARENT_ID, PARENT_QUEUE};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, RefusedAdd, Request};
 use onceover_engine::api::command::Command;
+use onceover_engine::model::add_notes::LongInteger;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpec, Payload, RareOptions};
 use onceover_engine::time::Millis;
@@ -19,6 +21,12 @@ use std::sync::Arc;
 
 /// The MessagePack form of nil.
 const NIL: &[u8] = &[0xc0];
+
+/// 2^64. A float up to here may be a rounded 64-bit ID; a larger one is hashed as the quantity that RFC 8785 takes it for.
+const ROUNDED_ID_MAX: f64 = 18_446_744_073_709_551_616.0;
+
+/// Every field of `dedup` or `deduplication`.
+pub const DEDUP_FIELDS: &[&str] = &["extend", "hash", "id", "keepLastIfActive", "key", "replace", "ttl"];
 
 /// Every field of an add. Its id is `jobId` alone; clients call it `customId` in a batch, where both are read.
 pub const FIELDS: &[&str] = &[
@@ -141,7 +149,8 @@ pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, hints: &mut Hints) 
     let ttl = fields.millis("ttl", YEAR)?;
     let depends_on = fields.job_ids("dependsOn")?;
     let before = hints.spec.clone();
-    let (name, data) = name_and_data(fields, "name", before.as_deref().map(|before| &*before.name), hints)?;
+    let (known, mut long) = (before.as_deref().map(|before| &*before.name), Vec::new());
+    let (name, data) = name_and_data(fields, "name", known, &mut long, hints)?;
     let custom_id = fields.ident(id_field)?.map(|text| JobId::parse(&text));
     let max_size = group_max_size(fields)?;
     let group = group.map(|group| Group { max_size, ..group });
@@ -153,7 +162,7 @@ pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, hints: &mut Hints) 
         }
         given = (options != RareOptions::default()).then(|| Box::new(options));
     }
-    let (dedup_key, dedup) = dedup(fields, data.as_deref(), None)?;
+    let (dedup_key, dedup) = dedup(fields, data.as_deref(), &long, None)?;
     let options = Options {
         dedup,
         priority,
@@ -169,7 +178,11 @@ pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, hints: &mut Hints) 
         None => options.shared(queue, name, hints),
         Some(rare) => Arc::new(JobSpec { rare: Some(rare), ..options.asked(Arc::from(queue), Arc::from(name)) }),
     };
-    Ok(Add { spec, custom_id, dedup_key, data })
+    let notes = match &data {
+        Some(data) if !long.is_empty() => Some(Arc::new(long_integer::notes(data, long))),
+        _ => None,
+    };
+    Ok(Add { spec, custom_id, dedup_key, data, notes })
 }
 
 /// What an add requests besides queue, name and rare options.
@@ -278,26 +291,28 @@ fn queue_text<'a>(fields: &Fields<'a>, before: Option<&'a JobSpec>) -> Result<&'
 }
 
 /// The job's name, in the named field, and its data, with the name taken out of the data where an older client put it.
-/// `known` is a good name.
+/// `known` is a good name. The data's long integers are appended to `long`.
 pub fn name_and_data<'a>(
     fields: &Fields<'a>,
     field: &str,
     known: Option<&'a str>,
+    long: &mut Vec<LongInteger>,
     hints: &mut Hints,
 ) -> Result<(&'a str, Option<Payload>)> {
     let data = fields.raw("data");
+    let payload = |raw: Raw<'_>| names::add_payload(raw, long);
     if let Some(name) = fields.raw(field) {
         let known = known_text(Some(name), known).map(Ok);
-        return Ok((known.unwrap_or_else(|| names::job_name(name.value()))?, data.map(names::payload)));
+        return Ok((known.unwrap_or_else(|| names::job_name(name.value()))?, data.map(payload)));
     }
     if let Some(Value::Map(map)) = data.map(Raw::value)
         && let Some((name, data)) = envelope::lift(map)
     {
         hints.protocol2 = true;
-        let data = Raw::parse(&data).map_or_else(|_| Arc::from(&data[..]), names::payload);
+        let data = Raw::parse(&data).map_or_else(|_| Arc::from(&data[..]), payload);
         return Ok((names::job_name(Value::Str(name))?, Some(data)));
     }
-    Ok(("default", data.map(names::payload)))
+    Ok(("default", data.map(payload)))
 }
 
 /// The wait before another attempt: a number, or `{type, delay}`.
@@ -322,6 +337,7 @@ pub fn backoff(fields: &Fields<'_>) -> Result<Backoff> {
 pub fn dedup(
     fields: &Fields<'_>,
     data: Option<&[u8]>,
+    long: &[LongInteger],
     fallback: Option<&str>,
 ) -> Result<(Option<Arc<str>>, DedupRequest)> {
     let unique_key = fields.ident("uniqueKey")?;
@@ -341,16 +357,25 @@ pub fn dedup(
     let (key, from_hash) = match unique_key.or(key).as_deref() {
         Some(key) => (Arc::from(key), false),
         // Data that is absent reads as null in JSON.
-        None if hash => match canonical_hash(data.unwrap_or(NIL)) {
-            Ok(hash) => (Arc::from(hash), true),
-            Err(_) => return Err(DecodeError::invalid("Job data must be JSON serializable")),
-        },
+        None if hash => (payload_hash(data.unwrap_or(NIL), long)?, true),
         None => match fallback {
             Some(key) => (Arc::from(key), false),
             None => return Err(DecodeError::invalid("Deduplication requires either hash: true or a custom key")),
         },
     };
     Ok((Some(key), DedupRequest { from_hash, ttl, extend, replace, keep_last }))
+}
+
+/// Hashes a stored payload with the digits that were sent.
+fn payload_hash(data: &[u8], long: &[LongInteger]) -> Result<Arc<str>> {
+    let canonical = Canonical::of(&long_integer::restore(data, long), usize::MAX)
+        .map_err(|_| DecodeError::invalid("Job data must be JSON serializable"))?;
+    match canonical.least_imprecise {
+        Some(number) if number <= ROUNDED_ID_MAX => Err(DecodeError::invalid(format!(
+            "Job data cannot be hashed: the floating-point number {number:.0} may have lost digits; send it as a string"
+        ))),
+        Some(_) | None => Ok(Arc::from(sha256(&canonical.json))),
+    }
 }
 
 /// The group whose lane the job waits in.

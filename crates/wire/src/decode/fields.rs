@@ -7,6 +7,7 @@
 //! Which fields a command has is not known here.
 
 use crate::limits::{FIELDS_MAX, LIST_ENTRIES_MAX};
+use crate::long_integer::{self, IMPRECISE_FROM};
 use crate::msgpack::read::Token;
 use crate::msgpack::{Array, Map, Raw, Reader, Value};
 use crate::request::DecodeError;
@@ -214,11 +215,31 @@ impl<'a> Fields<'a> {
     fn some_ident(&self, name: &str) -> Result<Option<Cow<'a, str>>> {
         match self.given(name) {
             None => Ok(None),
-            Some(value) => match ident(value)? {
+            Some(value) => match self.exact_ident(name, value)? {
                 Some(text) => Ok(Some(text).filter(|text| !text.is_empty())),
                 None => Err(self.must_be(name, "a string")),
             },
         }
+    }
+
+    /// Reads an ID that is the named field or one of its elements. Refuses a float that may be a rounded integer.
+    #[inline]
+    pub fn exact_ident(&self, name: &str, value: Value<'a>) -> Result<Option<Cow<'a, str>>> {
+        match value {
+            Value::Float(number) if number.is_finite() && number.abs() >= IMPRECISE_FROM => Err(self.imprecise(name)),
+            _ => ident(value),
+        }
+    }
+
+    #[cold]
+    fn imprecise(&self, name: &str) -> DecodeError {
+        let cause = "has a floating-point number of 2^53 or more, which may have lost digits; send it as a string";
+        DecodeError::invalid(format!("{}{name} {cause}", self.path))
+    }
+
+    /// Returns the names of all fields, in the order in which they were sent.
+    pub fn names(&self) -> impl Iterator<Item = Cow<'a, str>> {
+        self.entries.iter().map(|entry| String::from_utf8_lossy(entry.name))
     }
 
     /// As [`Fields::ident`], and there must be one.
@@ -307,7 +328,7 @@ impl<'a> Fields<'a> {
     }
 
     fn some_job_ids(&self, name: &str) -> Result<Vec<JobId>> {
-        self.each(name, |value| Ok(ident(value)?.map(|text| JobId::parse(&text))))
+        self.each(name, |value| Ok(self.exact_ident(name, value)?.map(|text| JobId::parse(&text))))
     }
 
     /// An array of texts; nil and absent are empty.
@@ -372,7 +393,8 @@ pub fn ident(value: Value<'_>) -> Result<Option<Cow<'_, str>>> {
         Value::Int(number) => Ok(Some(Cow::Owned(number.to_string()))),
         Value::Float(_) => Ok(value.integer().map(|number| Cow::Owned(number.to_string()))),
         Value::Absent | Value::Nil | Value::Bool(_) | Value::Bin(_) => Ok(None),
-        Value::Ext(..) | Value::Array(_) | Value::Map(_) => Ok(None),
+        Value::Ext(kind, bytes) => Ok(long_integer::digits(kind, bytes).map(Cow::Borrowed)),
+        Value::Array(_) | Value::Map(_) => Ok(None),
     }
 }
 

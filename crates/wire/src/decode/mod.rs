@@ -170,6 +170,18 @@ pub fn is_push_field(name: &str) -> bool {
     name != "customId" && add::FIELDS.contains(&name)
 }
 
+/// Returns whether an add's `dedup` or `deduplication` option has such a field.
+#[must_use]
+pub fn is_dedup_field(name: &str) -> bool {
+    add::DEDUP_FIELDS.contains(&name)
+}
+
+/// Returns whether `SetDeduplicationRule` has such a field.
+#[must_use]
+pub fn is_rule_field(name: &str) -> bool {
+    rule::is_field(name)
+}
+
 /// The names of all commands, for tools that try each of them.
 pub fn command_names() -> impl ExactSizeIterator<Item = &'static str> {
     COMMANDS.iter().map(|(name, _)| *name)

@@ -9,6 +9,7 @@ use crate::msgpack::{Raw, Value};
 use crate::readable::readable;
 use crate::request::DecodeError;
 use onceover_engine::api::worker_command::Claim;
+use onceover_engine::model::add_notes::LongInteger;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::limits::{GROUP_PRIORITY_MAX, PRIORITY_MAX};
@@ -92,7 +93,12 @@ pub fn check_payload(raw: Raw<'_>) -> Result<()> {
 
 /// Copies a payload out of the read buffer: a slice of it would keep the whole buffer alive for one small job.
 pub fn payload(raw: Raw<'_>) -> Payload {
-    Arc::from(&*readable(raw))
+    add_payload(raw, &mut Vec::new())
+}
+
+/// Copies the payload of an add, and appends its long integers to `long`.
+pub fn add_payload(raw: Raw<'_>, long: &mut Vec<LongInteger>) -> Payload {
+    Arc::from(&*readable(raw, long))
 }
 
 /// The fields `id` and `token`. An empty token is none.

@@ -3,6 +3,7 @@
 use super::fields::{Bounds, Fields};
 use super::names::{self, YEAR};
 use super::{Hints, Result, engine};
+use crate::msgpack::Value;
 use crate::request::{DecodeError, Request};
 use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
@@ -11,8 +12,58 @@ use std::sync::Arc;
 /// Longest time for which a repeat is one, at least 1 ms.
 const TTL: Bounds = Bounds::new(1, YEAR.max);
 
+/// Each option of a rule, with other words that people use for it, in lower case and without separators.
+const OPTIONS: [(&str, &[&str]); 5] = [
+    ("same", &["by", "field", "fields", "key", "keys", "match", "on", "part", "parts", "path", "paths"]),
+    ("ttl", &["duration", "expire", "expires", "expiry", "period", "time", "timeout", "window", "within"]),
+    ("extend", &["debounce"]),
+    ("replace", &["overwrite"]),
+    ("mark", &["dry", "dryrun", "enforce", "onlymark"]),
+];
+
+pub fn is_field(name: &str) -> bool {
+    matches!(name, "cmd" | "reqId" | "queue") || OPTIONS.iter().any(|(option, _)| *option == name)
+}
+
+/// Returns the option that an unknown field was probably meant to be.
+fn intended_option(name: &str) -> Option<&'static str> {
+    const NAME_BYTES_MAX: usize = 32;
+    // `name` is one letter away from `same`, but is a label.
+    if name == "name" || name.len() > NAME_BYTES_MAX {
+        return None;
+    }
+    let plain = name.to_lowercase().replace(['_', '-', ' '], "");
+    // As in `ttlMs` or `same_fields`.
+    let first_word = name.split(|char: char| !char.is_ascii_lowercase()).next().unwrap_or_default();
+    let is_typo_of = |word: &str| strsim::osa_distance(&plain, word) <= if word.len() < 6 { 1 } else { 2 };
+    let found = OPTIONS.iter().find(|(option, synonyms)| {
+        is_typo_of(option)
+            || plain.strip_suffix("ed") == Some(option)
+            || first_word == *option
+            || synonyms.contains(&&*plain)
+    });
+    found.map(|(option, _)| *option)
+}
+
+/// Refuses unknown fields whose loss would set another rule than the intended one.
+fn check_names(fields: &Fields<'_>) -> Result<()> {
+    for name in fields.names().filter(|name| !is_field(name)) {
+        if let Some(option) = intended_option(&name) {
+            return Err(DecodeError::invalid(format!("Unknown rule field `{name}`. Did you mean `{option}`?")));
+        }
+        let is_wrapper = matches!(&*name, "rule" | "data" | "config" | "options" | "dedup" | "deduplication");
+        if is_wrapper && matches!(fields.given(&name), Some(Value::Map(_))) {
+            return Err(DecodeError::invalid(format!(
+                "Unknown rule field `{name}`. Put the rule's fields at the top level."
+            )));
+        }
+    }
+    Ok(())
+}
+
 pub fn set(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let queue = names::queue(fields)?;
+    check_names(fields)?;
     let parts = fields.texts("same")?.into_iter().map(Arc::from).collect();
     let rule = DeduplicationRule {
         queue,

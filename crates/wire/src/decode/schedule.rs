@@ -21,13 +21,14 @@ pub fn save(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     if let Some(raw) = fields.raw("data") {
         names::check_payload(raw)?;
     }
-    let (job_name, data) = add::name_and_data(fields, "jobName", None, hints)?;
+    let mut long = Vec::new();
+    let (job_name, data) = add::name_and_data(fields, "jobName", None, &mut long, hints)?;
     let timezone = fields.filled_text("timezone")?;
     let (timing, also_every) = timing(fields, timezone)?;
     let limit = fields.integer("maxLimit", Bounds::new(-Bounds::NATURAL.max, Bounds::NATURAL.max))?;
     let prevent_overlap = fields.flag("preventOverlap")?;
     let own_key = Some(overlap_key(&name)).filter(|_| prevent_overlap.unwrap_or(true));
-    let (dedup_key, dedup) = add::dedup(fields, data.as_deref(), own_key.as_deref())?;
+    let (dedup_key, dedup) = add::dedup(fields, data.as_deref(), &long, own_key.as_deref())?;
     let is_own = dedup_key.is_some() && dedup_key.as_deref() == own_key.as_deref();
     let drop_if_lost = is_own && fields.ident("uniqueKey")?.is_none();
     let spec = JobSpec {

@@ -1,6 +1,6 @@
 //! What workers say: take jobs, finish them, keep them alive, register.
 
-use super::fields::{Bounds, Fields, ident, utf8};
+use super::fields::{Bounds, Fields, utf8};
 use super::names::{self, claim};
 use super::{Hints, Result, engine, group};
 use crate::canonical::canonical_json;
@@ -150,9 +150,9 @@ fn parallel(list: Option<Array<'_>>, length: usize) -> Vec<Option<Raw<'_>>> {
     given.chain(std::iter::repeat(None)).take(length).collect()
 }
 
-fn job_ids(fields: &Fields<'_>, ids: Array<'_>) -> Result<Vec<JobId>> {
+fn job_ids<'a>(fields: &Fields<'a>, ids: Array<'a>) -> Result<Vec<JobId>> {
     ids.iter()
-        .map(|raw| match ident(raw.value())? {
+        .map(|raw| match fields.exact_ident("ids", raw.value())? {
             Some(text) => Ok(JobId::parse(&text)),
             None => Err(fields.must_be("ids", "an array of strings")),
         })

@@ -5,6 +5,7 @@
 
 use super::{ANSWER_LEVELS_MAX, DEPTH_MAX, EXT_UNDEFINED, Malformed};
 use crate::canonical::base64;
+use crate::long_integer;
 use crate::moment::{MOMENT, to_iso};
 use std::borrow::Cow;
 
@@ -338,8 +339,9 @@ impl Value<'_> {
             // A processor turns an i64 into a float in one instruction; for an i128 it needs some fifty.
             Value::Int(value) => Some(i64::try_from(value).map_or_else(|_| value as f64, |value| value as f64)),
             Value::Float(value) => Some(value),
+            Value::Ext(kind, bytes) => long_integer::nearest(kind, bytes),
             Value::Absent | Value::Nil | Value::Bool(_) | Value::Str(_) => None,
-            Value::Bin(_) | Value::Ext(..) | Value::Array(_) | Value::Map(_) => None,
+            Value::Bin(_) | Value::Array(_) | Value::Map(_) => None,
         }
     }
 
@@ -349,8 +351,9 @@ impl Value<'_> {
         match self {
             Value::Int(value) => i64::try_from(value).ok(),
             Value::Float(value) => float_to_integer(value),
+            Value::Ext(kind, bytes) => long_integer::digits(kind, bytes)?.parse().ok(),
             Value::Absent | Value::Nil | Value::Bool(_) | Value::Str(_) => None,
-            Value::Bin(_) | Value::Ext(..) | Value::Array(_) | Value::Map(_) => None,
+            Value::Bin(_) | Value::Array(_) | Value::Map(_) => None,
         }
     }
 }

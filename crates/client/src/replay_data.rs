@@ -1,0 +1,28 @@
+//! Other data for the replay of a job.
+
+use onceover_place::{Cause, Failure};
+use onceover_wire::json::from_json;
+use onceover_wire::long_integer::for_each_rounded;
+use serde_json::Value;
+
+/// Replaces the data in a job record, and drops a key that a rule made of the old data.
+///
+/// # Errors
+/// The text is not JSON, or holds an integer that cannot be sent without rounding.
+pub(crate) fn with_data(mut record: Value, json: &str) -> Result<Value, Failure> {
+    let invalid = |error| Failure::new(Cause::Name, format!("The data is no JSON: {error}."));
+    record["data"] = serde_json::from_str(json).map_err(invalid)?;
+    let mut too_long = None;
+    for_each_rounded(&from_json(json.as_bytes()).map_err(invalid)?, &mut |_, digits, _| {
+        if digits.parse::<i64>().is_err() && digits.parse::<u64>().is_err() {
+            too_long = Some(format!("The number {digits} does not fit into 64 bits. Write it as a string."));
+        }
+    });
+    if let Some(text) = too_long {
+        return Err(Failure::new(Cause::Name, text));
+    }
+    if record["uniqueKey"].as_str().is_some_and(|key| key.starts_with("rule:[") && key.ends_with(']')) {
+        record["uniqueKey"] = Value::Null;
+    }
+    Ok(record)
+}

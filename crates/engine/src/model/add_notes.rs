@@ -1,0 +1,76 @@
+//! What happened to an add before it reached the engine. The engine only passes it on to the add log.
+
+use crate::model::job_spec::Add;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+/// Remarks that few adds have.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AddNotes {
+    /// Integers that the payload stores as doubles, in payload order. Hashes and rules use their digits.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub long_integers: Vec<LongInteger>,
+    /// Set if any of them changed its value.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rounded: Option<Rounded>,
+    /// Set if the queue's rule gave the add no key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rule_skipped: Option<RuleSkipped>,
+}
+
+/// An integer of 2^53 or more, as it was written in JSON.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct LongInteger {
+    /// Byte offset of its double in the stored payload.
+    pub offset: usize,
+    pub digits: Box<str>,
+}
+
+/// The first rounded number of a payload, and how many were rounded.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Rounded {
+    /// For example `items[0].id`; empty if the payload itself is the number.
+    pub field: String,
+    pub sent: String,
+    pub stored: String,
+    pub count: usize,
+}
+
+/// A rule that could not be applied to an add.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct RuleSkipped {
+    pub cause: SkipCause,
+    /// Whether the rule is a dry run, which must not change the response.
+    pub dry_run: bool,
+}
+
+/// Why a rule gives an add no key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SkipCause {
+    /// The payload lacks this field.
+    Missing(Arc<str>),
+    /// This field, or the payload if the rule compares all of it, holds a float of 2^53 or more.
+    Imprecise(Option<Arc<str>>),
+    /// The compared data holds text that is not UTF-8.
+    NotText,
+}
+
+impl Add {
+    #[must_use]
+    pub fn rounded(&self) -> Option<&Rounded> {
+        self.notes.as_ref()?.rounded.as_ref()
+    }
+
+    #[must_use]
+    pub fn rule_skipped(&self) -> Option<&RuleSkipped> {
+        self.notes.as_ref()?.rule_skipped.as_ref()
+    }
+
+    /// Records why the queue's rule gave the add no key, or clears that record.
+    pub fn set_rule_skipped(&mut self, skipped: Option<RuleSkipped>) {
+        if skipped.is_some() || self.rule_skipped().is_some() {
+            Arc::make_mut(self.notes.get_or_insert_default()).rule_skipped = skipped;
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! What the response to a JSON request says about its input: unknown fields and rounded numbers (docs/http.md).
+
+use onceover_wire::decode::{is_dedup_field, is_push_field, is_rule_field};
+use onceover_wire::long_integer::for_each_rounded;
+use onceover_wire::msgpack::{Map, Raw, Value};
+use serde_json::Value as Json;
+use std::collections::BTreeSet;
+
+/// Maximum number of fields listed under `rounded`.
+const ROUNDED_FIELDS_MAX: usize = 100;
+const ROUNDED_WARNING: &str =
+    "Integers beyond 2^53 were rounded in the stored data. Send them as strings to keep all digits.";
+
+/// Returns the fields to add to the response to a command; none for most commands.
+pub fn of(command: &[u8]) -> serde_json::Map<String, Json> {
+    let mut remarks = serde_json::Map::new();
+    let Some(fields) = Raw::parse(command).ok().and_then(as_map) else { return remarks };
+    let ignored = ignored(fields);
+    if !ignored.is_empty() {
+        remarks.insert("ignored".to_owned(), ignored.into_iter().collect());
+    }
+    let mut rounded = Vec::new();
+    for_each_rounded(command, &mut |path, _, _| {
+        if rounded.len() < ROUNDED_FIELDS_MAX && is_in_payload(path) {
+            rounded.push(Json::from(path));
+        }
+    });
+    if !rounded.is_empty() {
+        remarks.insert("rounded".to_owned(), rounded.into());
+        remarks.insert("warning".to_owned(), ROUNDED_WARNING.into());
+    }
+    remarks
+}
+
+/// Returns whether a path in a command leads into job data or a result. Elsewhere a long integer is an ID, and keeps its digits.
+fn is_in_payload(path: &str) -> bool {
+    let in_job = path.strip_prefix("jobs[").and_then(|rest| rest.split_once("].")).map_or(path, |(_, rest)| rest);
+    let field = in_job.strip_prefix("input.").unwrap_or(in_job).split(['.', '[']).next();
+    matches!(field, Some("data" | "result" | "results"))
+}
+
+fn ignored(command: Map<'_>) -> BTreeSet<String> {
+    match command.get("cmd").map(Raw::value) {
+        Some(Value::Str(b"PUSH")) => unknown(command, is_push_field).chain(ignored_in_dedup(command)).collect(),
+        Some(Value::Str(b"PUSHB")) => {
+            let of_batch = unknown(command, |name| matches!(name, "cmd" | "reqId" | "queue" | "jobs"));
+            let of_adds = jobs(command).flat_map(|(_, add)| unknown(add, is_batch_field).chain(ignored_in_dedup(add)));
+            of_batch.chain(of_adds).collect()
+        }
+        Some(Value::Str(b"Cron")) => ignored_in_dedup(command).into_iter().collect(),
+        Some(Value::Str(b"SetDeduplicationRule")) => unknown(command, is_rule_field).collect(),
+        _ => BTreeSet::new(),
+    }
+}
+
+/// Lists what an add's `dedup` or `deduplication` option holds in vain, such as `deduplication.tll`. Of both, `dedup` wins.
+pub fn ignored_in_dedup(add: Map<'_>) -> Vec<String> {
+    let mut given = ["dedup", "deduplication"].into_iter().filter_map(|name| Some((name, as_map(add.get(name)?)?)));
+    let Some((option, fields)) = given.next() else { return Vec::new() };
+    let nested = unknown(fields, is_dedup_field).map(|name| format!("{option}.{name}"));
+    nested.chain(given.map(|(name, _)| name.to_owned())).collect()
+}
+
+/// Returns whether an add looks like a bare payload, which would create a job without data: it has no `data`, and most of its
+/// fields are unknown. A few known ones prove nothing, since many events have a `name` or a `timestamp`.
+pub fn is_bare_payload(add: Map<'_>) -> bool {
+    add.get("data").is_none() && 2 * unknown(add, |name| name == "attempts" || is_batch_field(name)).count() > add.len()
+}
+
+/// Returns the adds of a batch with their positions.
+pub fn jobs(batch: Map<'_>) -> impl Iterator<Item = (usize, Map<'_>)> {
+    let list = batch.get("jobs").and_then(|jobs| if let Value::Array(list) = jobs.value() { Some(list) } else { None });
+    list.into_iter().flat_map(|list| list.iter()).enumerate().filter_map(|(at, add)| Some((at, as_map(add)?)))
+}
+
+fn is_batch_field(name: &str) -> bool {
+    name == "customId" || is_push_field(name)
+}
+
+fn unknown(fields: Map<'_>, is_known: fn(&str) -> bool) -> impl Iterator<Item = String> {
+    fields.iter().filter_map(move |(name, _)| {
+        let name = String::from_utf8_lossy(&name);
+        (!is_known(&name)).then(|| name.into_owned())
+    })
+}
+
+pub fn as_map(value: Raw<'_>) -> Option<Map<'_>> {
+    if let Value::Map(map) = value.value() { Some(map) } else { None }
+}
