@@ -38,7 +38,7 @@ def passwords():
         said = refusal("keys", f"redis://:wr0ng@{at}")
         contains(said, "password is wrong")
         assert "wr0ng" not in said
-        contains(refusal("keys", f"redis://:wr0ng/word@{at}", code=2), "cannot be read")
+        contains(refusal("keys", f"redis://:wr0ng@{at}/word", code=2), "database must be a number")
         for words, env in (((f"redis://:s3cret%2Fword@{at}",), {}), ((at,), {"REDISCLI_AUTH": "s3cret/word"})):
             code, _, said = onceoverd("keys", *words, **env)
             same(code, 0)

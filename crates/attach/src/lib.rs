@@ -2,7 +2,7 @@
 
 use onceover_bullmq::{Address, BullMq};
 use onceover_client::Broker;
-use onceover_place::{Answer, Cause, Failure, Place};
+use onceover_place::{Answer, Place};
 use std::sync::Arc;
 
 /// Opens what listens at an address, as somebody typed it. A password or token beside it counts where the address has none.
@@ -12,8 +12,7 @@ pub fn open(address: String, password: Option<String>) -> Answer<'static, Arc<dy
             let place: Arc<dyn Place> = Arc::new(Broker::open(broker?.or_token(password)).await?);
             return Ok(place);
         }
-        let bad = |error| Failure::new(Cause::Name, format!("This is no address: {error}"));
-        let address = Address::parse(&address).map_err(bad)?;
+        let address = Address::parse(&address)?;
         let address = password.iter().fold(address, |address, password| address.or_password(password));
         let place: Arc<dyn Place> = Arc::new(BullMq::open(address).await?);
         Ok(place)

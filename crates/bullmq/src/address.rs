@@ -1,11 +1,10 @@
 //! Where a Redis server is. A password in it goes to the server and nowhere else: no text, error or log shows it.
 
+use onceover_place::{AddressError, Server, ServerUrl};
 use redis::{ConnectionAddr, ConnectionInfo, IntoConnectionInfo, RedisConnectionInfo};
 use std::fmt;
-use url::Url;
 
-/// Schemes that are understood. Valkey's own ones mean the same as those of Redis.
-const SCHEMES: [&str; 6] = ["redis", "rediss", "valkey", "valkeys", "redis+unix", "unix"];
+const DEFAULT_PORT: u16 = 6379;
 
 /// A server and how to log in there.
 #[derive(Clone)]
@@ -15,42 +14,28 @@ pub struct Address {
     pub(crate) master: Option<String>,
 }
 
-/// The text is no address. It is not repeated, because it may hold a password.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AddressError {
-    /// Another protocol.
-    #[error("an address begins with redis:// or rediss://, or is just HOST:PORT.")]
-    Scheme,
-    /// Not a URL.
-    #[error(
-        "the address cannot be read: {0}. It is redis://USER:PASSWORD@HOST:PORT/DATABASE, with special characters of the password written as %40 and so on."
-    )]
-    Url(String),
-}
-
 impl Address {
-    /// Reads `redis[s]://user:password@host:port/database`, `host:port` or `host`. An empty text means
-    /// `localhost:6379`. For a Sentinel, the master's name follows after a `#`.
+    /// Parses a Redis address in any form that [`ServerUrl::parse`] accepts.
     ///
     /// # Errors
-    /// It is none of these.
+    /// The text is not valid, or is the address of another kind of server.
     pub fn parse(text: &str) -> Result<Address, AddressError> {
-        let text = text.trim();
-        let text = match text.contains("://") {
-            true => text.to_owned(),
-            false if text.is_empty() => "redis://localhost".to_owned(),
-            false => format!("redis://{text}"),
+        let url = ServerUrl::parse(text)?;
+        let server = match url.server {
+            Server::Redis { at, tls: false } => ConnectionAddr::Tcp(at.host, at.port.unwrap_or(DEFAULT_PORT)),
+            Server::Redis { at, tls: true } => {
+                let port = at.port.unwrap_or(DEFAULT_PORT);
+                ConnectionAddr::TcpTls { host: at.host, port, insecure: false, tls_params: None }
+            }
+            Server::RedisSocket(path) => ConnectionAddr::Unix(path.into()),
+            Server::Bunqueue(_) | Server::Link(_) => return Err(AddressError::Scheme),
         };
-        let mut url = Url::parse(&text).map_err(|error| AddressError::Url(error.to_string()))?;
-        if !SCHEMES.contains(&url.scheme()) {
-            return Err(AddressError::Scheme);
-        }
-        let master = url.fragment().filter(|name| !name.is_empty()).map(str::to_owned);
-        url.set_fragment(None);
-        let info = url.into_connection_info().map_err(|error| AddressError::Url(error.to_string()))?;
         // To send the library's name (`CLIENT SETINFO`) would need a permission of its own.
-        let login = info.redis_settings().clone().set_skip_set_lib_name();
-        Ok(Address { info: info.set_redis_settings(login), master })
+        let login = RedisConnectionInfo::default().set_db(url.database.unwrap_or(0).into()).set_skip_set_lib_name();
+        let login = url.user.iter().fold(login, RedisConnectionInfo::set_username);
+        let login = url.password.iter().fold(login, RedisConnectionInfo::set_password);
+        let info = server.into_connection_info().map_err(|_| AddressError::Host)?;
+        Ok(Address { info: info.set_redis_settings(login), master: url.master })
     }
 
     /// Logs in with this password unless the address has one.

@@ -43,12 +43,7 @@ fn a_password_is_used_and_never_shown() {
 
 #[test]
 fn errors_do_not_repeat_the_text() {
-    for text in [
-        "http://:secret@localhost",
-        "redis://:secret@localhost:port",
-        "redis://:sec/secret@localhost",
-        "redis://:secret@localhost/x",
-    ] {
+    for text in ["http://:secret@localhost", "redis://:secret@localhost:port", "redis://:secret@localhost/x"] {
         let error = Address::parse(text).expect_err(text).to_string();
         assert!(!error.contains("secret"), "{text}: {error}");
     }

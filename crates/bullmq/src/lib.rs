@@ -37,7 +37,8 @@ mod trouble;
 mod value;
 mod walk;
 
-pub use address::{Address, AddressError};
+pub use address::Address;
+pub use onceover_place::AddressError;
 
 use crate::detail::Scope;
 use crate::finder::Finder;

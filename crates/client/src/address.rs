@@ -1,8 +1,7 @@
 //! Where a broker is asked, as somebody types it.
 
 use crate::link::Link;
-use onceover_place::{Cause, Failure};
-use url::Url;
+use onceover_place::{Failure, HostPort, Server, ServerUrl};
 
 /// The port for clients when an address names none.
 const PORT_DEFAULT: u16 = 6789;
@@ -22,18 +21,24 @@ pub enum Address {
 }
 
 impl Address {
-    /// Reads `bunqueue://TOKEN@HOST:PORT`, or a link that an Onceover printed. None when the text is meant for something else.
+    /// Parses `bunqueue://TOKEN@HOST:PORT` or an `onceoverd` link, in any form that [`ServerUrl::parse`] accepts. Returns `None`
+    /// for a valid Redis address.
     ///
     /// # Errors
-    /// It lacks a part, or has one that cannot be used.
+    /// The text is not a valid address of any kind.
     #[must_use]
     pub fn parse(text: &str) -> Option<Result<Address, Failure>> {
-        let text = text.trim();
-        let (scheme, _) = text.split_once("://")?;
-        match scheme.to_ascii_lowercase().as_str() {
-            "http" | "https" => Some(Link::parse(text).map(Address::Http)),
-            "bunqueue" => Some(of_clients(text)),
-            _ => None,
+        let url = match ServerUrl::parse(text) {
+            Ok(url) => url,
+            Err(error) => return Some(Err(error.into())),
+        };
+        match url.server {
+            Server::Bunqueue(at) => {
+                let at = HostPort { port: at.port.or(Some(PORT_DEFAULT)), ..at }.to_string();
+                Some(Ok(Address::Clients { at, token: url.password }))
+            }
+            Server::Link(_) => Some(Link::parse(text).map(Address::Http)),
+            Server::Redis { .. } | Server::RedisSocket(_) => None,
         }
     }
 
@@ -54,22 +59,6 @@ impl Address {
             Address::Http(link) => link.place(),
         }
     }
-}
-
-fn of_clients(text: &str) -> Result<Address, Failure> {
-    let bad = |why: &str| Failure::new(Cause::Name, format!("This is no address of a broker: {why}."));
-    let url = Url::parse(text).map_err(|error| bad(&error.to_string()))?;
-    let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| bad("it has no host"))?;
-    // A token may stand where others have a name or a password.
-    let token = url.password().or(Some(url.username())).filter(|token| !token.is_empty()).map(decoded);
-    Ok(Address::Clients { at: format!("{host}:{}", url.port().unwrap_or(PORT_DEFAULT)), token })
-}
-
-/// A part of a URL as it was meant.
-fn decoded(part: &str) -> String {
-    // `+` and `&` are themselves there, unlike in the queries that this reads.
-    let part = part.replace('+', "%2B").replace('&', "%26");
-    url::form_urlencoded::parse(part.as_bytes()).map(|(text, _)| text.into_owned()).collect()
 }
 
 #[cfg(test)]

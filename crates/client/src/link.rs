@@ -1,7 +1,7 @@
 //! The link that `onceoverd` prints: where its HTTP interface is, and a token for it.
 
 use crate::trust::{Fingerprint, connector};
-use onceover_place::{Cause, Failure};
+use onceover_place::{Cause, Failure, Server, ServerUrl};
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -37,10 +37,9 @@ impl Link {
     /// It is no URL, or has no token.
     pub fn parse(text: &str) -> Result<Link, Failure> {
         let bad = |why: &str| Failure::new(Cause::Name, format!("This is no link of an Onceover: {why}."));
-        let mut url = Url::parse(text.trim()).map_err(|error| bad(&error.to_string()))?;
-        if !matches!(url.scheme(), "http" | "https") || url.host().is_none() {
+        let Server::Link(mut url) = ServerUrl::parse(text)?.server else {
             return Err(bad("it must begin with http:// or https:// and a host"));
-        }
+        };
         let fragment = url.fragment().unwrap_or_default().to_owned();
         let value = |name: &str| fragment.split([',', '&']).find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
         let no_token = "it has no token. Copy the whole link that onceoverd printed, with #token=; Redis has addresses with redis://";
@@ -51,6 +50,8 @@ impl Link {
         url.set_fragment(None);
         url.set_query(None);
         url.set_path("");
+        // These fail only for a URL without a host.
+        let _ = (url.set_username(""), url.set_password(None));
         Ok(Link { url, token, cert })
     }
 

@@ -12,7 +12,7 @@ use crate::alarms::own::{Alarms, Announce};
 use crate::api::request::{OfQueue, Request};
 use crate::api::view::{Changed, Failure, FailureCode, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
-use crate::elsewhere::Places;
+use crate::elsewhere::{Places, parse_address};
 use crate::history::{curves, hotspots};
 use crate::jobs;
 use crate::keys::health::HealthCache;
@@ -125,6 +125,7 @@ impl Inspector {
         let (broker, now) = (self.broker(), Instant::now());
         Ok(match request {
             Request::Places => Reply::Places(self.places.view(self.settings.read_only())),
+            Request::ParseAddress(typed) => Reply::ParsedAddress(parse_address(&typed.address)?),
             Request::OpenPlace(asked) => self.places.open(asked, self.settings.read_only()).await?.into(),
             Request::Look | Request::AllowChanges { .. } | Request::Watch { .. } | Request::ReplayJob(_) => no_place()?,
             Request::Scenarios => Reply::Scenarios(playground::scenarios()),

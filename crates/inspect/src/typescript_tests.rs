@@ -196,6 +196,7 @@ const TYPES: &[Exported] = &types![
     PlaceList,
     ReplayJob,
     PlaceOpened,
+    ParsedAddress,
     PlaceTrouble,
     PlaceView,
     PlacesView,

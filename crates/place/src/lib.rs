@@ -38,6 +38,7 @@ mod guarded;
 mod job;
 mod key;
 mod queue;
+mod server_url;
 
 pub use add::{Add, AddsWay, Decision, Replayed};
 pub use content::{Content, LARGE_BYTES, format_bytes};
@@ -46,6 +47,7 @@ pub use guarded::{Allowed, Guarded};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Dedup, Key, Owner, Verdict};
 pub use queue::{MinuteCount, Queue, QueueName, Schedule};
+pub use server_url::{AddressError, HostPort, Server, ServerUrl};
 
 use std::pin::Pin;
 

@@ -177,7 +177,7 @@ id: number, } | { "type": "clearLog" } | { "type": "usePort",
 /**
  * TCP port, 1 to 65535.
  */
-port: number, } | { "type": "retryPort" } | { "type": "settings" } | { "type": "changeSetting", change: SettingChange, } | { "type": "places" } | { "type": "openPlace" } & OpenPlace | { "type": "look" } | { "type": "replayJob" } & ReplayJob | { "type": "watch", 
+port: number, } | { "type": "retryPort" } | { "type": "settings" } | { "type": "changeSetting", change: SettingChange, } | { "type": "places" } | { "type": "openPlace" } & OpenPlace | { "type": "parseAddress" } & OpenPlace | { "type": "look" } | { "type": "replayJob" } & ReplayJob | { "type": "watch", 
 /**
  * For how long, in ms; absent: no longer.
  */

@@ -24,6 +24,7 @@ import type { KeysPage } from '../bindings/KeysPage';
 import type { KeysPreview } from '../bindings/KeysPreview';
 import type { Looked } from '../bindings/Looked';
 import type { Overview } from '../bindings/Overview';
+import type { ParsedAddress } from '../bindings/ParsedAddress';
 import type { PlaceOpened } from '../bindings/PlaceOpened';
 import type { PlacesView } from '../bindings/PlacesView';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
@@ -72,6 +73,7 @@ interface Reads {
   playground: PlaygroundView;
   places: PlacesView;
   openPlace: PlaceOpened;
+  parseAddress: ParsedAddress;
   look: Looked;
 }
 

@@ -1,6 +1,7 @@
 //! The words of a command line, sorted into flags and others.
 
 use crate::terminal::asked::UsageError;
+use onceover_place::ServerUrl;
 
 /// Flags with a value.
 const VALUED: [&str; 11] =
@@ -91,7 +92,15 @@ impl Words {
 
     /// The last loose word, which is not the address then.
     pub fn last(&mut self, what: &'static str) -> Result<String, UsageError> {
-        self.loose.pop().ok_or(UsageError::Missing(what))
+        self.pop().ok_or(UsageError::Missing(what))
+    }
+
+    /// Takes the last positional argument, unless the only one is a URL with a password: messages repeat keys and queue names.
+    pub fn pop(&mut self) -> Option<String> {
+        match &self.loose[..] {
+            [only] if only.contains("://") && ServerUrl::parse(only).is_ok_and(|url| url.has_secret()) => None,
+            _ => self.loose.pop(),
+        }
     }
 
     /// The queue, which has to be named.

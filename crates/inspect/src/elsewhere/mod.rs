@@ -21,7 +21,7 @@ mod queues;
 mod reading;
 mod release;
 
-pub use places::{Opener, Places};
+pub use places::{Opener, Places, parse_address};
 
 #[cfg(test)]
 mod testing;

@@ -1,14 +1,17 @@
 //! The places that were opened from this program, by address. Passwords are kept here and nowhere else.
 
 use crate::api::request::OpenPlace;
-use crate::api::view::{Failure, FailureCode, PlaceOpened, PlacesView};
+use crate::api::view::{Failure, FailureCode, ParsedAddress, PlaceOpened, PlacesView};
 use crate::elsewhere::attached::{Attached, locked};
-use onceover_place::{Answer, Place};
+use onceover_place::{Answer, Place, Server, ServerUrl};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 /// Opens the place at an address, with a password if there is one beside it. The host of the window knows which kinds there are.
 pub type Opener = fn(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Place>>;
+
+/// Stands for a startup address that cannot be parsed and may contain a password.
+const INVALID: &str = "(invalid address)";
 
 /// All of them. Copies share them.
 #[derive(Clone, Default)]
@@ -44,7 +47,8 @@ impl Places {
 
     /// The next window that asks where to begin is sent there.
     pub fn begin_at(&self, address: String) {
-        let shown = without_password(&address);
+        // Opening this placeholder reports what is wrong with the address, without showing it.
+        let shown = ServerUrl::parse(&address).map_or_else(|_| INVALID.to_owned(), |url| url.to_string());
         locked(&self.0.logins).insert(shown.clone(), Login { address, password: None });
         *locked(&self.0.asked) = Some(shown);
     }
@@ -65,8 +69,10 @@ impl Places {
             let message = "This window may only look at its own broker.".to_owned();
             return Err(Failure { code: FailureCode::ReadOnly, message });
         };
-        let shown = without_password(&address);
-        let has_none = password.is_none() && (shown == address.trim() || address.trim().is_empty());
+        let startup = locked(&self.0.logins).get(INVALID).filter(|_| address == INVALID).cloned();
+        let url = parse(startup.as_ref().map_or(&address, |login| &login.address))?;
+        let shown = url.to_string();
+        let has_none = password.is_none() && !url.has_secret();
         // The password that worked before may do.
         let login = if has_none { locked(&self.0.logins).get(&shown).cloned() } else { None };
         let is_new = login.is_none();
@@ -95,26 +101,18 @@ impl Places {
     }
 }
 
-/// An address as it can be shown and kept.
-fn without_password(address: &str) -> String {
-    let address = address.trim();
-    let (scheme, rest) = address.split_once("://").map_or((None, address), |(scheme, rest)| (Some(scheme), rest));
-    // What opens a distant Onceover stands behind its address.
-    let rest = rest
-        .split_once('#')
-        .filter(|_| scheme.is_some_and(|scheme| scheme.starts_with("http")))
-        .map_or(rest, |(place, _)| place);
-    // A password may hold any character that somebody forgot to write as %40.
-    let (user, server) = match rest.rsplit_once('@') {
-        // A token, however it is written.
-        Some((_, server)) if scheme == Some("bunqueue") => (None, server),
-        Some((login, server)) => (login.split(':').next().filter(|user| !user.is_empty()), server),
-        None => (None, rest),
-    };
-    let scheme = scheme.map_or_else(String::new, |scheme| format!("{scheme}://"));
-    let user = user.map_or_else(String::new, |user| format!("{user}@"));
-    let server = if server.is_empty() { "localhost" } else { server };
-    format!("{scheme}{user}{server}")
+/// Parses an address for the connection form, without connecting.
+///
+/// # Errors
+/// The text is not a valid address.
+pub fn parse_address(text: &str) -> Result<ParsedAddress, Failure> {
+    let url = parse(text)?;
+    let link = if let Server::Link(link) = &url.server { Some(link.to_string()) } else { None };
+    Ok(ParsedAddress { address: url.to_string(), has_secret: url.has_secret(), link })
+}
+
+fn parse(text: &str) -> Result<ServerUrl, Failure> {
+    ServerUrl::parse(text).map_err(|error| onceover_place::Failure::from(error).into())
 }
 
 #[cfg(test)]

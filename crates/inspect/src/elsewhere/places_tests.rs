@@ -24,10 +24,11 @@ fn addresses_are_shown_without_their_password() {
         (" shop:6379 ", "shop:6379"),
         ("ada:secret@shop", "ada@shop"),
         ("", "localhost"),
+        ("redis://shop?password=s3cret&ssl=true", "rediss://shop"),
         ("bunqueue://s3cret@shop", "bunqueue://shop"),
         ("https://shop:6791/#token=s3cret", "https://shop:6791/"),
     ] {
-        assert_eq!(without_password(typed), shown);
+        assert_eq!(parse_address(typed).map(|parsed| parsed.address), Ok(shown.to_owned()));
     }
 }
 
@@ -63,4 +64,12 @@ async fn a_window_that_may_only_look_stays_at_home() {
     assert!(!places.view(true).allowed);
     let refused = places.open(asked("redis://:right@shop", None), true).await.expect_err("it may not");
     assert_eq!(refused.code, FailureCode::ReadOnly);
+}
+
+#[tokio::test]
+async fn an_invalid_startup_address_is_reported_but_not_shown() {
+    let places = Places::new(opener, Some("redis+tls://:right@shop".to_owned()));
+    let address = places.view(false).asked.expect("there is one");
+    let refused = places.open(asked(&address, None), false).await.expect_err("it is invalid");
+    assert!(refused.message.contains("scheme is not supported") && !address.contains("right"), "{refused:?}");
 }

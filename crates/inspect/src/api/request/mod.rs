@@ -268,6 +268,8 @@ pub enum Request {
     Places,
     /// Opens a place elsewhere, which may only be looked at. Answer: `PlaceOpened`. Works without a running broker.
     OpenPlace(OpenPlace),
+    /// Parses an address without connecting. Answer: `ParsedAddress`. Works without a running broker.
+    ParseAddress(OpenPlace),
     /// Reads what is new at a place elsewhere, for as long as its windows go on asking. Answer: `Looked`.
     Look,
     /// Sends the add of a job at a place elsewhere again. Answer: `ActionResult`.

@@ -38,7 +38,9 @@ pub use keys::{
     KeyWorker, KeysPage, KeysPreview, LastDecision, ReleasePreview, Severity, Strategy,
 };
 pub use limits::{GroupRow, GroupsView, QueueLimits, RateLimit};
-pub use places::{Closely, KeyPass, Looked, PlaceList, PlaceOpened, PlaceTrouble, PlaceView, PlacesView, StuckKeys};
+pub use places::{
+    Closely, KeyPass, Looked, ParsedAddress, PlaceList, PlaceOpened, PlaceTrouble, PlaceView, PlacesView, StuckKeys,
+};
 pub use playground::{
     LaneAdd, LaneEnd, LaneEnding, LaneFigures, LaneJob, LaneKey, LaneSpan, LaneView, PlayClock, PlayLine, PlayRun,
     PlaygroundView, ScenariosView,
@@ -121,6 +123,8 @@ pub enum Reply {
     Places(PlacesView),
     /// To `OpenPlace`.
     PlaceOpened(PlaceOpened),
+    /// To `ParseAddress`.
+    ParsedAddress(ParsedAddress),
     /// To `Look`.
     Looked(Looked),
 }

@@ -114,6 +114,19 @@ pub struct PlaceOpened {
     pub title: String,
 }
 
+/// A typed or pasted address, as the program understands it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct ParsedAddress {
+    /// The address without its password or token.
+    pub address: String,
+    /// Whether the text contains a password or a token.
+    pub has_secret: bool,
+    /// The complete URL, if the address is a link to another Onceover's web UI.
+    pub link: Option<String>,
+}
+
 /// Where a window is to begin.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]

@@ -1,0 +1,104 @@
+//! Addresses as people type and paste them.
+
+use super::*;
+
+/// Checks the displayed address and the password, and that a saved connection reopens the same way.
+fn check(text: &str, shown: &str, password: Option<&str>) {
+    let url = ServerUrl::parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    assert_eq!((url.to_string().as_str(), url.password.as_deref()), (shown, password), "{text}");
+    assert_eq!(ServerUrl::parse(shown), Ok(ServerUrl { password: None, ..url }), "{text}");
+}
+
+#[test]
+fn pasted_text_keeps_tls() {
+    for text in [
+        "rediss://ada:s3cret@db:6380",
+        "\u{feff} REDISS://ada:s3cret@db:6380/\r\n",
+        "valkeys://ada:s3cret@db:6380",
+        "REDIS_URL=rediss://ada:s3cret@db:6380",
+        "# production\nREDIS_URL = rediss://ada:s3cret@db:6380 # primary",
+        "$ export REDIS_URL='rediss://ada:s3cret@db:6380';",
+        "$env:REDIS_URL = \"rediss://ada:s3cret@db:6380\"",
+        "  - \"REDIS_URL=rediss://ada:s3cret@db:6380\"",
+        "  url: “rediss://ada:s3cret@db:6380” # primary",
+        "- name: REDIS_URL\n  value: 'rediss://ada:s3cret@db:6380'",
+        "\"redisUrl\": \"rediss://ada:s3cret@db:6380\",",
+        "redis-cli -u rediss://ada:s3cret@db:6380",
+        "redis-cli --tls -u redis://ada:s3cret@db:6380",
+        "/usr/bin/valkey-cli -u 'redis://ada:s3cret@db:6380' \\\n --tls",
+        "redis-cli -h db -p 6380 --user ada -a s3cret --tls",
+        "redis://ada:s3cret@db:6380?ssl=true",
+        "ada:s3cret@db:6380?family=0&TLS=1",
+        "redis://db:6380?username=ada&password=s3cret&tls",
+        "rediss://ada:s3cret@db:6380?ssl=false&ssl_cert_reqs=none",
+        "db:6380,user=ada,password=s3cret,ssl=True,abortConnect=False",
+    ] {
+        check(text, "rediss://ada@db:6380", Some("s3cret"));
+    }
+}
+
+#[test]
+fn passwords_may_contain_special_characters() {
+    for password in ["ab/cd+ef=", "12#34", "12?a=b", "p@ss", "p@s/s", "a:b", "two words", "50%", "it's\""] {
+        check(&format!("REDIS_URL=rediss://ada:{password}@db/2"), "rediss://ada@db/2", Some(password));
+    }
+    check("redis://a%40b:p%40ss@db", "redis://a%40b@db", Some("p@ss"));
+    check("redis://db:6379?password=p@ss", "redis://db:6379", Some("p@ss"));
+    check("db:6380,ssl=True,password=p@ss=", "rediss://db:6380", Some("p@ss="));
+    check("redis-cli -u redis://s3cret@db", "redis://db", Some("s3cret"));
+    check("Bunqueue://s3/cr+et=@db", "bunqueue://db", Some("s3/cr+et="));
+    check("redis+unix:///run/redis.sock?db=2&user=ada&pass=pw", "unix://ada@/run/redis.sock?db=2", Some("pw"));
+}
+
+#[test]
+fn short_forms_and_options_select_the_server() {
+    for (text, shown) in [
+        ("", "localhost"),
+        ("6380", "localhost:6380"),
+        ("redis:6379", "redis:6379"),
+        ("REDIS_HOST=db", "db"),
+        ("redis://[::1]:7000?db=5", "redis://[::1]:7000/5"),
+        ("redis://db/1?db=5#shop", "redis://db/1#shop"),
+        ("redis://db?tls=true#shop", "rediss://db#shop"),
+        ("redis://db?ssl=false&maxRetriesPerRequest=3", "redis://db"),
+    ] {
+        check(text, shown, None);
+    }
+    let link = ServerUrl::parse("window at HTTPS://ada:pw@db:6790/?a=b#token=s3cret").expect("it is a link");
+    assert_eq!((link.to_string().as_str(), link.has_secret()), ("https://db:6790/", true));
+}
+
+#[test]
+fn text_that_is_not_understood_is_rejected() {
+    use AddressError::*;
+    for (text, error) in [
+        ("redis+tls://:pw@db", Scheme),
+        ("onceovers://pw@db", Scheme),
+        ("connect to rediss://:pw@db", Scheme),
+        ("rediss:/ada:pw@db", Scheme),
+        ("rediss//ada:pw@db", Scheme),
+        ("REDIS_URL=rediss@db", Scheme),
+        ("redis://rediss://:pw@db", ExtraText),
+        ("redis://:pw@db --tls", ExtraText),
+        ("redis://db:6379 --tls -a p@ss", ExtraText),
+        ("REDIS_URL=redis://:pw@db\nREDIS_TLS=true", ExtraText),
+        ("REDIS_PASSWORD=pw", Host),
+        ("REDIS_URL=", Host),
+        ("redis://ada:pw", Port),
+        ("redis://db/x", Database),
+        ("redis://:pw@db#shop?tls=true", Master),
+        ("redis://:pw@db?a=b@c", Credentials),
+        ("redis://:pw@db?ssl_cert_reqs=required", UnknownOption),
+        ("redis://:pw@db?enableTLS=true", UnknownOption),
+        ("redis://:pw@db?tls=maybe", UnknownOption),
+        ("redis://:pw@db?family=0?tls=true", UnknownOption),
+        ("redis-cli -u redis://:pw@db -tls", CliArgument),
+        ("redis-cli -u redis://:pw@db --cacert ca.pem", CliCertificate),
+        ("bunqueues://pw@db", TlsUnsupported),
+        ("bunqueue://pw@db?tls=true", TlsUnsupported),
+        ("http://db/?ssl=true#token=pw", PlainLink),
+        ("http://db/#token=pw,cert=ab", PlainLink),
+    ] {
+        assert_eq!(ServerUrl::parse(text), Err(error), "{text}");
+    }
+}
