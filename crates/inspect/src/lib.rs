@@ -28,7 +28,7 @@ pub use crate::admin::overview::Closed;
 pub use crate::admin::settings::{Keeper, Kept, Settings};
 pub use crate::elsewhere::{Opener, Places};
 pub use crate::inspector::Inspector;
-pub use crate::text::rule;
+pub use crate::text::{duration, rule};
 
 #[cfg(test)]
 mod testing;

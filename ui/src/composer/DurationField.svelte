@@ -1,8 +1,7 @@
-<!-- @component A duration: `500`, `60 s`, `1h`. What it means in milliseconds stands beside it. -->
+<!-- @component A duration: `500`, `60 s`, `1h`. The parsed value is shown beside it. -->
 <script lang="ts">
   import type { ComponentProps } from 'svelte';
-  import { count } from '../lib/format';
-  import { formatDuration, parseDuration } from '../lib/durations';
+  import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
   import ParsedField from './ParsedField.svelte';
 
   type Shared = Omit<ComponentProps<typeof ParsedField>, 'parse' | 'print' | 'wanted' | 'refused' | 'behind'>;
@@ -13,11 +12,11 @@
   {...shared}
   parse={(text) => parseDuration(text) ?? undefined}
   print={formatDuration}
-  wanted="a duration such as 500, 60 s or 1 h"
+  wanted={expectedDuration}
 >
-  {#snippet behind(wrong)}
+  {#snippet behind(wrong, text)}
     <span class="ms t3 num" class:bad={wrong}
-      >{#if wrong}not a duration{:else if shared.value !== null}{count(shared.value)} ms{/if}</span
+      >{#if wrong}not a duration{:else}{parsedDuration(text)}{/if}</span
     >
   {/snippet}
 </ParsedField>

@@ -2,14 +2,15 @@
 <script lang="ts">
   import type { ComponentProps } from 'svelte';
   import { composer } from '../lib/composer.svelte';
+  import { parseInteger } from '../lib/numbers';
   import ParsedField from './ParsedField.svelte';
 
   type Shared = Omit<ComponentProps<typeof ParsedField>, 'parse' | 'print' | 'wanted' | 'refused' | 'behind'>;
   let { min, max, ...shared }: Shared & { min: number; max: number } = $props();
 
   function parse(text: string): number | undefined {
-    const parsed = Number(text);
-    return Number.isInteger(parsed) && parsed >= min && parsed <= max ? parsed : undefined;
+    const parsed = parseInteger(text);
+    return parsed !== null && parsed >= min && parsed <= max ? parsed : undefined;
   }
 </script>
 
@@ -17,7 +18,7 @@
   {...shared}
   {parse}
   print={String}
-  wanted="a whole number from {min} to {max}"
+  wanted={() => `a whole number from ${min} to ${max}`}
   refused={composer.wrong === shared.name}
   inputmode="numeric"
 />

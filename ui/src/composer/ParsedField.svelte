@@ -12,8 +12,8 @@
     /** Undefined for a text that means nothing; never asked about an empty one. */
     parse: (text: string) => number | undefined;
     print: (value: number) => string;
-    /** What the text should be. */
-    wanted: string;
+    /** Explains what the field needs instead of a rejected text. */
+    wanted: (text: string) => string;
     /** Marks the field although its text means something. */
     refused?: boolean;
     placeholder?: string;
@@ -21,8 +21,8 @@
     width?: number;
     inputmode?: HTMLInputAttributes['inputmode'];
     onchange: (value: number | null) => void;
-    /** Stands behind the field; is told whether the text means nothing. */
-    behind?: Snippet<[boolean]>;
+    /** Stands behind the field; receives whether the text is rejected, and the text. */
+    behind?: Snippet<[boolean, string]>;
   }
   let {
     label,
@@ -56,7 +56,7 @@
     text = next;
     const meant = meaning(next);
     if (meant === undefined) {
-      composer.problems[name] = `${label}: ${wanted}`;
+      composer.problems[name] = `${label}: ${wanted(next)}`;
       return;
     }
     delete composer.problems[name];
@@ -79,5 +79,5 @@
     data-testid="composer.{name}"
     oninput={(event) => typed(event.currentTarget.value)}
   />
-  {@render behind?.(problem !== undefined)}
+  {@render behind?.(problem !== undefined, text)}
 </span>

@@ -6,8 +6,7 @@
   import type { Can } from '../bindings/Can';
   import type { KeyRow } from '../bindings/KeyRow';
   import { perform } from '../lib/actions';
-  import { formatDuration, parseDuration } from '../lib/durations';
-  import { span } from '../lib/format';
+  import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
   import { live } from '../lib/live.svelte';
   import { refOf } from './keyActions.svelte';
 
@@ -27,11 +26,11 @@
   let refusal = $state('');
 
   const wanted = $derived(parseDuration(text));
-  const wrong = $derived(
-    text.trim() !== '' && (wanted === null || wanted < 1 || wanted > LONGEST_MS)
-      ? 'A duration such as 90 s, 5 min or 2 h, at most 365 days.'
-      : '',
-  );
+  const wrong = $derived.by(() => {
+    if (text.trim() === '') return '';
+    if (wanted === null) return `TTL: ${expectedDuration(text)}.`;
+    return wanted < 1 || wanted > LONGEST_MS ? 'TTL: at least 1 ms and at most 365 days.' : '';
+  });
   const offers = $derived([
     ...new Set([MINUTE_MS, ...(row.ttlMs !== null ? [row.ttlMs] : []), 10 * MINUTE_MS, 60 * MINUTE_MS]),
   ]);
@@ -104,7 +103,7 @@
           <button class="btn primary" disabled={wanted === null || wrong !== ''} data-testid="keys.window.set"
             >Set</button
           >
-          {#if wanted !== null && !wrong}<span class="t3 num">{span(wanted)}</span>{/if}
+          {#if wanted !== null && !wrong}<span class="t3 num">{parsedDuration(text)}</span>{/if}
         </form>
         {#if wrong}<p class="bad">{wrong}</p>{/if}
         {#if refusal}<p class="warn" role="alert">{refusal}</p>{/if}

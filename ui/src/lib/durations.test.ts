@@ -1,5 +1,21 @@
 import { expect, it } from 'vitest';
-import { formatDuration, parseDuration } from './durations';
+import cases from '../../../tests/durations.json';
+import { formatDuration, parsedDuration, parseDuration, readDuration } from './durations';
+import { parseInteger } from './numbers';
+
+it.each(Object.entries(cases))('parses "%s" as flags and filters do', (text, expected) =>
+  expect(readDuration(text)).toBe(expected),
+);
+
+it('reads a bare number as milliseconds and shows the result', () => {
+  const texts = ['600,000', '1m 30s', '1,500', '1.500', '1,5'];
+  expect(texts.map(parsedDuration)).toEqual(['= 10 min', '= 90,000 ms', '= 1,500 ms', '', '']);
+});
+
+it('parses integers without guessing', () => {
+  expect(['10,000', ' -5 ', '1 000'].map(parseInteger)).toEqual([10_000, -5, 1000]);
+  for (const text of ['1.000', '1,5', '0x10', '', '-']) expect(parseInteger(text), text).toBeNull();
+});
 
 it.each([
   ['500', 500],

@@ -1,30 +1,70 @@
-// Durations as people type them: `500`, `60 s`, `1h`, `1 m 30 s`. A bare number is milliseconds.
+// Parses durations in fields: `500`, `60 s`, `1h 30m`, `600,000`. A bare number is milliseconds. Flags and filters use the same
+// grammar (crates/inspect/src/text/duration.rs), and both run tests/durations.json.
+import { count } from './format';
+import { ungrouped } from './numbers';
 
-const UNITS: Record<string, number> = {
-  ms: 1,
-  s: 1000,
-  sec: 1000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
+const UNITS: [RegExp, number][] = [
+  [/^(ms|msecs?|milliseconds?)$/, 1],
+  [/^(s|secs?|seconds?)$/, 1000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hrs?|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+];
+
+/** What a field must contain instead, for each reason that a text is rejected. */
+const EXPECTED = {
+  Syntax: 'a duration such as 500 ms, 60 s or 1 h 30 min',
+  Ambiguous: 'write 1500 or 1.5, because a separator before three digits can mean thousands or decimals',
+  Fraction: 'a whole number of milliseconds; add a unit such as s if you meant seconds',
 };
-const WHOLE = /^(\d+(?:[.,]\d+)?\s*(?:[a-z]+\s*)?)+$/i;
-const PART = /(\d+(?:[.,]\d+)?)\s*([a-z]*)/gi;
+type DurationError = keyof typeof EXPECTED;
 
-/** The milliseconds that a text says; null when it says none. */
-export function parseDuration(text: string): number | null {
-  const trimmed = text.trim();
-  if (!WHOLE.test(trimmed)) return null;
-  const parts = [...trimmed.matchAll(PART)];
+/** Returns the duration in milliseconds, or the reason that the text is rejected. */
+export function readDuration(text: string): number | DurationError {
+  const lower = text.trim().toLowerCase();
+  const parts = (/[a-z]/.test(lower) ? lower : `${lower}ms`).split(/([a-z]+)/);
+  if (parts.pop() !== '') return 'Syntax';
   let total = 0;
-  for (const [, digits = '', unit = ''] of parts) {
-    const factor = unit === '' && parts.length === 1 ? 1 : UNITS[unit.toLowerCase()];
-    if (factor === undefined) return null;
-    total += Number(digits.replace(',', '.')) * factor;
+  for (let i = 0; i < parts.length; i += 2) {
+    const factor = UNITS.find(([names]) => names.test(parts[i + 1] ?? ''))?.[1];
+    const ms = factor ? scaled(parts[i]?.trim() ?? '', factor) : 'Syntax';
+    if (typeof ms === 'string') return ms;
+    total += ms;
   }
-  const ms = Math.round(total);
-  return Number.isSafeInteger(ms) ? ms : null;
+  return Number.isSafeInteger(total) ? total : 'Syntax';
+}
+
+/** Multiplies a number, which may have thousands separators and a decimal point or comma, by `factor`. */
+function scaled(number: string, factor: number): number | DurationError {
+  const [, before = '', mark = '', after = ''] = /^(.*)([.,])(\d+)$/.exec(number) ?? [];
+  const mayBeGroup = after.length === 3 && /^[1-9]\d{0,2}$/.test(before);
+  if (mayBeGroup && (mark === '.' || factor > 1)) return 'Ambiguous';
+  // A separator that appears twice cannot be a decimal point.
+  const [whole, fraction] = mayBeGroup || before.includes(mark) ? [number, ''] : [before || '0', after];
+  const digits = ungrouped(whole);
+  if (digits === null) return 'Syntax';
+  const [product, divisor] = [BigInt(digits + fraction) * BigInt(factor), 10n ** BigInt(fraction.length)];
+  return product % divisor === 0n ? Number(product / divisor) : 'Fraction';
+}
+
+/** Returns the duration in milliseconds, or null if the text is rejected. */
+export function parseDuration(text: string): number | null {
+  const read = readDuration(text);
+  return typeof read === 'number' ? read : null;
+}
+
+/** Explains what a field needs instead of a rejected text. */
+export function expectedDuration(text: string): string {
+  const read = readDuration(text);
+  return EXPECTED[typeof read === 'number' ? 'Syntax' : read];
+}
+
+/** Shows how a text was understood: `= 10 min` for `600,000`, `= 90,000 ms` for `1m 30s`. Empty if it is rejected. */
+export function parsedDuration(text: string): string {
+  const ms = parseDuration(text);
+  if (ms === null) return '';
+  const isInMs = /^[^a-z]*(ms)?$/i.test(text.trim());
+  return `= ${isInMs && ms % 1000 === 0 ? formatDuration(ms) : `${count(ms)} ms`}`;
 }
 
 /** A duration as it is typed, exact to the millisecond. */

@@ -4,15 +4,12 @@ use crate::terminal::asked::{UsageError, Where, place};
 use crate::terminal::words::Words;
 use crate::terminal::{CHANGED, note, write_json};
 use onceover_client::Broker;
+use onceover_inspect::duration::{DurationError, parse_duration};
 use onceover_inspect::place::shown;
 use onceover_inspect::rule::{DeduplicationRule, sentence};
 use onceover_place::{Cause, Failure};
 use serde_json::{Value, json};
 use std::io::{self, Write};
-
-/// Units of a time, longest first, in milliseconds.
-const UNITS: [(&str, u64); 6] =
-    [("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("ms", 1), ("m", 60_000), ("s", 1_000)];
 
 /// What to do.
 #[derive(Debug, PartialEq)]
@@ -85,7 +82,7 @@ fn print(rule: &Value, json: bool) {
 
 /// What the words ask for. Without an option the rule is shown.
 fn wish(words: &mut Words) -> Result<Wish, UsageError> {
-    let queue = words.loose.pop();
+    let queue = words.pop();
     let sets = ["--same", "--within"].iter().any(|flag| words.value(flag).is_some())
         || ["--all", "--extend", "--replace", "--mark"].iter().any(|flag| words.has(flag));
     let needed = || UsageError::Missing("the QUEUE");
@@ -105,8 +102,8 @@ fn wish(words: &mut Words) -> Result<Wish, UsageError> {
         (false, false) => Some(fields),
         (true, true) => None,
     };
-    let bad_time = || UsageError::BadValue("--within", "a time such as 30s, 10m, 1h or 1d");
-    let ttl = words.value("--within").map(|text| millis(&text).ok_or_else(bad_time)).transpose()?;
+    let bad_time = |error: DurationError| UsageError::BadValue("--within", error.expected());
+    let ttl = words.value("--within").map(|text| parse_duration(&text).map_err(bad_time)).transpose()?;
     let [extend, replace, mark] = ["--extend", "--replace", "--mark"].map(|flag| words.has(flag));
     let queue = queue.ok_or_else(needed)?;
     Ok(Wish::Set(
@@ -114,16 +111,9 @@ fn wish(words: &mut Words) -> Result<Wish, UsageError> {
     ))
 }
 
-fn millis(text: &str) -> Option<u64> {
-    let text = text.trim().to_ascii_lowercase();
-    let (unit, factor) = UNITS.into_iter().find(|(unit, _)| text.ends_with(unit))?;
-    let number: u64 = text.strip_suffix(unit)?.trim_end().parse().ok()?;
-    number.checked_mul(factor)
-}
-
 #[cfg(test)]
 mod rule_tests {
-    use super::{Wish, millis, parse};
+    use super::{Wish, parse};
     use serde_json::json;
 
     fn wish(words: &str) -> Result<Wish, String> {
@@ -143,7 +133,7 @@ mod rule_tests {
         assert_eq!(wish("--all --replace mails"), Ok(Wish::Set(all)));
         for (words, text) in [
             ("mails --within 10m", "name what two adds have in common with --same or --all."),
-            ("mails --all --within soon", "--within must be a time such as 30s, 10m, 1h or 1d."),
+            ("mails --all --within soon", "--within must be a duration such as 30s, 10m, 1h30m or 1d."),
             ("mails --all --same a", "--same and --all exclude each other."),
             ("mails --all --stop", "--stop and another option exclude each other."),
             ("mails --all --within 1s --within 2s", "--within cannot be used more than once."),
@@ -152,17 +142,6 @@ mod rule_tests {
             ("mails --sames a", "it knows no --sames."),
         ] {
             assert_eq!(wish(words), Err(text.to_owned()), "{words}");
-        }
-    }
-
-    #[test]
-    fn times_are_read_as_people_write_them() {
-        let known = [("30s", 30_000), ("10m", 600_000), ("10 min", 600_000), ("1H", 3_600_000), ("2d", 172_800_000)];
-        for (text, wanted) in known.into_iter().chain([("500ms", 500)]) {
-            assert_eq!(millis(text), Some(wanted), "{text}");
-        }
-        for text in ["", "10", "m", "-1s", "1.5h", "10 weeks", "99999999999999999999d", "9999999999999999d"] {
-            assert_eq!(millis(text), None, "{text}");
         }
     }
 }

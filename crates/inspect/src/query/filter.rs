@@ -7,6 +7,7 @@
 
 use crate::api::view::{Failure, FailureCode};
 use crate::payload::Needle;
+use crate::text::duration::{DurationError, parse_duration, ungrouped};
 use crate::text::fold;
 use onceover_engine::model::ids::JobId;
 use regex::bytes::Regex;
@@ -284,13 +285,14 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
         let known = known.join(", ");
         return Err(bad(&format!("There is no field {name} here, only {known}. Quote a word that holds a colon.")));
     };
-    let mut values = values.split(|character| *character == (',', false));
+    let values = values.split(|character| *character == (',', false));
     if values.clone().any(|value| matches!(value, [] | [('=', false)])) {
         return Err(bad(&format!("{name}: a value is missing.")));
     }
     let (field, ends) = (*field, *kind == Kind::Id);
-    let mut compare = |parse| -> Result<Vec<Comparison>, Failure> {
-        values.by_ref().map(|value| comparison(&name, &text(value), parse)).collect()
+    let compare = |parse| -> Result<Vec<Comparison>, Failure> {
+        let values = rejoin_numbers(&name, *kind, values.clone().map(text))?;
+        values.iter().map(|value| comparison(&name, value, parse)).collect()
     };
     let test = match kind {
         Kind::Number => Test::Number { field, any: compare(number)? },
@@ -301,6 +303,31 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
         }
     };
     Ok(Term { negated, test })
+}
+
+/// Joins list items where the comma between them belongs to a number, as in `>1,000` or `<1,5s`.
+fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -> Result<Vec<String>, Failure> {
+    let mut values: Vec<String> = Vec::new();
+    for item in items {
+        let Some(last) = values.last_mut().filter(|last| last.ends_with(|one: char| one.is_ascii_digit())) else {
+            values.push(item);
+            continue;
+        };
+        let joined = format!("{last},{item}");
+        let is_grouped = ungrouped(joined.trim_start_matches(['<', '>', '=', '-'])).is_some();
+        let is_one_number = last.starts_with(['<', '>']) || last.contains(',') || item.starts_with('0');
+        match kind {
+            // Every duration ends with a unit.
+            Kind::Duration => *last = joined,
+            Kind::Number if is_grouped && is_one_number => *last = joined,
+            Kind::Number if is_grouped => {
+                let advice = format!("Write {last}{item} for one number, or {last},={item} for either of two.");
+                return Err(bad(&format!("{name}: {joined:?} is ambiguous. {advice}")));
+            }
+            _ => values.push(item),
+        }
+    }
+    Ok(values)
 }
 
 fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, Failure>) -> Result<Comparison, Failure> {
@@ -317,29 +344,20 @@ fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, Fail
 }
 
 fn number(name: &str, text: &str) -> Result<i64, Failure> {
-    text.parse().map_err(|_| bad(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
+    let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
+    // A point may be a decimal point, so it is not accepted as a thousands separator.
+    let grouped = || Some(sign * ungrouped(digits).filter(|_| !text.contains('.'))?.parse::<i64>().ok()?);
+    let number = text.parse().ok().or_else(grouped);
+    number.ok_or_else(|| bad(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
 }
 
-/// A number with `ms`, `s`, `m`, `h` or `d` behind it, in milliseconds.
 fn duration(name: &str, text: &str) -> Result<i64, Failure> {
-    let digits =
-        text.len() - text.trim_start_matches(|character: char| character.is_ascii_digit() || character == '.').len();
-    let (number, unit) = text.split_at(digits);
-    let factor = match unit {
-        "ms" => 1.0,
-        "s" => 1_000.0,
-        "m" | "min" => 60_000.0,
-        "h" => 3_600_000.0,
-        "d" => 86_400_000.0,
-        _ => {
-            return Err(bad(&format!(
-                "{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."
-            )));
+    parse_duration(text).map(u64::cast_signed).map_err(|error| match error {
+        DurationError::Syntax => {
+            bad(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
         }
-    };
-    let number: f64 =
-        number.parse().map_err(|_| bad(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s")))?;
-    Ok((number * factor) as i64)
+        _ => bad(&format!("{name}: {text:?} must be {}.", error.expected())),
+    })
 }
 
 /// In milliseconds since 1970.

@@ -167,3 +167,18 @@ fn many_stars_end_in_time() {
     let text = "a".repeat(100_000);
     assert!(!matches!(&filter.terms[0].test, Test::Text { any, .. } if any[0].is(&text)));
 }
+
+#[test]
+fn a_comma_inside_a_number_does_not_start_a_list() {
+    for text in
+        ["collapsed:<1,000", "collapsed:5,=120", "collapsed:120,5", "left:9,5s", "left:9,500ms", "left:1s,<1m30s"]
+    {
+        assert!(accepts(text), "{text}");
+    }
+    for text in ["collapsed:>1,000", "collapsed:>1,120", "collapsed:120,000", "left:>600,000ms"] {
+        assert!(!accepts(text), "{text}");
+    }
+    assert!(error("collapsed:1,120").ends_with("Write 1120 for one number, or 1,=120 for either of two."));
+    assert!(error("collapsed:>1.000").contains("not a whole number"));
+    assert!(error("left:<1,500s").contains("thousands or decimals"));
+}

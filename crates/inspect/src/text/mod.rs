@@ -1,5 +1,6 @@
 //! Sentences and numbers for people.
 
+pub mod duration;
 pub(crate) mod explain;
 pub(crate) mod fold;
 pub(crate) mod hidden;
