@@ -77,6 +77,8 @@ def whole_slice(display, data):
     with App(display, data, free_port()) as app:
         wire = app.connect()
         contains(app.window.title(), "Onceover")
+        # Without a worker, an alert appears above the release button after 30 s, possibly while the driver aims at it.
+        wire.call("RegisterWorker", name="mailer", queues=["emails"])
         app.show("adds")
         first = app.add("emails", "order-1")
         same(app.add("emails", "order-1", {"n": 2}), first)

@@ -82,7 +82,10 @@
     flex: 1;
     color: var(--c);
   }
+  /* As wide as the longest age under an hour. If the width followed the text, the title would rewrap and move every button below. */
   .since {
+    min-width: 8ch;
+    text-align: right;
     white-space: nowrap;
   }
   .offers {
