@@ -116,6 +116,7 @@ STAGES = [
     Stage("attach", "queues of BullMQ are read and mended beside real programs", [
         python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
         python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
+        python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"),
     ], ("build",)),
     Stage("bunqueue", "bunqueue servers are looked into; jobs come from them and move to them", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
@@ -123,7 +124,7 @@ STAGES = [
     ], ("build",)),
     Stage("move", "a move overwrites nothing and removes only what the server has stored", [python("tests/attach/test_move_safety.py")], ("build",)),
     Stage("ratelimit", "a move waits for bunqueue's default rate limit (mostly idle)", [python("tests/attach/test_move_rate_limit.py")], ("build",)),
-    Stage("browser", "the page in Chromium, as its users work", [python("tests/browser/test_browser.py"), python("tests/browser/test_backup.py")], ("build",)),
+    Stage("browser", "the page in Chromium, as its users work", [python("tests/browser/test_browser.py"), python("tests/browser/test_backup.py"), python("tests/browser/test_fields.py")], ("build",)),
     Stage("markup", "texts of clients stay texts in the page", [python("tests/browser/test_markup.py")], ("build",)),
     Stage("playground", "the playground shows what a broker does", [python("tests/browser/test_playground.py")], ("build",)),
     Stage("history", "curves equal counts; lives, flows and alarms are told", [python("tests/browser/test_history.py")], ("build",)),

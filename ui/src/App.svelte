@@ -18,7 +18,7 @@
   import { composer, openComposer } from './lib/composer.svelte';
   import { attention } from './lib/attention.svelte';
   import { ask, live } from './lib/live.svelte';
-  import { here, nameOf, places, visit } from './lib/places.svelte';
+  import { here, nameOf, places, redactSaved, visit } from './lib/places.svelte';
   import { go, goAt, parsePlace, route, setParams, startRoute, SCREENS, type Screen } from './lib/route.svelte';
   import { settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
@@ -80,6 +80,7 @@
   /** Whether the first screen has been chosen. */
   let settled = false;
 
+  const at = $derived(route.place.at);
   const View = $derived(VIEWS[route.place.screen]);
   const broker = $derived(live.overview?.broker);
   const failed = $derived(
@@ -90,6 +91,7 @@
     const last = SCREENS.find((screen) => screen === settings.lastScreen);
     const stops = [startRoute(last ?? 'start'), live.start()];
     void lookElsewhere();
+    void redactSaved();
     // A second start of the program with the address of a place.
     addEventListener('onceover-place', lookElsewhere);
     stops.push(() => removeEventListener('onceover-place', lookElsewhere));
@@ -103,8 +105,9 @@
     if (view?.asked) await visit(view.asked);
   }
 
-  $effect(() => {
-    void route.place.at;
+  $effect.pre(() => {
+    void at;
+    palette = false;
     untrack(() => live.move());
   });
 
@@ -209,12 +212,15 @@
   </main>
   {#if !presentation.on}<AppFooter onshortcuts={() => (shortcuts = true)} />{/if}
 </div>
-<Palette bind:open={palette} onshortcuts={() => (shortcuts = true)} />
+<!-- Whatever can send a request belongs to one connection. -->
+{#key route.place.at}
+  <Palette bind:open={palette} onshortcuts={() => (shortcuts = true)} />
+  <Composer />
+  <LeftAloneDialog />
+  <AllowDialog />
+  <AttentionPanel />
+{/key}
 <ShortcutsDialog bind:open={shortcuts} />
-<Composer />
-<LeftAloneDialog />
-<AllowDialog />
-<AttentionPanel />
 <ClosingDialog />
 <Toasts />
 

@@ -24,7 +24,7 @@
     </span>
     <span class="cut home">
       <span class="long">Your own broker goes on at {address(live.home)} ·</span>
-      <button class="link" type="button" data-testid="footer.home" onclick={goHome}>Back to your broker</button>
+      <button class="link" type="button" data-testid="footer.home" onclick={() => goHome()}>Back to your broker</button>
     </span>
   {:else}
     <span class="state" style:color="var(--{word.color})" data-testid="footer.state"><i></i>{word.text}</span>

@@ -4,7 +4,8 @@
   import { Dialog } from 'bits-ui';
   import { onMount } from 'svelte';
   import { plural } from '../lib/format';
-  import { live } from '../lib/live.svelte';
+  import { ask, live } from '../lib/live.svelte';
+  import { LOCAL, route } from '../lib/route.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
@@ -14,13 +15,16 @@
   let remember = $state(true);
   let cancel = $state<HTMLElement>();
   const shell = theHost().shell;
-  const clients = $derived(live.overview?.counts.clients ?? 0);
+  /** Clients of the local broker, whichever connection is shown. */
+  let clients = $state(0);
 
   onMount(() => shell?.onClosing(() => void closing()));
 
   async function closing() {
     const reply = await shell?.ask({ type: 'closing' }).catch(() => null);
     canKeep = reply?.canKeep ?? false;
+    const local = route.place.at ? await ask({ type: 'overview' }, LOCAL).catch(() => live.home) : live.overview;
+    clients = local?.counts.clients ?? 0;
     if (settings.closing === 'keep' && canKeep) await leave(true);
     else if (clients === 0 && (settings.closing === 'quit' || !canKeep)) await leave(false);
     else open = true;

@@ -3,11 +3,13 @@
 <script lang="ts">
   import { Dialog } from 'bits-ui';
   import type { Snippet } from 'svelte';
+  import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { live } from '../lib/live.svelte';
-  import { allowChanges, here, isLookingOnly } from '../lib/places.svelte';
+  import { isLookingOnly } from '../lib/places.svelte';
+  import { currentTarget } from '../lib/route.svelte';
   import AllowNote from './AllowNote.svelte';
-  import PlaceTag from './PlaceTag.svelte';
+  import OnTarget from './OnTarget.svelte';
 
   interface Props {
     open: boolean;
@@ -25,7 +27,8 @@
     permission?: boolean;
     /** Why the verb cannot be pressed. */
     off?: string | null;
-    run: () => Promise<unknown>;
+    /** Sends the request through `send`, which is bound to the server that the title names. */
+    run: (send: Perform) => Promise<unknown>;
     children: Snippet;
   }
   let {
@@ -42,11 +45,12 @@
     children,
   }: Props = $props();
 
+  /** Fixed for the life of the component, which ends when the UI switches to another connection. */
+  const target = currentTarget();
   let cancel = $state<HTMLElement>();
   let confirm = $state<HTMLElement>();
   let text = $state('');
   let busy = $state(false);
-  const place = $derived(here());
   const allows = $derived(!permission && isLookingOnly());
   const blocked = $derived(
     !live.canAct
@@ -57,13 +61,9 @@
   async function go() {
     if (blocked !== null || busy) return;
     busy = true;
-    try {
-      if (allows) await allowChanges();
-      await run();
-    } finally {
-      busy = false;
-      open = false;
-    }
+    await runConfirmed(target, run, allows);
+    busy = false;
+    open = false;
   }
 </script>
 
@@ -80,7 +80,7 @@
       }}
     >
       <Dialog.Title level={2} class="dialog-title"
-        >{title}{#if place && !permission}&nbsp;on <PlaceTag {place} />{/if}</Dialog.Title
+        >{title}{#if !permission}<OnTarget {target} />{/if}</Dialog.Title
       >
       <Dialog.Description>
         {#snippet child({ props })}<div {...props} class="text">

@@ -3,10 +3,12 @@
   import { Popover } from 'bits-ui';
   import type { Snippet } from 'svelte';
   import type { Can } from '../bindings/Can';
+  import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { live } from '../lib/live.svelte';
-  import { allowChanges, isLookingOnly } from '../lib/places.svelte';
+  import { currentTarget } from '../lib/route.svelte';
   import AllowNote from './AllowNote.svelte';
+  import OnTarget from './OnTarget.svelte';
 
   interface Props {
     /** Text on the button that opens it. */
@@ -21,7 +23,8 @@
     can?: Can | undefined;
     testid: string;
     open?: boolean;
-    run: () => Promise<unknown>;
+    /** Sends the request through `send`, which is bound to the server that the title names. */
+    run: (send: Perform) => Promise<unknown>;
     children: Snippet;
   }
   let {
@@ -37,6 +40,8 @@
     children,
   }: Props = $props();
 
+  /** Fixed for the life of the component, which ends when the UI switches to another connection. */
+  const target = currentTarget();
   let cancel = $state<HTMLElement>();
   let confirm = $state<HTMLElement>();
   let trigger = $state<HTMLElement | null>(null);
@@ -51,13 +56,9 @@
 
   async function go() {
     busy = true;
-    try {
-      if (isLookingOnly()) await allowChanges();
-      await run();
-    } finally {
-      busy = false;
-      open = false;
-    }
+    await runConfirmed(target, run);
+    busy = false;
+    open = false;
   }
 </script>
 
@@ -85,7 +86,7 @@
           beginAt(risky ? cancel : confirm);
         }}
       >
-        <h2>{title}</h2>
+        <h2>{title}<OnTarget {target} /></h2>
         <div class="text">{@render children()}<AllowNote /></div>
         <div class="row-buttons end">
           <button

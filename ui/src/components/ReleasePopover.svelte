@@ -5,14 +5,17 @@
   import { untrack } from 'svelte';
   import type { KeyRow } from '../bindings/KeyRow';
   import type { ReleasePreview } from '../bindings/ReleasePreview';
-  import { perform, releaseKey } from '../lib/actions';
+  import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { ask, followPulse, live } from '../lib/live.svelte';
-  import { allowChanges, isLookingOnly } from '../lib/places.svelte';
+  import { isLookingOnly } from '../lib/places.svelte';
+  import { currentTarget } from '../lib/route.svelte';
   import { STATES } from '../lib/words';
+  import { HostError } from '../platform';
   import AllowNote from './AllowNote.svelte';
   import Ident from './Ident.svelte';
   import Moment from './Moment.svelte';
+  import OnTarget from './OnTarget.svelte';
   import Sentence from './Sentence.svelte';
   import WordMark from './WordMark.svelte';
 
@@ -26,6 +29,8 @@
   }
   let { row, preview, canReturn = false, open = $bindable(false) }: Props = $props();
 
+  /** Fixed for the life of the component, which ends when the UI switches to another connection. */
+  const target = currentTarget();
   let cancel = $state<HTMLElement>();
   let confirm = $state<HTMLElement>();
   let busy = $state(false);
@@ -63,10 +68,12 @@
     try {
       const fresh = await ask({ type: 'releasePreview', queue: row.queue, key: row.key });
       current = fresh;
+      gone = false;
       // The sentence follows the owner's state; only another owner or generation asks for another look.
       if (seen && fresh.generation === seen.generation && fresh.ownerId === seen.ownerId) seen = fresh;
-    } catch {
-      gone = live.connected;
+    } catch (reason) {
+      // Any other error says nothing about the key. A release still checks its owner and generation.
+      if (reason instanceof HostError && reason.code === 'notFound') gone = true;
     }
   }
 
@@ -75,14 +82,17 @@
     refusal = null;
   }
 
-  async function release() {
+  async function confirmed() {
     if (!seen || busy) return;
+    const agreed = seen;
     busy = true;
-    const { queue, key, ownerId, generation } = seen;
-    if (isLookingOnly()) await allowChanges();
-    const result = await releaseKey({ queue, key, ownerId, generation });
-    if (result?.ok && alsoReturn) await perform({ type: 'returnJob', id: ownerId });
+    await runConfirmed(target, (send) => release(send, agreed));
     busy = false;
+  }
+
+  async function release(send: Perform, { queue, key, ownerId, generation }: ReleasePreview) {
+    const result = await send({ type: 'releaseKey', queue, key, ownerId, generation }, 'changed');
+    if (result?.ok && alsoReturn) await send({ type: 'returnJob', id: ownerId });
     if (result?.code === 'changed') {
       refusal = result.message;
       await renew();
@@ -114,7 +124,7 @@
         }}
       >
         {#if seen}
-          <h2>Release 1 key</h2>
+          <h2>Release 1 key<OnTarget {target} /></h2>
           <p class="what">
             <Ident text={row.key} max={36} strong />
             <span class="t2" title="generation {seen.generation}"
@@ -169,7 +179,7 @@
                 data-testid="keys.release.confirm"
                 disabled={busy}
                 bind:this={confirm}
-                onclick={release}
+                onclick={confirmed}
               >
                 {isLookingOnly() ? 'Allow and release key' : 'Release key'}
               </button>

@@ -3,13 +3,14 @@
   import { perform } from '../lib/actions';
   import { composer, showRun } from '../lib/composer.svelte';
   import { live } from '../lib/live.svelte';
+  import { LOCAL } from '../lib/route.svelte';
 
   const run = $derived(composer.run);
   let stopping = $state(false);
 
   async function stop(id: number) {
     stopping = true;
-    await perform({ type: 'stopRun', id }, true);
+    await perform({ type: 'stopRun', id }, true, LOCAL);
     stopping = false;
   }
 </script>

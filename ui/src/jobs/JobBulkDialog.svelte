@@ -7,7 +7,7 @@
   import Ident from '../components/Ident.svelte';
   import SampleList from '../components/SampleList.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { perform } from '../lib/actions';
+  import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural, visible } from '../lib/format';
   import { ask, followPulse } from '../lib/live.svelte';
@@ -47,10 +47,10 @@
     if (bulk.jobs) void preview.load(fetchPreview, false);
   });
 
-  async function run() {
+  async function run(send: Perform) {
     const jobs = bulk.jobs;
     if (!jobs) return;
-    const result = await perform({ type: 'bulkJobs', action: bulk.action, jobs });
+    const result = await send({ type: 'bulkJobs', action: bulk.action, jobs });
     if (result) ondone();
   }
 </script>

@@ -5,7 +5,6 @@
   import type { JobDetail } from '../bindings/JobDetail';
   import ConfirmPopover from '../components/ConfirmPopover.svelte';
   import Ident from '../components/Ident.svelte';
-  import { perform } from '../lib/actions';
   import { live } from '../lib/live.svelte';
   import { STATES } from '../lib/words';
   import { asking, type Asking } from './jobActions.svelte';
@@ -32,7 +31,7 @@
     can={can('retry')}
     testid="jobs.retry"
     bind:open={() => isOpen('retry'), set('retry')}
-    run={() => perform({ type: 'retryJob', id })}
+    run={(send) => send({ type: 'retryJob', id })}
   >
     <p>
       <Ident text={id} max={34} /> waits again under its own id, with the same data. No add is made, so nothing is decided
@@ -47,7 +46,7 @@
     can={can('promote')}
     testid="jobs.promote"
     bind:open={() => isOpen('promote'), set('promote')}
-    run={() => perform({ type: 'promoteJob', id })}
+    run={(send) => send({ type: 'promoteJob', id })}
   >
     <p><Ident text={id} max={34} /> runs as soon as a worker takes it, not at its time.</p>
   </ConfirmPopover>
@@ -60,7 +59,7 @@
       can={can('fail')}
       testid="jobs.fail"
       bind:open={() => isOpen('fail'), set('fail')}
-      run={() => perform({ type: 'failJob', id })}
+      run={(send) => send({ type: 'failJob', id })}
     >
       <p>
         <Ident text={id} max={34} /> becomes a dead letter with {row.attemptsMade} of {row.attemptsMax} attempts made. It
@@ -78,7 +77,7 @@
     can={can('remove')}
     testid="jobs.remove"
     bind:open={() => isOpen('remove'), set('remove')}
-    run={() => perform({ type: 'removeJob', id })}
+    run={(send) => send({ type: 'removeJob', id })}
   >
     <p>
       <Ident text={id} max={34} /> is {STATES[row.state].text}. Its data and result are deleted. This cannot be undone{#if job.addSeq !== null};

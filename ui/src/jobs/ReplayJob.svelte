@@ -2,7 +2,6 @@
 <script lang="ts">
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
-  import { perform } from '../lib/actions';
   import { live } from '../lib/live.svelte';
   import { toasts } from '../lib/toasts.svelte';
 
@@ -47,7 +46,7 @@
   verb="Send"
   danger={false}
   testid="jobs.replay.dialog"
-  run={() => perform({ type: 'replayJob', id, dataText: own && text === before ? null : text })}
+  run={(send) => send({ type: 'replayJob', id, dataText: own && text === before ? null : text })}
 >
   <p>With the options, key and name of its job. It is decided upon like any other add.</p>
   <JsonEditor bind:value={text} label="Data" testid="jobs.replay.data" />

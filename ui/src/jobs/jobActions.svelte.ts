@@ -5,7 +5,7 @@ import type { JobsChosen } from '../bindings/JobsChosen';
 import type { JobState } from '../bindings/JobState';
 import { perform, replay } from '../lib/actions';
 import { ask } from '../lib/live.svelte';
-import { exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
+import { connectionState, exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { toasts } from '../lib/toasts.svelte';
@@ -13,10 +13,10 @@ import { STATES } from '../lib/words';
 
 /** What the drawer of a job has open besides itself, and of which job. */
 export type Asking = 'retry' | 'promote' | 'remove' | 'fail' | 'edit' | null;
-export const asking = $state<{ what: Asking; id: string }>({ what: null, id: '' });
+export const asking = connectionState<{ what: Asking; id: string }>({ what: null, id: '' });
 
 /** The question before an action on many jobs; `note` says what was left out when they were chosen. */
-export const bulk = $state<{ action: Action; jobs: JobsChosen | null; note: string | null }>({
+export const bulk = connectionState<{ action: Action; jobs: JobsChosen | null; note: string | null }>({
   action: 'retry',
   jobs: null,
   note: null,

@@ -5,7 +5,7 @@
   import Ident from '../components/Ident.svelte';
   import SampleList from '../components/SampleList.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { perform } from '../lib/actions';
+  import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural } from '../lib/format';
   import { ask, followPulse } from '../lib/live.svelte';
@@ -39,9 +39,9 @@
     if (bulk.keys?.by === 'refs') void preview.load(fetchPreview, false);
   });
 
-  async function run() {
+  async function run(send: Perform) {
     if (bulk.keys?.by !== 'refs') return;
-    const result = await perform({ type: 'releaseKeys', keys: bulk.keys.keys, leaveOutActive: leaveOut });
+    const result = await send({ type: 'releaseKeys', keys: bulk.keys.keys, leaveOutActive: leaveOut });
     if (result) ondone();
   }
 </script>

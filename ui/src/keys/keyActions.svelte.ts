@@ -9,7 +9,7 @@ import { askForMany } from '../jobs/jobActions.svelte';
 import { copyText, perform, replay } from '../lib/actions';
 import { count } from '../lib/format';
 import { ask } from '../lib/live.svelte';
-import { go, joinKey, route } from '../lib/route.svelte';
+import { connectionState, go, joinKey, route } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { toasts } from '../lib/toasts.svelte';
@@ -17,10 +17,10 @@ import { STATES } from '../lib/words';
 
 /** What the drawer of a key has open besides itself. */
 export type Asking = 'release' | 'window' | 'remove' | null;
-export const asking = $state<{ what: Asking }>({ what: null });
+export const asking = connectionState<{ what: Asking }>({ what: null });
 
 /** The question before many keys are released. */
-export const bulk = $state<{ keys: KeysChosen | null }>({ keys: null });
+export const bulk = connectionState<{ keys: KeysChosen | null }>({ keys: null });
 
 export const idOf = (row: KeyRow) => joinKey(row.queue, row.key);
 

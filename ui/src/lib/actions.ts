@@ -1,27 +1,27 @@
 // The actions of the window: ask, then say what happened and offer the next step. Shared by buttons, keys and the palette.
 import type { ActionResult } from '../bindings/ActionResult';
-import type { KeyRef } from '../bindings/KeyRef';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { RefusalCode } from '../bindings/RefusalCode';
 import type { ActionRequest } from '../platform';
 import { blankAdd, openLogged } from './composer.svelte';
 import { showLeftAlone } from './leftAlone.svelte';
-import { act } from './live.svelte';
-import { mayChange } from './places.svelte';
-import { go, route } from './route.svelte';
+import { act, SWITCHED } from './live.svelte';
+import { allowChanges, isLookingOnly, mayChange } from './places.svelte';
+import { currentTarget, goAt, type Target } from './route.svelte';
 import { toasts, type ToastOffer } from './toasts.svelte';
 
 /** Runs an action and shows its outcome as a toast, with its undo where there is one. Null when the broker could not be
- * asked. `silent` names the refusals that the caller shows itself; true = whatever comes of it. */
+ * asked. `silent` names the refusals that the caller shows itself; true = whatever comes of it. The target is fixed when the
+ * call begins. */
 export async function perform(
   request: ActionRequest,
   silent: boolean | RefusalCode = false,
+  target = currentTarget(),
 ): Promise<ActionResult | null> {
-  const { at } = route.place;
   try {
-    if (!(await mayChange())) return null;
-    const result = await act(request);
-    if (silent !== true && (silent === false || result.code !== silent)) show(result, at);
+    if (!(await mayChange(target))) return null;
+    const result = await act(request, target);
+    if (silent !== true && (silent === false || result.code !== silent)) show(result, target);
     return result;
   } catch (reason) {
     toasts.error(reason instanceof Error ? reason.message : String(reason));
@@ -29,9 +29,24 @@ export async function perform(
   }
 }
 
-/** Releases a key as it was on the screen. A changed key is left to the caller to show. */
-export function releaseKey(seen: KeyRef): Promise<ActionResult | null> {
-  return perform({ type: 'releaseKey', ...seen }, 'changed');
+/** `perform`, bound to the target that a dialog names. */
+export type Perform = (request: ActionRequest, silent?: boolean | RefusalCode) => Promise<ActionResult | null>;
+
+/**
+ * Runs what the user confirmed in a dialog or popover. With `allow`, confirming also allows changes on the target. Nothing runs
+ * if the UI has switched to another connection by then.
+ */
+export function runConfirmed(
+  target: Target,
+  run: (send: Perform) => Promise<unknown>,
+  allow = isLookingOnly(),
+): Promise<void> {
+  const confirmed = async () => {
+    if (allow && target === currentTarget()) await allowChanges(target);
+    if (target !== currentTarget()) throw new Error(SWITCHED);
+    await run((request, silent) => perform(request, silent, target));
+  };
+  return said(confirmed());
 }
 
 /** Opens the composer with a logged add, to be changed before it is sent again. `ready` begins at the button that sends it. */
@@ -103,21 +118,21 @@ function copyBySelection(text: string): boolean {
   return copied;
 }
 
-/** `at`: the place where it happened, and where it is undone, wherever the window looks by then. */
-function show(result: ActionResult, at: string | undefined): void {
+/** Shows a result. Its undo and links stay bound to `target`, even after a switch to another connection. */
+function show(result: ActionResult, target: Target): void {
   const text = result.detail ? `${result.message} ${result.detail}` : result.message;
   // What undoes an action is always an action.
-  const undo = result.undo && ({ ...result.undo, ...(at && { at }) } as ActionRequest);
-  if (undo) toasts.undoable(text, () => void perform(undo));
-  else if (result.ok) toasts.done(text, offerFor(result));
-  else toasts.error(text, offerFor(result));
+  const undo = result.undo as ActionRequest | null;
+  if (undo) toasts.undoable(text, () => void perform(undo, false, target), target);
+  else if (result.ok) toasts.done(text, offerFor(result, target), target);
+  else toasts.error(text, offerFor(result, target), target);
 }
 
-function offerFor(result: ActionResult): ToastOffer | null {
+function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const left = result.leftAlone;
   if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left) };
   const { seq, jobId } = result;
-  if (seq != null) return { label: 'Show add', run: () => go('adds', { open: String(seq) }) };
-  if (result.code === 'keyTaken' && jobId) return { label: 'Show owner', run: () => go('jobs', { open: jobId }) };
-  return null;
+  if (seq != null) return { label: 'Show add', run: () => goAt(target, 'adds', { open: String(seq) }) };
+  if (result.code !== 'keyTaken' || !jobId) return null;
+  return { label: 'Show owner', run: () => goAt(target, 'jobs', { open: jobId }) };
 }

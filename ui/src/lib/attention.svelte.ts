@@ -1,2 +1,4 @@
 // Whether the attention panel is open: the header, a key and the palette open it.
-export const attention = $state<{ open: boolean }>({ open: false });
+import { connectionState } from './route.svelte';
+
+export const attention = connectionState<{ open: boolean }>({ open: false });

@@ -7,7 +7,7 @@ import type { RunProgress } from '../bindings/RunProgress';
 import { blankAdd } from './blankAdd';
 import { ask } from './live.svelte';
 import { toasts } from './toasts.svelte';
-import { go } from './route.svelte';
+import { goAt, LOCAL, onSwitch } from './route.svelte';
 
 export { blankAdd };
 
@@ -90,7 +90,7 @@ class Composer {
 
   private async look(): Promise<void> {
     try {
-      this.run = (await ask({ type: 'run' })).run;
+      this.run = (await ask({ type: 'run' }, LOCAL)).run;
     } catch {
       // The link tells why; the run is looked at again.
     }
@@ -113,10 +113,11 @@ function ended(run: RunProgress): void {
 /** Goes to the adds of a run. */
 export function showRun(id: number): void {
   composer.open = false;
-  go('adds', { q: `run:${id}` });
+  goAt(LOCAL, 'adds', { q: `run:${id}` });
 }
 
 export const composer = new Composer();
+onSwitch(() => (composer.open = false));
 
 /**
  * Opens the composer. Without a draft the one that was left there is continued, otherwise `draft` takes its place.

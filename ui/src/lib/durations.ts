@@ -14,7 +14,7 @@ const UNITS: [RegExp, number][] = [
 /** What a field must contain instead, for each reason that a text is rejected. */
 const EXPECTED = {
   Syntax: 'a duration such as 500 ms, 60 s or 1 h 30 min',
-  Ambiguous: 'write 1500 or 1.5, because a separator before three digits can mean thousands or decimals',
+  Ambiguous: 'a separator before three digits can mean thousands or decimals; use a form such as 1500 s or 1.5 s',
   Fraction: 'a whole number of milliseconds; add a unit such as s if you meant seconds',
 };
 type DurationError = keyof typeof EXPECTED;

@@ -1,7 +1,8 @@
 // Which of many an action left as they were, for the dialog that lists them with their reasons.
 import type { LeftAlone } from '../bindings/LeftAlone';
+import { connectionState } from './route.svelte';
 
-export const leftAlone = $state<{ title: string; items: LeftAlone[]; open: boolean }>({
+export const leftAlone = connectionState<{ title: string; items: LeftAlone[]; open: boolean }>({
   title: '',
   items: [],
   open: false,

@@ -6,7 +6,7 @@ import type { Overview } from '../bindings/Overview';
 import { HostError, theHost, type ActionRequest, type Link, type ReplyTo } from '../platform';
 import type { Request } from '../bindings/Request';
 import { brokerNow, forgetClock, learnClock } from './clock.svelte';
-import { route } from './route.svelte';
+import { currentTarget, LOCAL, route, type Target } from './route.svelte';
 
 /** Least time between two looks at what has changed, in ms: what is on the screen moves in steps that can be followed. */
 const STEP_MS = 250;
@@ -214,7 +214,7 @@ class Live {
     const [asked, at] = [this.newest, route.place.at];
     try {
       const before = this.overview;
-      const now = await ask({ type: 'overview' });
+      const now = await ask({ type: 'overview' }, at ?? LOCAL);
       if (at !== route.place.at) {
         this.busy = false;
         return void this.loadOverview();
@@ -246,35 +246,24 @@ export function renewalPause(everyMs: number, tookMs: number): number {
 /** What is asked in the present step. Its answers are handed out together, so that the screen is drawn once for all. */
 let together: Promise<unknown>[] | null = null;
 
-/** What the program itself answers, wherever the window looks. */
-const OWN: ReadonlySet<Request['type']> = new Set([
-  'places',
-  'openPlace',
-  'playground',
-  'scenarios',
-  'settings',
-  'changeSetting',
-  'webhooks',
-  'addWebhook',
-  'actOnWebhook',
-]);
+/** Requests that concern no broker or server. Every other request goes to its target, which refuses what it cannot do. */
+const UNTARGETED: ReadonlySet<Request['type']> = new Set(['places', 'playground', 'scenarios']);
 
-/** The request as it is for the place that is looked at, unless it names one itself. */
-function addressed<R extends Request>(request: R): R {
-  // Not tracked: whoever asks in an effect would ask again with every filter that is typed.
-  const at = untrack(() => route.place.at);
-  return !at || 'at' in request || OWN.has(request.type) ? request : { ...request, at };
-}
-
-/** Asks the host and learns its clock on the way. */
-export async function ask<R extends Request>(request: R): Promise<ReplyTo<R['type']>> {
+/**
+ * Sends a request to `target` and learns its clock on the way. Without a target the request goes to the current connection, and
+ * rejects if the UI switches meanwhile, so that one server's data never starts an action on another.
+ */
+export async function ask<R extends Request>(request: R, target?: Target): Promise<ReplyTo<R['type']>> {
+  const given = UNTARGETED.has(request.type) ? LOCAL : target;
+  const at = given ?? currentTarget();
   try {
-    const [answer, others] = [theHost().rpc(addressed(request)), together ?? []];
+    const [answer, others] = [theHost().rpc(at === LOCAL ? request : { ...request, at }), together ?? []];
     others.push(answer);
     const reply = await answer;
     await Promise.allSettled(others);
-    // The program's own clock is not that of a place elsewhere.
-    if ('now' in reply && !(route.place.at && OWN.has(request.type))) learnClock(reply.now);
+    if (at !== currentTarget()) {
+      if (given === undefined) throw new HostError('refused', SWITCHED);
+    } else if ('now' in reply) learnClock(reply.now);
     return reply;
   } catch (reason) {
     if (reason instanceof HostError && reason.code === 'unauthorized') live.link = { state: 'unauthorized' };
@@ -282,9 +271,11 @@ export async function ask<R extends Request>(request: R): Promise<ReplyTo<R['typ
   }
 }
 
+export const SWITCHED = 'Canceled because you switched to another connection.';
+
 /** Runs an action, then shows its effect at once instead of with the next hint. */
-export async function act<R extends ActionRequest>(request: R): Promise<ReplyTo<R['type']>> {
-  const result = await ask(request);
+export async function act<R extends ActionRequest>(request: R, target = currentTarget()): Promise<ReplyTo<R['type']>> {
+  const result = await ask(request, target);
   live.refreshAll();
   return result;
 }

@@ -1,9 +1,10 @@
 // Places elsewhere that were looked at from this window: what they are called, whether they are production, and whether changes are
 // allowed there. Addresses are kept without passwords; these never leave the program's memory.
-import { HostError, isLink, theHost, visitLink } from '../platform';
+import type { ParsedAddress } from '../bindings/ParsedAddress';
+import { HostError, theHost, visitLink } from '../platform';
 import { second } from './clock.svelte';
 import { act, live } from './live.svelte';
-import { goAt, route } from './route.svelte';
+import { currentTarget, goAt, onSwitch, route, type Screen, type Target } from './route.svelte';
 
 export interface Place {
   /** Without a password. */
@@ -22,10 +23,11 @@ const RECENT_MAX = 10;
 export const ALLOWED_MS = 15 * 60_000;
 
 export const places = $state<{ recent: Place[]; allowed: boolean }>({ recent: load(), allowed: false });
-/** The last attempt to open a place: what was typed, and what came of it. */
+/** The last attempt to open a place: its address without a password, and what came of it. */
 export const attempt = $state({ address: '', busy: false, code: '', message: '' });
 /** The question whether changes are allowed here, while it is open. */
 export const leave = $state<{ answer: ((yes: boolean) => void) | null }>({ answer: null });
+onSwitch(() => leave.answer?.(false));
 
 function load(): Place[] {
   try {
@@ -55,8 +57,10 @@ export function forget(address: string): void {
 }
 
 /** The place that is looked at; null for the own broker. */
-export function here(): Place | null {
-  const address = route.place.at;
+export const here = () => placeOf(route.place.at ?? '');
+
+/** Returns the connection that a target names, or null for the local broker. */
+export function placeOf(address: Target): Place | null {
   if (!address) return null;
   const known = places.recent.find((one) => one.address === address);
   return known ?? { address, title: '', production: null, changes: false };
@@ -75,23 +79,19 @@ export function serverOf(address: string): string {
   return address.replace(/^[\w+]+:\/\//, '').replace(/^[^@]*@/, '');
 }
 
-/** An address without its password, which stands beside it. */
-export function splitAddress(text: string): { address: string; password: string } {
-  const address = text.trim();
-  const [scheme = ''] = /^[\w+]+:\/\//.exec(address) ?? [];
-  // A bunqueue knows no users: all that stands there is its token.
-  const login = scheme === 'bunqueue://' ? /^():?(.*)@([^@]*)$/ : /^([^:@/]*):(.*)@([^@]*)$/;
-  const found = login.exec(address.slice(scheme.length));
-  if (!found) return { address, password: '' };
-  const [, user = '', password = '', server = ''] = found;
-  return { address: `${scheme}${user ? `${user}@` : ''}${server}`, password: decoded(password) };
+/** Has the program parse an address. The UI has no address rules of its own, so it cannot change what an address means. */
+export function parseAddress(text: string): Promise<ParsedAddress> {
+  return theHost().rpc({ type: 'parseAddress', address: text, password: null });
 }
 
-function decoded(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return text;
+/** Removes passwords that earlier versions left in saved addresses, such as `?password=`. */
+export async function redactSaved(): Promise<void> {
+  for (const { address } of places.recent) {
+    const parsed = await parseAddress(address).catch(() => null);
+    if (!parsed?.hasSecret) continue;
+    const others = places.recent.filter((one) => one.address !== parsed.address);
+    places.recent = others.map((one) => (one.address === address ? { ...one, address: parsed.address } : one));
+    save();
   }
 }
 
@@ -99,22 +99,30 @@ function decoded(text: string): string {
  * Opens a place and goes there; a distant Onceover has a page of its own, which opens in a window of its own. What does not work is
  * shown where it can be mended.
  */
-export async function visit(address: string, password: string | null = null): Promise<void> {
+export async function visit(text: string, password: string | null = null): Promise<void> {
   if (attempt.busy) return;
-  Object.assign(attempt, { address, busy: true, code: '', message: '' });
+  const isSaved = places.recent.some((one) => one.address === text);
+  Object.assign(attempt, { address: isSaved ? text : '', busy: true, code: '', message: '' });
   try {
-    await (isLink(address) ? visitLink(address) : open(address, password));
+    // Opening reports what is wrong with an invalid address.
+    const parsed = await parseAddress(text).catch(() => null);
+    attempt.address = parsed?.address ?? '';
+    await (parsed?.link ? visitLink(parsed.link) : open(text, password));
   } catch (reason) {
     attempt.code = reason instanceof HostError ? reason.code : 'internal';
     attempt.message = reason instanceof Error ? reason.message : String(reason);
-    if (route.place.at !== address && route.place.screen !== 'connect') goAt('', 'connect');
+    if (route.place.at !== text && route.place.screen !== 'connect') goAt('', 'connect');
   }
   attempt.busy = false;
 }
 
 async function open(address: string, password: string | null): Promise<void> {
   const opened = await theHost().rpc({ type: 'openPlace', address, password });
-  const before = places.recent.find((one) => one.address === opened.address);
+  // A saved connection may be spelled differently, or contain a password, if an earlier version saved it.
+  const before = [opened.address, address]
+    .map((name) => places.recent.find((one) => one.address === name))
+    .find(Boolean);
+  forget(address);
   const place = { production: null, changes: false, ...before, ...opened };
   keep(place);
   const stays = route.place.at === opened.address && route.place.screen !== 'connect';
@@ -124,11 +132,11 @@ async function open(address: string, password: string | null): Promise<void> {
 }
 
 /** Goes back to the own broker, whose clients noticed nothing. */
-export function goHome(): void {
+export function goHome(screen: Screen = 'adds'): void {
   const place = here();
   // In production leave ends with the visit.
   if (place && isProduction(place) && !isLookingOnly()) void lookOnly();
-  goAt('', 'adds');
+  goAt('', screen);
 }
 
 /** Says whether the present place is production. */
@@ -149,14 +157,14 @@ export function isLookingOnly(): boolean {
   return place !== undefined && !place.mayChange;
 }
 
-/** Allows changes at the present place: in production for a while, elsewhere until it is taken back. */
-export async function allowChanges(): Promise<void> {
-  const place = here();
+/** Allows changes on a target: in production for a while, elsewhere until it is taken back. */
+export async function allowChanges(target = currentTarget()): Promise<void> {
+  const place = placeOf(target);
   if (!place) return;
   const lasts = !isProduction(place);
-  await act({ type: 'allowChanges', allowed: true, forMs: lasts ? null : ALLOWED_MS });
+  await act({ type: 'allowChanges', allowed: true, forMs: lasts ? null : ALLOWED_MS }, target);
   if (lasts && !place.changes) keep({ ...place, changes: true });
-  know(true);
+  if (target === currentTarget()) know(true);
 }
 
 export async function lookOnly(): Promise<void> {
@@ -178,11 +186,11 @@ function know(mayChange: boolean): void {
   if (overview?.place) live.overview = { ...overview, place: { ...overview.place, mayChange } };
 }
 
-/** Whether something may be changed here. Asks the user when that is not allowed yet. */
-export async function mayChange(): Promise<boolean> {
-  if (!isLookingOnly()) return true;
+/** Asks the user for permission if the target is the current, read-only connection. Any other target enforces its own state. */
+export async function mayChange(target = currentTarget()): Promise<boolean> {
+  if (target !== currentTarget() || !isLookingOnly()) return true;
   const yes = await new Promise<boolean>((answer) => (leave.answer = answer));
   leave.answer = null;
-  if (yes) await allowChanges();
+  if (yes) await allowChanges(target);
   return yes;
 }

@@ -1,5 +1,6 @@
 // The place in the program, kept in the address: `#/keys?q=queue%3Async&chip=attention&open=...`.
 // So Back works, a state can be shared, and a test can start anywhere.
+import { untrack } from 'svelte';
 import type { Exactly } from '../bindings/Exactly';
 import { setSetting } from './settings.svelte';
 
@@ -45,10 +46,31 @@ export function formatPlace(place: Place): string {
 
 export const route = $state<{ place: Place }>({ place: { screen: 'start', params: {} } });
 
+const switchListeners: (() => void)[] = [];
+
+/** Calls `listener` whenever the UI switches to another connection, before anything is rendered for it. For module-level state. */
+export function onSwitch(listener: () => void): void {
+  switchListeners.push(listener);
+}
+
+/** Creates module-level state that belongs to one connection, such as an open dialog. A switch resets it to `initial`. */
+export function connectionState<T extends object>(initial: T): T {
+  const state = $state({ ...initial });
+  onSwitch(() => Object.assign(state, initial));
+  return state;
+}
+
+/** The server that a request is sent to: a connection's address, or the empty string for the local broker. */
+export type Target = string;
+export const LOCAL: Target = '';
+
+/** Returns the target of the current connection. Not tracked, so an effect that sends a request does not rerun on navigation. */
+export const currentTarget = (): Target => untrack(() => route.place.at ?? LOCAL);
+
 /** Follows the address from now on, starting at `fallback` when it names no place. Returns the way to stop. */
 export function startRoute(fallback: Screen): () => void {
   const read = () => {
-    route.place = parsePlace(location.hash) ?? { screen: fallback, params: {} };
+    enter(parsePlace(location.hash) ?? { screen: fallback, params: {} });
   };
   read();
   addEventListener('hashchange', read);
@@ -76,7 +98,13 @@ function set(place: Place, step: boolean): void {
   if (hash === location.hash) return;
   if (step) history.pushState(null, '', hash);
   else history.replaceState(null, '', hash);
-  route.place = parsePlace(hash) ?? place;
+  enter(parsePlace(hash) ?? place);
+}
+
+function enter(place: Place): void {
+  const switches = (place.at ?? LOCAL) !== currentTarget();
+  route.place = place;
+  if (switches) for (const listener of switchListeners) listener();
 }
 
 /** An item's two-part name in one parameter. */

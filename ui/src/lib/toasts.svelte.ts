@@ -1,4 +1,5 @@
 // What happened and what next, at the bottom right: three at most, equal ones merged, errors until closed.
+import type { Target } from './route.svelte';
 
 export interface ToastOffer {
   label: string;
@@ -17,6 +18,8 @@ export interface Toast {
   leftMs: number;
   /** Whether the offer is an undo, so that the key Z finds it. */
   undo: boolean;
+  /** The server that the toast is about, if any. */
+  target: Target | undefined;
 }
 
 const STEP_MS = 250;
@@ -47,16 +50,16 @@ class Toasts {
   private nextPastId = 1;
   private timer: ReturnType<typeof setInterval> | undefined;
 
-  done(text: string, offer: ToastOffer | null = null): void {
-    this.add({ kind: 'done', text, offer, stayMs: SUCCESS_MS, undo: false });
+  done(text: string, offer: ToastOffer | null = null, target?: Target): void {
+    this.add({ kind: 'done', text, offer, stayMs: SUCCESS_MS, undo: false, target });
   }
 
-  undoable(text: string, run: () => void): void {
-    this.add({ kind: 'done', text, offer: { label: 'Undo', run }, stayMs: UNDO_MS, undo: true });
+  undoable(text: string, run: () => void, target?: Target): void {
+    this.add({ kind: 'done', text, offer: { label: 'Undo', run }, stayMs: UNDO_MS, undo: true, target });
   }
 
-  error(text: string, offer: ToastOffer | null = null): void {
-    this.add({ kind: 'error', text, offer, stayMs: 0, undo: false });
+  error(text: string, offer: ToastOffer | null = null, target?: Target): void {
+    this.add({ kind: 'error', text, offer, stayMs: 0, undo: false, target });
   }
 
   close(id: number): void {
@@ -78,7 +81,7 @@ class Toasts {
     return toast !== undefined;
   }
 
-  private add(toast: Pick<Toast, 'kind' | 'text' | 'offer' | 'stayMs' | 'undo'>): void {
+  private add(toast: Pick<Toast, 'kind' | 'text' | 'offer' | 'stayMs' | 'undo' | 'target'>): void {
     const last = this.past[0];
     if (last && last.kind === toast.kind && last.text === toast.text) {
       last.count += 1;
@@ -87,7 +90,8 @@ class Toasts {
       const entry = { id: this.nextPastId++, at: Date.now(), kind: toast.kind, text: toast.text, count: 1 };
       this.past = [entry, ...this.past].slice(0, PAST_MAX);
     }
-    const same = this.list.find((t) => t.kind === toast.kind && t.text === toast.text && !t.undo && !toast.undo);
+    const isSame = (t: Toast) => t.kind === toast.kind && t.text === toast.text && t.target === toast.target;
+    const same = this.list.find((t) => isSame(t) && !t.undo && !toast.undo);
     if (same) {
       same.count += 1;
       same.leftMs = same.stayMs;

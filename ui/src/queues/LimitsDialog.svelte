@@ -1,10 +1,12 @@
 <!-- @component What holds a queue's jobs back: how many run at once, how many start in a time, and its groups. -->
 <script lang="ts">
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
-  import { perform } from '../lib/actions';
+  import { perform, type Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
+  import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
   import { brief, plural, visible } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
+  import { parseInteger } from '../lib/numbers';
   import { queueAsking } from './queueActions.svelte';
 
   const FIELD = { class: 'field num', inputmode: 'numeric', autocomplete: 'off', size: 8 } as const;
@@ -17,11 +19,14 @@
   let time = $state('');
 
   const isOpen = () => queueAsking.what === 'limits';
-  const isWrong = (text: string) => !/^\d{0,15}$/.test(text);
-  const timeWrong = $derived(isWrong(time) || (max !== '' && Number(time) < 1));
-  const wrong = $derived(
-    isWrong(most) || isWrong(max) || timeWrong ? 'Whole numbers only, and a time of at least 1 ms.' : null,
-  );
+  const isWrong = (text: string) => text !== '' && (parseInteger(text) ?? -1) < 0;
+  const starts = $derived(parseInteger(max));
+  const durationMs = $derived(parseDuration(time) ?? 0);
+  const timeWrong = $derived(max !== '' && durationMs < 1);
+  const wrong = $derived.by(() => {
+    if (isWrong(most) || isWrong(max)) return 'Limits must be whole numbers.';
+    return timeWrong ? `Period: ${parseDuration(time) === 0 ? 'at least 1 ms' : expectedDuration(time)}.` : null;
+  });
 
   $effect(() => {
     if (isOpen()) void open();
@@ -40,15 +45,15 @@
     );
     most = String(now?.concurrency ?? '');
     max = String(now?.rate?.max ?? '');
-    time = String(now?.rate?.durationMs ?? 1000);
+    time = formatDuration(now?.rate?.durationMs ?? 1000);
   }
 
-  function set() {
-    const rate = max === '' ? null : { max: Number(max), durationMs: Number(time) };
-    return perform({
+  function set(send: Perform) {
+    const rate = starts === null ? null : { max: starts, durationMs };
+    return send({
       type: 'changeLimits',
       queue: queueAsking.queue,
-      concurrency: most === '' ? null : Number(most),
+      concurrency: parseInteger(most),
       rate,
     });
   }
@@ -82,7 +87,16 @@
     <label
       >At most <input {...FIELD} data-testid="{TESTID}.max" aria-invalid={isWrong(max)} bind:value={max} /> starts</label
     >
-    <label>in <input {...FIELD} data-testid="{TESTID}.time" aria-invalid={timeWrong} bind:value={time} /> ms</label>
+    <label
+      >in <input
+        {...FIELD}
+        inputmode="text"
+        data-testid="{TESTID}.time"
+        aria-invalid={timeWrong}
+        bind:value={time}
+      /></label
+    >
+    <small class="t2 num">{parsedDuration(time)}</small>
   </p>
   <p>
     Empty: no limit. 0: nothing is taken.

@@ -2,7 +2,6 @@
 <script lang="ts">
   import type { JobState } from '../bindings/JobState';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
-  import { perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural } from '../lib/format';
   import { ask, followPulse } from '../lib/live.svelte';
@@ -57,7 +56,7 @@
   typed={name}
   off={gone}
   testid="queues.drain.dialog"
-  run={() => perform({ type: 'drainQueue', queue: name })}
+  run={(send) => send({ type: 'drainQueue', queue: name })}
 >
   {#if row}
     <h3>Goes</h3>
@@ -83,7 +82,7 @@
   verb="Clean {cleanState} jobs"
   off={gone}
   testid="queues.clean.dialog"
-  run={() => perform({ type: 'cleanQueue', queue: name, state: cleanState, olderThanMs: Number(age) })}
+  run={(send) => send({ type: 'cleanQueue', queue: name, state: cleanState, olderThanMs: Number(age) })}
 >
   {#if row}
     <div class="line">
@@ -111,7 +110,7 @@
   typed={name}
   off={gone}
   testid="queues.obliterate.dialog"
-  run={() => perform({ type: 'obliterateQueue', queue: name })}
+  run={(send) => send({ type: 'obliterateQueue', queue: name })}
 >
   {#if row}
     <h3>Goes</h3>

@@ -2,8 +2,9 @@
 <script lang="ts">
   import type { QueueConfig } from '../bindings/QueueConfig';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
-  import { perform } from '../lib/actions';
-  import { formatDuration, parseDuration } from '../lib/durations';
+  import type { Perform } from '../lib/actions';
+  import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
+  import { parseInteger } from '../lib/numbers';
 
   interface Props {
     name: string;
@@ -56,16 +57,17 @@
   function read(text: string, kind: Row[2]): number | null | undefined {
     if (kind === 'age' && text.trim() === '') return null;
     if (kind !== 'count') return parseDuration(text) ?? undefined;
-    return /^\d{1,9}$/.test(text.trim()) ? Number(text) : undefined;
+    const value = parseInteger(text);
+    return value !== null && value >= 0 && value < 1e9 ? value : undefined;
   }
 
   const problem = $derived(
-    wrong ? `${wrong[1]}: ${wrong[2] === 'count' ? 'a whole number' : 'a duration such as 30 s or 1 h'}.` : null,
+    wrong ? `${wrong[1]}: ${wrong[2] === 'count' ? 'a whole number' : expectedDuration(texts[wrong[0]] ?? '')}.` : null,
   );
 
-  function save() {
+  function save(send: Perform) {
     const values = Object.fromEntries(ROWS.map(([id, , kind]) => [id, read(texts[id] ?? '', kind)]));
-    return perform({ type: 'configureQueue', queue: name, config: { ...draft, ...values } });
+    return send({ type: 'configureQueue', queue: name, config: { ...draft, ...values } });
   }
 </script>
 
@@ -86,6 +88,9 @@
     {#each rows as [row, text, kind] (row)}
       <label class="row">
         <span>{text}</span>
+        {#if kind !== 'count'}
+          <small class="t2 num" data-testid="queues.settings.{row}.parsed">{parsedDuration(texts[row] ?? '')}</small>
+        {/if}
         <input
           class="field num"
           bind:value={texts[row]}

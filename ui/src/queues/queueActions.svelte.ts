@@ -3,13 +3,13 @@ import type { QueueRow } from '../bindings/QueueRow';
 import { perform } from '../lib/actions';
 import { openComposer } from '../lib/composer.svelte';
 import { count, span } from '../lib/format';
-import { go, term } from '../lib/route.svelte';
+import { connectionState, go, term } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 
 type Asked = 'settings' | 'drain' | 'clean' | 'obliterate' | 'limits';
 
 /** The question that is open, and about which queue. */
-export const queueAsking = $state<{ what: Asked | null; queue: string }>({
+export const queueAsking = connectionState<{ what: Asked | null; queue: string }>({
   what: null,
   queue: '',
 });

@@ -13,7 +13,7 @@
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { copyAsCode, perform, replay, replayMany } from '../lib/actions';
+  import { copyAsCode, replay, replayMany } from '../lib/actions';
   import { openComposer } from '../lib/composer.svelte';
   import { address } from '../lib/broker';
   import { exportAdds } from '../lib/export';
@@ -317,7 +317,7 @@
   title="Clear the log of adds"
   verb="Clear log"
   testid="adds.clear"
-  run={() => perform({ type: 'clearLog' })}
+  run={(send) => send({ type: 'clearLog' })}
 >
   The log is forgotten: what was decided, and the payloads that a replay would send. Jobs, keys and queues stay as they
   are.

@@ -5,7 +5,7 @@
   import Icon from '../components/Icon.svelte';
   import PlaceTag from '../components/PlaceTag.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { attempt, forget, places, serverOf, splitAddress, visit } from '../lib/places.svelte';
+  import { attempt, forget, parseAddress, places, serverOf, visit } from '../lib/places.svelte';
 
   interface Props {
     /** The place whose screen was asked for before it was open. */
@@ -16,6 +16,8 @@
   let text = $state(untrack(() => address || (attempt.message || attempt.busy ? attempt.address : '')));
   let password = $state('');
   let more = $state(false);
+  /** The text as it was entered, while the field shows it without its password. */
+  let concealed = $state<string | null>(null);
   let input = $state<HTMLInputElement>();
   let secret = $state<HTMLInputElement>();
 
@@ -33,20 +35,28 @@
     secret?.focus();
   });
 
-  /** A password does not stay readable in the address. */
-  function split() {
-    const found = splitAddress(text);
-    if (!found.password) return;
-    text = found.address;
-    password = found.password;
-    more = true;
+  /** Replaces an address that contains a password with the same address without it. */
+  async function conceal() {
+    const entered = text;
+    const parsed = await parseAddress(entered).catch(() => null);
+    if (!parsed?.hasSecret || text !== entered) return;
+    concealed = entered;
+    text = parsed.address;
+  }
+
+  function edited(event: Event) {
+    concealed = null;
+    attempt.message = '';
+    // An address that is still being typed may continue with `?tls=true`, so only pasted text is replaced.
+    if (/^insertFrom/.test((event as InputEvent).inputType)) void conceal();
   }
 
   function look() {
-    split();
-    const asked = password;
+    const typed = password;
     password = '';
-    void visit(text, asked === '' ? null : asked);
+    // A password in its own field replaces the hidden one.
+    void visit(concealed && !typed ? concealed : text, typed || null);
+    void conceal();
   }
 </script>
 
@@ -76,7 +86,7 @@
           data-testid="connect.address"
           bind:this={input}
           bind:value={text}
-          oninput={split}
+          oninput={edited}
         />
         <button class="btn primary" disabled={attempt.busy} data-testid="connect.look"
           >{attempt.busy ? 'Looking…' : failed ? 'Try again' : 'Look'}</button
@@ -85,6 +95,10 @@
       {#if failed}
         <p class="hint failed" role="alert" data-testid="connect.error" data-code={attempt.code}>
           <span class="bad"><Icon name="warn" /></span><span><Sentence text={attempt.message} /></span>
+        </p>
+      {:else if concealed}
+        <p class="hint t2" data-testid="connect.concealed">
+          The password or token in this address is hidden. Editing the address discards it.
         </p>
       {:else}
         <p class="hint t2">

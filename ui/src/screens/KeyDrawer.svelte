@@ -2,6 +2,7 @@
   last adds. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { Attention } from '../bindings/Attention';
   import ActionButtons from '../components/ActionButtons.svelte';
   import AttentionCard from '../keys/AttentionCard.svelte';
   import AddList from '../components/AddList.svelte';
@@ -17,13 +18,13 @@
   import WordMark from '../components/WordMark.svelte';
   import { actionsFor, asking, isStuck } from '../keys/keyActions.svelte';
   import WindowPopover from '../keys/WindowPopover.svelte';
-  import { perform } from '../lib/actions';
   import { brokerNow, second } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { clock, count, plural, span, timeLeft, visible } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { go, splitKey } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
+  import { toasts } from '../lib/toasts.svelte';
   import { STATES, STRATEGIES } from '../lib/words';
 
   interface Props {
@@ -52,7 +53,15 @@
   const shown = $derived(others.filter((a) => ['return', 'retryOwner', 'replay'].includes(a.id)));
   const rest = $derived(others.filter((a) => !shown.includes(a)));
 
+  /** The alerts as they were when the pointer reached the buttons. An alert that came or went would move the buttons away. */
+  let heldAlerts = $state.raw<Attention[] | null>(null);
+
   $effect(() => () => (asking.what = null));
+  // An action's effect is shown at once, and so is another key.
+  $effect(() => {
+    void [joined, asking.what, detail.gone, toasts.past[0]];
+    heldAlerts = null;
+  });
   $effect(() => {
     void joined;
     void detail.load(fetchKey, true);
@@ -95,7 +104,7 @@
   {/if}
   {#if key && row}
     <div class:past={detail.gone || !live.connected}>
-      {#each row.attention as item (item.code)}
+      {#each heldAlerts ?? row.attention as item (item.code)}
         <AttentionCard {item} {row} can={key.can} testid="keys" without={BESIDE} />
       {/each}
 
@@ -121,7 +130,7 @@
           <dd class="line">
             <TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={isStuck(row)} />
             {#if row.expiresAt !== null}
-              <span class="t2"
+              <span class="t2 until"
                 >{row.ttlMs !== null ? `of ${span(row.ttlMs)}, ` : ''}until {clock(
                   row.expiresAt,
                   brokerNow(),
@@ -165,7 +174,13 @@
       {#if !detail.gone}
         <h3>{row.kind === 'jobId' ? 'A job id cannot be released' : 'If you release it now'}</h3>
         <p data-testid="keys.preview"><Sentence text={key.release.text} /></p>
-        <div class="row-buttons actions">
+        <div
+          class="row-buttons actions"
+          role="group"
+          aria-label="Actions"
+          onpointerenter={() => (heldAlerts = row.attention)}
+          onpointerleave={() => (heldAlerts = null)}
+        >
           {#if !isJobId}
             <ReleasePopover
               {row}
@@ -191,7 +206,7 @@
               can={can('remove')}
               testid="keys.removeJob"
               bind:open={() => asking.what === 'remove', (open) => (asking.what = open ? 'remove' : null)}
-              run={() => perform({ type: 'removeJob', id: row.ownerId })}
+              run={(send) => send({ type: 'removeJob', id: row.ownerId })}
             >
               {#if isJobId}<p><Sentence text={key.release.text} /></p>
               {:else}
@@ -246,6 +261,10 @@
     flex-wrap: wrap;
     align-items: center;
     gap: 2px 8px;
+  }
+  /* On its own line, so that the countdown's width cannot change the drawer's layout. */
+  .until {
+    flex-basis: 100%;
   }
   .actions {
     margin-top: 10px;

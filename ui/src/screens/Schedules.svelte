@@ -13,7 +13,7 @@
   import ListMenu from '../components/ListMenu.svelte';
   import Moment from '../components/Moment.svelte';
   import MoreMenu from '../components/MoreMenu.svelte';
-  import { copyText, perform } from '../lib/actions';
+  import { copyText } from '../lib/actions';
   import { timeUntil } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { count, momentTitle, timeLeft, visible } from '../lib/format';
@@ -215,7 +215,7 @@
   danger={false}
   ready
   testid="schedules.run.dialog"
-  run={() => perform({ type: 'actOnSchedule', name: named, act: 'run' })}
+  run={(send) => send({ type: 'actOnSchedule', name: named, act: 'run' })}
 >
   <p>It makes its job once more. Its next run comes at its time all the same.</p>
 </ConfirmDialog>
@@ -224,7 +224,7 @@
   title="Delete {visible(named)}"
   verb="Delete schedule"
   testid="schedules.delete.dialog"
-  run={() => perform({ type: 'actOnSchedule', name: named, act: 'delete' })}
+  run={(send) => send({ type: 'actOnSchedule', name: named, act: 'delete' })}
 >
   <p>It adds no jobs any more. Jobs that it made stay. This cannot be undone.</p>
 </ConfirmDialog>

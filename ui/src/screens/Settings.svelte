@@ -11,6 +11,8 @@
   import { Detail } from '../lib/detail.svelte';
   import { plural, type TimesMode } from '../lib/format';
   import { act, ask, followPulse, live } from '../lib/live.svelte';
+  import { goHome, here } from '../lib/places.svelte';
+  import { formatPlace } from '../lib/route.svelte';
   import { setSetting, settings, TIMES_LABEL, type Closing, type Density, type Theme } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
@@ -37,14 +39,18 @@
     dedupWindow: 'end of keys with TTL',
   };
   const shell = theHost().shell;
+  /** Broker settings belong to the local broker, so a remote connection only links to them. */
+  const isRemote = here() !== null;
   const overview = $derived(live.overview);
   const detail = new Detail<Awaited<ReturnType<typeof fetchSettings>>>();
   const fetchSettings = () => ask({ type: 'settings' });
   const view = $derived(detail.value);
   let restarting = $state(false);
 
-  void detail.load(fetchSettings, true);
-  followPulse(1000, () => void detail.load(fetchSettings, false));
+  if (!isRemote) {
+    void detail.load(fetchSettings, true);
+    followPulse(1000, () => void detail.load(fetchSettings, false));
+  }
 
   async function restart() {
     await shell?.ask({ type: 'restart' }).catch((reason: Error) => toasts.error(reason.message));
@@ -97,7 +103,20 @@
   {#if detail.error && live.connected}
     <Banner kind="bad" testid="settings.error"><span>The settings could not be loaded. {detail.error}</span></Banner>
   {/if}
-  {#if overview}
+  {#if isRemote}
+    <p class="t2">
+      You are connected to a remote server. Its settings cannot be changed here.
+      <a
+        class="link"
+        href={formatPlace({ screen: 'settings', params: {} })}
+        data-testid="settings.local"
+        onclick={(event) => {
+          event.preventDefault();
+          goHome('settings');
+        }}>Open the local broker's settings</a
+      >
+    </p>
+  {:else if overview}
     <dl class="facts-list">
       <dt>State</dt>
       <dd class="line">

@@ -113,7 +113,7 @@
   verb="Remove {plural(counts?.queues ?? 0, 'queue')}"
   typed="remove"
   testid="settings.empty.dialog"
-  run={() => perform({ type: 'changeSetting', change: { setting: 'empty' } })}
+  run={(send) => send({ type: 'changeSetting', change: { setting: 'empty' } })}
 >
   <h3>Goes</h3>
   <p>

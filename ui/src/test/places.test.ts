@@ -4,7 +4,7 @@ import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
-import { places, serverOf, splitAddress } from '../lib/places.svelte';
+import { places, redactSaved } from '../lib/places.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
@@ -36,7 +36,8 @@ beforeEach(() => {
   host = new FakeHost({
     overview: (request) => overview(isThere(request) ? { place: there } : {}),
     places: () => ({ asked: null, allowed: true }),
-    openPlace: ({ address }) => ({ address, title: there.title }),
+    parseAddress: ({ address }) => ({ address: ADDRESS, hasSecret: address.includes('s3cret'), link: null }),
+    openPlace: () => ({ address: ADDRESS, title: there.title }),
     look: () => ({ revision: 2, now: 0, againMs: 60_000 }),
     keys: (request) => keysPage(isThere(request) ? [stuck] : [keyRow()]),
     key: () => keyDetail(stuck, { release: releasePreview(stuck, { undoable: false }), lastAdds: [] }),
@@ -65,19 +66,17 @@ async function connect() {
   return user;
 }
 
-it.each([
-  ['redis://ada:p%40ss@shop:6380/1', 'redis://ada@shop:6380/1', 'p@ss', 'shop:6380/1'],
-  ['rediss://:pw@shop', 'rediss://shop', 'pw', 'shop'],
-  [' shop:6379 ', 'shop:6379', '', 'shop:6379'],
-  ['redis://ada@shop', 'redis://ada@shop', '', 'shop'],
-])('%s has its password beside it', (text, address, password, server) => {
-  expect(splitAddress(text)).toEqual({ address, password });
-  expect(serverOf(address)).toBe(server);
+it('removes a password from a saved address and keeps its other settings', async () => {
+  places.recent = [{ address: `${ADDRESS}?password=s3cret`, title: '', production: false, changes: true }];
+  await redactSaved();
+  expect(JSON.parse(localStorage.getItem('onceover.places') ?? '')).toMatchObject([
+    { address: ADDRESS, changes: true },
+  ]);
 });
 
 it('goes there, says so everywhere, and keeps no password', async () => {
   await connect();
-  expect(host.sent('openPlace')).toEqual([{ type: 'openPlace', address: ADDRESS, password: 's3cret' }]);
+  expect(host.sent('openPlace')).toEqual([{ type: 'openPlace', address: 'redis://:s3cret@shop:6380', password: null }]);
   expect(location.hash).toBe(`#/at/${encodeURIComponent(ADDRESS)}/keys`);
   expect(document.title).toBe('Production · Onceover');
   expect(screen.getByTestId('header.place').textContent).toBe('shop:6380');

@@ -3,7 +3,6 @@
   import type { RuleAsked } from '../bindings/RuleAsked';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { perform } from '../lib/actions';
   import { visible } from '../lib/format';
 
   interface Props {
@@ -42,7 +41,7 @@
   verb={mark ? 'Mark for now' : 'Absorb from now on'}
   danger={false}
   testid="whatif.use.dialog"
-  run={() => perform({ type: 'useRule', queue, rule, mark })}
+  run={(send) => send({ type: 'useRule', queue, rule, mark })}
 >
   <p class="rule"><Sentence {text} /></p>
   <p>

@@ -31,7 +31,7 @@ impl DurationError {
         match self {
             DurationError::Syntax => "a duration such as 30s, 10m, 1h30m or 1d",
             DurationError::Ambiguous => {
-                "written as 1500s or 1.5s, because a separator before three digits can mean thousands or decimals"
+                "in a form such as 1500s or 1.5s, because a separator before three digits can mean thousands or decimals"
             }
             DurationError::Fraction => "a whole number of milliseconds",
         }

@@ -1,0 +1,160 @@
+#!/usr/bin/env python3
+"""In Chromium: a dialog, popover, palette action or undo changes only the server that it was opened for."""
+import os
+import sys
+import urllib.error
+from urllib.parse import quote
+
+from playwright.sync_api import sync_playwright
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from kit.broker import Broker  # noqa: E402
+from kit.checks import Checks, contains, same, until  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+from servers import Redis  # noqa: E402
+
+checks = Checks("targets")
+KEY = "bull:mail:de:order-1"
+
+
+class Servers:
+    """A local broker and a Redis server that hold the same key, and a page that has been connected to both."""
+
+    def __init__(self, stage, redis):
+        self.stage, self.redis, self.wire = stage, redis, stage.broker.connect()
+        self.remote = f"#/at/{quote(redis.url, safe='')}/"
+        redis("HSET", "bull:mail:meta", "version", "bullmq:5.0.0")
+        redis("SET", "bull:mail:id", "1")
+        self.reset()
+        stage.go("connect")
+        stage.at("connect.address").fill(redis.url)
+        stage.click("connect.look")
+        stage.click("production.yes")
+
+    def reset(self):
+        self.redis("SET", KEY, "1")
+        self.wire.call("PUSH", queue="mail", data={}, uniqueKey="order-1", dedup={"ttl": 600_000})
+
+    def open(self, prefix, screen):
+        """Loads a screen in a fresh page."""
+        self.stage.go(prefix.removeprefix("#/") + screen)
+
+    def switch(self, prefix, screen):
+        """Changes the hash without reloading, as the Back button does."""
+        self.stage.page.evaluate("hash => { location.hash = hash }", prefix + screen)
+        self.stage.see("header.place" if prefix == self.remote else "header.address")
+
+    def local_key(self):
+        return self.wire.call("GetDeduplicationJobId", queue="mail", deduplicationId="order-1")["data"]["jobId"]
+
+
+@checks
+def settings(both):
+    """Settings of a remote connection only links to the local broker's, and the server refuses local requests addressed to it"""
+    stage = both.stage
+    both.open(both.remote, "settings")
+    stage.see("settings.theme.dark")
+    stage.see("footer.place")
+    stage.settle()
+    same(stage.at("settings.data.empty").count(), 0)
+    for request in ({"type": "changeSetting", "change": {"setting": "empty"}}, {"type": "settings"}, {"type": "obliterateQueue", "queue": "mail"}):
+        try:
+            stage.broker.rpc({**request, "at": both.redis.url})
+        except urllib.error.HTTPError as error:
+            contains(error.read().decode(), "refused")
+        else:
+            raise AssertionError(f"{request} was accepted")
+    assert both.local_key()
+    stage.click("settings.local")
+    stage.see("settings.data.empty")
+
+
+@checks
+def switch_closes(both):
+    """a switch in either direction closes what is open, and the page remains usable"""
+    stage = both.stage
+
+    def bulk():
+        stage.focus("keys")
+        stage.press("Space")
+        stage.click("keys.bulk.release")
+        stage.see("keys.bulk.groups")
+
+    def popover():
+        stage.click("keys.row")
+        stage.click("keys.release")
+        stage.see("keys.release.preview")
+
+    def palette():
+        stage.focus("keys")
+        stage.press("Control+k")
+        stage.see("palette")
+
+    def composer():
+        stage.focus("keys")
+        stage.press("n")
+        stage.see("composer")
+
+    def permission():
+        stage.click("header.changes")
+        stage.see("allow")
+
+    for start, end, openers in (("#/", both.remote, (bulk, palette, composer)), (both.remote, "#/", (bulk, popover, permission))):
+        both.open(start, "keys")
+        for opener in openers:
+            opener()
+            for prefix in (end, start):
+                both.switch(prefix, "keys")
+                stage.see("keys.row")
+                same((opener.__name__, stage.page.locator('[role="dialog"], .popup.ask').count()), (opener.__name__, 0))
+    stage.click("nav.jobs")
+    same((bool(both.local_key()), both.redis("EXISTS", KEY)), (True, 1))
+
+
+@checks
+def switch_while_confirming(both):
+    """a switch between the permission request and the release cancels the release"""
+    stage, held, sent = both.stage, [], []
+    both.open(both.remote, "keys")
+    stage.click("keys.row")
+    stage.click("keys.release")
+
+    def hold_permission(route):
+        sent.append(route.request.post_data_json["type"])
+        return held.append(route) if sent[-1] == "allowChanges" else route.continue_()
+
+    stage.page.route("**/rpc", hold_permission)
+    stage.click("keys.release.confirm")
+    until("the permission is requested", lambda: stage.page.wait_for_timeout(10) or held)
+    both.switch("#/", "keys")
+    held[0].continue_()
+    stage.see("toast")
+    stage.page.unroute("**/rpc")
+    same("releaseKey" in sent, False)
+    contains(stage.at("toast").inner_text(), "Canceled")
+
+
+@checks
+def undo_keeps_its_server(both):
+    """undoing a local release from a remote connection restores the local key, and the toast says so"""
+    stage = both.stage
+    both.open("#/", "keys")
+    stage.click("keys.row")
+    stage.click("keys.release")
+    stage.click("keys.release.confirm")
+    # The pointer keeps the toast open.
+    stage.at("toast.offer").hover()
+    both.switch(both.remote, "keys")
+    contains(stage.at("toast").inner_text(), "Local broker")
+    stage.click("toast.offer")
+    until("the local key is back", both.local_key)
+
+
+def main():
+    with Redis() as redis, Broker() as broker, sync_playwright() as playwright:
+        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "dark")
+        return broker.judge(checks.run(Servers(stage, redis)))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""In Chromium: typed numbers keep their meaning, and the key drawer's buttons stay where the user aims."""
+import os
+import sys
+
+from playwright.sync_api import sync_playwright
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from kit.broker import Broker  # noqa: E402
+from kit.checks import Checks, contains, same, until  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+
+checks = Checks("fields")
+# Measures the release button for each age that an alert can show, at every drawer width, so that the font does not matter.
+WIDTHS_THAT_MOVE_THE_BUTTON = """() => {
+    const at = (id) => document.querySelector(`[data-testid="${id}"]`);
+    const [drawer, age] = [at('keys.drawer'), at('keys.attention').querySelector('time')];
+    const top = (text) => (age.textContent = text) && at('keys.release').getBoundingClientRect().top;
+    return Array.from({ length: 40 }, (_, step) => 280 + 4 * step).filter((width) => {
+        drawer.style.width = `${width}px`;
+        return new Set(['now', '1 s ago', '59 s ago', '59 m ago'].map(top)).size > 1;
+    });
+}"""
+
+
+def add(wire, key, number):
+    wire.call("PUSH", queue="mail", data={"n": number}, uniqueKey=key, dedup={"ttl": 600_000})
+
+
+@checks
+def durations(stage, wire):
+    """600,000 is ten minutes and is shown as such; an ambiguous duration is rejected with its cause"""
+    add(wire, "any", 1)
+    stage.go("queues")
+    stage.at("queues.row").click(button="right")
+    stage.click("queues.menu.settings")
+    stage.at("queues.settings.deadAgeMs").fill("1,500s")
+    contains(stage.at("queues.settings.dialog").inner_text(), "thousands or decimals")
+    same(stage.at("queues.settings.dialog.confirm").get_attribute("aria-disabled"), "true")
+    stage.at("queues.settings.deadAgeMs").fill("600,000")
+    same(stage.at("queues.settings.deadAgeMs.parsed").inner_text(), "= 10 min")
+    stage.click("queues.settings.dialog.confirm")
+    stage.see("toast")
+    same(wire.call("GetDlqConfig", queue="mail")["config"]["maxAge"], 600_000)
+
+
+@checks
+def filters(stage, wire):
+    """a thousands separator in a filter does not split the number"""
+    add(wire, "any", 1)
+    totals = [stage.broker.rpc({"type": "adds", "filter": text, "limit": 1})["total"] > 0 for text in ("size:>1,000", "size:<1,000")]
+    same(totals, [False, True])
+
+
+@checks
+def age_moves_nothing(stage, wire):
+    """the release button stays in place while the age of an alert above it counts up"""
+    add(wire, "aging", 1)
+    add(wire, "aging", 2)
+    stage.go("keys?open=mail/aging")
+    stage.see("keys.attention")
+    same(stage.page.evaluate(WIDTHS_THAT_MOVE_THE_BUTTON), [])
+
+
+@checks
+def alert_during_click(stage, wire):
+    """an alert that arrives between pointer down and up does not take the click away"""
+    add(wire, "pressed", 1)
+    stage.go("keys?open=mail/pressed")
+    stage.at("keys.release").hover()
+    stage.page.mouse.down()
+    add(wire, "pressed", 2)
+    until("the drawer has the new add", lambda: stage.at("keys.collapsed").inner_text().startswith("1"))
+    stage.page.mouse.up()
+    same(stage.at("keys.release").get_attribute("aria-expanded"), "true")
+    stage.see("keys.release.preview")
+    stage.see("keys.attention")
+
+
+def main():
+    with Broker() as broker, broker.connect() as wire, sync_playwright() as playwright:
+        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "dark")
+        return broker.judge(checks.run(stage, wire))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
