@@ -6,9 +6,10 @@ use onceover_engine::api::command::Command;
 use onceover_engine::time::Timestamp;
 use onceover_store::{Cell, Row};
 use onceover_wire::decode;
-use onceover_wire::msgpack::write::MapWriter;
+use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Map, Raw, Value};
 use onceover_wire::request::Request;
+use std::ops::Range;
 
 /// The start of the year 9999. Later times cannot be shown as dates.
 const TIMESTAMP_MAX: i64 = 253_370_764_800_000;
@@ -21,28 +22,33 @@ pub fn text_column<'a>(row: &'a Row, name: &str) -> &'a str {
     }
 }
 
-/// A row as a MessagePack map.
+/// A row whose values are encoded as MessagePack.
 pub struct EncodedRow {
     bytes: BytesMut,
+    /// The position of each column's value in `bytes`.
+    columns: Vec<(String, Range<usize>)>,
     /// Columns that were left out because they are not valid MessagePack.
     unreadable: Vec<String>,
 }
 
 impl EncodedRow {
     pub fn new(row: &Row) -> EncodedRow {
-        let (mut bytes, mut unreadable) = (BytesMut::new(), Vec::new());
-        let mut fields = MapWriter::begin(&mut bytes);
+        let (mut bytes, mut columns, mut unreadable) = (BytesMut::new(), Vec::with_capacity(row.len()), Vec::new());
         for (name, cell) in row {
+            let start = bytes.len();
             match cell {
-                Cell::Integer(number) => fields.int(name, *number),
-                Cell::Real(number) => fields.number(name, *number),
-                Cell::Text(text) => fields.str(name, text),
-                Cell::Bytes(value) if Raw::parse(value).is_ok() => fields.raw(name, value),
-                Cell::Bytes(_) => unreadable.push(name.clone()),
+                Cell::Integer(number) => write::int(&mut bytes, *number),
+                Cell::Real(number) => write::number(&mut bytes, *number),
+                Cell::Text(text) => write::str(&mut bytes, text),
+                Cell::Bytes(value) if Raw::parse(value).is_ok() => write::raw(&mut bytes, value),
+                Cell::Bytes(_) => {
+                    unreadable.push(name.clone());
+                    continue;
+                }
             }
+            columns.push((name.clone(), start..bytes.len()));
         }
-        drop(fields);
-        EncodedRow { bytes, unreadable }
+        EncodedRow { bytes, columns, unreadable }
     }
 
     /// Returns the row's fields, and notes each unreadable column. Fails if one of the `essential` columns is unreadable.
@@ -53,37 +59,38 @@ impl EncodedRow {
             }
             notes.push(Reason::FieldDropped.with(format!("{column} cannot be decoded")));
         }
-        Raw::parse(&self.bytes)
-            .ok()
-            .and_then(Record::of)
-            .ok_or_else(|| Reason::Invalid.with("its data is nested too deeply"))
+        Ok(Record { row: Some(self), map: None })
+    }
+
+    fn column(&self, name: &str) -> Option<Raw<'_>> {
+        let (_, range) = self.columns.iter().find(|(column, _)| column == name)?;
+        Raw::parse(&self.bytes[range.clone()]).ok()
     }
 }
 
-/// The fields of a row or of a map in it.
+/// The fields of a row, of a map, or of both. The row is searched first.
 #[derive(Clone, Copy)]
 pub struct Record<'a> {
-    fields: Map<'a>,
-    /// Searched for names that `fields` does not have.
-    fallback: Option<Map<'a>>,
+    row: Option<&'a EncodedRow>,
+    map: Option<Map<'a>>,
 }
 
 impl<'a> Record<'a> {
     pub fn of(raw: Raw<'a>) -> Option<Record<'a>> {
         match raw.value() {
-            Value::Map(fields) => Some(Record { fields, fallback: None }),
+            Value::Map(map) => Some(Record { row: None, map: Some(map) }),
             _ => None,
         }
     }
 
-    /// Adds the fields of the map in field `name`.
+    /// Adds the fields of the map in column `name` to those of a row.
     pub fn extended_by(self, name: &str) -> Record<'a> {
-        Record { fallback: self.inner(name).map(|inner| inner.fields), ..self }
+        Record { map: self.inner(name).and_then(|inner| inner.map), ..self }
     }
 
     /// Returns a field even if it is null.
     pub fn raw(&self, name: &str) -> Option<Raw<'a>> {
-        self.fields.get(name).or_else(|| self.fallback?.get(name)).filter(|raw| !raw.is_undefined())
+        self.row.and_then(|row| row.column(name)).or_else(|| self.map?.get(name)).filter(|raw| !raw.is_undefined())
     }
 
     /// Returns a field unless it is null.
