@@ -3,7 +3,7 @@
 use crate::terminal::words::Words;
 use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port};
 use onceover_bullmq::{Address, AddressError};
-use onceover_place::{Failure, JobChange, JobState, JobsQuery};
+use onceover_place::{Failure, JobChange, JobState, JobsQuery, Server, ServerUrl};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// Shown by `onceoverd keys --help`.
@@ -216,6 +216,9 @@ pub enum UsageError {
     /// Flags that mean two things.
     #[error("{0} and {1} exclude each other.")]
     Together(&'static str, &'static str),
+    /// A flag that names another server than the address does.
+    #[error("{0} and ADDRESS name different servers. Pass only one of them.")]
+    Contradicts(&'static str),
     /// More words than places for them. They are not repeated: one may be an address with a password.
     #[error("these are too many words; put quotes around a text with spaces.")]
     TooMany,
@@ -326,19 +329,45 @@ pub fn place(words: &Words, lookup: impl Fn(&str) -> Option<String>) -> Result<W
             let (at, token) = (SocketAddr::new(host, port).to_string(), environment.auth_tokens.into_iter().next());
             Ok(Where::Broker(onceover_client::Address::Clients { at, token }))
         }
-        [address] => {
+        [typed] => {
+            let mut url = ServerUrl::parse(typed)?;
+            // The displayed form of an address omits its password, which is added again below.
+            let address = if apply_flags(&mut url, words)? { &url.to_string() } else { typed };
             if let Some(broker) = onceover_client::Address::parse(address) {
                 let token = Environment::read(&lookup)?.auth_tokens.into_iter().next();
-                return Ok(Where::Broker(broker?.or_token(token)));
+                return Ok(Where::Broker(broker?.or_token(url.password.or(token))));
             }
             let address = Address::parse(address)?;
-            Ok(Where::Redis(Box::new(match lookup("REDISCLI_AUTH").filter(|password| !password.is_empty()) {
+            let password = url.password.or_else(|| lookup("REDISCLI_AUTH"));
+            Ok(Where::Redis(Box::new(match password.filter(|password| !password.is_empty()) {
                 Some(password) => address.or_password(&password),
                 None => address,
             })))
         }
         _ => Err(UsageError::TooMany),
     }
+}
+
+/// Checks that `--host` and `--port` agree with an address. Returns whether `--port` supplied a port that the address lacked.
+fn apply_flags(url: &mut ServerUrl, words: &Words) -> Result<bool, UsageError> {
+    let port_flag = words.value("--port").map(|port| parse_port("--port", &port)).transpose()?;
+    let (host, port, is_supplied) = match &mut url.server {
+        Server::Redis { at, .. } | Server::Bunqueue(at) => {
+            let is_supplied = at.port.is_none() && port_flag.is_some();
+            at.port = at.port.or(port_flag);
+            (Some(at.host.as_str()), at.port, is_supplied)
+        }
+        Server::Link(link) => (link.host_str(), link.port_or_known_default(), false),
+        Server::RedisSocket(_) => (None, None, false),
+    };
+    let normalized = |host: &str| host.trim_matches(['[', ']']).to_lowercase().replace("localhost", "127.0.0.1");
+    if words.value("--host").is_some_and(|flag| Some(normalized(&flag)) != host.map(normalized)) {
+        return Err(UsageError::Contradicts("--host"));
+    }
+    if port_flag.is_some() && port_flag != port {
+        return Err(UsageError::Contradicts("--port"));
+    }
+    Ok(is_supplied)
 }
 
 #[cfg(test)]

@@ -92,3 +92,21 @@ fn each_command_reads_its_own_flags() {
     assert_eq!(refusal(&["jobs", "--limit", "many"]), "--limit must be a number.");
     assert_eq!(refusal(&["retry", "--queue=q"]), "name the ID of a job.");
 }
+
+#[test]
+fn port_and_host_flags_complete_an_address_or_agree_with_it() {
+    let server = |args: &[&str]| match asked(args, &[]).at {
+        Where::Redis(address) => address.to_string(),
+        Where::Broker(address) => format!("{address:?}"),
+    };
+    assert_eq!(server(&["keys", "redis.example", "--port", "6380"]), "redis.example:6380");
+    assert_eq!(server(&["keys", "localhost:6380/2", "--port", "6380", "--host", "127.0.0.1"]), "localhost:6380/2");
+    assert_eq!(
+        server(&["keys", "bunqueue://secret@db", "--port", "7000"]),
+        server(&["keys", "bunqueue://secret@db:7000"])
+    );
+    for address in ["redis://db:6379", "bunqueue://db:6789", "https://db/#token=a", "unix:///run/redis.sock"] {
+        assert!(refusal(&["keys", address, "--port", "7000"]).starts_with("--port and ADDRESS"), "{address}");
+        assert!(refusal(&["keys", address, "--host", "127.0.0.1"]).starts_with("--host and ADDRESS"), "{address}");
+    }
+}
