@@ -119,7 +119,7 @@ STAGES = [
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"),
     ], ("build",)),
     Stage("bunqueue", "bunqueue servers are looked into; jobs come from them and move to them", [
-        python("tests/attach/test_bunqueue.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
+        python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
         python("tests/attach/test_import_values.py"), python("tests/attach/test_import_flows.py"), python("tests/attach/test_import_repeat.py"),
     ], ("build",)),
     Stage("move", "a move overwrites nothing and removes only what the server has stored", [python("tests/attach/test_move_safety.py")], ("build",)),

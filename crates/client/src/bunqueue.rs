@@ -2,16 +2,12 @@
 //! still to end.
 
 use crate::Broker;
-use crate::parts::rows;
+use crate::cache::Row;
+use crate::job_list::JobList;
 use crate::read;
 use onceover_place::{Answer, Decision, Failure, JobState, Key, Part, Parts, QueueName};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
-
-/// Jobs asked for at a time; each comes with its data.
-const PAGE: u64 = 100;
-/// Of jobs that can hold a key.
-const STATES: [&str; 6] = ["active", "waiting", "paused", "prioritized", "delayed", "waiting-children"];
 
 /// What is said of every bunqueue.
 pub const WARNING: &str = "bunqueue does not tell when a key was extended, so it may be held for longer than is shown.";
@@ -20,22 +16,46 @@ pub const WARNING: &str = "bunqueue does not tell when a key was extended, so it
 pub struct KeysOfJobs {
     broker: Broker,
     queue: Option<String>,
-    /// Queues that are still to be read, the first of which is being read; none before the first step.
+    /// Queues that have not been started; none before the first step.
     queues: Option<VecDeque<QueueName>>,
-    /// Jobs of this queue that were read.
-    offset: u64,
+    /// The lists of the current queue that are not finished.
+    lists: VecDeque<JobList>,
+    /// Jobs whose keys have not been looked up yet.
+    jobs: Vec<Row>,
     /// Jobs move while they are read.
-    told: HashSet<String>,
+    told: HashSet<(QueueName, String)>,
     seen: u64,
 }
 
 impl KeysOfJobs {
     /// From the beginning.
     pub fn new(broker: Broker, queue: Option<String>) -> KeysOfJobs {
-        KeysOfJobs { broker, queue, queues: None, offset: 0, told: HashSet::new(), seen: 0 }
+        KeysOfJobs {
+            broker,
+            queue,
+            queues: None,
+            lists: VecDeque::new(),
+            jobs: Vec::new(),
+            told: HashSet::new(),
+            seen: 0,
+        }
     }
 
     async fn step(&mut self) -> Result<Option<Part<Key>>, Failure> {
+        if self.jobs.is_empty() {
+            self.lists.retain(|list| !list.is_at_end());
+            if let Some(list) = self.lists.front_mut() {
+                self.jobs = list.next().await?;
+                self.seen += self.jobs.len() as u64;
+            } else if !self.start_next_queue().await? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Part { rows: self.look_up_keys().await?, seen: self.seen, of: None }))
+    }
+
+    /// Returns false when no queue is left.
+    async fn start_next_queue(&mut self) -> Result<bool, Failure> {
         let queues = match &mut self.queues {
             Some(queues) => queues,
             None => self.queues.insert(match &self.queue {
@@ -43,27 +63,46 @@ impl KeysOfJobs {
                 None => self.broker.queue_names().await?.into(),
             }),
         };
-        let Some(queue) = queues.front().cloned() else { return Ok(None) };
-        let answer = self.broker.talk.ask(json!({
-            "cmd": "GetJobs", "queue": queue.name, "state": STATES, "offset": self.offset, "limit": PAGE, "asc": true,
-        }));
-        let jobs = rows(&answer.await?["jobs"], |job| Some(job.clone()))?;
-        let count = jobs.len() as u64;
-        (self.seen, self.offset) = (self.seen + count, self.offset + count);
-        if count < PAGE {
-            queues.pop_front();
-            self.offset = 0;
-        }
-        let mut keys = Vec::new();
-        for job in jobs {
-            let Some(key) = job["uniqueKey"].as_str() else { continue };
-            // Several jobs can carry a key; one of them holds it.
-            if self.told.insert(format!("{queue}\n{key}")) {
-                keys.extend(self.broker.key_of_bunqueue(&queue.name, key).await?);
-            }
-        }
-        Ok(Some(Part { rows: keys, seen: self.seen, of: None }))
+        let Some(queue) = queues.front() else { return Ok(false) };
+        let counts = self.broker.job_counts(&queue.name).await?;
+        // One request for several states can make bunqueue load every job before the page from its database.
+        let has_jobs =
+            |state: &JobState| counts[state.as_str()] != 0 || (*state == JobState::Waiting && counts["paused"] != 0);
+        let states = JobState::LISTED.into_iter().filter(|state| state.is_live()).filter(has_jobs);
+        self.lists = states.map(|state| JobList::new(self.broker.clone(), queue.name.clone(), state, true)).collect();
+        queues.pop_front();
+        Ok(true)
     }
+
+    async fn look_up_keys(&mut self) -> Result<Vec<Key>, Failure> {
+        let (mut keys, mut names, mut clock) = (Vec::new(), HashSet::new(), None);
+        for row in &self.jobs {
+            let Some(key) = &row.job.key else { continue };
+            // Several jobs can carry a key; one of them holds it.
+            let name = (row.job.queue.clone(), key.clone());
+            if self.told.contains(&name) || !names.insert(name) {
+                continue;
+            }
+            let now = match clock {
+                Some(now) => now,
+                None => *clock.insert(self.broker.clock().await?),
+            };
+            let owner = match self.broker.owner_id(&row.job.queue.name, key).await? {
+                Some(id) if id == row.job.id => Some(row.clone()),
+                Some(id) => self.broker.row(&id).await?,
+                None => None,
+            };
+            keys.extend(owner.and_then(|owner| held_key(&owner, key, now)));
+        }
+        self.told.extend(names);
+        self.jobs.clear();
+        Ok(keys)
+    }
+}
+
+fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
+    // A job that was drained or has ended lets go of its key at the next add.
+    owner.job.state.is_live().then(|| read::key_of_job(&owner.job, owner.dedup, key, now))
 }
 
 impl Parts<Key> for KeysOfJobs {
@@ -75,15 +114,14 @@ impl Parts<Key> for KeysOfJobs {
 impl Broker {
     /// A key with the job that holds it now.
     pub(crate) async fn key_of_bunqueue(&self, queue: &str, key: &str) -> Result<Option<Key>, Failure> {
-        let question = json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key });
-        let holds = self.talk.ask(question).await?;
-        let Some(owner) = holds["data"]["jobId"].as_str() else { return Ok(None) };
-        let Some(record) = self.record(owner).await? else { return Ok(None) };
-        let now = self.clock().await?;
-        Ok(read::key_of_job(&record, key, now).filter(|key| {
-            // A job that was drained or has ended lets go of its key at the next add.
-            !matches!(key.owner.as_ref().map(|owner| owner.state), Some(JobState::Completed | JobState::Failed) | None)
-        }))
+        let Some(id) = self.owner_id(queue, key).await? else { return Ok(None) };
+        let Some(owner) = self.row(&id).await? else { return Ok(None) };
+        Ok(held_key(&owner, key, self.clock().await?))
+    }
+
+    async fn owner_id(&self, queue: &str, key: &str) -> Result<Option<String>, Failure> {
+        let request = json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key });
+        Ok(self.talk.ask(request).await?["data"]["jobId"].as_str().map(str::to_owned))
     }
 
     /// What became of an add that was sent after `began`: its answer only names a job.

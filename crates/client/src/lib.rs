@@ -5,14 +5,19 @@
 
 mod address;
 mod bunqueue;
+mod cache;
+mod job;
+mod job_list;
 mod link;
 mod live;
+mod page_size;
 mod parts;
 mod pipeline;
 mod rate_limit;
 mod read;
 mod replay_data;
 mod rules;
+mod subscription;
 mod talk;
 mod trust;
 mod tunnel;
@@ -22,15 +27,19 @@ pub use crate::link::Link;
 pub use crate::tunnel::Page;
 
 use crate::bunqueue::KeysOfJobs;
+use crate::cache::Cache;
 use crate::live::LiveAdds;
+use crate::page_size::size_of_value;
 use crate::parts::{Adds, Jobs, Keys, Whole, rows};
 use crate::talk::Talk;
 use onceover_place::{
-    Add, AddsWay, Answer, Cause, Decision, Failure, Feature, Job, JobChange, JobDetail, JobState, JobsQuery, Key,
-    Outcome, Parts, Place, Queue, QueueName, Replayed, Schedule,
+    Add, AddsWay, Answer, Cause, Decision, Failure, Feature, Job, JobChange, JobDetail, JobField, JobState, JobsQuery,
+    Key, Outcome, Parts, Place, Queue, QueueName, Replayed, Schedule,
 };
+use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
 use serde_json::{Value, json};
-use std::sync::Arc;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Fields of a job record that a repeated add takes over under the same names.
 const OPTIONS: [&str; 13] = [
@@ -49,6 +58,9 @@ const OPTIONS: [&str; 13] = [
     "uniqueKey",
 ];
 
+/// A schedule list above this size is cached, since the protocol can only return all schedules with their data.
+const LARGE_SCHEDULES_BYTES: usize = 1024 * 1024;
+
 /// Why there is no log of adds there.
 const NO_ADDS_OF_BUNQUEUE: &str = "bunqueue does not keep what became of adds. It only tells it while somebody listens, and never that a key was extended.";
 
@@ -56,6 +68,7 @@ const NO_ADDS_OF_BUNQUEUE: &str = "bunqueue does not keep what became of adds. I
 #[derive(Clone)]
 pub struct Broker {
     talk: Arc<Talk>,
+    cache: Arc<Mutex<Cache>>,
     title: String,
     /// Whether it has no list of its keys.
     is_bunqueue: bool,
@@ -81,7 +94,7 @@ impl Broker {
             true => format!("bunqueue {} at {place}", hello["version"].as_str().unwrap_or_default()),
             false => format!("Onceover at {place}"),
         };
-        Ok(Broker { talk: Arc::new(talk), title, is_bunqueue })
+        Ok(Broker { talk: Arc::new(talk), cache: Arc::default(), title, is_bunqueue })
     }
 
     /// Whether it is a bunqueue, and no Onceover.
@@ -111,25 +124,37 @@ impl Broker {
         rows(&answer["queues"], |queue| queue.as_str().map(read::queue))
     }
 
-    /// A job record; none when there is no such job.
-    async fn record(&self, id: &str) -> Result<Option<Value>, Failure> {
-        match self.talk.ask(json!({ "cmd": "GetJob", "id": id })).await {
-            Ok(mut answer) => Ok(Some(answer["job"].take())),
-            Err(failure) if failure.text.ends_with("Job not found") => Ok(None),
-            Err(failure) => Err(failure),
+    fn cache(&self) -> MutexGuard<'_, Cache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the number of jobs in a queue, by the name of their state.
+    async fn job_counts(&self, queue: &str) -> Result<Value, Failure> {
+        Ok(self.talk.ask(json!({ "cmd": "GetJobCounts", "queue": queue })).await?["counts"].take())
+    }
+
+    async fn all_schedules(&self) -> Result<Vec<Schedule>, Failure> {
+        if let Some(schedules) = self.cache().schedules() {
+            return Ok(schedules);
         }
+        let response = self.talk.ask_at_most(json!({ "cmd": "CronList" }), FRAME_PAYLOAD_BYTES_MAX as usize).await?;
+        let schedules = rows(&response["crons"], read::schedule)?;
+        if size_of_value(&response) > LARGE_SCHEDULES_BYTES {
+            self.cache().set_schedules(schedules.clone());
+        }
+        Ok(schedules)
     }
 
     async fn read_queue(&self, name: QueueName) -> Result<Queue, Failure> {
-        let about = |cmd: &str| self.talk.ask(json!({ "cmd": cmd, "queue": name.name }));
-        let (counts, paused) = (about("GetJobCounts").await?, about("IsPaused").await?);
+        let counts = self.job_counts(&name.name).await?;
+        let paused = self.talk.ask(json!({ "cmd": "IsPaused", "queue": name.name })).await?;
         let workers = self.talk.ask(json!({ "cmd": "ListWorkers" })).await?;
         let workers = workers["data"]["workers"].as_array().into_iter().flatten();
         let works =
             |worker: &&Value| worker["queues"].as_array().is_some_and(|queues| queues.contains(&json!(name.name)));
         // Programs can take jobs without registering as workers, so none registered does not mean none.
         let workers = Some(workers.filter(works).count() as u64).filter(|workers| *workers > 0);
-        let count = |state: &str| counts["counts"][state].as_u64().unwrap_or(0);
+        let count = |state: &str| counts[state].as_u64().unwrap_or(0);
         let mut found: std::collections::BTreeMap<JobState, u64> =
             JobState::LISTED.into_iter().map(|state| (state, count(state.as_str()))).collect();
         *found.entry(JobState::Waiting).or_default() += count("paused");
@@ -149,7 +174,33 @@ impl Broker {
         Ok(None)
     }
 
+    async fn renew_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Failure> {
+        let mut found: HashMap<_, Option<Key>> =
+            keys.iter().map(|key| ((key.queue.clone(), key.key.clone()), None)).collect();
+        if self.is_bunqueue {
+            for ((queue, key), slot) in &mut found {
+                *slot = self.key_of_bunqueue(&queue.name, key).await?;
+            }
+        } else {
+            // Onceover can only list keys, so each queue is listed once, up to the last key that is wanted.
+            for queue in keys.iter().map(|key| &key.queue).collect::<BTreeSet<_>>() {
+                let mut pages = self.keys(Some(&queue.name));
+                while found.iter().any(|((of, _), slot)| of == queue && slot.is_none())
+                    && let Some(page) = pages.next().await?
+                {
+                    for key in page.rows {
+                        found.entry((key.queue.clone(), key.key.clone())).and_modify(|slot| *slot = Some(key));
+                    }
+                }
+            }
+        }
+        Ok(keys.iter().map(|key| found[&(key.queue.clone(), key.key.clone())].clone()).collect())
+    }
+
     async fn release_one(&self, key: &Key) -> Result<Outcome, Failure> {
+        if let Some(owner) = &key.owner {
+            self.cache().forget(&owner.id);
+        }
         let now = self.find(&key.queue.name, &key.key).await?;
         let Some(owner) = key.owner.as_ref().filter(|_| now.is_some_and(|now| now.is_as(key))) else {
             return Ok(Outcome::Changed);
@@ -275,7 +326,7 @@ impl Place for Broker {
         let queue = queue.map(str::to_owned);
         match self.is_bunqueue {
             true => Box::new(KeysOfJobs::new(self.clone(), queue)),
-            false => Box::new(Keys { broker: self.clone(), queue, seen: 0, at_end: false }),
+            false => Box::new(Keys::new(self.clone(), queue)),
         }
     }
 
@@ -283,20 +334,24 @@ impl Place for Broker {
         Box::pin(self.find(queue, key))
     }
 
+    fn renew<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
+        Box::pin(self.renew_keys(keys))
+    }
+
     fn jobs(&self, query: JobsQuery) -> Box<dyn Parts<Job>> {
         Box::new(Jobs::new(self.clone(), query))
     }
 
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(async move { Ok(self.relative(id).await?.filter(|found| found.job.queue.name == queue)) })
+        Box::pin(self.open_job(queue, id, &[]))
+    }
+
+    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
+        Box::pin(self.open_job(queue, id, fields))
     }
 
     fn relative<'a>(&'a self, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(async move {
-            let Some(record) = self.record(id).await? else { return Ok(None) };
-            let logs = self.talk.ask(json!({ "cmd": "GetLogs", "id": id })).await?;
-            Ok(read::detail(&record, &logs["data"]))
-        })
+        Box::pin(self.detail(id))
     }
 
     fn adds(&self, queue: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>> {
@@ -315,8 +370,7 @@ impl Place for Broker {
         Whole::new(move || {
             let (broker, queue) = (broker.clone(), queue.clone());
             Box::pin(async move {
-                let answer = broker.talk.ask(json!({ "cmd": "CronList" })).await?;
-                let mut found = rows(&answer["crons"], read::schedule)?;
+                let mut found = broker.all_schedules().await?;
                 found.retain(|schedule| queue.as_ref().is_none_or(|queue| *queue == schedule.queue.name));
                 Ok(found)
             })

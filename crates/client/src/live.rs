@@ -3,9 +3,8 @@
 
 use crate::Broker;
 use crate::read;
-use crate::talk::Events;
+use crate::subscription::Subscription;
 use onceover_place::{Add, Answer, Decision, Failure, Part, Parts};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -15,12 +14,14 @@ const QUEUES_MAX: usize = 50;
 const QUEUES_EVERY: Duration = Duration::from_secs(10);
 /// Jobs that are asked for their name, key and data in one go. They count towards the limit of requests that the server has for a client.
 const JOBS_ASKED_MAX: usize = 50;
+/// No further jobs are requested in one go once this much has been downloaded.
+const JOB_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// The adds to a queue, or to all.
 pub struct LiveAdds {
     broker: Broker,
     queue: Option<String>,
-    connections: BTreeMap<String, Events>,
+    connections: BTreeMap<String, Subscription>,
     queues_read_at: Option<Instant>,
     adds_told: u64,
 }
@@ -52,52 +53,43 @@ impl LiveAdds {
 
     async fn step(&mut self) -> Result<Option<Part<Add>>, Failure> {
         self.listen().await?;
-        let mut events = Vec::new();
-        self.connections.retain(|_, connection| match connection.take() {
-            Ok(new) => {
-                events.extend(new);
-                true
+        let mut rows = Vec::new();
+        self.connections.retain(|queue, connection| {
+            let (events, is_open) = connection.take();
+            for event in events {
+                self.adds_told += 1;
+                let add = Add::new(read::queue(queue), event.at, self.adds_told.to_string(), event.decision);
+                rows.push(Add { job: event.job, ..add });
             }
-            Err(_) => {
+            if !is_open {
                 self.queues_read_at = None;
-                false
             }
+            is_open
         });
-        let (mut rows, mut asked) = (Vec::new(), 0);
-        for event in &events {
-            let Some(mut add) = self.add(&event["event"]) else { continue };
-            if asked < JOBS_ASKED_MAX {
-                asked += 1;
-                self.describe(&mut add).await?;
+        let mut bytes = 0;
+        for add in rows.iter_mut().take(JOBS_ASKED_MAX) {
+            if bytes < JOB_BYTES_MAX {
+                bytes += self.describe(add).await?;
             }
-            rows.push(add);
         }
         rows.sort_by_key(|add| add.at);
         Ok(Some(Part { rows, seen: self.adds_told, of: None }))
     }
 
-    fn add(&mut self, event: &Value) -> Option<Add> {
-        let decision = match event["eventType"].as_str()? {
-            "pushed" => Decision::Created,
-            "duplicated" => Decision::ExistingKey,
-            _ => return None,
-        };
-        self.adds_told += 1;
-        let (queue, at) = (read::queue(event["queue"].as_str()?), event["timestamp"].as_f64()? as i64);
-        let job = event["jobId"].as_str().map(str::to_owned);
-        Some(Add { job, ..Add::new(queue, at, self.adds_told.to_string(), decision) })
-    }
-
-    /// Adds what the job tells: its key, and of the add that made it name and data.
-    async fn describe(&self, add: &mut Add) -> Result<(), Failure> {
-        let Some(record) = self.broker.record(add.job.as_deref().unwrap_or_default()).await? else { return Ok(()) };
-        let Some(job) = read::job(&record) else { return Ok(()) };
-        add.held = job.key.as_deref().and_then(|key| read::key_of_job(&record, key, add.at));
-        add.key = job.key;
+    /// Adds what the job tells: its key, and of the add that made it name and data. Returns the bytes that this downloaded.
+    async fn describe(&self, add: &mut Add) -> Result<usize, Failure> {
+        let (id, began) = (add.job.as_deref().unwrap_or_default(), Instant::now());
         if add.decision == Decision::Created {
-            (add.name, add.data) = (Some(job.name), Some(job.data));
+            // A custom ID can be used again.
+            self.broker.cache().forget(id);
         }
-        Ok(())
+        let Some(row) = self.broker.row(id).await? else { return Ok(0) };
+        add.held = row.job.key.as_deref().map(|key| read::key_of_job(&row.job, row.dedup, key, add.at));
+        add.key = row.job.key;
+        if add.decision == Decision::Created {
+            (add.name, add.data) = (Some(row.job.name), Some(row.job.data));
+        }
+        Ok(if row.read_at >= began { row.record_bytes } else { 0 })
     }
 }
 

@@ -1,15 +1,17 @@
 //! Long answers, page by page.
 
 use crate::Broker;
+use crate::job_list::JobList;
+use crate::page_size::PageSize;
 use crate::read;
 use onceover_place::{Add, AddsWay, Answer, Cause, Failure, Job, JobState, JobsQuery, Key, Part, Parts, QueueName};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 
-/// Rows asked for at a time. The broker gathers them in a few milliseconds, in which everything else waits.
-const PAGE: u64 = 1_000;
-/// Jobs and adds have data.
-const PAGE_WITH_DATA: u64 = 100;
+/// The broker gathers this many keys in a few milliseconds, in which everything else waits.
+const PAGE_KEYS_MAX: u64 = 1_000;
+/// The broker itself ends a page of adds at 1 MiB of data.
+const PAGE_ADDS_MAX: u64 = 100;
 
 /// The rows of an answer, if each of them can be read.
 pub fn rows<T>(rows: &Value, read: impl Fn(&Value) -> Option<T>) -> Result<Vec<T>, Failure> {
@@ -19,10 +21,18 @@ pub fn rows<T>(rows: &Value, read: impl Fn(&Value) -> Option<T>) -> Result<Vec<T
 
 /// All keys, or those of a queue.
 pub struct Keys {
-    pub broker: Broker,
-    pub queue: Option<String>,
-    pub seen: u64,
-    pub at_end: bool,
+    broker: Broker,
+    queue: Option<String>,
+    size: PageSize,
+    seen: u64,
+    at_end: bool,
+}
+
+impl Keys {
+    /// From the beginning.
+    pub fn new(broker: Broker, queue: Option<String>) -> Keys {
+        Keys { broker, queue, size: PageSize::new(PAGE_KEYS_MAX), seen: 0, at_end: false }
+    }
 }
 
 impl Parts<Key> for Keys {
@@ -31,12 +41,12 @@ impl Parts<Key> for Keys {
             if self.at_end {
                 return Ok(None);
             }
-            let question =
-                json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.seen, "limit": PAGE });
-            let answer = self.broker.talk.ask(question).await?;
+            let request = |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.seen, "limit": limit });
+            let page = self.size.fetch(&self.broker.talk, request).await?;
+            let answer = page.response;
             let now = answer["data"]["now"].as_i64().unwrap_or_default();
             let rows = rows(&answer["data"]["keys"], |key| read::key(key, now))?;
-            self.at_end = rows.len() < PAGE as usize;
+            self.at_end = (rows.len() as u64) < page.limit;
             self.seen += rows.len() as u64;
             Ok(Some(Part { rows, seen: self.seen, of: answer["data"]["total"].as_u64() }))
         })
@@ -45,56 +55,45 @@ impl Parts<Key> for Keys {
 
 /// The jobs that a query finds.
 pub struct Jobs {
-    pub broker: Broker,
-    pub query: JobsQuery,
-    /// Queues that are still to be read, the first of which is being read; none before the first step.
-    pub queues: Option<VecDeque<QueueName>>,
-    /// The state that is being read, and how many of its jobs were.
-    pub at: (usize, u64),
+    broker: Broker,
+    query: JobsQuery,
+    /// The lists that are still to be read, after `list`; none before the first step.
+    lists: Option<VecDeque<(QueueName, JobState)>>,
+    list: Option<JobList>,
     /// Jobs move while they are read.
-    pub told: HashSet<String>,
-    pub seen: u64,
+    told: HashSet<String>,
+    seen: u64,
 }
 
 impl Jobs {
     /// From the beginning.
     pub fn new(broker: Broker, query: JobsQuery) -> Jobs {
-        Jobs { broker, query, queues: None, at: (0, 0), told: HashSet::new(), seen: 0 }
+        Jobs { broker, query, lists: None, list: None, told: HashSet::new(), seen: 0 }
     }
 
     async fn step(&mut self) -> Result<Option<Part<Job>>, Failure> {
-        let Some(queues) = &mut self.queues else {
+        let Some(lists) = &mut self.lists else {
             let queues = match &self.query.queue {
                 Some(queue) => vec![read::queue(queue)],
                 None => self.broker.queue_names().await?,
             };
-            self.queues = Some(queues.into());
             let found = self.by_id().await?;
+            let states = || JobState::LISTED.into_iter().filter(|state| self.query.wants(*state));
+            self.lists = Some(queues.iter().flat_map(|queue| states().map(|state| (queue.clone(), state))).collect());
             return Ok(Some(Part { rows: found, seen: 0, of: None }));
         };
-        let Some(queue) = queues.front().cloned() else { return Ok(None) };
-        let (at, offset) = self.at;
-        let Some(state) = JobState::LISTED.get(at) else {
-            queues.pop_front();
-            self.at = (0, 0);
-            return Ok(Some(Part { rows: Vec::new(), seen: self.seen, of: None }));
-        };
-        if !self.query.wants(*state) {
-            self.at = (at + 1, 0);
-            return Ok(Some(Part { rows: Vec::new(), seen: self.seen, of: None }));
+        if self.list.as_ref().is_none_or(JobList::is_at_end) {
+            // A search needs complete values, which the cache does not have.
+            let uses_cache = self.query.words.trim().is_empty();
+            self.list = lists
+                .pop_front()
+                .map(|(queue, state)| JobList::new(self.broker.clone(), queue.name, state, uses_cache));
         }
-        // What is ready while its queue is paused has a name of its own.
-        let states = if *state == JobState::Waiting { json!(["waiting", "paused"]) } else { json!([state.as_str()]) };
-        let is_oldest_first = !matches!(state, JobState::Failed | JobState::Completed);
-        let answer = self.broker.talk.ask(json!({
-            "cmd": "GetJobs", "queue": queue.name, "state": states, "offset": offset, "limit": PAGE_WITH_DATA, "asc": is_oldest_first,
-        }));
-        let rows = rows(&answer.await?["jobs"], read::job)?;
-        let count = rows.len() as u64;
-        self.seen += count;
-        self.at = if count < PAGE_WITH_DATA { (at + 1, 0) } else { (at, offset + count) };
-        let fits = |job: &Job| self.query.has_words(job) == Some(true) && self.told.insert(job.id.clone());
-        Ok(Some(Part { rows: rows.into_iter().filter(fits).collect(), seen: self.seen, of: None }))
+        let Some(list) = &mut self.list else { return Ok(None) };
+        let mut rows = list.next().await?;
+        self.seen += rows.len() as u64;
+        rows.retain(|row| self.query.has_words(&row.job) == Some(true) && self.told.insert(row.job.id.clone()));
+        Ok(Some(Part { rows: rows.into_iter().map(|row| row.unloaded().job).collect(), seen: self.seen, of: None }))
     }
 
     /// Whoever searches for an id has it at once, however many jobs there are.
@@ -103,7 +102,7 @@ impl Jobs {
         if id.is_empty() || id.contains(char::is_whitespace) {
             return Ok(Vec::new());
         }
-        let found = self.broker.record(id).await?.as_ref().and_then(read::job);
+        let found = self.broker.row(id).await?.map(|row| row.job);
         let in_queue = |job: &Job| self.query.queue.as_ref().is_none_or(|queue| *queue == job.queue.name);
         let found = found.filter(|job| self.query.wants(job.state) && in_queue(job));
         self.told.extend(found.as_ref().map(|job| job.id.clone()));
@@ -128,7 +127,8 @@ pub struct Adds {
 
 impl Adds {
     async fn page(&self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Failure> {
-        let question = json!({ "cmd": "ListAdds", "queue": self.queue, "before": before, "after": after, "limit": PAGE_WITH_DATA });
+        let question =
+            json!({ "cmd": "ListAdds", "queue": self.queue, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
         let answer = self.broker.talk.ask(question).await?;
         let rows = rows(&answer["data"]["adds"], read::add)?;
         Ok((rows, answer["data"]["newest"].as_u64()))

@@ -42,29 +42,35 @@ pub fn key(key: &Value, now: i64) -> Option<Key> {
     })
 }
 
-/// The key that a job of bunqueue holds, read at `now`.
-pub fn key_of_job(record: &Value, key: &str, now: i64) -> Option<Key> {
-    let job = job(record)?;
-    let ttl_ms = record["deduplicationTtl"].as_u64();
-    let ends_at = job.added_at.zip(ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
+/// Returns the deduplication options of a job record.
+pub fn dedup(record: &Value) -> Dedup {
     let flag = |name: &str| record[name] == true;
-    let dedup =
-        Dedup { ttl_ms, extend: flag("deduplicationExtend"), replace: flag("deduplicationReplace"), keep_last: false };
+    Dedup {
+        ttl_ms: record["deduplicationTtl"].as_u64(),
+        extend: flag("deduplicationExtend"),
+        replace: flag("deduplicationReplace"),
+        keep_last: false,
+    }
+}
+
+/// The key that a job of bunqueue holds, read at `now`.
+pub fn key_of_job(job: &Job, dedup: Dedup, key: &str, now: i64) -> Key {
+    let ends_at = job.added_at.zip(dedup.ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
     let owner = Owner {
-        mark: record["createdAt"].to_string(),
+        mark: job.added_at.unwrap_or_default().to_string(),
         added_at: job.added_at,
         runs_at: job.runs_at,
         dedup: Some(dedup),
-        ..Owner::new(job.id, job.state)
+        ..Owner::new(job.id.clone(), job.state)
     };
-    Some(Key {
-        queue: job.queue,
+    Key {
+        queue: job.queue.clone(),
         key: key.to_owned(),
         owner: Some(owner),
         ttl_ms: ends_at.map(|end| u64::try_from(end - now).unwrap_or(0)),
         next: false,
         seen_at: now,
-    })
+    }
 }
 
 /// A job record with its state.
@@ -89,8 +95,13 @@ pub fn job(job: &Value) -> Option<Job> {
     })
 }
 
-/// A job record, with the answer to `GetLogs`.
-pub fn detail(record: &Value, logs: &Value) -> Option<JobDetail> {
+/// Returns the text of a line in the response to `GetLogs`.
+pub fn log_line(line: &Value) -> Content {
+    text(line).or_else(|| text(&line["message"])).unwrap_or_default().into()
+}
+
+/// Converts a job record. The log is not part of it, and stays empty.
+pub fn detail(record: &Value) -> Option<JobDetail> {
     let texts = |value: &Value| value.as_array().map(|all| all.iter().filter_map(text).collect()).unwrap_or_default();
     let mut options = record.clone();
     // `JobDetail` has these in fields of their own, or leaves them out.
@@ -98,7 +109,6 @@ pub fn detail(record: &Value, logs: &Value) -> Option<JobDetail> {
         options.as_object_mut()?.remove(name);
     }
     let stack: Vec<String> = texts(&record["stacktrace"]);
-    let lines = logs["logs"].as_array().into_iter().flatten();
     Some(JobDetail {
         job: job(record)?,
         options: options.to_string().into(),
@@ -107,8 +117,8 @@ pub fn detail(record: &Value, logs: &Value) -> Option<JobDetail> {
         worker: None,
         is_locked: record["state"] == "active",
         errors: if stack.is_empty() { Vec::new() } else { vec![stack.join("\n").into()] },
-        logs: lines.filter_map(|line| text(line).or_else(|| text(&line["message"]))).map(Content::from).collect(),
-        logs_total: logs["count"].as_u64().unwrap_or(0),
+        logs: Vec::new(),
+        logs_total: 0,
         parent: text(&record["parentId"]),
         children: texts(&record["childrenIds"]),
         has_more_children: false,

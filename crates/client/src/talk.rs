@@ -4,13 +4,15 @@ use crate::address::Address;
 use crate::link::Link;
 use crate::pipeline;
 use crate::rate_limit::{self, Backoff};
+use crate::subscription::Subscription;
 use bytes::{Bytes, BytesMut};
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::Request;
+use hyper::body::Body;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
-use onceover_place::{Cause, Failure};
+use onceover_place::{Cause, Failure, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
 use onceover_wire::json::{read_answer, to_tree, write_json};
 use serde_json::{Value, json};
@@ -23,40 +25,13 @@ use tokio::time::timeout;
 
 /// A broker that is busy writing has answered by then.
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
+/// Accepts every response that the protocol allows.
+const ANY_SIZE: usize = usize::MAX;
 
 /// A way to a broker.
 pub struct Talk {
     address: Address,
     open: Mutex<Option<Line>>,
-}
-
-/// A connection of its own on which a bunqueue tells what happens in a queue.
-pub struct Events {
-    stream: TcpStream,
-    frames: FrameDecoder,
-}
-
-impl Events {
-    /// What has come since this was asked last. It does not wait.
-    pub fn take(&mut self) -> io::Result<Vec<Value>> {
-        let mut events = Vec::new();
-        loop {
-            match self.frames.next_frame() {
-                NextFrame::Payload(event) => {
-                    events.push(to_tree(event));
-                    continue;
-                }
-                NextFrame::Oversize { .. } => return Err(io::ErrorKind::InvalidData.into()),
-                NextFrame::Incomplete => {}
-            }
-            match self.stream.try_read_buf(self.frames.buffer()) {
-                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-                Ok(_) => {}
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(events),
-                Err(error) => return Err(error),
-            }
-        }
-    }
 }
 
 /// An open connection.
@@ -78,14 +53,23 @@ impl Talk {
 
     /// The answer to a question, which is asked anew if the connection turns out to have been closed.
     pub async fn ask(&self, question: Value) -> Result<Value, Failure> {
+        self.ask_at_most(question, ANY_SIZE).await
+    }
+
+    /// Like [`Talk::ask`], but closes the connection and fails with [`Cause::TooLarge`] instead of reading more than `max_bytes`.
+    pub async fn ask_at_most(&self, question: Value, max_bytes: usize) -> Result<Value, Failure> {
         let mut open = self.open.lock().await;
-        if let Some(line) = open.take()
-            && let Ok((line, answer)) = self.exchange(line, &question).await
-        {
-            *open = Some(line);
-            return refused(answer);
+        if let Some(line) = open.take() {
+            match self.exchange(line, &question, max_bytes).await {
+                Ok((line, answer)) => {
+                    *open = Some(line);
+                    return refused(answer);
+                }
+                Err(error) if error.kind() == io::ErrorKind::FileTooLarge => return Err(self.lost(&error)),
+                Err(_) => {}
+            }
         }
-        self.anew(&mut open, &question).await
+        self.anew(&mut open, &question, max_bytes).await
     }
 
     /// The answer to a command that changes something. It is sent once, on a connection that has just answered.
@@ -94,11 +78,12 @@ impl Talk {
         let mut open = self.open.lock().await;
         match open.take() {
             Some(line) => {
-                let (line, answer) = self.exchange(line, &command).await.map_err(|error| self.lost(&error))?;
+                let (line, answer) =
+                    self.exchange(line, &command, ANY_SIZE).await.map_err(|error| self.lost(&error))?;
                 *open = Some(line);
                 refused(answer)
             }
-            None => self.anew(&mut open, &command).await,
+            None => self.anew(&mut open, &command, ANY_SIZE).await,
         }
     }
 
@@ -123,21 +108,21 @@ impl Talk {
     }
 
     /// Has a bunqueue tell from now on what happens in a queue.
-    pub async fn listen(&self, queue: &str) -> Result<Events, Failure> {
+    pub async fn listen(&self, queue: &str) -> Result<Subscription, Failure> {
         let Address::Clients { at, token } = &self.address else {
             return Err(self.lost(&io::ErrorKind::Unsupported.into()));
         };
         let line = self.greet(at, token.as_deref()).await?;
         let question = json!({ "cmd": "SubscribeEvents", "queue": queue });
-        let (line, answer) = self.exchange(line, &question).await.map_err(|error| self.lost(&error))?;
+        let (line, answer) = self.exchange(line, &question, ANY_SIZE).await.map_err(|error| self.lost(&error))?;
         refused(answer)?;
         match line {
-            Line::Frames(stream, frames) => Ok(Events { stream, frames }),
+            Line::Frames(stream, mut frames) => Ok(Subscription::new(stream, frames.buffer().split())),
             Line::Http(_) => Err(self.lost(&io::ErrorKind::Unsupported.into())),
         }
     }
 
-    async fn anew(&self, open: &mut Option<Line>, question: &Value) -> Result<Value, Failure> {
+    async fn anew(&self, open: &mut Option<Line>, question: &Value, max_bytes: usize) -> Result<Value, Failure> {
         let line = match &self.address {
             Address::Clients { at, token } => self.greet(at, token.as_deref()).await?,
             Address::Http(link) => {
@@ -149,7 +134,7 @@ impl Talk {
                 Line::Http(sender)
             }
         };
-        let (line, answer) = self.exchange(line, question).await.map_err(|error| self.lost(&error))?;
+        let (line, answer) = self.exchange(line, question, max_bytes).await.map_err(|error| self.lost(&error))?;
         *open = Some(line);
         refused(answer)
     }
@@ -167,12 +152,15 @@ impl Talk {
         let line = Line::Frames(connected, FrameDecoder::new());
         let Some(token) = token else { return Ok(line) };
         let login = json!({ "cmd": "Auth", "token": token });
-        let (line, answer) = self.exchange(line, &login).await.map_err(|error| self.lost(&error))?;
+        let (line, answer) = self.exchange(line, &login, ANY_SIZE).await.map_err(|error| self.lost(&error))?;
         refused(answer)?;
         Ok(line)
     }
 
     fn lost(&self, error: &io::Error) -> Failure {
+        if error.kind() == io::ErrorKind::FileTooLarge {
+            return Failure::new(Cause::TooLarge, format!("Cannot read from {}: {error}.", self.place()));
+        }
         let hint = if matches!(self.address, Address::Clients { .. }) { " Does it want TLS?" } else { "" };
         let text = format!("The broker at {} does not answer as one: {error}.{hint}", self.place());
         Failure::new(Cause::Unreachable, text)
@@ -180,22 +168,24 @@ impl Talk {
 
     /// Sends a request, and sends it again while the rate limit refuses it. A refused request was not executed, so this is also
     /// safe for changes.
-    async fn exchange(&self, mut line: Line, question: &Value) -> io::Result<(Line, Value)> {
+    async fn exchange(&self, mut line: Line, question: &Value, max_bytes: usize) -> io::Result<(Line, Value)> {
         let mut backoff = Backoff::default();
         loop {
             let response;
-            (line, response) = self.exchange_once(line, question).await?;
+            (line, response) = self.exchange_once(line, question, max_bytes).await?;
             if !rate_limit::is_refusal(&response) || !backoff.wait().await {
                 return Ok((line, response));
             }
         }
     }
 
-    async fn exchange_once(&self, line: Line, question: &Value) -> io::Result<(Line, Value)> {
+    async fn exchange_once(&self, line: Line, question: &Value, max_bytes: usize) -> io::Result<(Line, Value)> {
         let answer = async {
             match (line, &self.address) {
-                (Line::Frames(stream, frames), _) => by_frames(stream, frames, |out| write_json(out, question)).await,
-                (Line::Http(sender), Address::Http(link)) => by_http(sender, link, question).await,
+                (Line::Frames(stream, frames), _) => {
+                    by_frames(stream, frames, max_bytes, |out| write_json(out, question)).await
+                }
+                (Line::Http(sender), Address::Http(link)) => by_http(sender, link, question, max_bytes).await,
                 (Line::Http(_), Address::Clients { .. }) => Err(io::ErrorKind::NotConnected.into()),
             }
         };
@@ -210,11 +200,23 @@ pub(crate) async fn in_time<T>(answer: impl Future<Output = io::Result<T>>) -> i
 async fn by_frames(
     mut stream: TcpStream,
     mut frames: FrameDecoder,
+    max_bytes: usize,
     write: impl FnOnce(&mut BytesMut),
 ) -> io::Result<(Line, Value)> {
     let mut frame = BytesMut::new();
     write_frame(&mut frame, write);
     stream.write_all(&frame).await?;
+    let length = loop {
+        if let Some(header) = frames.buffer().first_chunk() {
+            break u32::from_be_bytes(*header);
+        }
+        if stream.read_buf(frames.buffer()).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    };
+    if length as usize > max_bytes {
+        return Err(too_large(max_bytes));
+    }
     let response = read_response(&mut stream, &mut frames).await?;
     Ok((Line::Frames(stream, frames), response))
 }
@@ -232,7 +234,12 @@ pub(crate) async fn read_response(stream: &mut TcpStream, frames: &mut FrameDeco
     }
 }
 
-async fn by_http(mut sender: SendRequest<Full<Bytes>>, link: &Link, question: &Value) -> io::Result<(Line, Value)> {
+async fn by_http(
+    mut sender: SendRequest<Full<Bytes>>,
+    link: &Link,
+    question: &Value,
+    max_bytes: usize,
+) -> io::Result<(Line, Value)> {
     let request = Request::post(format!("/commands/{}", question["cmd"].as_str().unwrap_or_default()))
         .header(HOST, link.host())
         .header(AUTHORIZATION, format!("Bearer {}", link.token))
@@ -242,12 +249,23 @@ async fn by_http(mut sender: SendRequest<Full<Bytes>>, link: &Link, question: &V
     sender.ready().await.map_err(io::Error::other)?;
     let answer = sender.send_request(request).await.map_err(io::Error::other)?;
     let status = answer.status();
-    let body = Limited::new(answer.into_body(), FRAME_PAYLOAD_BYTES_MAX as usize).collect().await;
-    let answer = read_answer(&body.map_err(io::Error::other)?.to_bytes());
+    let max_bytes = max_bytes.min(FRAME_PAYLOAD_BYTES_MAX as usize);
+    if answer.body().size_hint().lower() > max_bytes as u64 {
+        return Err(too_large(max_bytes));
+    }
+    let body = Limited::new(answer.into_body(), max_bytes).collect().await;
+    let body = body
+        .map_err(|error| if error.is::<LengthLimitError>() { too_large(max_bytes) } else { io::Error::other(error) })?;
+    let answer = read_answer(&body.to_bytes());
     let answer = answer.ok().filter(|answer| answer["ok"].is_boolean());
     // An older Onceover, or something else altogether.
     let answer = answer.ok_or_else(|| io::Error::other(format!("it has no such interface (HTTP status {status})")))?;
     Ok((Line::Http(sender), answer))
+}
+
+fn too_large(max_bytes: usize) -> io::Error {
+    let text = format!("the response is larger than {}", format_bytes(max_bytes as u64));
+    io::Error::new(io::ErrorKind::FileTooLarge, text)
 }
 
 /// The answer, or the failure that it is.

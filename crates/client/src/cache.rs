@@ -1,0 +1,145 @@
+//! Remembers large jobs without their large values, so that a refresh need not download them again.
+//!
+//! A job record always comes with its payload and result, and has no version. A cached job is therefore reused while `GetState`
+//! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
+
+use crate::page_size::size_of_value;
+use crate::read;
+use onceover_place::{Content, Dedup, Job, JobDetail, JobState, LARGE_BYTES, Schedule};
+use serde_json::Value;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+const CACHE_MAX_AGE: Duration = Duration::from_secs(60);
+/// The cache starts over when it holds more than this.
+const CACHE_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Smaller records are downloaded again: that takes fewer requests than checking each of them.
+const WORTH_CACHING_BYTES: usize = 16 * 1024;
+/// How much of a large value is kept.
+const PREVIEW_BYTES: usize = 1024;
+/// An allowance for the short fields of a cached job.
+const ROW_BYTES: usize = 1024;
+
+/// A job as it was read at one time.
+#[derive(Clone)]
+pub struct Row {
+    pub job: Job,
+    pub dedup: Dedup,
+    /// The size of the record that the server sent.
+    pub record_bytes: usize,
+    pub read_at: Instant,
+}
+
+impl Row {
+    pub fn new(record: &Value) -> Option<Row> {
+        let (job, dedup) = (read::job(record)?, read::dedup(record));
+        Some(Row { job, dedup, record_bytes: size_of_value(record), read_at: Instant::now() })
+    }
+
+    pub fn is_worth_caching(&self) -> bool {
+        self.record_bytes > WORTH_CACHING_BYTES
+    }
+
+    /// Replaces large values with their size and a preview.
+    pub fn unloaded(mut self) -> Row {
+        self.job.error.iter_mut().chain([&mut self.job.data]).for_each(unload);
+        self
+    }
+}
+
+/// Replaces a large value with its size and a preview.
+pub fn unload(value: &mut Content) {
+    if value.known_text().len() > LARGE_BYTES {
+        value.truncate(PREVIEW_BYTES);
+    }
+}
+
+/// Returns the values of a job that can be large, other than its log.
+pub fn values(detail: &mut JobDetail) -> impl Iterator<Item = &mut Content> {
+    let JobDetail { job, options, result, progress, errors, .. } = detail;
+    [&mut job.data, options].into_iter().chain(&mut job.error).chain(result).chain(progress).chain(errors)
+}
+
+/// The first jobs of a list that has large ones.
+#[derive(Clone, Default)]
+pub struct ListStart {
+    pub ids: Vec<String>,
+    /// How many of `ids` were compared with the server's list after `counts` was read.
+    pub confirmed: usize,
+    /// The queue's job counts, and when they were read.
+    pub counts: Option<(Value, Instant)>,
+}
+
+#[derive(Default)]
+pub struct Cache {
+    /// By job ID, which is unique on a server. Only jobs that were read by their ID have details.
+    jobs: HashMap<String, (Row, Option<JobDetail>)>,
+    lists: HashMap<(String, JobState), ListStart>,
+    /// How many jobs at the start of a list were all small.
+    small_rows: HashMap<(String, JobState), (u64, Instant)>,
+    schedules: Option<(Vec<Schedule>, Instant)>,
+    /// Bytes stored since the cache last started over.
+    bytes: usize,
+}
+
+impl Cache {
+    pub fn row(&self, id: &str) -> Option<Row> {
+        self.entry(id).map(|(row, _)| row.clone())
+    }
+
+    pub fn detail(&self, id: &str) -> Option<JobDetail> {
+        self.entry(id)?.1.clone()
+    }
+
+    pub fn has(&self, id: &str) -> bool {
+        self.entry(id).is_some()
+    }
+
+    fn entry(&self, id: &str) -> Option<&(Row, Option<JobDetail>)> {
+        self.jobs.get(id).filter(|(row, _)| row.read_at.elapsed() < CACHE_MAX_AGE)
+    }
+
+    /// Stores a job. `detail` must already be without large values.
+    pub fn store(&mut self, row: Row, mut detail: Option<JobDetail>) {
+        let row = row.unloaded();
+        let in_row: usize = row.job.error.iter().chain([&row.job.data]).map(|value| value.known_text().len()).sum();
+        let in_detail: usize = detail.iter_mut().flat_map(values).map(|value| value.known_text().len()).sum();
+        if self.bytes > CACHE_BYTES_MAX {
+            *self = Cache::default();
+        }
+        self.bytes += ROW_BYTES + in_row + in_detail;
+        self.jobs.insert(row.job.id.clone(), (row, detail));
+    }
+
+    pub fn forget(&mut self, id: &str) {
+        self.jobs.remove(id);
+    }
+
+    /// Returns the start of a list, unless all of its jobs have expired.
+    pub fn list(&self, queue: &str, state: JobState) -> Option<ListStart> {
+        self.lists.get(&(queue.to_owned(), state)).filter(|list| list.ids.iter().any(|id| self.has(id))).cloned()
+    }
+
+    pub fn set_list(&mut self, queue: &str, state: JobState, list: ListStart) {
+        self.small_rows.remove(&(queue.to_owned(), state));
+        self.lists.insert((queue.to_owned(), state), list);
+    }
+
+    pub fn small_rows(&self, queue: &str, state: JobState) -> u64 {
+        let found = self.small_rows.get(&(queue.to_owned(), state));
+        found.filter(|(_, read_at)| read_at.elapsed() < CACHE_MAX_AGE).map_or(0, |(rows, _)| *rows)
+    }
+
+    pub fn set_small_rows(&mut self, queue: &str, state: JobState, rows: u64) {
+        self.small_rows.insert((queue.to_owned(), state), (rows, Instant::now()));
+    }
+
+    pub fn schedules(&self) -> Option<Vec<Schedule>> {
+        let (schedules, read_at) = self.schedules.as_ref()?;
+        (read_at.elapsed() < CACHE_MAX_AGE).then(|| schedules.clone())
+    }
+
+    pub fn set_schedules(&mut self, schedules: Vec<Schedule>) {
+        self.schedules = Some((schedules, Instant::now()));
+    }
+}

@@ -1,0 +1,118 @@
+//! Reads single jobs and their logs.
+
+use crate::Broker;
+use crate::cache::{Row, unload, values};
+use crate::page_size::PageSize;
+use crate::parts::rows;
+use crate::read;
+use onceover_place::{Cause, Content, Failure, JobDetail, JobField, JobState};
+use serde_json::{Value, json};
+
+/// Both servers keep this many lines of a job's log by default.
+const LOG_LINES_MAX: u64 = 100;
+/// How much of a log is read with its job, and how much at the user's request.
+const LOG_PREVIEW_BYTES: usize = 256 * 1024;
+const LOG_BYTES_MAX: usize = 64 * 1024 * 1024;
+
+impl Broker {
+    /// Downloads the complete record of a job, if it exists, and drops the cached copy.
+    pub(crate) async fn record(&self, id: &str) -> Result<Option<Value>, Failure> {
+        self.cache().forget(id);
+        match self.talk.ask(json!({ "cmd": "GetJob", "id": id })).await {
+            Ok(mut response) => Ok(Some(response["job"].take())),
+            Err(failure) if failure.text.ends_with("Job not found") => Ok(None),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Returns the cached row of a job if the job is still in the same state.
+    pub(crate) async fn unchanged_row(&self, id: &str) -> Result<Option<Row>, Failure> {
+        let Some(row) = self.cache().row(id) else { return Ok(None) };
+        let response = self.talk.ask(json!({ "cmd": "GetState", "id": id })).await?;
+        Ok((response["state"] == row.job.state.as_str()).then_some(row))
+    }
+
+    /// Returns a job without its large values.
+    pub(crate) async fn row(&self, id: &str) -> Result<Option<Row>, Failure> {
+        if let Some(row) = self.unchanged_row(id).await? {
+            return Ok(Some(row));
+        }
+        let Some(record) = self.record(id).await? else { return Ok(None) };
+        self.cache_if_large(&record);
+        Ok(Row::new(&record).map(Row::unloaded))
+    }
+
+    /// Returns a job without its large values and without its log.
+    pub(crate) async fn detail(&self, id: &str) -> Result<Option<JobDetail>, Failure> {
+        let cached = self.cache().detail(id);
+        if let Some(mut detail) = cached
+            && self.unchanged_row(id).await?.is_some()
+        {
+            if detail.job.state == JobState::Active {
+                match self.talk.ask(json!({ "cmd": "GetProgress", "id": id })).await {
+                    Ok(response) => detail.progress = Some(response["progress"].to_string().into()),
+                    // The job has just finished, which the next read shows.
+                    Err(failure) if failure.cause == Cause::Other => {}
+                    Err(failure) => return Err(failure),
+                }
+            }
+            return Ok(Some(detail));
+        }
+        let Some(record) = self.record(id).await? else { return Ok(None) };
+        Ok(self.cache_if_large(&record).or_else(|| read::detail(&record)))
+    }
+
+    /// Returns a job of a queue with its log. The protocol cannot select fields, so requesting any loads the whole record.
+    pub(crate) async fn open_job(
+        &self,
+        queue: &str,
+        id: &str,
+        load: &[JobField],
+    ) -> Result<Option<JobDetail>, Failure> {
+        let detail = if load.iter().all(|field| *field == JobField::Logs) {
+            self.detail(id).await?
+        } else {
+            self.record(id).await?.and_then(|record| {
+                self.cache_if_large(&record);
+                read::detail(&record)
+            })
+        };
+        let Some(mut detail) = detail.filter(|detail| detail.job.queue.name == queue) else { return Ok(None) };
+        (detail.logs, detail.logs_total) = self.log(id, load.contains(&JobField::Logs)).await?;
+        Ok(Some(detail))
+    }
+
+    /// Caches a large record, and returns it without its large values.
+    fn cache_if_large(&self, record: &Value) -> Option<JobDetail> {
+        let row = Row::new(record).filter(Row::is_worth_caching)?;
+        let mut detail = read::detail(record)?;
+        values(&mut detail).for_each(unload);
+        self.cache().store(row, Some(detail.clone()));
+        Some(detail)
+    }
+
+    /// Returns the newest lines of a log, oldest first, and the number of all lines. Lines beyond the byte limit are not loaded.
+    async fn log(&self, id: &str, is_requested: bool) -> Result<(Vec<Content>, u64), Failure> {
+        // A range beyond the end returns only the count.
+        let counted = self.talk.ask(json!({ "cmd": "GetLogs", "id": id, "start": i32::MAX })).await?;
+        let total = counted["data"]["count"].as_u64().unwrap_or(0);
+        let (first, mut end) = (total.saturating_sub(LOG_LINES_MAX), total);
+        let (mut lines, mut size, mut bytes) = (Vec::new(), PageSize::new(LOG_LINES_MAX), 0);
+        while end > first && bytes < if is_requested { LOG_BYTES_MAX } else { LOG_PREVIEW_BYTES } {
+            let start = |limit| end.saturating_sub(limit).max(first);
+            let request = |limit| json!({ "cmd": "GetLogs", "id": id, "start": start(limit), "end": end - 1 });
+            let page = size.fetch(&self.talk, request).await?;
+            end = start(page.limit);
+            for mut line in rows(&page.response["data"]["logs"], |line| Some(read::log_line(line)))?.into_iter().rev() {
+                bytes += line.known_text().len();
+                if !is_requested {
+                    unload(&mut line);
+                }
+                lines.push(line);
+            }
+        }
+        lines.extend((first..end).map(|_| Content::not_loaded(None)));
+        lines.reverse();
+        Ok((lines, total))
+    }
+}

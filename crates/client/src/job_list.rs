@@ -1,0 +1,204 @@
+//! Reads the jobs of one queue in one state, and reuses cached large jobs where they are still in the list.
+//!
+//! The protocol cannot list IDs without payloads. But jobs keep their order within a state: if some cached jobs are all still in
+//! that state and the last of them is at the expected position, no job has come between them. One download confirms them all.
+
+use crate::Broker;
+use crate::cache::{ListStart, Row};
+use crate::page_size::PageSize;
+use crate::parts::rows;
+use onceover_place::{Failure, JobState};
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+/// Keeps an unexpected page of 1 MB jobs below the size at which bunqueue drops the connection.
+const PAGE_ROWS_MAX: u64 = 50;
+/// How many jobs at the start of a list are cached.
+const CACHED_ROWS_MAX: usize = 200;
+/// Cached jobs that one download confirms.
+const RUN_ROWS: usize = 30;
+/// After this many failed confirmations, the list has changed too much for the cache to help.
+const MISSES_MAX: u32 = 3;
+/// Unchanged counts make a confirmation unnecessary, but only for a while: one job can replace another without changing them.
+const TRUST_COUNTS_FOR: Duration = Duration::from_secs(10);
+
+pub struct JobList {
+    broker: Broker,
+    queue: String,
+    state: JobState,
+    offset: u64,
+    size: PageSize,
+    is_at_end: bool,
+    uses_cache: bool,
+    /// Whether the cache has been asked for this list.
+    has_started: bool,
+    cached: Cached,
+    /// The first rows of this pass, for the next one.
+    start: ListStart,
+    /// Rows of `start` that are not in the cache yet, because no large row has come so far.
+    unstored: Vec<Row>,
+    has_large_rows: bool,
+}
+
+/// What the previous pass found, as far as this pass has not reached it.
+#[derive(Default)]
+struct Cached {
+    unchecked: VecDeque<String>,
+    /// The next jobs that are still in their state.
+    run: Vec<Row>,
+    /// The position up to which nothing suggests that the list has changed.
+    unchanged_rows: usize,
+    /// Whether other jobs come before `run`.
+    is_behind: bool,
+    misses: u32,
+}
+
+impl JobList {
+    /// With `uses_cache`, rows may come without their large values. Otherwise every row is downloaded and complete.
+    pub fn new(broker: Broker, queue: String, state: JobState, uses_cache: bool) -> JobList {
+        JobList {
+            broker,
+            queue,
+            state,
+            offset: 0,
+            size: PageSize::new(PAGE_ROWS_MAX),
+            is_at_end: false,
+            uses_cache,
+            has_started: false,
+            cached: Cached::default(),
+            start: ListStart::default(),
+            unstored: Vec::new(),
+            has_large_rows: false,
+        }
+    }
+
+    pub fn is_at_end(&self) -> bool {
+        self.is_at_end
+    }
+
+    /// Returns the next rows. After an error, the next call continues at the same position.
+    pub async fn next(&mut self) -> Result<Vec<Row>, Failure> {
+        if self.uses_cache && !self.has_started {
+            self.load_cache().await?;
+            self.has_started = true;
+        }
+        let rows = match self.reuse().await? {
+            Some(rows) => rows,
+            None => self.download().await?,
+        };
+        self.offset += rows.len() as u64;
+        if self.uses_cache {
+            self.remember(&rows);
+        }
+        Ok(rows)
+    }
+
+    async fn load_cache(&mut self) -> Result<(), Failure> {
+        let previous = self.broker.cache().list(&self.queue, self.state);
+        let Some(previous) = previous else {
+            self.size.expect_small(self.broker.cache().small_rows(&self.queue, self.state));
+            return Ok(());
+        };
+        let counts = self.broker.job_counts(&self.queue).await?;
+        let trusted = previous.counts.filter(|(before, at)| *before == counts && at.elapsed() < TRUST_COUNTS_FOR);
+        self.size.slow_down(previous.ids.len() as u64);
+        let unchanged_rows = if trusted.is_some() { previous.confirmed } else { 0 };
+        self.cached = Cached { unchecked: previous.ids.into(), unchanged_rows, ..Cached::default() };
+        self.start.counts = trusted.or(Some((counts, Instant::now())));
+        Ok(())
+    }
+
+    /// Returns the next run of cached rows, if it is confirmed to come next.
+    async fn reuse(&mut self) -> Result<Option<Vec<Row>>, Failure> {
+        if self.cached.is_behind || self.cached.misses >= MISSES_MAX {
+            return Ok(None);
+        }
+        while self.cached.run.len() < RUN_ROWS
+            && let Some(id) = self.cached.unchecked.front()
+        {
+            if self.start.ids.contains(id) {
+                self.cached.unchecked.pop_front();
+                continue;
+            }
+            // A job that is no longer cached may still be in the list, so the run ends before it.
+            if !self.broker.cache().has(id) {
+                self.cached.unchanged_rows = 0;
+                if self.cached.run.is_empty() {
+                    self.cached.unchecked.pop_front();
+                }
+                break;
+            }
+            let row = self.broker.unchanged_row(id).await?.filter(|row| row.job.queue.name == self.queue);
+            match row {
+                Some(row) => self.cached.run.push(row),
+                None => self.cached.unchanged_rows = 0,
+            }
+            self.cached.unchecked.pop_front();
+        }
+        let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
+        if self.offset as usize + last >= self.cached.unchanged_rows {
+            let request = request(&self.queue, self.state, self.offset + last as u64, 1);
+            let found = rows(&self.broker.talk.ask(request).await?["jobs"], Row::new)?.pop();
+            let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
+                self.cached.is_behind = true;
+                self.cached.misses += 1;
+                return Ok(None);
+            };
+            self.cached.run[last] = found;
+        }
+        self.has_large_rows = true;
+        Ok(Some(std::mem::take(&mut self.cached.run)))
+    }
+
+    async fn download(&mut self) -> Result<Vec<Row>, Failure> {
+        let request = |limit| request(&self.queue, self.state, self.offset, limit);
+        let page = self.size.fetch(&self.broker.talk, request).await?;
+        let rows = rows(&page.response["jobs"], Row::new)?;
+        self.is_at_end = (rows.len() as u64) < page.limit;
+        self.has_large_rows |= page.was_retried;
+        let is_downloaded = |cached: &Row| rows.iter().any(|row| row.job.id == cached.job.id);
+        if let Some(reached) = self.cached.run.iter().rposition(is_downloaded) {
+            self.cached.run.drain(..=reached);
+            self.cached.is_behind = false;
+        }
+        Ok(rows)
+    }
+
+    fn remember(&mut self, rows: &[Row]) {
+        let room = CACHED_ROWS_MAX - self.start.ids.len();
+        if room == 0 {
+            return;
+        }
+        for row in rows.iter().take(room) {
+            self.has_large_rows |= row.is_worth_caching();
+            self.start.ids.push(row.job.id.clone());
+            self.unstored.push(row.clone());
+        }
+        let mut cache = self.broker.cache();
+        if self.has_large_rows {
+            for row in self.unstored.drain(..) {
+                // Storing a reused row again would discard its details.
+                if cache.row(&row.job.id).is_none_or(|cached| cached.read_at < row.read_at) {
+                    cache.store(row, None);
+                }
+            }
+            let mut list = ListStart { confirmed: self.start.ids.len(), ..self.start.clone() };
+            if !self.is_at_end {
+                // The caller may stop here. What the previous pass found further on can still serve the next one.
+                let ahead = self.cached.run.iter().map(|row| &row.job.id).chain(&self.cached.unchecked);
+                list.ids.extend(ahead.take(CACHED_ROWS_MAX - list.confirmed).cloned());
+            }
+            cache.set_list(&self.queue, self.state, list);
+        } else if self.offset > 0 {
+            cache.set_small_rows(&self.queue, self.state, self.offset);
+        }
+    }
+}
+
+fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> Value {
+    // While a queue is paused, its ready jobs are listed as `paused`.
+    let states = if state == JobState::Waiting { json!(["waiting", "paused"]) } else { json!([state.as_str()]) };
+    let is_oldest_first = !matches!(state, JobState::Failed | JobState::Completed);
+    json!({ "cmd": "GetJobs", "queue": queue, "state": states, "offset": offset, "limit": limit, "asc": is_oldest_first })
+}
