@@ -172,6 +172,14 @@ def long_lists():
 
 
 @checks
+def many_keys():
+    """the preview warns of more keys in a queue than bunqueue keeps"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}, "uniqueKey": f"key-{number}"} for number in range(1_001)])
+        contains(move(broker, server.url, confirm=False), "1 queue with more than 1,000 keys will lose keys")
+
+
+@checks
 def interrupted_schedule():
     """a repeated move recognizes the schedule that it has sent"""
     def disconnect(command, forward):

@@ -9,11 +9,14 @@ use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::limits::PAGE_SCAN_MAX;
 use onceover_engine::model::schedule::Schedule;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// Delayed jobs come first, so one that becomes ready in the meantime is seen twice instead of never.
 const STATES: [JobState; 3] = [JobState::Delayed, JobState::Prioritized, JobState::Waiting];
+
+/// bunqueue periodically drops half of the deduplication keys of a queue that has more.
+const MAX_KEYS_PER_QUEUE: u64 = 1_000;
 
 /// Returns the requested queue, or all queues that have jobs, settings or schedules, together with those of an interrupted move.
 pub(super) fn queues(
@@ -60,6 +63,7 @@ pub(super) struct Survey {
     pub(super) jobs: BTreeSet<Generation>,
     /// Keys of `jobs` that have a TTL.
     keys_with_ttl: u64,
+    keys_per_queue: BTreeMap<Arc<str>, u64>,
     stays: Stays,
 }
 
@@ -118,6 +122,7 @@ impl Survey {
         for key in core.engine.keys_by_entry(after).take(PAGE_SCAN_MAX) {
             last = Some(key.entry);
             if self.jobs.contains(&key.owner) {
+                *self.keys_per_queue.entry(Arc::clone(core.engine.queue_name(key.queue))).or_default() += 1;
                 self.keys_with_ttl += u64::from(key.expires_at().is_some());
             } else if self.queues.contains(core.engine.queue_name(key.queue)) {
                 self.stays.keys_of_finished_jobs +=
@@ -144,7 +149,13 @@ impl Survey {
     /// Returns a line for each kind of item that bunqueue cannot take or treats differently.
     pub(super) fn notes(&self) -> Vec<String> {
         let stays = &self.stays;
+        let crowded = self.keys_per_queue.values().filter(|keys| **keys > MAX_KEYS_PER_QUEUE).count() as u64;
         let notes = [
+            (
+                crowded,
+                "queue with more than 1,000 keys",
+                "will lose keys: bunqueue drops the oldest above that number.",
+            ),
             (self.keys_with_ttl, "key with a TTL", "will be released early if the job finishes first."),
             (
                 stays.keys_of_finished_jobs,
