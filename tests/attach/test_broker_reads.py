@@ -6,7 +6,7 @@ import urllib.parse
 
 from bunqueue_servers import TOKEN, Server
 from counting_proxy import CountingProxy
-from servers import rows
+from servers import onceoverd, rows
 
 from kit.broker import Broker
 from kit.checks import Checks, same, until
@@ -43,6 +43,13 @@ class Remote:
         self.proxy.reset()
         return rows(command, self.address, "--queue", f"{self.name}-{queue}", *words, AUTH_TOKENS=TOKEN)
 
+    def table(self, queue, *words):
+        """Returns the rows that `onceoverd jobs` prints for people."""
+        self.proxy.reset()
+        code, out, err = onceoverd("jobs", self.address, "--queue", f"{self.name}-{queue}", *words, AUTH_TOKENS=TOKEN)
+        assert code == 0, err
+        return out.splitlines()[1:]
+
     def assert_bounded(self, limit=ONE_JOB):
         assert self.proxy.largest < limit, f"one response had {self.proxy.largest} bytes"
 
@@ -59,12 +66,13 @@ def window(remote):
 def long_list(remote):
     """a list of 1 MB jobs is read one job at a time, only as far as needed, and without keeping the payloads"""
     jobs = [remote.push("long", LARGE) for _ in range(remote.large_jobs)]
-    listed = remote.rows("jobs", "long", "--limit", "1000")
-    same(sorted(row["id"] for row in listed), sorted(jobs))
+    listed = remote.table("long", "--limit", "1000")
+    same(sorted(line.split()[0] for line in listed), sorted(jobs))
     remote.assert_bounded()
-    assert all(row["data"] is None for row in listed)
-    remote.rows("jobs", "long", "--limit", "1")
+    remote.table("long", "--limit", "1")
     assert remote.proxy.total < 2 * ONE_JOB, remote.proxy.total
+    assert [row["data"] for row in remote.rows("jobs", "long", "--limit", "2")] == [LARGE] * 2, "--json lacks the payloads"
+    remote.assert_bounded()
     remote.call("Obliterate", queue=f"{remote.name}-long")
 
 

@@ -92,7 +92,8 @@ def read_by_commands(url):
     same([add["name"] for add in adds if add["queue"] == "render"], ["small"] * 40 + ["page"] * 10 + ["small"] * 40)
     same([(add["data"], add["notLoaded"]) for add in adds if add["job"] == "later"], [(None, {"data": MB + 11})])
     jobs = {job["id"]: job for job in rows("jobs", url, "--queue", "files")}
-    same((jobs["broken"]["error"], jobs["broken"]["notLoaded"]), (None, {"data": MB + 11, "error": MB}))
+    same((len(jobs["broken"]["error"]), len(jobs["broken"]["data"]["file"]), "notLoaded" in jobs["broken"]), (MB, MB, False))
+    contains(run("jobs", url, "--queue", "files")[0], "976.6 KiB")
     same((jobs["done"]["data"], "notLoaded" in jobs["done"]), ({"small": True}, False))
     [failed] = rows("jobs", url, "--queue", "files", "--id", "broken")
     values = (failed["data"]["file"], failed["error"], failed["progress"]["note"], *failed["logs"])
@@ -170,6 +171,8 @@ def no_room(redis, broker):
         out, said = run("jobs", url, "--queue", "files", "--id", "later", "--json")
         same(json.loads(out)["notLoaded"], {"data": MB + 11})
         contains(said, "Cannot load the job's data")
+        [listed] = rows("jobs", url, "--queue", "files", "--state", "failed")
+        same((listed["data"], listed["error"], listed["notLoaded"]), (None, None, {"data": MB + 11, "error": MB}))
         contains(run("jobs", url, "--queue", "files", "--find", "needle")[1], "Left out 11 jobs with values too large to search")
         contains(screens.jobs("files", filter="-needle")["note"], "Left out 11 jobs")
         code, _, said = onceoverd("replay", url, "--queue", "files", "later", "--yes")

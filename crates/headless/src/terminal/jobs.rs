@@ -57,20 +57,26 @@ struct More<'a> {
 /// Prints the jobs that are wanted.
 pub async fn list(place: &dyn Place, wanted: &JobsWanted) -> Result<u8, Failure> {
     let (mut parts, mut rows, mut found) = (place.jobs(wanted.query.clone()), Vec::new(), 0);
+    let mut too_large = None;
     while found <= wanted.limit
         && let Some(part) = parts.next().await?
     {
         // Jobs are not collected, because their data adds up.
-        let mut jobs = part.rows.iter().take(wanted.limit - found);
+        let room = wanted.limit - found;
         found += part.rows.len();
-        let mut out = BufWriter::new(io::stdout().lock());
-        if !wanted.json {
-            rows.extend(jobs.map(cells));
-        } else if jobs.try_for_each(|job| write_json(&mut out, &line(job, None))).and_then(|()| out.flush()).is_err() {
-            // The reader, such as `head`, has closed the pipe.
-            return Ok(0);
+        for mut job in part.rows.into_iter().take(room) {
+            if !wanted.json {
+                rows.push(cells(&job));
+                continue;
+            }
+            too_large = load_row(place, &mut job).await?.or(too_large);
+            if write_json(&mut io::stdout().lock(), &line(&job, None)).is_err() {
+                // The reader, such as `head`, has closed the pipe.
+                return Ok(0);
+            }
         }
     }
+    too_large.iter().for_each(|reason| note(reason));
     if !rows.is_empty() {
         let mut out = BufWriter::new(io::stdout().lock());
         let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR DATA"];
@@ -84,6 +90,27 @@ pub async fn list(place: &dyn Place, wanted: &JobsWanted) -> Result<u8, Failure>
     }
     unsearched.iter().for_each(|text| note(text));
     Ok(0)
+}
+
+/// Loads a row's large payload and error, one per round trip, because scripts export jobs with `--json`. Returns the reason if
+/// the server has no room to send one of them.
+async fn load_row(place: &dyn Place, job: &mut Job) -> Result<Option<String>, Failure> {
+    let large = [(JobField::Data, Some(&job.data)), (JobField::Errors, job.error.as_ref())];
+    let fields = large.map(|(field, value)| value.is_some_and(|value| !value.is_loaded()).then_some(field));
+    let mut too_large = None;
+    for field in fields.into_iter().flatten() {
+        match place.load_job(&job.queue.to_string(), &job.id, &[field]).await {
+            Ok(Some(loaded)) if loaded.job.added_at == job.added_at => match field {
+                JobField::Data => job.data = loaded.job.data,
+                _ => job.error = loaded.job.error,
+            },
+            // The job was removed meanwhile, or its ID was reused.
+            Ok(_) => break,
+            Err(failure) if failure.cause == Cause::TooLarge => too_large = Some(failure.text),
+            Err(failure) => return Err(failure),
+        }
+    }
+    Ok(too_large)
 }
 
 /// Prints one job, including those of its large values that the server has room to send.
