@@ -10,39 +10,42 @@ use onceover_maintenance::{Maintenance, TargetFlags};
 
 /// Shown by `--help`.
 pub const HELP: &str = "\
-onceover - a job-queue broker in a window that shows what became of every add
+onceover - a desktop job-queue broker that shows what happened to every add
 
-Usage: onceover [FLAGS]              Open the window.
-       onceover [FLAGS] ADDRESS      Open it on queues elsewhere: redis://HOST:PORT or rediss://… of BullMQ.
+Usage: onceover [FLAGS]              Start the desktop app.
+       onceover [FLAGS] ADDRESS      Start the app and connect to BullMQ queues at redis://HOST:PORT or rediss://HOST:PORT.
        onceover backup FILE          Copy the database to FILE, which must not exist yet.
        onceover restore FILE         Replace the database with a backup. The previous data is kept in a .kept file.
        onceover reset                Empty the database. The previous data is kept in a .kept file.
        onceover import FILE          Import a bunqueue database: jobs, keys, schedules and settings.
                                      --rename-queue OLD=NEW imports a queue under another name, and can be repeated.
 
-The last four work with or without a running broker. Select the database with --data, or a running broker with --port.
+Backup, restore, reset and import work with or without a running broker. Select the database with --data, or a running
+broker with --port.
 
-  --host ADDR          Address for clients [127.0.0.1]. Any other than loopback needs AUTH_TOKENS.
-  --port PORT          Port for clients [6789]; 0 = any free one.
-  --ui-port PORT       Port of the HTTP interface, on loopback only [6790]; a free one when it is taken.
-  --no-ui              No HTTP interface.
-  --data FOLDER        Folder that holds the jobs, in the file onceover.db [the account's data folder].
-  --tls-cert FILE      Clients must speak TLS: the certificate, and those that vouch for it, in PEM form.
-  --tls-key FILE       Its private key in PEM form.
-  --max-connections N  Clients served at the same time [10000]; fewer when the limit of open files is lower.
+  --host ADDR          Address to listen on for clients [127.0.0.1]. A non-loopback address requires AUTH_TOKENS.
+  --port PORT          Port to listen on for clients [6789]. Use 0 for any free port.
+  --ui-port PORT       Port for the HTTP API, on loopback only [6790]. If the port is in use, a free one is chosen.
+  --no-ui              Do not serve the HTTP API.
+  --data FOLDER        Data folder, which contains the database onceover.db [the current user's data folder].
+  --tls-cert FILE      Require TLS from clients, using this certificate chain in PEM format.
+  --tls-key FILE       Private key for the certificate, in PEM format.
+  --max-connections N  Maximum number of client connections [10000]. Lowered if the open file limit is too low.
   --max-completed-jobs N
-                       Completed jobs kept, of all queues together [100000]; the oldest go first.
-  --dedup-window WHEN  ttl: a deduplication window lasts until its end. until-done: it ends with its job. [ttl]
+                       Maximum number of completed jobs to keep across all queues [100000]. The oldest are removed first.
+  --dedup-window WHEN  When to release a key that has a TTL [ttl]. ttl: when the TTL expires. until-done: when the TTL
+                       expires or the job finishes, whichever comes first.
   --help, --version
 
-What was changed in the window's settings is kept in settings.json beside the data; flags and the environment win over it.
+Changes made on the Settings screen are saved to settings.json in the data folder. Flags and environment variables
+override them.
 
-Environment (flags win): TCP_PORT, HOST, HTTP_PORT (as --ui-port), BUNQUEUE_DATA_PATH or DATA_PATH (the data file itself),
-AUTH_TOKENS, TLS_CERT_FILE and TLS_KEY_FILE (as --tls-cert and --tls-key), MAX_CONNECTIONS, MAX_COMPLETED_JOBS,
-TCP_IDLE_TIMEOUT_MS, RATE_LIMIT_MAX_REQUESTS, RATE_LIMIT_WINDOW_MS, CORS_ALLOW_ORIGIN, WEBHOOK_STRICT, WEBHOOK_MAX_RETRIES and
-WEBHOOK_RETRY_DELAY_MS (as for onceoverd), RUST_LOG.
+Environment variables (flags take precedence): TCP_PORT, HOST, HTTP_PORT (same as --ui-port), BUNQUEUE_DATA_PATH or DATA_PATH
+(path of the database file), AUTH_TOKENS, TLS_CERT_FILE and TLS_KEY_FILE (same as --tls-cert and --tls-key), MAX_CONNECTIONS,
+MAX_COMPLETED_JOBS, TCP_IDLE_TIMEOUT_MS, RATE_LIMIT_MAX_REQUESTS, RATE_LIMIT_WINDOW_MS, CORS_ALLOW_ORIGIN, WEBHOOK_STRICT,
+WEBHOOK_MAX_RETRIES and WEBHOOK_RETRY_DELAY_MS (same as for onceoverd), RUST_LOG.
 
-The exit code is 0 after an orderly stop, 1 after a failure, 2 for wrong usage, 4 when the data folder is in use.
+Exit codes: 0 after a clean shutdown, 1 after an error, 2 for invalid usage, 4 if the data folder is in use.
 ";
 
 /// What to do.
@@ -110,7 +113,7 @@ impl std::fmt::Display for UsageError {
             UsageError::Maintenance(message) => out.write_str(message),
             UsageError::Value(error) => error.fmt(out),
             UsageError::NoDataFolder => out.write_str(
-                "this account has no home folder, so there is no place for the jobs. Name one with --data FOLDER.",
+                "cannot choose a data folder because the current user has no home folder. Specify one with --data FOLDER.",
             ),
         }
     }

@@ -193,7 +193,7 @@ fn begin(start: &Start, places: &Places) -> Result<(Running, Seen), OpenError> {
 fn serve_http(start: &Start, broker: &BrokerHandle, page: (Inspector, &Settings)) -> Option<Arc<Interface>> {
     let is_on = start.http.on.or(page.1.kept().http).unwrap_or(true);
     let cors = Cors::read(|name| std::env::var(name).ok(), broker.auth_tokens().is_empty()).unwrap_or_else(|error| {
-        tracing::warn!("no other page is let in: {error}");
+        tracing::warn!("cross-origin requests are disabled: {error}");
         Cors::default()
     });
     let rules = Rules { opening: Opening::default(), cors, read_only: false };
@@ -205,7 +205,7 @@ fn serve_http(start: &Start, broker: &BrokerHandle, page: (Inspector, &Settings)
         }
         Ok(interface)
     });
-    opened.inspect_err(|error| tracing::error!("there is no HTTP interface: {error}")).ok()
+    opened.inspect_err(|error| tracing::error!("cannot start the HTTP API: {error}")).ok()
 }
 
 /// No broker, and why. Places elsewhere can be looked at all the same.

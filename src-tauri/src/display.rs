@@ -37,7 +37,9 @@ pub fn prepare() {}
 pub fn connect() -> Result<(), &'static str> {
     #[cfg(target_os = "linux")]
     if gtk::init().is_err() {
-        return Err("neither DISPLAY nor WAYLAND_DISPLAY leads to a display. onceoverd runs without one.");
+        return Err(
+            "cannot open a display. Check DISPLAY or WAYLAND_DISPLAY, or use onceoverd, which does not need one.",
+        );
     }
     Ok(())
 }

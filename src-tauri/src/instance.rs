@@ -20,7 +20,7 @@ impl Instance {
     pub fn claim(data: &DataPlace) -> Option<Instance> {
         let start = gtk::gio::SimpleAction::new("start", Some(gtk::glib::VariantTy::STRING_ARRAY));
         let is_first = own_or_hand_over(&bus_name(data), &start).unwrap_or_else(|error| {
-            tracing::warn!("the session bus does not tell whether Onceover runs already: {error}");
+            tracing::warn!("cannot check on the session bus whether Onceover is already running: {error}");
             true
         });
         is_first.then_some(Instance { start })

@@ -26,11 +26,10 @@ pub fn load(place: &Path) -> Result<Kept, String> {
     let text = match std::fs::read_to_string(place) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Kept::default()),
-        Err(error) => return Err(format!("The settings in {} cannot be read: {error}.", place.display())),
+        Err(error) => return Err(format!("Cannot read the settings in {}: {error}.", place.display())),
     };
-    serde_json::from_str(&text).map_err(|error| {
-        format!("The settings in {} cannot be used: {error}. Correct that file, or remove it.", place.display())
-    })
+    serde_json::from_str(&text)
+        .map_err(|error| format!("The settings in {} are invalid: {error}. Fix or delete the file.", place.display()))
 }
 
 /// Writes them there.

@@ -73,7 +73,7 @@ fn open(start: Start, log: LogTail) -> Result<(), ExitCode> {
     display::connect().map_err(|text| fail(text, FAILURE))?;
     // Before the data is opened, so that a signal that comes early is not missed.
     let signals = tauri::async_runtime::block_on(async { Signals::listen() })
-        .map_err(|error| fail(&format!("the operating system refuses: {error}"), FAILURE))?;
+        .map_err(|error| fail(&format!("cannot install signal handlers: {error}"), FAILURE))?;
     let (app, desk) = if cfg!(target_os = "linux") {
         // Whatever may end the program comes first. Building the app starts a thread that connects to X11, and it crashes
         // when an exit unloads Xlib meanwhile.
@@ -101,7 +101,7 @@ fn open(start: Start, log: LogTail) -> Result<(), ExitCode> {
 fn open_desk(start: Start, log: LogTail) -> Result<Desk, ExitCode> {
     Desk::open(start, log).map_err(|OpenError::InUse(error)| {
         tracing::error!("{error}");
-        fail("Onceover is already running on this data folder", DATA_IN_USE)
+        fail("Onceover is already running with this data folder", DATA_IN_USE)
     })
 }
 
@@ -116,7 +116,7 @@ fn build_app(instance: Instance) -> Result<App, ExitCode> {
         .setup(|app| Ok(open_window(app.handle())?));
     instance
         .build(app, tauri::generate_context!(assets = Page), on_second_start)
-        .map_err(|error| fail(&format!("cannot start the window: {error}"), FAILURE))
+        .map_err(|error| fail(&format!("cannot start the desktop app: {error}"), FAILURE))
 }
 
 /// Ctrl-C, a logout, `kill` or a closed terminal end the program as its own window does.
@@ -159,7 +159,7 @@ fn on_second_start(app: &AppHandle, args: Vec<String>) {
 fn look_at<R: Runtime>(app: &AppHandle<R>, address: String) {
     app.state::<Desk>().places().begin_at(address);
     if let Some(Err(error)) = app.get_webview_window(MAIN).map(|window| window.eval(PLACE)) {
-        tracing::warn!("the window could not be sent to another place: {error}");
+        tracing::warn!("cannot switch the window to the requested connection: {error}");
     }
 }
 
@@ -168,7 +168,7 @@ fn show<R: Runtime>(app: &AppHandle<R>) {
     // Whatever of it a desktop refuses, the rest still helps to find the window.
     let results = [window.unminimize(), window.show(), window.set_focus()];
     for error in results.into_iter().filter_map(Result::err) {
-        tracing::warn!("the window could not be shown: {error}");
+        tracing::warn!("cannot show the window: {error}");
     }
 }
 

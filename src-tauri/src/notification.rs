@@ -6,7 +6,7 @@ pub fn show(title: &str, text: &str) {
     let (title, text) = (title.to_owned(), text.to_owned());
     std::thread::spawn(move || {
         if let Err(error) = notify(&title, &text) {
-            tracing::info!("the desktop shows no notification: {error}");
+            tracing::info!("cannot show a desktop notification: {error}");
         }
     });
 }

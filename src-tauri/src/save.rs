@@ -12,7 +12,7 @@ pub fn folder<R: Runtime>(app: &AppHandle<R>) -> Result<PathBuf, String> {
     let home =
         || paths.home_dir().ok().map(|home| Some(home.join("Downloads")).filter(|it| it.is_dir()).unwrap_or(home));
     let known = paths.download_dir().ok().filter(|folder| folder.is_dir());
-    known.or_else(home).ok_or_else(|| "This system names no folder for downloads and no home folder.".to_owned())
+    known.or_else(home).ok_or_else(|| "Cannot find a downloads folder or a home folder on this system.".to_owned())
 }
 
 /// Writes a part of a file; `first` begins it, `last` completes it. Only then does the file get its name, or a free one
@@ -22,7 +22,7 @@ pub fn folder<R: Runtime>(app: &AppHandle<R>) -> Result<PathBuf, String> {
 /// It cannot be written; then nothing of it is left.
 pub fn part(folder: &Path, name: &str, text: &str, first: bool, last: bool) -> Result<Option<PathBuf>, String> {
     if Path::new(name).file_name().is_none_or(|file| file != name) {
-        return Err(format!("{name:?} is no name of a file."));
+        return Err(format!("{name:?} is not a valid file name."));
     }
     let unfinished = folder.join(format!(".{name}.part"));
     let written = append(&unfinished, text, first)
@@ -30,7 +30,7 @@ pub fn part(folder: &Path, name: &str, text: &str, first: bool, last: bool) -> R
     written.map_err(|error| {
         // This may fail, too: perhaps the file could not even be created.
         let _ = remove_file(&unfinished);
-        format!("{} could not be written: {error}", folder.join(name).display())
+        format!("Cannot write {}: {error}", folder.join(name).display())
     })
 }
 

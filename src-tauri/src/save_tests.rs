@@ -18,10 +18,10 @@ fn parts_become_one_file_under_a_free_name() {
     assert_eq!(part(&folder, "adds.csv", "", true, true), Ok(Some(folder.join("adds (2).csv"))));
     assert_eq!(names(), ["adds (2).csv", "adds.csv"]);
     for name in ["../adds.csv", "/etc/hosts", "", ".."] {
-        assert_eq!(part(&folder, name, "", true, true), Err(format!("{name:?} is no name of a file.")));
+        assert_eq!(part(&folder, name, "", true, true), Err(format!("{name:?} is not a valid file name.")));
     }
     let gone = folder.join("gone");
     let error = part(&gone, "a.json", "{}", true, true).unwrap_err();
-    assert!(error.starts_with(&format!("{} could not be written: ", gone.join("a.json").display())), "{error}");
+    assert!(error.starts_with(&format!("Cannot write {}: ", gone.join("a.json").display())), "{error}");
     std::fs::remove_dir_all(&folder).unwrap();
 }

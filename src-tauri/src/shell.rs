@@ -99,7 +99,7 @@ fn paint<R: Runtime>(window: &WebviewWindow<R>, light: bool) {
     // A window without the right colour is still a window.
     let results = [window.set_background_color(Some(colour)), window.show()];
     for error in results.into_iter().filter_map(Result::err) {
-        tracing::warn!("the window could not be shown as it should: {error}");
+        tracing::warn!("cannot set the window's background or show the window: {error}");
     }
 }
 
@@ -110,7 +110,7 @@ pub fn show_late<R: Runtime>(window: WebviewWindow<R>) {
         if !window.is_visible().unwrap_or(false)
             && let Err(error) = window.show()
         {
-            tracing::warn!("the window could not be shown: {error}");
+            tracing::warn!("cannot show the window: {error}");
         }
     });
 }
@@ -150,7 +150,7 @@ fn open_folder(folder: &Path) -> Result<(), String> {
     } else {
         "xdg-open"
     };
-    let failed = |error| format!("{} could not be shown: {program} does not start ({error}).", folder.display());
+    let failed = |error| format!("Cannot show {}: {program} failed to start ({error}).", folder.display());
     let mut child = Command::new(program).arg(folder).spawn().map_err(failed)?;
     // Waited for elsewhere, so that it does not stay behind as a dead process.
     std::thread::spawn(move || child.wait());

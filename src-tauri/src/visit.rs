@@ -27,7 +27,7 @@ pub async fn open<R: Runtime>(app: &AppHandle<R>, link: &str) -> Result<(), Stri
         .min_inner_size(960.0, 600.0)
         .on_navigation(move |url| url.origin() == origin || url.scheme() == "blob")
         .build()
-        .map_err(|error| format!("The window could not be opened: {error}."))?;
+        .map_err(|error| format!("Cannot open the window: {error}."))?;
     // The way there lasts as long as the window.
     let page = Mutex::new(Some(page));
     window.on_window_event(move |event| {

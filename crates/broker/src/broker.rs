@@ -201,11 +201,11 @@ impl CoreThread {
             ThreadEnd::Stopped => BrokerStatus::Stopped,
             ThreadEnd::Failed(failure) => BrokerStatus::Failed {
                 message: format!("The broker stopped: {failure}"),
-                remedy: "Then start it again; every add that was acknowledged is in the file.".to_owned(),
+                remedy: "Then restart the broker. All acknowledged adds are in the database.".to_owned(),
             },
             ThreadEnd::Panicked => BrokerStatus::Failed {
-                message: "The broker stopped because of a fault in it; the log says where.".to_owned(),
-                remedy: "Start it again; every add that was acknowledged is in the file.".to_owned(),
+                message: "The broker stopped because of an internal error. See the log for details.".to_owned(),
+                remedy: "Restart the broker. All acknowledged adds are in the database.".to_owned(),
             },
         };
         if let BrokerStatus::Failed { message, .. } = &ended {

@@ -368,8 +368,8 @@ impl BrokerHandle {
 /// A question of the app that panicked.
 fn faulty() -> BrokerDown {
     BrokerDown::Failed {
-        message: "The window's question made a fault in the broker; the log says where.".to_owned(),
-        remedy: "The broker goes on.".to_owned(),
+        message: "The request caused an internal error in the broker. See the log for details.".to_owned(),
+        remedy: "The broker is still running.".to_owned(),
     }
 }
 

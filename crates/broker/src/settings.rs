@@ -104,7 +104,7 @@ impl BrokerHandle {
         match handshake(&acceptor, socket).await {
             Ok(stream) => Some(stream),
             Err(NoTls { problem, .. }) => {
-                tracing::debug!("no TLS: {}", problem.map(|problem| problem.text).unwrap_or_default());
+                tracing::debug!("TLS connection failed: {}", problem.map(|problem| problem.text).unwrap_or_default());
                 None
             }
         }

@@ -86,7 +86,7 @@ fn workers_are_bounded_in_number_and_size() {
         })
     };
     assert!(matches!(ask(&mut engine, worker(0, WORKER_BYTES_MAX)), Reply::Worker(_)));
-    let text = "workerId, name, hostname and queues are too long together (max 16384 bytes)";
+    let text = "The combined size of workerId, name, hostname and queues is too large (max 16384 bytes)";
     assert_eq!(refusal(&mut engine, worker(1, WORKER_BYTES_MAX + 1)), text);
     (1..WORKERS_MAX).for_each(|id| assert!(matches!(ask(&mut engine, worker(id, 10)), Reply::Worker(_))));
     assert_eq!(refusal(&mut engine, worker(WORKERS_MAX, 10)), "Too many workers (max 10000)");
@@ -103,7 +103,7 @@ fn a_list_of_dead_letters_is_refused_when_it_is_too_long() {
     }
     let list =
         |count| Command::Dead(DeadLetterCommand::List { queue: Arc::from("q"), count, filter: DlqFilter::default() });
-    assert!(refusal(&mut engine, list(None)).starts_with("The answer is too large"));
+    assert!(refusal(&mut engine, list(None)).starts_with("The response is too large"));
     let Reply::Dlq(records) = ask(&mut engine, list(Some(ANSWER_RECORDS_MAX))) else { panic!("they fit") };
     assert_eq!(records.len(), ANSWER_RECORDS_MAX);
 }

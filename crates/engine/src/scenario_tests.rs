@@ -292,7 +292,7 @@ fn a_dead_letter_takes_its_key_again_unless_another_live_job_has_it() {
     check("push q key=k attempts=1; pull q; fail 1; retry 1; owner q k", "created 1; job 1; ok; ok; owner 1");
     check(
         "push q key=k attempts=1; pull q; fail 1; push q key=k; retry 1",
-        "created 1; job 1; ok; created.freed 2; no: Job $1 cannot come back: its key k belongs to $2",
+        "created 1; job 1; ok; created.freed 2; no: Job $1 cannot be retried: its key k is held by job $2",
     );
 }
 

@@ -117,7 +117,7 @@ fn mistakes_are_named() {
         ("--no-ui=1", "--no-ui takes no value."),
         (
             "--tls-key k",
-            "--tls-key is set, but --tls-cert is not. TLS needs a certificate and its key, so set both or neither.",
+            "--tls-key is set, but --tls-cert is not. TLS requires both a certificate and its key, so set both or neither.",
         ),
         ("--dedup-window always", "--dedup-window must be ttl or until-done, not \"always\"."),
     ];

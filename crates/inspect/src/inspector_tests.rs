@@ -108,7 +108,12 @@ fn a_release_names_owner_and_generation_and_can_be_undone() {
         (&refused["ok"], &refused["code"], &refused["jobId"]),
         (&json!(false), &json!("changed"), &second["jobId"])
     );
-    assert!(refused["message"].as_str().unwrap().starts_with("This key changed while you looked: it belongs to …"));
+    assert!(
+        refused["message"]
+            .as_str()
+            .unwrap()
+            .starts_with("The key has changed since it was loaded: it is now held by job …")
+    );
     assert_ne!(first["jobId"], second["jobId"]);
 
     let preview = bench.ask(json!({ "type": "releasePreview", "queue": "q", "key": "k" }));

@@ -71,7 +71,7 @@ impl Draft {
         if identify(backup)? == Found::Nothing {
             return Err(StoreError::Missing { file: backup.to_owned() });
         }
-        create_folder(file).map_err(|cause| StoreError::from_io("create the folder of", file, cause))?;
+        create_folder(file).map_err(|cause| StoreError::from_io("create the folder for", file, cause))?;
         let draft = Draft::beside(file, ".restored");
         draft.fill(&open_at_rest(backup)?, backup)?;
         Ok(draft)
@@ -154,7 +154,7 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
 /// # Errors
 /// The database is still called `kept`.
 pub fn put_back(kept: &Path, file: &Path) -> Result<(), StoreError> {
-    let failed = |cause| StoreError::from_io("put back", file, cause);
+    let failed = |cause| StoreError::from_io("move back", file, cause);
     let _lock = FileLock::take(file)?;
     for suffix in ["-wal", "-shm"] {
         remove(&beside(file, suffix)).map_err(failed)?;
@@ -187,7 +187,10 @@ fn accepted(conn: Connection, file: &Path) -> Result<Connection, StoreError> {
     conn.busy_timeout(BUSY_WAIT).map_err(failed)?;
     let mark: u32 = conn.pragma_query_value(None, "application_id", |row| row.get(0)).map_err(failed)?;
     if mark != APPLICATION_ID {
-        return Err(StoreError::NotOurs { file: file.to_owned(), what: "another program wrote it".to_owned() });
+        return Err(StoreError::NotOurs {
+            file: file.to_owned(),
+            what: "it was created by another program".to_owned(),
+        });
     }
     schema::accept(schema::format(&conn, file)?, file)?;
     space::prepare_copies(&conn).map_err(failed)?;

@@ -120,7 +120,7 @@ impl Checkpoints {
 /// Nothing is lost by it: what is not checkpointed is as safe in the log.
 fn tell<T>(result: rusqlite::Result<T>) {
     if let Err(error) = result {
-        tracing::debug!(%error, "the log was not begun anew");
+        tracing::debug!(%error, "cannot restart the write-ahead log");
     }
 }
 
@@ -156,7 +156,7 @@ fn begin(own: Connection) -> By {
 /// example because the disk is full.
 pub(crate) fn checkpoint(conn: &Connection) -> Option<(i32, i32)> {
     let merged = conn.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| Ok((row.get(1)?, row.get(2)?)));
-    merged.inspect_err(|error| tracing::debug!(%error, "the log was not merged")).ok()
+    merged.inspect_err(|error| tracing::debug!(%error, "cannot checkpoint the write-ahead log")).ok()
 }
 
 #[cfg(test)]

@@ -133,7 +133,7 @@ fn connect(file: &Path, access: Access) -> Result<Connection, StoreError> {
     conn.set_prepared_statement_cache_capacity(STATEMENTS_KEPT_MAX);
     schema::migrate(&mut conn, format, file)?;
     if let Err(error) = space::prepare_old(&conn) {
-        tracing::warn!(%error, "the data file will not get smaller");
+        tracing::warn!(%error, "cannot enable auto-vacuum; the database will not shrink");
     }
     Ok(conn)
 }
@@ -160,6 +160,6 @@ fn use_log(conn: &Connection, file: &Path) -> Result<(), StoreError> {
     if mode == "wal" {
         return Ok(());
     }
-    let source = "its folder cannot hold a write-ahead log".into();
+    let source = "its folder does not support a write-ahead log".into();
     Err(StoreError::Io { operation: "open", file: file.to_owned(), source })
 }

@@ -16,7 +16,7 @@ pub fn program() -> &'static str {
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// No space.
-    #[error("cannot {operation} {file}: the disk is full. Free some space on it, then try again.", file = .file.display())]
+    #[error("cannot {operation} {file}: the disk is full. Free some disk space and try again.", file = .file.display())]
     Full {
         /// What was tried.
         operation: &'static str,
@@ -25,8 +25,8 @@ pub enum StoreError {
     },
     /// Another program holds SQLite's lock for longer than the store waits.
     #[error(
-        "cannot {operation} {file}: another program has the file open for writing, e.g. DB Browser with changes not yet written. \
-         Press Write Changes there or close it, then try again.",
+        "cannot {operation} {file}: the database is locked by another program, such as DB Browser with uncommitted \
+         changes. Click Write Changes in that program or close it, then try again.",
         file = .file.display()
     )]
     Busy {
@@ -37,8 +37,8 @@ pub enum StoreError {
     },
     /// Another broker runs with this file.
     #[error(
-        "cannot open {file}: another broker{holder} is running with it and holds {lock}. Stop that one, or choose another data \
-         folder.",
+        "cannot open {file}: another broker{holder} is using it and holds the lock {lock}. Stop that broker, or \
+         choose another data folder.",
         file = .file.display(), lock = .lock.display(), holder = .process.map(|id| format!(" (process {id})")).unwrap_or_default()
     )]
     InUse {
@@ -51,8 +51,8 @@ pub enum StoreError {
     },
     /// The file is damaged, or a row in it cannot be true.
     #[error(
-        "cannot {operation} {file}: {what}. Put back a backup with `{program} restore FILE`, or start with empty queues with \
-         `{program} reset`; the file is kept.",
+        "cannot {operation} {file}: {what}. Restore a backup with `{program} restore FILE`, or start with empty \
+         queues with `{program} reset`. Both commands keep the old file.",
         file = .file.display(), program = program()
     )]
     Corrupt {
@@ -65,9 +65,9 @@ pub enum StoreError {
     },
     /// The parts of the file do not fit together, as in a copy that was made while somebody wrote it.
     #[error(
-        "cannot open {file}: it is damaged, or was copied without the -wal file beside it while a broker ran ({what}). Put back \
-         another backup with `{program} restore FILE`, or start with empty queues with `{program} reset`; the file is kept. \
-         `{program} backup FILE` makes whole copies.",
+        "cannot open {file}: the database is corrupt, or was copied without its -wal file while a broker was running \
+         ({what}). Restore another backup with `{program} restore FILE`, or start with empty queues with `{program} \
+         reset`. Both commands keep the old file. Use `{program} backup FILE` to make complete copies.",
         file = .file.display(), program = program()
     )]
     Torn {
@@ -78,8 +78,8 @@ pub enum StoreError {
     },
     /// A newer version wrote it.
     #[error(
-        "cannot open {file}: it has format {found}, written by a newer version of Onceover; this one knows formats up to \
-         {known}. Install the newer version, or choose another data folder. The file was not changed.",
+        "cannot open {file}: it was written by a newer version of Onceover in format {found}, and this version \
+         supports formats up to {known}. Upgrade Onceover, or choose another data folder. The file was not changed.",
         file = .file.display()
     )]
     NewerSchema {
@@ -91,7 +91,7 @@ pub enum StoreError {
         known: u32,
     },
     /// Something lies where a new file was requested.
-    #[error("{file} exists already and is not overwritten. Choose another name, or move it away.", file = .file.display())]
+    #[error("{file} already exists and was not overwritten. Choose another name, or move the existing file.", file = .file.display())]
     Exists {
         /// What lies there.
         file: PathBuf,
@@ -103,7 +103,7 @@ pub enum StoreError {
         file: PathBuf,
     },
     /// The data file cannot take its own place.
-    #[error("{file} is the data file itself. Name a backup of it.", file = .file.display())]
+    #[error("{file} is the current database. Specify a backup file instead.", file = .file.display())]
     Itself {
         /// The data file.
         file: PathBuf,
@@ -117,8 +117,8 @@ pub enum StoreError {
     },
     /// bunqueue wrote it.
     #[error(
-        "cannot open {file}: bunqueue wrote it. Choose another file or data folder; `{program} import {file}` then imports \
-         its jobs. The file was not changed.", program = program(),
+        "cannot open {file}: it is a bunqueue database. Choose another file or data folder, then import it with \
+         `{program} import {file}`. The file was not changed.", program = program(),
         file = .file.display()
     )]
     ForeignBunqueue { file: PathBuf },
@@ -134,8 +134,8 @@ pub enum StoreError {
     },
     /// The file or its folder may not be written.
     #[error(
-        "cannot {operation} {file}: it may not be read and written by this account. Give this account both rights to the file \
-         and its folder, or choose another data folder.",
+        "cannot {operation} {file}: permission denied. Give the current user read and write access to the file and \
+         its folder, or choose another data folder.",
         file = .file.display()
     )]
     ReadOnly {

@@ -65,17 +65,17 @@ fn the_texts_name_operation_file_and_remedy() {
     let check = |error: StoreError, expected: &str| assert_eq!(error.to_string(), expected);
     check(
         StoreError::Full { operation, file: file() },
-        "cannot write to /data/a.db: the disk is full. Free some space on it, then try again.",
+        "cannot write to /data/a.db: the disk is full. Free some disk space and try again.",
     );
     check(
         StoreError::InUse { file: file(), lock: "/data/a.db.lock".into(), process: Some(7) },
-        "cannot open /data/a.db: another broker (process 7) is running with it and holds /data/a.db.lock. Stop that one, or \
+        "cannot open /data/a.db: another broker (process 7) is using it and holds the lock /data/a.db.lock. Stop that broker, or \
          choose another data folder.",
     );
     check(
         StoreError::Corrupt { operation: "read", file: file(), what: "table jobs, row 7: column spec: EOF".into() },
-        "cannot read /data/a.db: table jobs, row 7: column spec: EOF. Put back a backup with `onceoverd restore FILE`, or \
-         start with empty queues with `onceoverd reset`; the file is kept.",
+        "cannot read /data/a.db: table jobs, row 7: column spec: EOF. Restore a backup with `onceoverd restore FILE`, or \
+         start with empty queues with `onceoverd reset`. Both commands keep the old file.",
     );
     check(
         StoreError::Io { operation, file: file(), source: "the disk is on fire".into() },

@@ -45,13 +45,13 @@ pub(crate) fn identify(file: &Path) -> Result<Found, StoreError> {
     }
     let not_ours = |what: &str| Err(StoreError::NotOurs { file: file.to_owned(), what: what.to_owned() });
     if header.len() < HEADER_BYTES || !header.starts_with(MAGIC) {
-        return not_ours("it is not an SQLite file");
+        return not_ours("it is not an SQLite database");
     }
     if number_at(&header, APPLICATION_AT) != APPLICATION_ID {
         if is_bunqueue(file) {
             return Err(StoreError::ForeignBunqueue { file: file.to_owned() });
         }
-        return not_ours("it is an SQLite file of another program");
+        return not_ours("it is another program's SQLite database");
     }
     schema::accept(number_at(&header, FORMAT_AT), file)?;
     Ok(Found::Ours)
@@ -87,8 +87,10 @@ fn refuse_leftovers(file: &Path) -> Result<(), StoreError> {
     for suffix in ["-wal", "-journal"] {
         let leftover = beside(file, suffix);
         if leftover.metadata().is_ok_and(|found| found.len() > 0) {
-            let what =
-                format!("it is missing or empty, but {} of an earlier database lies beside it", leftover.display());
+            let what = format!(
+                "it is missing or empty, but {} from an earlier database is in the same folder",
+                leftover.display()
+            );
             return Err(StoreError::NotOurs { file: file.to_owned(), what });
         }
     }

@@ -47,7 +47,7 @@ fn other_files_are_refused() {
         let folder = Folder::new();
         fs::write(folder.file(), text).unwrap();
         let error = refused(&folder);
-        assert!(error.to_string().contains("it is not an SQLite file. Choose another"), "{error}");
+        assert!(error.to_string().contains("it is not an SQLite database. Choose another"), "{error}");
     }
 }
 
@@ -69,7 +69,7 @@ fn the_database_of_another_program_is_refused() {
         other.execute_batch("CREATE TABLE jobs (a); CREATE TABLE migrations (b)").unwrap();
         other.close().unwrap();
         let error = refused(&folder);
-        assert!(error.to_string().contains("it is an SQLite file of another program"), "{error}");
+        assert!(error.to_string().contains("it is another program's SQLite database"), "{error}");
     }
 }
 
@@ -100,7 +100,7 @@ fn the_log_of_a_vanished_database_is_not_played_into_a_new_one() {
     let folder = Folder::new();
     fs::write(beside(&folder.file(), "-wal"), "frames").unwrap();
     let error = refused(&folder);
-    assert!(error.to_string().contains("-wal of an earlier database lies beside it"), "{error}");
+    assert!(error.to_string().contains("-wal from an earlier database is in the same folder"), "{error}");
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn a_newer_format_is_refused() {
     newer.close().unwrap();
     let error = refused(&folder);
     assert!(matches!(error, StoreError::NewerSchema { found, known: NEWEST, .. } if found == NEWEST + 1));
-    assert!(error.to_string().contains("Install the newer version"), "{error}");
+    assert!(error.to_string().contains("Upgrade Onceover"), "{error}");
 }
 
 #[test]

@@ -162,7 +162,7 @@ pub trait Storage: Send {
     /// # Errors
     /// There is nothing new at `target`.
     fn back_up(&self, target: &Path) -> Result<(), StoreError> {
-        Err(StoreError::from_io("write", target, std::io::Error::other("the data is in no file")))
+        Err(StoreError::from_io("write", target, std::io::Error::other("the data is not stored in a file")))
     }
 
     /// Writes a mark that means nothing, to see whether commits succeed again after one failed.

@@ -95,7 +95,7 @@ pub(crate) fn load(
     let mut specs = Specs::default();
     let mut faults = Vec::new();
     let lists = rows(&moment, file, "taken_lists", TAKEN_LISTS, &mut faults, delivered_list)?;
-    let stray = |_: &mut Cells<'_, '_>| Err::<(), _>("its job has disappeared from the file".to_owned());
+    let stray = |_: &mut Cells<'_, '_>| Err::<(), _>("its job is missing from the database".to_owned());
     rows(&moment, file, "job_states", STRAYS, &mut faults, stray)?;
     take(Snapshot {
         queues: rows(&moment, file, "queues", QUEUES, &mut faults, |cells| queue(cells, &mut names))?,
@@ -220,7 +220,8 @@ fn job(
     let key = match cells.take::<Option<bool>>("took_key")? {
         Some(true) => {
             let entry = KeyEntry::of(&job, job.key.first_entry(), job.created_at);
-            let entry = entry.ok_or("columns took_key and dedup_key: it owns a key and asks for none")?;
+            let entry =
+                entry.ok_or("columns took_key and dedup_key: the job owns a key but has no deduplication key")?;
             Some(KeyRow { entry, queue: Arc::clone(&queue) })
         }
         Some(false) | None => None,
@@ -327,15 +328,14 @@ fn schedule(cells: &mut Cells<'_, '_>) -> Result<Schedule, String> {
     let last = cells.json::<Option<LastRun>>("last_run")?;
     let rule: Rule = cells.json("rule")?;
     if rule.name != name {
-        return Err(format!("columns name and rule: they name two schedules, '{name}' and '{}'", rule.name));
+        return Err(format!("columns name and rule: the schedule names '{name}' and '{}' do not match", rule.name));
     }
     let data = cells.take::<Option<Vec<u8>>>("payload")?.map(Payload::from);
     Ok(Schedule { id, rule: Arc::new(rule), data, next_run, executions, last })
 }
 
 fn webhook(cells: &mut Cells<'_, '_>) -> Result<Webhook, String> {
-    let event =
-        |name: &str| WebhookEvent::parse(name).ok_or_else(|| format!("column events: no event is called '{name}'"));
+    let event = |name: &str| WebhookEvent::parse(name).ok_or_else(|| format!("column events: unknown event '{name}'"));
     let names = |text: Arc<str>| text.split(',').filter(|name| !name.is_empty()).map(event).collect();
     Ok(Webhook {
         id: cells.take("id")?,
@@ -366,7 +366,7 @@ fn end(cells: &mut Cells<'_, '_>, names: &mut Names) -> Result<EndRow, String> {
         (CONTINUED, None, Some(error)) => Ending::Continued(error),
         (IGNORED, None, Some(error)) => Ending::Ignored(error),
         _ => {
-            return Err(format!("columns ending, result_generation and error: they do not fit together at '{ending}'"));
+            return Err(format!("columns ending, result_generation and error: inconsistent values for '{ending}'"));
         }
     };
     Ok(EndRow { job, dependency, end: End { number, queue, ending } })

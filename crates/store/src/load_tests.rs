@@ -56,7 +56,7 @@ fn damaged_jobs() {
     check("UPDATE jobs SET spec = '{'", "table jobs, row 7: column spec: EOF while parsing");
     check("UPDATE jobs SET spec = '{\"queue\":\"mail\"}'", "table jobs, row 7: column spec: missing field `name`");
     check("UPDATE job_states SET extra = '[7]'", "table jobs, row 7: column extra: invalid type");
-    check("UPDATE job_states SET state = 'done'", "table jobs, row 7: column state: no state is called 'done'");
+    check("UPDATE job_states SET state = 'done'", "table jobs, row 7: column state: unknown state 'done'");
     check("UPDATE job_states SET priority = 1 << 40", "table jobs, row 7: column priority: ");
     check("UPDATE job_states SET run_at_ms = 'soon'", "table jobs, row 7: column run_at_ms: ");
     check("UPDATE job_states SET failed_attempts = -1", "table jobs, row 7: column failed_attempts: ");
@@ -69,8 +69,11 @@ fn damaged_jobs() {
         "table jobs, row 7: column payload: ",
     );
     let keyless = "DELETE FROM dedup_keys; UPDATE jobs SET took_key = 1, dedup_key = NULL";
-    check(keyless, "table jobs, row 7: columns took_key and dedup_key: it owns a key and asks for none");
-    check("DELETE FROM jobs", "table job_states, row 7: its job has disappeared from the file");
+    check(
+        keyless,
+        "table jobs, row 7: columns took_key and dedup_key: the job owns a key but has no deduplication key",
+    );
+    check("DELETE FROM jobs", "table job_states, row 7: its job is missing from the database");
 }
 
 #[test]

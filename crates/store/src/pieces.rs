@@ -144,7 +144,7 @@ pub(crate) fn read(conn: &Connection, number: i64) -> rusqlite::Result<Payload> 
         bytes.extend_from_slice(row.get_ref(1)?.as_blob()?);
     }
     if bytes.is_empty() || i64::try_from(bytes.len()) != Ok(length) {
-        let why = format!("of payload {number} in table pieces there are {} bytes of {length}", bytes.len());
+        let why = format!("table pieces has {} of the {length} bytes of payload {number}", bytes.len());
         return Err(rusqlite::Error::FromSqlConversionFailure(1, Type::Blob, why.into()));
     }
     Ok(bytes.into())

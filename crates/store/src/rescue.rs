@@ -16,14 +16,14 @@ use crate::place::Standing;
 use crate::sqlite::SqliteStore;
 use std::fs;
 
-const MOVED: &str = "it was moved or renamed while the broker runs. Give it its name back, with the -wal and -shm files beside \
-                     it, and the broker goes on.";
-const REPLACED: &str = "it was replaced by another file while the broker runs. Move the other file away, and the broker writes \
-                        its own anew; or stop the broker, which keeps what it holds in a file beside it, and start it again to \
-                        go on with the other file.";
+const MOVED: &str = "the database was moved or renamed while the broker was running. Move it back, together with its \
+                     -wal and -shm files, and the broker will resume.";
+const REPLACED: &str = "the database was replaced by another file while the broker was running. To keep the broker's \
+                        data, move the other file away, and the broker will recreate its database. To use the other \
+                        file, restart the broker, which first saves its data to a separate file in the same folder.";
 
-const LOG_DELETED: &str = "The -wal or -shm file beside the data file was deleted while the broker ran. All three were written \
-                           anew, and nothing is lost.";
+const LOG_DELETED: &str = "The database's -wal or -shm file was deleted while the broker was running. All three files \
+                           were recreated, and no data was lost.";
 
 impl SqliteStore {
     /// Before a commit: the file lies under its name, or is written anew there.
@@ -54,7 +54,9 @@ impl SqliteStore {
                 let kept = free_name(&self.file);
                 copy_whole(&self.conn, &self.file, &kept)?;
                 let (file, kept) = (self.file.display(), kept.display());
-                tracing::error!("{file} was replaced by another file while the broker ran; what it held is in {kept}");
+                tracing::error!(
+                    "{file} was replaced by another file while the broker was running; the broker's data was saved to {kept}"
+                );
                 Ok(())
             }
         }
@@ -62,8 +64,8 @@ impl SqliteStore {
 
     fn write_deleted(&mut self) -> Result<(), StoreError> {
         self.write_anew(&format!(
-            "The data file was deleted while the broker ran. It was written anew, and nothing is lost. To start with empty \
-             queues, use `{} reset`.",
+            "The database was deleted while the broker was running. It was recreated, and no data was lost. To start \
+             with empty queues, use `{} reset`.",
             program()
         ))
     }
@@ -75,7 +77,7 @@ impl SqliteStore {
     }
 
     fn write_anew(&mut self, remark: &str) -> Result<(), StoreError> {
-        let failed = |cause| StoreError::from_io("write anew", &self.file, cause);
+        let failed = |cause| StoreError::from_io("recreate", &self.file, cause);
         create_folder(&self.file).map_err(failed)?;
         let lock = if self.lock.is_in_place() { None } else { Some(FileLock::take(&self.file)?) };
         let draft = Draft::beside(&self.file, ".new");

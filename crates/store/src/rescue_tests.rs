@@ -52,7 +52,7 @@ fn a_deleted_file_is_written_anew() {
         let mut store = harmed(&folder, harm);
         add(&mut store, 3).unwrap();
         let remarks = store.take_remarks();
-        assert!(remarks.len() == 1 && remarks[0].contains("written anew"), "{remarks:?}");
+        assert!(remarks.len() == 1 && remarks[0].contains("recreated"), "{remarks:?}");
         assert!(matches!(SqliteStore::open(&folder.file()), Err(StoreError::InUse { .. })));
         add(&mut store, 4).unwrap();
         // As a killed process leaves it.

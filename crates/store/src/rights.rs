@@ -17,12 +17,15 @@ pub(crate) fn withdraw(file: &Path) -> Option<String> {
             continue;
         }
         if let Err(error) = set_permissions(&path, Permissions::from_mode(mode & 0o700)) {
-            tracing::warn!(%error, "other accounts of this machine may read {}", path.display());
+            tracing::warn!(%error, "cannot restrict permissions; other users on this machine can read {}", path.display());
             continue;
         }
         were_open = true;
     }
-    were_open.then(|| "Other accounts of this machine could read the data file. Now only this one can.".to_owned())
+    were_open.then(|| {
+        "The database was readable by other users on this machine. Access is now restricted to the current user."
+            .to_owned()
+    })
 }
 
 /// Elsewhere a file has the rights of its folder.
@@ -45,7 +48,7 @@ pub(crate) fn give_to(owner: Option<(u32, u32)>, files: &[&Path]) {
     let Some((user, group)) = owner else { return };
     for file in files {
         if let Err(error) = std::os::unix::fs::chown(file, Some(user), Some(group)) {
-            tracing::debug!(%error, "{} stays ours", file.display());
+            tracing::debug!(%error, "cannot change the owner of {}", file.display());
         }
     }
 }

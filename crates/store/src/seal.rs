@@ -123,7 +123,7 @@ fn with_log(file: &Path) -> rusqlite::Result<Numbers> {
 
 /// Moves what lies beside a missing or another database out of SQLite's way. Says where it is now.
 pub(crate) fn set_log_aside(file: &Path) -> Result<Option<PathBuf>, StoreError> {
-    let failed = |cause| StoreError::from_io("move aside what lies beside", file, cause);
+    let failed = |cause| StoreError::from_io("move aside the write-ahead log of", file, cause);
     let mut moved = None;
     for suffix in ["-wal", "-journal"] {
         let log = beside(file, suffix);

@@ -59,14 +59,13 @@ pub(crate) fn set_aside(conn: &mut Connection, file: &Path, faults: &[Fault]) ->
         let what = format!("{}{more}", first.text());
         return Err(StoreError::Corrupt { operation: "read", file: file.to_owned(), what });
     }
-    move_all(conn, faults).map_err(|cause| StoreError::from_sqlite("set unreadable rows aside in", file, cause))?;
+    move_all(conn, faults).map_err(|cause| StoreError::from_sqlite("set aside unreadable rows in", file, cause))?;
     for fault in faults {
-        tracing::error!(file = %file.display(), "set aside, because it cannot be read: {}", fault.text());
+        tracing::error!(file = %file.display(), "moved an unreadable row to the set_aside table: {}", fault.text());
     }
-    let rows = if faults.len() == 1 { "A row" } else { "Rows" };
+    let rows = if faults.len() == 1 { "An unreadable row was" } else { "Unreadable rows were" };
     Ok(format!(
-        "{rows} of the data file could not be read and went into its table set_aside: {}{more}. Everything else goes on. \
-         File: {}",
+        "{rows} moved to the database's set_aside table: {}{more}. The rest of the data was loaded. File: {}",
         first.text(),
         file.display()
     ))

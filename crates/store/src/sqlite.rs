@@ -77,7 +77,7 @@ impl SqliteStore {
         let file = real_path(file).map_err(|cause| StoreError::from_io("open", file, cause))?;
         // A file that must not be used is refused before so much as a lock file is put beside it.
         identify(&file)?;
-        create_folder(&file).map_err(|cause| StoreError::from_io("create the folder of", &file, cause))?;
+        create_folder(&file).map_err(|cause| StoreError::from_io("create the folder for", &file, cause))?;
         let (access, lock) = (access(&file), FileLock::take(&file)?);
         let remarks = prepare(&file)?;
         let (conn, checkpoints, place) = connect_in_place(&file, access)?;
@@ -124,7 +124,7 @@ impl SqliteStore {
             Ok(Space::Giving) => self.gave_space_at = Some(Instant::now()),
             Ok(Space::Given) => self.checkpoints.hurry(),
             // The next commit tells when the file cannot be written.
-            Err(error) => tracing::debug!(%error, "free space stays in the data file"),
+            Err(error) => tracing::debug!(%error, "cannot reclaim free space in the database"),
         }
     }
 
@@ -347,7 +347,8 @@ fn prepare(file: &Path) -> Result<Vec<String>, StoreError> {
         if let Some(kept) = set_log_aside(file)? {
             let kept = kept.display();
             remarks.push(format!(
-                "The data file was missing, so there is a new one. What lay beside the old one is now {kept}."
+                "The database was missing, so a new one was created. The write-ahead log of the old database was \
+                     moved to {kept}."
             ));
         }
         create(file)?;
@@ -358,16 +359,17 @@ fn prepare(file: &Path) -> Result<Vec<String>, StoreError> {
         Log::Strange => {
             let kept = set_log_aside(file)?.unwrap_or_default();
             remarks.push(format!(
-                "The data file was put here in the place of another one, whose last changes lay beside it. They are now in {}, and \
-                 the data file is as it was put here.",
+                "The database file was replaced, but the write-ahead log of the previous database was left behind. \
+                 That log, which contains the previous database's last changes, was moved to {}. The new database was \
+                 not changed.",
                 kept.display()
             ));
         }
         Log::Missing => {
             refuse_torn(file)?;
             remarks.push(format!(
-                "The data file was copied without the -wal file beside it while a broker ran, so the last jobs may be missing. \
-                 `{} backup FILE` makes whole copies.",
+                "The database was copied without its -wal file while a broker was running, so the most recent jobs \
+                 may be missing. Use `{} backup FILE` to make complete copies.",
                 program()
             ));
         }

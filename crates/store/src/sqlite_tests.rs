@@ -265,7 +265,7 @@ fn a_file_that_others_can_read_is_theirs_no_more() {
         let mode = beside(&folder.file(), suffix).metadata().unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "{suffix}");
     }
-    assert!(store.take_remarks()[0].contains("could read the data file"));
+    assert!(store.take_remarks()[0].contains("was readable by other users"));
     Box::new(store).close().unwrap();
     assert_eq!(SqliteStore::open(&folder.file()).unwrap().take_remarks(), Vec::<String>::new());
 }

@@ -22,8 +22,8 @@ const WITHOUT_SHARED_MEMORY: [(u32, &str); 13] = [
     (0xfe53_4d42, "SMB"),
     (0x0102_1997, "9p"),
     (0x6573_5546, "FUSE or virtiofs"),
-    (0x786f_4256, "a shared folder of VirtualBox"),
-    (0xbacb_acbc, "a shared folder of VMware"),
+    (0x786f_4256, "a VirtualBox shared folder"),
+    (0xbacb_acbc, "a VMware shared folder"),
     (0x5346_414f, "AFS"),
     (0x6b41_4653, "AFS"),
     (0x7375_7245, "Coda"),
@@ -41,7 +41,7 @@ pub(crate) fn access(file: &Path) -> Access {
     match file.parent().and_then(kind).and_then(without_shared_memory) {
         None => Access::Shared,
         Some(name) => {
-            tracing::info!(file = %file.display(), "on {name}: other programs cannot read the data file while the broker runs");
+            tracing::info!(file = %file.display(), "the database is on {name}, so other programs cannot read it while the broker is running");
             Access::Exclusive
         }
     }

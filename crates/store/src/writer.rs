@@ -216,7 +216,7 @@ impl<'s> Writer<'s> {
         if self.statements.run(UPDATE_SCHEDULE, values)? == 1 {
             return Ok(());
         }
-        let what = format!("table schedules, row {}: the row has disappeared from the file", id.0);
+        let what = format!("table schedules, row {}: the row is missing from the database", id.0);
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
 

@@ -291,7 +291,10 @@ fn repeats_are_intervals_or_patterns() {
         (json!({"repeat": {"every": 5, "endDate": "2027"}}), "repeat.endDate must be a finite timestamp"),
         (json!({"repeat": {"every": 5, "immediately": 7}}), "repeat.immediately must be a boolean"),
         (json!({"repeat": {"every": 5, "offset": "7"}}), "repeat.offset must be a finite number"),
-        (json!({"repeat": {"every": 5, "offset": 1e300}}), "repeat.offset must be at most 31536000000 either way"),
+        (
+            json!({"repeat": {"every": 5, "offset": 1e300}}),
+            "repeat.offset must be between -31536000000 and 31536000000",
+        ),
         (json!({"repeat": {"every": 5, "jobId": true}}), "repeat.jobId must be a string"),
         (json!({"repeat": {"every": 0}}), "repeat.every must be a positive finite number"),
         (json!({"repeat": {"every": "5"}}), "repeat.every must be a positive finite number"),

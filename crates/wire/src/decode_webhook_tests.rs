@@ -60,7 +60,7 @@ fn each_bad_field() {
         (url(&long), "Webhook URL too long (max 2048 characters)"),
         (url("nowhere"), "Invalid URL format"),
         (url("ftp://example.com/"), "Webhook URL must use http or https protocol"),
-        (url("http://me:secret@example.com/"), "Webhook URL must not hold a user name or password"),
+        (url("http://me:secret@example.com/"), "Webhook URL must not contain a user name or password"),
         (json!({"cmd": "AddWebhook", "url": "http://h/"}), "events is required"),
         (with(json!("job.pushed")), "events must be an array"),
         (with(json!([1])), "events must be an array of strings"),

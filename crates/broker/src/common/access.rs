@@ -16,7 +16,7 @@ pub const TOKEN_BYTES_MAX: usize = 1_024;
 /// Why a list of tokens cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
-    #[error("at most {TOKENS_MAX} tokens can be set, not {count}.")]
+    #[error("too many tokens: {count} given, but the maximum is {TOKENS_MAX}.")]
     TooMany {
         /// How many there were.
         count: usize,
@@ -33,7 +33,7 @@ pub enum TokenError {
         number: usize,
     },
     /// It could not stand in `AUTH_TOKENS`.
-    #[error("token {number} holds a comma, a space or a control character, which no token may.")]
+    #[error("token {number} must not contain a comma, a space or a control character.")]
     Character {
         /// Which, from 1.
         number: usize,

@@ -52,10 +52,10 @@ fn tokens_of_no_use_are_named_by_their_number() {
     assert_eq!(text(&["a", "Ünïcode-tökén"]), "");
     assert_eq!(text(&["a", ""]), "token 2 is empty.");
     for bad in ["a,b", "a b", " a", "a\n", "\u{7f}"] {
-        assert_eq!(text(&[bad]), "token 1 holds a comma, a space or a control character, which no token may.");
+        assert_eq!(text(&[bad]), "token 1 must not contain a comma, a space or a control character.");
     }
     assert_eq!(text(&[&"x".repeat(TOKEN_BYTES_MAX)]), "");
     assert_eq!(text(&[&"x".repeat(TOKEN_BYTES_MAX + 1)]), "token 1 is longer than 1024 bytes.");
     assert_eq!(text(&vec!["a"; TOKENS_MAX]), "");
-    assert_eq!(text(&vec!["a"; TOKENS_MAX + 1]), "at most 100 tokens can be set, not 101.");
+    assert_eq!(text(&vec!["a"; TOKENS_MAX + 1]), "too many tokens: 101 given, but the maximum is 100.");
 }

@@ -65,7 +65,7 @@ fn canonical(addr: SocketAddr) -> SocketAddr {
 }
 
 /// Label of a wrong token.
-pub(crate) const REFUSED_AUTH: &str = "refused auth";
+pub(crate) const REFUSED_AUTH: &str = "invalid token";
 
 /// Label of a client that sends more than it may.
 pub(crate) const TOO_FAST: &str = "rate limit";

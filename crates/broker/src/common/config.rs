@@ -96,7 +96,7 @@ impl DataPlace {
         if let Err(error) = std::fs::remove_dir_all(folder)
             && error.kind() != std::io::ErrorKind::NotFound
         {
-            tracing::warn!(%error, "the temporary folder {} was not removed", folder.display());
+            tracing::warn!(%error, "cannot remove the temporary folder {}", folder.display());
         }
     }
 
@@ -182,7 +182,7 @@ pub enum ConfigError {
         value: String,
     },
     /// Not a number, or not one that makes sense.
-    #[error("{name} must be a whole number from {min} to {max}, not {value:?}.")]
+    #[error("{name} must be an integer from {min} to {max}, not {value:?}.")]
     Number {
         /// The setting.
         name: &'static str,
@@ -208,7 +208,7 @@ pub enum ConfigError {
     },
     /// A home folder that is not known.
     #[error(
-        "{name} cannot be {value:?}: only ~/ at its beginning is known, for this account's home folder. Write the whole path."
+        "{name} cannot be {value:?}: only a leading ~/ is expanded, to the current user's home folder. Use the full path."
     )]
     Home {
         /// The setting.
@@ -216,7 +216,9 @@ pub enum ConfigError {
         value: String,
     },
     /// Encrypted connections were requested; going on without them would be worse than not starting.
-    #[error("{given} is set, but {missing} is not. TLS needs a certificate and its key, so set both or neither.")]
+    #[error(
+        "{given} is set, but {missing} is not. TLS requires both a certificate and its key, so set both or neither."
+    )]
     HalfTls {
         /// The setting that is there.
         given: &'static str,

@@ -58,12 +58,12 @@ fn values_that_cannot_be_used_are_named() {
     let cases = [
         ("TCP_PORT", "65536", "TCP_PORT must be a port number from 0 to 65535, not \"65536\"."),
         ("HTTP_PORT", "x", "HTTP_PORT must be a port number from 0 to 65535, not \"x\"."),
-        ("MAX_CONNECTIONS", "0", "MAX_CONNECTIONS must be a whole number from 1 to 1000000, not \"0\"."),
-        ("MAX_COMPLETED_JOBS", "-1", "MAX_COMPLETED_JOBS must be a whole number from 0 to 100000000, not \"-1\"."),
-        ("RATE_LIMIT_WINDOW_MS", "0", "RATE_LIMIT_WINDOW_MS must be a whole number from 1 to 4294967295, not \"0\"."),
-        ("TCP_IDLE_TIMEOUT_MS", "1s", "TCP_IDLE_TIMEOUT_MS must be a whole number from 0 to 4294967295, not \"1s\"."),
+        ("MAX_CONNECTIONS", "0", "MAX_CONNECTIONS must be an integer from 1 to 1000000, not \"0\"."),
+        ("MAX_COMPLETED_JOBS", "-1", "MAX_COMPLETED_JOBS must be an integer from 0 to 100000000, not \"-1\"."),
+        ("RATE_LIMIT_WINDOW_MS", "0", "RATE_LIMIT_WINDOW_MS must be an integer from 1 to 4294967295, not \"0\"."),
+        ("TCP_IDLE_TIMEOUT_MS", "1s", "TCP_IDLE_TIMEOUT_MS must be an integer from 0 to 4294967295, not \"1s\"."),
         ("WEBHOOK_STRICT", "yes", "WEBHOOK_STRICT must be true or false, not \"yes\"."),
-        ("WEBHOOK_MAX_RETRIES", "0", "WEBHOOK_MAX_RETRIES must be a whole number from 1 to 20, not \"0\"."),
+        ("WEBHOOK_MAX_RETRIES", "0", "WEBHOOK_MAX_RETRIES must be an integer from 1 to 20, not \"0\"."),
         ("HOST", "example.org", "HOST must be an IP address or localhost, not \"example.org\"."),
     ];
     for (name, value, text) in cases {

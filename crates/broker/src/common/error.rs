@@ -24,7 +24,7 @@ pub enum StartError {
     #[error(transparent)]
     Tls(#[from] TlsError),
     /// The system gives no threads.
-    #[error("cannot start a thread: {0}. Close other programs, then start again.")]
+    #[error("cannot start a thread: {0}. Close other programs and try again.")]
     System(std::io::Error),
 }
 
@@ -66,8 +66,8 @@ pub enum CoreFailure {
     Store(StoreError),
     /// Its rows contradict each other.
     #[error(
-        "cannot use the data file: {message}. Put back a backup with `{program} restore FILE`, or start with empty queues with \
-         `{program} reset`; the file is kept.",
+        "cannot use the database: {message}. Restore a backup with `{program} restore FILE`, or start with empty \
+         queues with `{program} reset`. Both commands keep the old file.",
         program = onceover_store::program()
     )]
     Rows {
@@ -81,8 +81,8 @@ pub enum CoreFailure {
 pub enum ListenError {
     /// Another program has it.
     #[error(
-        "port {port} of {ip} is in use by another program, so clients cannot reach this broker. Stop that program, or choose \
-         another port{free}.", port = .addr.port(), ip = .addr.ip(),
+        "port {port} on {ip} is in use by another program, so clients cannot connect to this broker. Stop that \
+         program, or choose another port{free}.", port = .addr.port(), ip = .addr.ip(),
         free = .free.map(|port| format!(" ({port} is free)")).unwrap_or_default()
     )]
     InUse {
@@ -93,21 +93,21 @@ pub enum ListenError {
     },
     /// Other machines could connect, and anybody could do anything.
     #[error(
-        "{addr} can be reached by other machines, but no token is set, so anybody could add and read jobs. Set AUTH_TOKENS, \
-         or listen on 127.0.0.1."
+        "{addr} is reachable from other machines, but no token is set, so anyone could add and read jobs. Set \
+         AUTH_TOKENS, or listen on 127.0.0.1."
     )]
     NeedsToken {
         /// The address.
         addr: SocketAddr,
     },
     /// Not allowed for this account.
-    #[error("this account may not listen on {addr}. Choose a port above 1023.")]
+    #[error("cannot listen on {addr}: permission denied. Choose a port above 1023.")]
     Denied {
         /// The address.
         addr: SocketAddr,
     },
     /// The broker has ended, so nobody would answer.
-    #[error("{addr} cannot be served: the broker has ended. Start it again.")]
+    #[error("cannot listen on {addr}: the broker has stopped. Restart it.")]
     Ended {
         /// The address.
         addr: SocketAddr,
@@ -130,8 +130,8 @@ pub enum TokensError {
     Token(#[from] TokenError),
     /// Other machines could connect, and anybody could do anything.
     #[error(
-        "clients connect at {addr}, which other machines can reach, so the last token cannot be removed. Listen on 127.0.0.1 \
-         first."
+        "cannot remove the last token while the broker listens on {addr}, which is reachable from other machines. \
+         Listen on 127.0.0.1 first."
     )]
     StillOpen {
         /// The address.
@@ -190,14 +190,14 @@ pub enum BrokerDown {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TlsError {
     /// It is not there, or this account may not read it.
-    #[error("cannot read {file}: {cause}. Without it clients get no TLS.")]
+    #[error("cannot read {file}: {cause}. TLS requires this file.")]
     Unreadable {
         file: NamedFile,
         /// What the system says.
         cause: String,
     },
     /// It holds something else.
-    #[error("{file} holds no {what} in PEM form. {found}")]
+    #[error("{file} contains no {what} in PEM format. {found}")]
     NotPem {
         file: NamedFile,
         /// What was expected in it.
@@ -206,11 +206,13 @@ pub enum TlsError {
         found: String,
     },
     /// Nobody is there to type the key's password.
-    #[error("the key in {file} has a password. Save it without one: openssl pkey -in KEY -out NEW-KEY.")]
+    #[error(
+        "the key in {file} is password-protected. Save a copy without the password: openssl pkey -in KEY -out NEW-KEY."
+    )]
     Encrypted { file: NamedFile },
     /// Both are fine, but not together.
     #[error(
-        "the key in {key} does not belong to the certificate in {cert}. Name the key that the certificate was made for."
+        "the key in {key} does not match the certificate in {cert}. Use the key that the certificate was issued for."
     )]
     Mismatch {
         /// The certificate's file.

@@ -16,9 +16,11 @@ pub fn bind_beside<T>(addr: SocketAddr, bind: impl FnOnce(SocketAddr) -> io::Res
     let bound = bind(beside);
     match &bound {
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-            tracing::warn!("{beside} belongs to another program; who connects to localhost may reach that one");
+            tracing::warn!(
+                "{beside} is in use by another program; clients that connect to localhost may reach that program instead"
+            );
         }
-        Err(error) => tracing::debug!(%error, "nobody can connect to {beside}"),
+        Err(error) => tracing::debug!(%error, "cannot listen on {beside}"),
         Ok(_) => {}
     }
     bound.ok()

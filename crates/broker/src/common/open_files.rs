@@ -10,7 +10,7 @@ pub fn connections_max(wanted: usize) -> usize {
     let possible = files_max.saturating_sub(FILES_RESERVED).max(1);
     if possible < wanted {
         tracing::warn!(
-            "only {possible} connections are possible, not {wanted}: the system allows {files_max} open files"
+            "connection limit lowered from {wanted} to {possible}: the system allows only {files_max} open files"
         );
     }
     wanted.min(possible)

@@ -78,7 +78,7 @@ fn own(zones: &Zones) -> Zone {
     if let Some(rules) = named {
         return Zone::new(&name, rules);
     }
-    tracing::warn!("TZ={name} is no time zone that this machine knows: schedules without a zone are read in UTC");
+    tracing::warn!("TZ={name} is not a known time zone; schedules without a time zone use UTC");
     Zone::utc()
 }
 

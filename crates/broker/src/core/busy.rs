@@ -108,7 +108,7 @@ impl<S: Storage> Core<S> {
         self.busy.why = error.to_string();
         if waited >= self.busy.patience {
             if self.notices.trouble().is_none() {
-                tracing::error!(%error, "nothing can be stored");
+                tracing::error!(%error, "cannot write to the database");
                 turn.end.changed = true;
             }
             self.notices.failed(now, error);
@@ -211,7 +211,7 @@ impl<S: Storage> Core<S> {
             }
             Message::Stop if self.gives_up(now, turn) => {
                 tracing::error!(
-                    "the jobs that workers hold could not be put back, which costs each an attempt: {}",
+                    "cannot return active jobs to their queues, so each loses one attempt: {}",
                     self.busy.why
                 );
                 turn.end.stop = true;

@@ -346,7 +346,7 @@ fn lists_that_are_too_long_for_one_answer_are_refused_wherever_their_payloads_li
         let id = JobId::parse(&number.to_string());
         bench.ask(vec![pull(), Command::Ack(Ack { id, token: None, result: None, remove: false })]);
     }
-    assert!(bench.ask(vec![list(8)])[0].contains("refused The answer is too large"), "they lie in the file now");
+    assert!(bench.ask(vec![list(8)])[0].contains("refused The response is too large"), "they lie in the file now");
     assert!(bench.ask(vec![list(7)])[0].ends_with("7 jobs"));
 }
 

@@ -106,7 +106,7 @@ impl<S: Storage> Core<S> {
         core.keep_restored(effects.durable)?;
         match core.storage.take_adds() {
             Ok(texts) => kept_log::begin(&mut core.activity, &texts),
-            Err(error) => tracing::warn!(%error, "the log of adds begins empty"),
+            Err(error) => tracing::warn!(%error, "cannot load the add log; starting with an empty one"),
         }
         core.tell_rules();
         core.history.count_ends(&effects.ended);
@@ -226,7 +226,7 @@ impl<S: Storage> Core<S> {
     fn keep_records(&mut self) {
         self.history.save_all(&mut self.storage);
         if let Err(error) = self.storage.keep_adds(&kept_log::texts(&self.activity)) {
-            tracing::warn!(%error, "the log of adds will begin empty");
+            tracing::warn!(%error, "cannot save the add log; it will be empty after the next start");
         }
     }
 
@@ -374,7 +374,7 @@ impl<S: Storage> Core<S> {
     fn finish(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
         let Core { storage, engine, .. } = self;
         for conn in outbox.release_filled(|out| fill_or_refuse(out, storage, engine)) {
-            tracing::warn!(conn = conn.0, "closed: the client does not read its replies");
+            tracing::warn!(conn = conn.0, "connection closed: the client is not reading its responses");
         }
         self.publisher.release(now, &self.engine, &self.storage, &turn.timed);
         self.last_minute.leave(now, &turn.effects);

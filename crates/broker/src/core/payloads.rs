@@ -17,7 +17,7 @@ pub fn fill_or_refuse(out: &mut Out, storage: &dyn Storage, engine: &Engine) {
         let text = match &why {
             Unfilled::TooLong => why.to_string(),
             Unfilled::Storage(error) => {
-                tracing::error!(%error, "a payload could not be read");
+                tracing::error!(%error, "cannot read a payload");
                 format!("Storage error: {error}")
             }
         };

@@ -89,7 +89,7 @@ impl Publisher {
             for mut event in self.to_call.drain(..) {
                 // Without its payload the call is better than none.
                 if let Err(error) = fill_event(&mut event, storage, engine) {
-                    tracing::error!(%error, "a payload could not be read");
+                    tracing::error!(%error, "cannot read a payload");
                 }
                 courier.call(&event);
             }

@@ -22,7 +22,7 @@ impl<S: Storage> Core<S> {
         publisher.discard(&engine);
         if let Err(error) = Box::new(storage).close() {
             // Nothing is lost: what was committed is in the file or in its log.
-            tracing::warn!(%error, "the file before was not merged");
+            tracing::warn!(%error, "cannot checkpoint the previous database");
         }
         Legacy { revision, activity, conns, publisher }
     }

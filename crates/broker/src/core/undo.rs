@@ -21,7 +21,7 @@ impl<S: Storage> Core<S> {
         error: &StoreError,
     ) -> Result<(), CoreFailure> {
         self.notices.failed(now, error);
-        tracing::error!(%error, commands = turn.requests.len(), "a commit failed; the queues are read back from the file");
+        tracing::error!(%error, commands = turn.requests.len(), "commit failed; reloading the queues from the database");
         outbox.discard();
         self.batches.clear();
         self.publisher.discard(&self.engine);

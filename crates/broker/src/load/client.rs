@@ -97,7 +97,7 @@ async fn ask(
     loop {
         match decoder.next_frame() {
             NextFrame::Payload(payload) => return Ok(answer(payload)),
-            NextFrame::Oversize { .. } => return Err(io::Error::other("an answer is too large")),
+            NextFrame::Oversize { .. } => return Err(io::Error::other("response too large")),
             NextFrame::Incomplete => {}
         }
         if stream.read_buf(decoder.buffer()).await? == 0 {
@@ -108,13 +108,13 @@ async fn ask(
 
 fn answer(payload: &[u8]) -> RunAnswer {
     let Ok(Value::Map(map)) = Raw::parse(payload).map(Raw::value) else {
-        return RunAnswer::Rejected("The answer is no map.".to_owned());
+        return RunAnswer::Rejected("The response is not a MessagePack map.".to_owned());
     };
     let member = |name: &str| map.get(name).map(Raw::value);
     if member("ok") != Some(Value::Bool(true)) {
         let text = match member("error") {
             Some(Value::Str(text)) => String::from_utf8_lossy(text).into_owned(),
-            _ => "The answer says no more.".to_owned(),
+            _ => "The response has no error message.".to_owned(),
         };
         return RunAnswer::Rejected(text);
     }

@@ -87,10 +87,10 @@ impl RunFigures {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunRefused {
     /// One at a time.
-    #[error("Run {0} is still sending. Stop it, or wait for its end.")]
+    #[error("Run {0} is still sending. Stop it, or wait for it to finish.")]
     Busy(u64),
     /// There is no port to connect to.
-    #[error("No client can connect to the broker now, so nothing was sent.")]
+    #[error("The broker is not accepting client connections, so nothing was sent.")]
     NotListening,
 }
 
@@ -269,7 +269,7 @@ pub(crate) fn start(
             let (listener, run, command) = (Arc::clone(&listener), Arc::clone(&run), Arc::clone(&command));
             connections.spawn(async move {
                 if let Err(error) = exchange(&listener, addr, &run, &command).await {
-                    run.lost(format!("A connection was lost: {error}."));
+                    run.lost(format!("Connection lost: {error}."));
                 }
             });
         }

@@ -93,7 +93,7 @@ impl Content {
         };
         if version != X509Version::V3 {
             return Err(unusable(
-                &"it has no extensions, and clients need the one that names the host, subjectAltName",
+                &"the certificate has no extensions, and clients require subjectAltName to verify the host name",
             ));
         }
         let ends = UNIX_EPOCH + Duration::from_secs(u64::try_from(ends_s).unwrap_or_default());
@@ -117,14 +117,13 @@ fn host(name: &GeneralName<'_>) -> Option<String> {
 /// What is to be said about when a certificate ends; nothing while that is far away.
 pub fn warning(ends: SystemTime, now: SystemTime) -> Option<String> {
     match ends.duration_since(now) {
-        Err(_) => Some("the certificate has expired, and clients refuse it. Renew it.".to_owned()),
+        Err(_) => Some("the TLS certificate has expired, and clients will reject it. Renew it.".to_owned()),
         Ok(left) if left < RENEW_BEFORE => {
             let when = match left.as_secs() / 86_400 {
-                0 => "within a day".to_owned(),
-                1 => "in 1 day".to_owned(),
-                days => format!("in {days} days"),
+                0 => "in less than 1d".to_owned(),
+                days => format!("in {days}d"),
             };
-            Some(format!("the certificate expires {when}, and clients refuse it then. Renew it."))
+            Some(format!("the TLS certificate expires {when}. Renew it before clients start rejecting it."))
         }
         Ok(_) => None,
     }
@@ -160,13 +159,15 @@ fn not_pem(file: &NamedFile, text: &[u8], what: &'static str, begin: &'static st
         blocks.map(|name| String::from_utf8_lossy(name).trim_end_matches('-').to_owned()).collect();
     // Certificates and whole key stores are exported so, too.
     let found = if text.contains(&0) && names.is_empty() {
-        "It is binary: convert it with `openssl x509 -inform der`, or `openssl pkcs12 -nodes` if it is a .pfx file."
+        "The file is binary. Convert it with `openssl x509 -inform der`, or with `openssl pkcs12 -nodes` if it is \
+         a .pfx file."
             .to_owned()
     } else if names.iter().any(|name| name.ends_with(begin)) {
-        "Its block is cut short or damaged.".to_owned()
+        "The PEM block is truncated or corrupt.".to_owned()
     } else {
-        let instead = if names.is_empty() { String::new() } else { format!(", and has: {}", names.join(", ")) };
-        format!("It must contain a block that begins with -----BEGIN {begin}-----{instead}.")
+        let instead =
+            if names.is_empty() { String::new() } else { format!(", but contains only: {}", names.join(", ")) };
+        format!("The file must contain a block that begins with -----BEGIN {begin}-----{instead}.")
     };
     TlsError::NotPem { file: file.clone(), what, found }
 }

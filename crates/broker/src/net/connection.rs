@@ -29,7 +29,7 @@ use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 
 /// What a subscriber reads when its subscription is ended.
-const UNSUBSCRIBED: &str = "too many events wait for this subscriber; the subscription has ended";
+const UNSUBSCRIBED: &str = "subscription closed: too many events are pending for this subscriber";
 
 /// What a connection needs besides its socket.
 pub struct Session {
@@ -133,7 +133,7 @@ async fn exchange(socket: &mut impl Socket, session: &Session, end: ReplyReceive
         ended = &mut reading => match ended {
             ReadEnd::Gone => End::Gone,
             ReadEnd::Unfinished => {
-                report(session, "unfinished frame", "A frame was begun and not finished; the connection was closed.");
+                report(session, "unfinished frame", "The client sent an incomplete frame. The connection was closed.");
                 End::Abort
             }
             ReadEnd::Answered => close_when(timeout(LAST_WORDS_TIMEOUT, writing).await == Ok(true)),
@@ -141,12 +141,13 @@ async fn exchange(socket: &mut impl Socket, session: &Session, end: ReplyReceive
         all_written = &mut writing => close_when(all_written),
         why = backlog.cut() => {
             let (label, text) = match why {
-                Cut::Slow => ("does not read", "The client does not read its replies; its connection was closed."),
+                Cut::Slow => ("slow reader", "The client is not reading its responses. The connection was closed."),
                 Cut::Unfinished => {
-                    ("unfinished frame", "A long frame was not finished in time, and others needed the room; its connection was closed.")
+                    ("unfinished frame", "The client was too slow to send a large frame while other clients needed the buffer space. \
+                         The connection was closed.")
                 }
                 Cut::Outsider => {
-                    ("access removed", "What let the client in holds no more; it needs a token that is set. Its connection was closed.")
+                    ("access removed", "The client's access was revoked, and it needs a valid token to reconnect. The connection was closed.")
                 }
             };
             report(session, label, text);

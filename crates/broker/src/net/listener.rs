@@ -161,7 +161,7 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
                 admit(socket, peer, &listener);
             }
             Err(error) => {
-                tracing::warn!(%error, "a connection could not be accepted");
+                tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(AFTER_FAILED_ACCEPT).await;
             }
         }
@@ -243,8 +243,8 @@ async fn no_tls(NoTls { problem, socket }: NoTls, client: Arc<Client>, inbox: &I
 
 async fn turn_away(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, place: OwnedSemaphorePermit) {
     let text = format!("Too many connections (max {})", listener.rules.conns_max);
-    tracing::warn!(peer = %client.peer, "turned away: {text}");
-    let problem = Problem { label: "turned away", text: text.clone(), bytes: Vec::new() };
+    tracing::warn!(peer = %client.peer, "connection rejected: {text}");
+    let problem = Problem { label: "connection limit", text: text.clone(), bytes: Vec::new() };
     // When the core has ended there is no window to show it.
     let _ = listener.inbox.send(Message::Problem(Arc::clone(&client), problem));
     match &listener.rules.tls {

@@ -69,12 +69,16 @@ impl RequestFilter {
         let text = oversize_error(payload_bytes);
         // Other protocols on our port look like a very large frame; the app says what they are.
         let (label, words) = match &payload_bytes.to_be_bytes() {
-            [0x16, 0x03, ..] => {
-                ("TLS", "The client speaks TLS, but this broker has no certificate. Name one, or switch TLS off there.")
-            }
-            b"GET " | b"POST" | b"HEAD" | b"PUT " | b"OPTI" => {
-                ("HTTP", "The client speaks HTTP, but this is the port for SDKs. The window has a port of its own.")
-            }
+            [0x16, 0x03, ..] => (
+                "TLS",
+                "The client uses TLS, but this broker has no certificate. Configure a certificate, or disable TLS \
+                     in the client.",
+            ),
+            b"GET " | b"POST" | b"HEAD" | b"PUT " | b"OPTI" => (
+                "HTTP",
+                "The client sent an HTTP request to the port for SDK clients. The web UI and the HTTP API use a \
+                     different port.",
+            ),
             _ => ("frame too large", text.as_str()),
         };
         let problem = Problem { label, text: words.to_owned(), bytes: without_secrets(label, start_of(start)) };
@@ -87,7 +91,7 @@ impl RequestFilter {
             self.authenticated = true;
             return CoreRequest::Confirm;
         }
-        let text = "Auth came with a token that is not one of this broker's.".to_owned();
+        let text = "The client sent Auth with an invalid token.".to_owned();
         // The request holds a token, perhaps of another broker: nothing of it is shown.
         refuse("Invalid token".to_owned(), Some(Problem { label: REFUSED_AUTH, text, bytes: Vec::new() }))
     }
@@ -95,7 +99,11 @@ impl RequestFilter {
     fn not_authenticated(&mut self, payload: &[u8]) -> CoreRequest {
         let first = !std::mem::replace(&mut self.reported, true);
         let problem = first.then(|| {
-            problem("not authenticated", "A command came before Auth; this broker asks for a token.", payload)
+            problem(
+                "not authenticated",
+                "The client sent a command before Auth. This broker requires a token.",
+                payload,
+            )
         });
         refuse("Not authenticated".to_owned(), problem)
     }
@@ -136,7 +144,7 @@ fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
 /// and only one that cannot by its bytes.
 fn problem(label: &'static str, text: &str, payload: &[u8]) -> Problem {
     match outline(payload) {
-        Some(fields) => Problem { label, text: format!("{text} The request had: {fields}."), bytes: Vec::new() },
+        Some(fields) => Problem { label, text: format!("{text} Request fields: {fields}."), bytes: Vec::new() },
         None => Problem { label, text: text.to_owned(), bytes: start_of(payload) },
     }
 }

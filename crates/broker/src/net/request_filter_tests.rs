@@ -66,11 +66,11 @@ fn with_tokens_auth_comes_first() {
             (&frame(&[("cmd", "PUSH")]), "Not authenticated", None),
             (b"\xc1", "Invalid command format", Some("bad frame")),
             (&frame(&[]), "Invalid command", Some("no command")),
-            (&frame(&[("cmd", "Auth"), ("token", "three")]), "Invalid token", Some("refused auth")),
+            (&frame(&[("cmd", "Auth"), ("token", "three")]), "Invalid token", Some("invalid token")),
             (&frame(&[("cmd", "Hello")]), "Not authenticated", None),
             (&frame(&[("cmd", "Auth"), ("token", "two")]), "confirm", None),
             (&frame(&[("cmd", "Ping")]), "ping", None),
-            (&frame(&[("cmd", "Auth"), ("token", "three")]), "Invalid token", Some("refused auth")),
+            (&frame(&[("cmd", "Auth"), ("token", "three")]), "Invalid token", Some("invalid token")),
             (&frame(&[("cmd", "Ping")]), "ping", None),
         ],
     );

@@ -116,12 +116,12 @@ impl Tls {
         match renewed {
             Ok((content, (renewed, ends))) => {
                 *self.acceptor.write().unwrap_or_else(PoisonError::into_inner) = renewed;
-                tracing::info!("the certificate and its key were read again, for new connections");
+                tracing::info!("reloaded the TLS certificate and key for new connections");
                 *self.looked() = Look::new(&content, ends);
                 Ok(())
             }
             Err(error) => {
-                tracing::error!("clients get the certificate as it was before: {error}");
+                tracing::error!("cannot reload the TLS certificate; still using the previous one: {error}");
                 Err(error)
             }
         }
@@ -192,18 +192,18 @@ pub async fn handshake(acceptor: &TlsAcceptor, socket: TcpStream) -> Result<TlsS
         })
     };
     timeout(HANDSHAKE_TIMEOUT, greeting).await.unwrap_or_else(|_| {
-        let text = format!("The client did not finish the TLS handshake in {} s.", HANDSHAKE_TIMEOUT.as_secs());
+        let text = format!("The client did not complete the TLS handshake within {}s.", HANDSHAKE_TIMEOUT.as_secs());
         Err(NoTls { problem: Some(Problem { label: "no TLS", text, bytes: Vec::new() }), socket: None })
     })
 }
 
 fn refusal(error: &io::Error, first_byte: u8) -> String {
     if first_byte != HANDSHAKE_RECORD {
-        return "The client does not use TLS, which this broker asks for. Switch TLS on in the client.".to_owned();
+        return "This broker requires TLS, but the client does not use it. Enable TLS in the client.".to_owned();
     }
     match error.get_ref().and_then(|cause| cause.downcast_ref::<Error>()) {
         Some(Error::AlertReceived(AlertDescription::UnknownCA | AlertDescription::BadCertificate)) => {
-            "The client does not trust this broker's certificate. Give it the authority that signed the certificate."
+            "The client does not trust this broker's certificate. Configure the client with the CA that signed it."
                 .to_owned()
         }
         _ => format!("The TLS handshake failed: {error}."),

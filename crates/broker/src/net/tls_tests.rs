@@ -46,30 +46,34 @@ fn what_is_wrong_with_a_file_is_said_with_its_name_and_its_setting() {
     let text = |files: &TlsFiles| check(files).err().map(|error| error.to_string()).unwrap_or_default();
     let half = &cert[..cert.len() / 2];
     let cases: &[(&str, &str, &[&str])] = &[
-        (half, &key, &["cert.pem (--tls-cert) holds no certificate", "cut short or damaged"]),
-        (&cert.replace("CERTIFICATE", "PKCS7"), &key, &["holds no certificate", "BEGIN CERTIFICATE", "and has: PKCS7"]),
-        ("0\0", &key, &["holds no certificate", "It is binary", "openssl x509 -inform der"]),
+        (half, &key, &["cert.pem (--tls-cert) contains no certificate", "truncated or corrupt"]),
+        (
+            &cert.replace("CERTIFICATE", "PKCS7"),
+            &key,
+            &["contains no certificate", "BEGIN CERTIFICATE", "but contains only: PKCS7"],
+        ),
+        ("0\0", &key, &["contains no certificate", "The file is binary", "openssl x509 -inform der"]),
         (
             &cert,
             &key.replace("PRIVATE", "ENCRYPTED PRIVATE"),
-            &["key.pem (TLS_KEY_FILE) has a password", "openssl pkey"],
+            &["key.pem (TLS_KEY_FILE) is password-protected", "openssl pkey"],
         ),
         (
             &cert,
             "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\n\nAAAA\n-----END RSA PRIVATE KEY-----\n",
-            &["key.pem (TLS_KEY_FILE) has a password"],
+            &["key.pem (TLS_KEY_FILE) is password-protected"],
         ),
-        (&cert, &pair().1, &["key.pem (TLS_KEY_FILE) does not belong", "cert.pem (--tls-cert)"]),
-        (&key, &key, &["cert.pem (--tls-cert) holds no certificate", "BEGIN CERTIFICATE"]),
-        (&cert, &cert, &["key.pem (TLS_KEY_FILE) holds no private key", "BEGIN PRIVATE KEY"]),
-        (&cert, "", &["key.pem (TLS_KEY_FILE) holds no private key"]),
-        ("\0\u{1}not pem", &key, &["cert.pem (--tls-cert) holds no certificate"]),
+        (&cert, &pair().1, &["key.pem (TLS_KEY_FILE) does not match", "cert.pem (--tls-cert)"]),
+        (&key, &key, &["cert.pem (--tls-cert) contains no certificate", "BEGIN CERTIFICATE"]),
+        (&cert, &cert, &["key.pem (TLS_KEY_FILE) contains no private key", "BEGIN PRIVATE KEY"]),
+        (&cert, "", &["key.pem (TLS_KEY_FILE) contains no private key"]),
+        ("\0\u{1}not pem", &key, &["cert.pem (--tls-cert) contains no certificate"]),
         (
             "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
             &key,
             &["cannot use", "cert.pem (--tls-cert)"],
         ),
-        ("-----BEGIN CERTIFICATE-----\n!!!\n-----END CERTIFICATE-----\n", &key, &["cert.pem (--tls-cert) holds no"]),
+        ("-----BEGIN CERTIFICATE-----\n!!!\n-----END CERTIFICATE-----\n", &key, &["cert.pem (--tls-cert) contains no"]),
     ];
     for (cert, key, parts) in cases {
         let text = text(&files(folder, cert, key));
@@ -131,7 +135,7 @@ async fn renewed_files_are_served_once_both_are_written() {
 fn the_end_of_a_certificate_is_warned_of_in_time() {
     let (now, day) = (SystemTime::now(), Duration::from_secs(86_400));
     assert_eq!(certificate::warning(now + 15 * day, now), None);
-    for (left, when) in [(3 * day, "in 3 days,"), (day, "in 1 day,"), (day / 2, "within a day,")] {
+    for (left, when) in [(3 * day, "in 3d."), (day, "in 1d."), (day / 2, "in less than 1d.")] {
         let text = certificate::warning(now + left, now).unwrap_or_default();
         assert!(text.contains(&format!("expires {when}")), "{text}");
     }
@@ -150,5 +154,5 @@ async fn a_client_that_says_nothing_is_given_up() {
     let began = tokio::time::Instant::now();
     let refused = handshake(&acceptor, socket).await.expect_err("nothing was said");
     assert!(began.elapsed() >= HANDSHAKE_TIMEOUT);
-    assert!(refused.problem.is_some_and(|problem| problem.text.contains("did not finish the TLS handshake")));
+    assert!(refused.problem.is_some_and(|problem| problem.text.contains("did not complete the TLS handshake")));
 }

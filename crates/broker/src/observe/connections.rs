@@ -215,8 +215,8 @@ impl ConnTable {
         self.subscribe(conn, None);
         let Some(client) = self.client(conn) else { return };
         let text = format!(
-            "Too many events of queue {queue} wait for this client; its connection is closed once it has read them. It has \
-             to read faster than events are made."
+            "Too many events from queue {queue} are pending for this client. The connection will be closed once the \
+             client has read them. A subscriber must read events faster than they are produced."
         );
         tracing::warn!(conn = conn.0, "{text}");
         self.problem(now, client, Problem { label: "slow subscriber", text, bytes: Vec::new() });

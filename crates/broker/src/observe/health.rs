@@ -69,7 +69,7 @@ impl HealthNotices {
 
     /// The clock jumped.
     pub(crate) fn clock(&mut self, at: Timestamp, jump: Jump) {
-        tracing::warn!(?jump, "the clock jumped");
+        tracing::warn!(?jump, "the system clock jumped");
         // A machine that sleeps every night would fill the app with it.
         self.happened.retain(|notice| !matches!(notice.what, Event::Clock(_)));
         self.add(at, Event::Clock(jump));
@@ -96,14 +96,14 @@ impl HealthNotices {
         match is_fine {
             Ok(()) => {
                 if let Some(Trouble { since, error, .. }) = self.trouble.take() {
-                    tracing::info!("the data file can be written again");
+                    tracing::info!("the database is writable again");
                     self.add(now, Event::WorksAgain { since, error });
                     changed = true;
                 }
             }
             Err(error) => {
                 if self.trouble.is_none() {
-                    tracing::error!(%error, "nothing can be stored");
+                    tracing::error!(%error, "cannot write to the database");
                 }
                 self.failed(now, &error);
                 changed = true;

@@ -94,7 +94,7 @@ impl History {
         }
         self.rests_until = self.rests_until.min(now.plus(REST));
         if let Err(error) = storage.record(Record::SetBack { now, by }) {
-            tracing::warn!(%error, "the history keeps the dates of the clock that was ahead");
+            tracing::warn!(%error, "cannot correct the history timestamps that were recorded while the clock was ahead");
         }
     }
 
@@ -153,7 +153,7 @@ impl History {
         let saved = storage.record(Record::Counted(&self.unsaved.make_contiguous()[part]));
         match &saved {
             Ok(()) => drop(self.unsaved.drain(part)),
-            Err(error) => tracing::warn!(%error, "the history was not written"),
+            Err(error) => tracing::warn!(%error, "cannot save the history"),
         }
         saved.is_ok()
     }

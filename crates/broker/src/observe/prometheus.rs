@@ -22,81 +22,105 @@ pub fn text(core: &CoreView<'_>) -> String {
     process(&mut page, core);
     queues(&mut page, core);
     let figures = core.figures;
-    page.histogram("push", "From the read of an add to the commit of what it did.", &figures.push);
-    page.histogram(
-        "pull",
-        "From the read of an ask for jobs to its answer, or to when it began to wait.",
-        &figures.pull,
-    );
-    page.histogram("ack", "From the read of a job's end to the commit of it.", &figures.ack);
+    page.histogram("push", "Time from receiving an add until it is committed.", &figures.push);
+    page.histogram("pull", "Time from receiving a PULL until it returns or starts waiting.", &figures.pull);
+    page.histogram("ack", "Time from receiving a job's outcome until it is committed.", &figures.ack);
     page.0
 }
 
 fn jobs(page: &mut Page, core: &CoreView<'_>) {
     let (counts, totals) = (core.engine.counts(None), core.figures.totals);
-    page.gauge("bunqueue_jobs_waiting", "Jobs that are ready.", (counts.waiting + counts.paused) as f64);
-    page.gauge("bunqueue_jobs_prioritized", "Jobs that are ready, with a priority.", counts.prioritized as f64);
-    page.gauge("bunqueue_jobs_delayed", "Jobs whose time has not come.", counts.delayed as f64);
-    page.gauge("bunqueue_jobs_active", "Jobs that workers have.", counts.active as f64);
-    page.gauge("bunqueue_jobs_dlq", "Dead letters.", counts.failed as f64);
-    page.gauge("bunqueue_jobs_completed", "Completed jobs that are kept.", counts.completed as f64);
-    page.gauge("bunqueue_cron_jobs_registered", "Schedules.", core.engine.schedules().count() as f64);
+    page.gauge(
+        "bunqueue_jobs_waiting",
+        "Number of waiting jobs, including those in paused queues.",
+        (counts.waiting + counts.paused) as f64,
+    );
+    page.gauge("bunqueue_jobs_prioritized", "Number of prioritized jobs.", counts.prioritized as f64);
+    page.gauge("bunqueue_jobs_delayed", "Number of delayed jobs.", counts.delayed as f64);
+    page.gauge("bunqueue_jobs_active", "Number of active jobs.", counts.active as f64);
+    page.gauge("bunqueue_jobs_dlq", "Number of jobs in dead-letter queues.", counts.failed as f64);
+    page.gauge("bunqueue_jobs_completed", "Number of retained completed jobs.", counts.completed as f64);
+    page.gauge("bunqueue_cron_jobs_registered", "Number of schedules.", core.engine.schedules().count() as f64);
     let enabled = core.engine.webhooks().filter(|webhook| webhook.enabled).count() as f64;
-    page.gauge("bunqueue_webhooks_registered", "Webhooks.", core.engine.webhooks().count() as f64);
-    page.gauge("bunqueue_webhooks_enabled", "Webhooks that are called.", enabled);
-    page.counter("bunqueue_jobs_pushed_total", "Jobs made since the start.", totals.pushed as f64);
-    page.counter("bunqueue_jobs_pulled_total", "Deliveries since the start.", totals.pulled as f64);
-    page.counter("bunqueue_jobs_completed_total", "Completions since the start.", totals.completed as f64);
-    page.counter("bunqueue_jobs_failed_total", "Final failures since the start.", totals.failed as f64);
+    page.gauge("bunqueue_webhooks_registered", "Number of registered webhooks.", core.engine.webhooks().count() as f64);
+    page.gauge("bunqueue_webhooks_enabled", "Number of enabled webhooks.", enabled);
+    page.counter("bunqueue_jobs_pushed_total", "Total jobs created since startup.", totals.pushed as f64);
+    page.counter("bunqueue_jobs_pulled_total", "Total job deliveries to workers since startup.", totals.pulled as f64);
+    page.counter("bunqueue_jobs_completed_total", "Total jobs completed since startup.", totals.completed as f64);
+    page.counter(
+        "bunqueue_jobs_failed_total",
+        "Total jobs that failed permanently since startup.",
+        totals.failed as f64,
+    );
 }
 
 fn workers(page: &mut Page, core: &CoreView<'_>) {
     let sum = |of: fn(&WorkerRecord) -> u64| core.engine.workers().map(of).sum::<u64>() as f64;
     let count = core.engine.workers().count() as f64;
-    page.gauge("bunqueue_workers_registered", "Registered workers.", count);
-    page.gauge("bunqueue_workers_active", "Registered workers that were heard of lately.", active_workers(core) as f64);
-    page.gauge("bunqueue_worker_active_jobs", "Jobs that workers say they run.", sum(|worker| worker.active_jobs));
+    page.gauge("bunqueue_workers_registered", "Number of registered workers.", count);
+    page.gauge(
+        "bunqueue_workers_active",
+        "Number of registered workers that were seen recently.",
+        active_workers(core) as f64,
+    );
+    page.gauge(
+        "bunqueue_worker_active_jobs",
+        "Number of active jobs, as reported by workers.",
+        sum(|worker| worker.active_jobs),
+    );
     let slots = sum(|worker| u64::from(worker.concurrency));
-    page.gauge("bunqueue_worker_concurrency_slots", "Jobs that all workers could run at once.", slots);
+    page.gauge("bunqueue_worker_concurrency_slots", "Combined concurrency of all registered workers.", slots);
     let (processed, failed) = core.figures.told_by_workers(core.engine.worker_totals());
-    page.counter("bunqueue_workers_processed_total", "Jobs that workers say they completed.", processed as f64);
-    page.counter("bunqueue_workers_failed_total", "Jobs that workers say they failed.", failed as f64);
+    page.counter("bunqueue_workers_processed_total", "Total jobs completed, as reported by workers.", processed as f64);
+    page.counter("bunqueue_workers_failed_total", "Total jobs failed, as reported by workers.", failed as f64);
 }
 
 fn process(page: &mut Page, core: &CoreView<'_>) {
     let trouble = f64::from(u8::from(core.notices.trouble().is_some()));
     let uptime = core.figures.uptime().0 as f64 / 1_000.0;
-    page.gauge("bunqueue_uptime_seconds", "Time since the start.", uptime);
-    page.gauge("bunqueue_storage_degraded", "1 while jobs cannot be stored.", trouble);
-    page.gauge("bunqueue_storage_disk_full", "The same, by the name of its usual reason.", trouble);
-    page.gauge("bunqueue_sqlite_database_size_bytes", "Size of the data file.", core.store_bytes as f64);
-    page.header("bunqueue_connections", "gauge", "Open connections.");
+    page.gauge("bunqueue_uptime_seconds", "Time since startup in seconds.", uptime);
+    page.gauge("bunqueue_storage_degraded", "1 if the database cannot be written, otherwise 0.", trouble);
+    page.gauge(
+        "bunqueue_storage_disk_full",
+        "Same as bunqueue_storage_degraded. A full disk is the usual cause.",
+        trouble,
+    );
+    page.gauge("bunqueue_sqlite_database_size_bytes", "Database size in bytes.", core.store_bytes as f64);
+    page.header("bunqueue_connections", "gauge", "Number of open connections.");
     for transport in [Transport::Tcp, Transport::WebSocket] {
         let name = format!("bunqueue_connections{{transport=\"{}\"}}", transport.as_str());
         page.line(&name, core.connections.came_by(transport) as f64);
     }
     page.line("bunqueue_connections{transport=\"sse\"}", core.streams as f64);
-    page.header("bunqueue_build_info", "gauge", "The program.");
+    page.header("bunqueue_build_info", "gauge", "Implementation and version of the broker.");
     page.line(
         concat!("bunqueue_build_info{implementation=\"onceover\",version=\"", env!("CARGO_PKG_VERSION"), "\"}"),
         1.0,
     );
     let process = ProcessFigures::now();
     if let Some(bytes) = process.resident_bytes {
-        page.gauge("bunqueue_process_resident_memory_bytes", "Memory of the process.", bytes as f64);
-        page.gauge("process_resident_memory_bytes", "Memory of the process.", bytes as f64);
+        page.gauge("bunqueue_process_resident_memory_bytes", "Resident memory size in bytes.", bytes as f64);
+        page.gauge("process_resident_memory_bytes", "Resident memory size in bytes.", bytes as f64);
     }
     if let Some(seconds) = cpu_seconds(&process) {
-        page.counter("process_cpu_seconds_total", "Processor time of the process.", seconds);
+        page.counter("process_cpu_seconds_total", "Total CPU time used by the process in seconds.", seconds);
     }
-    page.gauge("process_start_time_seconds", "When it started.", core.figures.started_at_s);
+    page.gauge(
+        "process_start_time_seconds",
+        "Start time of the process in seconds since the Unix epoch.",
+        core.figures.started_at_s,
+    );
 }
 
 fn queues(page: &mut Page, core: &CoreView<'_>) {
     let queues = core.engine.queues();
     let shown = &queues[..queues.len().min(QUEUES_MAX)];
-    page.gauge("bunqueue_queue_metrics_exported", "Queues with series of their own.", shown.len() as f64);
-    page.gauge("bunqueue_queue_metrics_omitted", "Queues without.", (queues.len() - shown.len()) as f64);
+    page.gauge("bunqueue_queue_metrics_exported", "Number of queues with per-queue metrics.", shown.len() as f64);
+    page.gauge(
+        "bunqueue_queue_metrics_omitted",
+        "Number of queues omitted from per-queue metrics.",
+        (queues.len() - shown.len()) as f64,
+    );
     let states: [(&str, Count); 5] = [
         ("waiting", |counts| counts.waiting + counts.paused),
         ("prioritized", |counts| counts.prioritized),
@@ -106,7 +130,7 @@ fn queues(page: &mut Page, core: &CoreView<'_>) {
     ];
     for (state, count) in states {
         let name = format!("bunqueue_queue_jobs_{state}");
-        page.header(&name, "gauge", "Jobs of one queue.");
+        page.header(&name, "gauge", "Number of jobs in this state, per queue.");
         for queue in shown {
             page.line(&format!("{name}{{queue=\"{}\"}}", escaped(&queue.name)), count(&queue.counts) as f64);
         }

@@ -33,6 +33,6 @@ pub fn run(runner: TurnRunner, mailbox: &Mailbox) -> ThreadEnd {
 fn wake_on_time() {
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::thread::set_current_timer_slack(Some(std::num::NonZeroU64::MIN)) {
-        tracing::debug!(%error, "delayed jobs may be 50 µs later");
+        tracing::debug!(%error, "cannot reduce the timer slack; delayed jobs may start up to 50µs late");
     }
 }

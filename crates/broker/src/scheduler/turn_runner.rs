@@ -215,7 +215,7 @@ fn exchange(
             // Another program writes to that file; the core does not wait for ever.
             Ok(_) => thread::sleep(STOP_AGAIN),
             Err(failure) => {
-                tracing::error!(%failure, "the jobs of the connected workers could not be put back in the file before");
+                tracing::error!(%failure, "cannot return active jobs to their queues in the previous database");
                 break;
             }
         }
@@ -230,7 +230,7 @@ fn exchange(
 /// Everybody waits for a slow turn; the usual reason is a disk that is busy with something else.
 fn report_slow(took: Duration) {
     if took >= SLOW_TURN {
-        tracing::warn!(ms = took.as_millis(), "everything stood still: the disk was slow, or a command was very large");
+        tracing::warn!(ms = took.as_millis(), "the broker was blocked by a slow disk or a very large command");
     }
 }
 
@@ -247,7 +247,7 @@ fn close(core: AnyCore, outbox: &mut Outbox) -> ThreadEnd {
     outbox.close_all();
     if let Err(error) = core.close() {
         // Nothing is lost: what was committed is in the file or in its log.
-        tracing::warn!(%error, "the data file was not merged");
+        tracing::warn!(%error, "cannot checkpoint the database");
     }
     ThreadEnd::Stopped
 }

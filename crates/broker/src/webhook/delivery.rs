@@ -167,8 +167,8 @@ impl Courier {
         self.runtime.spawn(async move {
             tokio::time::sleep(DROPPED_EVERY).await;
             let failures = backlog.dropped.swap(0, Ordering::Relaxed);
-            tracing::warn!(webhook = %id, failures, "calls were given up: too many wait for this receiver");
-            let error = Some("too many calls wait for this receiver".to_owned());
+            tracing::warn!(webhook = %id, failures, "webhook calls dropped: too many are pending for this endpoint");
+            let error = Some("too many calls are pending for this endpoint".to_owned());
             report(WebhookCommand::Called { id, event: None, successes: 0, failures, error });
         });
     }
@@ -199,7 +199,7 @@ impl Call {
             };
             if is_gone || tried >= self.settings.tries || backlog.closed.load(Ordering::Relaxed) {
                 // The URL may hold a secret of the receiver's, so the log names the webhook only.
-                tracing::warn!(webhook = %self.hook.id, %error, "a call was given up");
+                tracing::warn!(webhook = %self.hook.id, %error, "webhook call failed and will not be retried");
                 return self.ended(Some(error));
             }
             tried += 1;

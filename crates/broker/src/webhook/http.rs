@@ -63,13 +63,13 @@ impl Caller {
             Ok(Ok(answer)) => answer,
             Ok(Err(error)) => return Err(NotTaken { error, ..NotTaken::default() }),
             Err(_elapsed) => {
-                let error = format!("no answer in {} s", WEBHOOK_TIMEOUT.as_secs());
+                let error = format!("no response within {}s", WEBHOOK_TIMEOUT.as_secs());
                 return Err(NotTaken { error, ..NotTaken::default() });
             }
         };
         match status {
             200..=299 => Ok(()),
-            _ => Err(NotTaken { error: format!("the receiver answered {status}"), wait, is_gone: status == GONE }),
+            _ => Err(NotTaken { error: format!("the endpoint returned {status}"), wait, is_gone: status == GONE }),
         }
     }
 
@@ -102,21 +102,21 @@ impl Caller {
             Host::Ipv6(ip) => vec![(ip, port).into()],
             Host::Domain(name) => {
                 let found = tokio::net::lookup_host((name, port)).await;
-                found.map_err(|error| format!("the receiver's name was not found: {error}"))?.collect()
+                found.map_err(|error| format!("cannot resolve the endpoint's host name: {error}"))?.collect()
             }
         };
         let forbidden = addresses.iter().map(|address| reach::of_ip(address.ip()));
         if let Some(reach) = forbidden.into_iter().find(|reach| !reach.is_allowed(self.strict)) {
             return Err(format!("Webhook URL cannot point to {reach}"));
         }
-        let mut error = "the receiver's name has no address".to_owned();
+        let mut error = "the endpoint's host name resolves to no address".to_owned();
         for (at, address) in addresses.iter().enumerate() {
             // A dead address, as IPv6 ones often are, must not use up the time of the next.
             let patience = if at + 1 < addresses.len() { ADDRESS_TIMEOUT } else { WEBHOOK_TIMEOUT };
             match tokio::time::timeout(patience, TcpStream::connect(address)).await {
                 Ok(Ok(socket)) => return Ok(socket),
-                Ok(Err(refused)) => error = format!("the receiver is not there: {refused}"),
-                Err(_elapsed) => error = "the receiver is not there: it does not answer".to_owned(),
+                Ok(Err(refused)) => error = format!("cannot connect to the endpoint: {refused}"),
+                Err(_elapsed) => error = "cannot connect to the endpoint: connection timed out".to_owned(),
             }
         }
         Err(error)
@@ -128,7 +128,7 @@ async fn exchange(
     url: &Url,
     signed: &Signed,
 ) -> Result<Answer, String> {
-    let failed = |error: hyper::Error| format!("the receiver does not speak HTTP: {error}");
+    let failed = |error: hyper::Error| format!("invalid HTTP response from the endpoint: {error}");
     // Some receivers only find headers in the documented case, although HTTP ignores case.
     let mut client = http1::Builder::new();
     client.title_case_headers(true);
@@ -169,7 +169,7 @@ fn client_config() -> Result<Arc<ClientConfig>, String> {
     let found = rustls_native_certs::load_native_certs();
     roots.add_parsable_certificates(found.certs);
     if roots.is_empty() {
-        return Err("this system has no certificates to trust".to_owned());
+        return Err("no trusted CA certificates were found on this system".to_owned());
     }
     let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
         .with_safe_default_protocol_versions()

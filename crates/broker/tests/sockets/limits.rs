@@ -15,7 +15,7 @@ fn one_connection_too_many_is_told_and_closed() {
     let mut third = connect(&broker);
     assert_eq!(third.read(), Some(json!({"ok": false, "error": "Too many connections (max 2)"})));
     assert_eq!(third.read(), None);
-    assert_eq!(problem(&broker, "turned away").problem.text, "Too many connections (max 2)");
+    assert_eq!(problem(&broker, "connection limit").problem.text, "Too many connections (max 2)");
     drop(second);
     let deadline = Instant::now() + PATIENCE;
     loop {
@@ -71,7 +71,7 @@ fn every_kind_of_problem_is_kept_and_only_so_many() {
     while client.read().is_some() {}
     let told = problems(&broker);
     let labels: Vec<_> = told.iter().rev().map(|entry| entry.problem.label).collect();
-    let expected = ["not authenticated", "refused auth", "bad frame", "unknown command", "bad field", "HTTP"];
+    let expected = ["not authenticated", "invalid token", "bad frame", "unknown command", "bad field", "HTTP"];
     assert_eq!(labels, expected);
     for entry in &told {
         let is_unreadable = ["bad frame", "HTTP"].contains(&entry.problem.label);

@@ -114,7 +114,7 @@ fn a_client_without_tls_gets_an_alert_and_its_author_the_reason() {
     assert_eq!((answer[0], answer.len()), (ALERT_RECORD, 7), "{answer:02x?}");
     let problem = problem(&bench.broker, "no TLS").problem;
     assert_eq!((problem.label, &problem.bytes), ("no TLS", &ping));
-    assert!(problem.text.contains("does not use TLS"), "{}", problem.text);
+    assert!(problem.text.contains("requires TLS, but the client does not use it"), "{}", problem.text);
     // The bystanders are served.
     assert_eq!(Client::over(bench.client(&TLS13, bench.roots.clone())).call("Ping", json!({}))["ok"], true);
 }
@@ -163,6 +163,6 @@ fn a_handshake_counts_as_a_connection_and_the_surplus_is_told_inside_of_tls() {
     let mut surplus = Client::over(bench.client(&TLS13, bench.roots.clone()));
     surplus.send("Ping", json!({}));
     assert_eq!(surplus.read(), Some(json!({"ok": false, "error": "Too many connections (max 1)"})));
-    problem(&bench.broker, "turned away");
+    problem(&bench.broker, "connection limit");
     drop(begun);
 }

@@ -114,7 +114,7 @@ impl fmt::Display for Rejection {
             }
             Rejection::GroupFull(group, most) => write!(out, "Group {group} has reached its maximum size of {most}"),
             Rejection::RepeatPattern(why) => write!(out, "Invalid repeat pattern: {why}"),
-            Rejection::RepeatEnded => out.write_str("repeat.endDate comes before the first run"),
+            Rejection::RepeatEnded => out.write_str("repeat.endDate is before the first run"),
             Rejection::InBatch(at, why) => write!(out, "jobs[{at}]: {why}"),
             Rejection::JobNotFound => out.write_str("Job not found"),
             Rejection::NotInProcessing(id) => write!(out, "Job not found or not in processing state: {id}"),
@@ -140,7 +140,8 @@ impl fmt::Display for Rejection {
             Rejection::CannotCancel => out.write_str("Job not found or cannot be cancelled"),
             Rejection::AnswerTooLong => write!(
                 out,
-                "The answer is too large: at most {ANSWER_RECORDS_MAX} jobs and {} MB; ask for fewer with limit and offset",
+                "The response is too large (max {ANSWER_RECORDS_MAX} jobs and {} MB); request fewer jobs with \
+                     limit and offset",
                 ANSWER_BYTES_MAX >> 20
             ),
             Rejection::WebhookNotFound => out.write_str("Webhook not found"),
@@ -149,7 +150,7 @@ impl fmt::Display for Rejection {
             Rejection::WorkerNotFound => out.write_str("Worker not found"),
             Rejection::TooManyWorkers(most) => write!(out, "Too many workers (max {most})"),
             Rejection::WorkerTooLarge(most) => {
-                write!(out, "workerId, name, hostname and queues are too long together (max {most} bytes)")
+                write!(out, "The combined size of workerId, name, hostname and queues is too large (max {most} bytes)")
             }
             Rejection::TooManyParked(most) => write!(out, "Too many parked requests (max {most} per connection)"),
             Rejection::TooManyGroupLimits(most) => {
@@ -251,7 +252,7 @@ impl fmt::Display for FlowRefusal {
             FlowRefusal::ParentNotFound(id) => write!(out, "Parent job not found: {id}"),
             FlowRefusal::NotLinkable(id) => write!(out, "Parent job {id} is not linkable"),
             FlowRefusal::TooManyChildren(id, most) => {
-                write!(out, "Parent job {id} has {most} children, the most it may have")
+                write!(out, "Parent job {id} already has the maximum of {most} children")
             }
             FlowRefusal::ParentElsewhere { parent, queue, named } => {
                 write!(out, "Parent job {parent} belongs to queue {queue}, not {named}")

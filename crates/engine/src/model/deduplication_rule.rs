@@ -56,10 +56,12 @@ impl DeduplicationRule {
         let bad = |text: String| Err(BadRule(text));
         if let Some(parts) = &mut self.same {
             if parts.is_empty() {
-                return bad("same must name a part of the data; without it, all data is compared".to_owned());
+                return bad(
+                    "same must list at least one payload field; omit it to compare the entire payload".to_owned()
+                );
             }
             if parts.len() > RULE_PARTS_MAX {
-                return bad(format!("same must name at most {RULE_PARTS_MAX} parts"));
+                return bad(format!("same must list at most {RULE_PARTS_MAX} fields"));
             }
             for (at, path) in parts.iter().enumerate() {
                 check_path(path).map_err(|cause| BadRule(format!("same[{at}] {cause}")))?;
@@ -70,8 +72,8 @@ impl DeduplicationRule {
         match self.ttl {
             Some(ttl) if ttl < Millis(1) => bad("ttl must be at least 1".to_owned()),
             Some(ttl) if ttl > Millis::YEAR => bad(format!("ttl must be at most {}", Millis::YEAR.0)),
-            None if self.extend => bad("extend needs a ttl".to_owned()),
-            _ if self.extend && self.replace => bad("extend and replace exclude each other".to_owned()),
+            None if self.extend => bad("extend requires a ttl".to_owned()),
+            _ if self.extend && self.replace => bad("extend and replace are mutually exclusive".to_owned()),
             Some(_) | None => Ok(self),
         }
     }
@@ -115,7 +117,7 @@ pub fn as_sent(mut add: Add) -> Add {
 /// The cause, worded to follow the name of the rule's field.
 pub fn check_path(path: &str) -> Result<(), String> {
     if path.split('.').any(str::is_empty) {
-        return Err("must be the name of a part, such as `invoice` or `customer.id`".to_owned());
+        return Err("must be a field name, such as `invoice` or `customer.id`".to_owned());
     }
     if path.chars().count() > RULE_PART_CHARS_MAX {
         return Err(format!("must have at most {RULE_PART_CHARS_MAX} characters"));

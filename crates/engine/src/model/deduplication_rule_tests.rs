@@ -29,10 +29,10 @@ fn what_cannot_be_meant_is_refused_by_the_name_of_its_field() {
     let many: Vec<String> = (0..=RULE_PARTS_MAX).map(|at| format!("part{at}")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     for (bad, text) in [
-        (rule(&[]), "same must name a part of the data; without it, all data is compared"),
-        (rule(&many), "same must name at most 16 parts"),
-        (rule(&["invoice", ""]), "same[1] must be the name of a part, such as `invoice` or `customer.id`"),
-        (rule(&["customer."]), "same[0] must be the name of a part, such as `invoice` or `customer.id`"),
+        (rule(&[]), "same must list at least one payload field; omit it to compare the entire payload"),
+        (rule(&many), "same must list at most 16 fields"),
+        (rule(&["invoice", ""]), "same[1] must be a field name, such as `invoice` or `customer.id`"),
+        (rule(&["customer."]), "same[0] must be a field name, such as `invoice` or `customer.id`"),
         (rule(&["a.b.c.d.e.f.g.h.i.j.k"]), "same[0] must have at most 10 levels"),
         (
             rule(&["a;b"]),
@@ -45,8 +45,8 @@ fn what_cannot_be_meant_is_refused_by_the_name_of_its_field() {
         (rule(&[&"x".repeat(RULE_PART_CHARS_MAX + 1)]), "same[0] must have at most 256 characters"),
         (DeduplicationRule { ttl: Some(Millis(0)), ..good() }, "ttl must be at least 1"),
         (DeduplicationRule { ttl: Some(Millis(31_536_000_001)), ..good() }, "ttl must be at most 31536000000"),
-        (DeduplicationRule { ttl: None, extend: true, ..good() }, "extend needs a ttl"),
-        (DeduplicationRule { extend: true, replace: true, ..good() }, "extend and replace exclude each other"),
+        (DeduplicationRule { ttl: None, extend: true, ..good() }, "extend requires a ttl"),
+        (DeduplicationRule { extend: true, replace: true, ..good() }, "extend and replace are mutually exclusive"),
     ] {
         assert_eq!(bad.checked().unwrap_err().to_string(), text);
     }

@@ -88,7 +88,7 @@ impl Reach {
 impl fmt::Display for Reach {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(match self {
-            Reach::World => "the world",
+            Reach::World => "public address",
             Reach::Localhost => "localhost",
             Reach::Loopback => "loopback IP",
             Reach::Private => "private IP",

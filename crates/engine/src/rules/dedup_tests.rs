@@ -24,7 +24,7 @@ fn request(ttl: Option<i64>, extend: bool, replace: bool, keep_last: bool) -> De
     DedupRequest { from_hash: false, ttl: ttl.map(Millis), extend, replace, keep_last }
 }
 
-/// Replace wins over extend; extend needs a ttl greater than 0; keepLastIfActive beats replace for an active owner.
+/// Replace wins over extend; extend requires a ttl greater than 0; keepLastIfActive beats replace for an active owner.
 fn column(ttl: Option<i64>, extend: bool, replace: bool, keep_last: bool) -> usize {
     match (keep_last, replace, extend, ttl) {
         (true, true, _, _) => 4,

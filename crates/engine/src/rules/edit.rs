@@ -269,11 +269,11 @@ impl Engine {
         match job.state {
             StoredState::Queued | StoredState::Blocked => {}
             StoredState::Active | StoredState::Completed | StoredState::Failed => {
-                return Err(Rejection::Changed(format!("Job {id} is {} now", job.state_name(now).as_str())));
+                return Err(Rejection::Changed(format!("Job {id} is now {}", job.state_name(now).as_str())));
             }
         }
         if job.fingerprint != seen {
-            return Err(Rejection::Changed(format!("The data of job {id} changed meanwhile")));
+            return Err(Rejection::Changed(format!("The payload of job {id} has changed since it was loaded")));
         }
         self.update_data(id, data)
     }
@@ -291,7 +291,7 @@ impl Engine {
         let holder = job.dedup_key.as_ref().and_then(|text| self.valid_key(job.queue, text, now));
         let refusal = holder.map(|entry| {
             Rejection::Changed(format!(
-                "Job {id} cannot come back: its key {} belongs to {}",
+                "Job {id} cannot be retried: its key {} is held by job {}",
                 entry.key, entry.owner_id
             ))
         });

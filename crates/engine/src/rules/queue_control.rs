@@ -145,10 +145,10 @@ impl Engine {
         generation: Generation,
     ) -> Result<EntryId, Rejection> {
         let Some(entry) = queue.and_then(|queue| self.valid_key(queue, key, now)) else {
-            return Err(Rejection::Changed(format!("The key {key} is free already")));
+            return Err(Rejection::Changed(format!("Key {key} is no longer held")));
         };
         if entry.owner != generation || entry.owner_id != *owner {
-            let text = format!("This key changed while you looked: it belongs to {} now", entry.owner_id);
+            let text = format!("The key has changed since it was loaded: it is now held by job {}", entry.owner_id);
             return Err(Rejection::Changed(text));
         }
         Ok(entry.entry)
@@ -162,11 +162,11 @@ impl Engine {
         let owner_lives = self.jobs.get(change.generation).is_some_and(Job::is_live);
         match change.until {
             None if !owner_lives => {
-                let text = "The owner has ended, so the key needs a window";
+                let text = "The key needs a TTL because its owner has finished";
                 return Err(Rejection::Changed(text.to_owned()));
             }
             Some(until) if until.is_due(now) => {
-                return Err(Rejection::Changed("That window would have ended already".to_owned()));
+                return Err(Rejection::Changed("The new expiration time is in the past".to_owned()));
             }
             Some(_) | None => {}
         }
@@ -185,22 +185,22 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         let changed = |text: String| Err(Rejection::Changed(text));
         let Some(queue) = self.queues.find(name).map(|queue| queue.id) else {
-            return changed(format!("The queue {name} is gone"));
+            return changed(format!("Queue {name} no longer exists"));
         };
         if let Some(entry) = self.valid_key(queue, key, now) {
-            return changed(format!("The key {key} is held by {} now", entry.owner_id));
+            return changed(format!("Key {key} is now held by job {}", entry.owner_id));
         }
         let freed = self.keys.released(queue, key).filter(|freed| freed.owner == generation);
         let Some(entry) = freed.map(|freed| freed.entry.clone()) else {
-            return changed(format!("The release of {key} is too long ago to be undone"));
+            return changed(format!("Key {key} was released too long ago to undo the release"));
         };
         let window_open = entry.expires_at().is_some_and(|end| !end.is_due(now));
         let owner_lives = self.jobs.get(generation).is_some_and(Job::is_live);
         if entry.expires_at().is_some() && !window_open {
-            return changed(format!("The window of {key} has ended meanwhile"));
+            return changed(format!("The TTL of key {key} has already expired"));
         }
         if entry.expires_at().is_none() && !owner_lives {
-            return changed(format!("The owner of {key} has ended meanwhile"));
+            return changed(format!("The owner of key {key} has already finished"));
         }
         let entry = crate::model::key::KeyEntry { entry: EntryId(self.next_number()), ..entry };
         self.link_key(entry);

@@ -176,13 +176,13 @@ impl Engine {
     fn load_job(&mut self, row: JobRow, now: Timestamp) -> Result<(), RestoreError> {
         let JobRow { mut job, queue } = row;
         if let Some(other) = self.jobs.by_id(&job.id) {
-            return cannot_be(format!("jobs {} and {} have the same id {}", other.key.0, job.key.0, job.id));
+            return cannot_be(format!("jobs {} and {} have the same ID {}", other.key.0, job.key.0, job.id));
         }
         if self.jobs.get(job.key).is_some() {
-            return cannot_be(format!("job {} is there twice", job.key.0));
+            return cannot_be(format!("job {} appears twice", job.key.0));
         }
         if (job.state == StoredState::Failed) != job.failure().is_some() {
-            return cannot_be(format!("job {} is a dead letter in one column and none in another", job.key.0));
+            return cannot_be(format!("the columns of job {} disagree on whether it is a dead letter", job.key.0));
         }
         self.never_again(job.key.0);
         job.queue = self.queues.ensure(&queue);
@@ -240,7 +240,7 @@ impl Engine {
         self.never_again(entry.entry.0);
         self.never_again(entry.owner.0);
         if self.keys.find(queue, &entry.key).is_some() {
-            return cannot_be(format!("the key {} is in queue {} twice", entry.key, row.queue));
+            return cannot_be(format!("key {} appears twice in queue {}", entry.key, row.queue));
         }
         self.link_key(entry);
         Ok(())

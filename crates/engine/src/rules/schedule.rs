@@ -195,7 +195,7 @@ impl Engine {
     pub(crate) fn load_schedules(&mut self, rows: Vec<Schedule>) -> Result<(), RestoreError> {
         for schedule in rows {
             if self.schedules.find(&schedule.rule.name).is_some() {
-                return Err(RestoreError { message: format!("the schedule {} is there twice", schedule.rule.name) });
+                return Err(RestoreError { message: format!("schedule {} appears twice", schedule.rule.name) });
             }
             self.next_at_least(schedule.id.0 + 1);
             self.timers.set(schedule.next_run, Timer::Schedule(schedule.id));

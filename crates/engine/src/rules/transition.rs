@@ -134,7 +134,7 @@ impl Engine {
             effects.notify(now, "job:expired", fields);
         }
         // Nobody else would free a parent that waits for it.
-        self.report_to_parent(key, Some("Job expired before it was taken".to_owned()));
+        self.report_to_parent(key, Some("Job expired before it was processed".to_owned()));
         self.remove_job(key, Some(FreedBy::JobExpired), now);
     }
 

@@ -40,7 +40,7 @@ fn values_that_make_no_sense_are_named() {
     let open = change(&bench, json!({ "setting": "address", "host": "0.0.0.0", "port": 47_013 }));
     assert_eq!((&open["ok"], open["message"].as_str().unwrap().contains("token")), (&json!(false), true), "{open}");
     let token = change(&bench, json!({ "setting": "tokens", "tokens": ["a b"] }));
-    assert_eq!(token["message"], "Token 1 holds a comma, a space or a control character, which no token may.");
+    assert_eq!(token["message"], "Token 1 must not contain a comma, a space or a control character.");
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn a_thousand_adds_over_sixteen_connections_make_one_job() {
         json!({ "type": "startRun", "add": add, "times": times, "gapMs": 0, "connections": connections })
     };
     let deaf = bench.ask(run(1, 1, json!({})));
-    assert_eq!(deaf["message"], json!("No client can connect to the broker now, so nothing was sent."));
+    assert_eq!(deaf["message"], json!("The broker is not accepting client connections, so nothing was sent."));
     broker.listen(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     bench.ask(with("sendAdd", &add, json!({ "dedupId": "other", "tags": ["a"] })));
     let origin = bench.ask(json!({ "type": "draft", "seq": 1 }))["add"].clone();
@@ -180,7 +180,7 @@ fn a_run_can_be_stopped_and_is_alone() {
     bench.broker.as_ref().unwrap().handle().listen(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let slow = json!({ "type": "startRun", "add": { "queue": "q" }, "times": 3, "gapMs": 60_000, "connections": 1 });
     assert_eq!(bench.ask(slow.clone())["ok"], json!(true));
-    assert_eq!(bench.ask(slow)["message"], json!("Run 1 is still sending. Stop it, or wait for its end."));
+    assert_eq!(bench.ask(slow)["message"], json!("Run 1 is still sending. Stop it, or wait for it to finish."));
     let began = Instant::now();
     while bench.ask(json!({ "type": "run" }))["run"]["answered"] == json!(0) {
         assert!(began.elapsed() < Duration::from_secs(60));

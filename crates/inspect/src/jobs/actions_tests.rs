@@ -35,7 +35,7 @@ fn data_is_edited_only_while_it_is_what_was_on_the_screen() {
 
     let late = bench.ask(edit(&seen, "{\"n\": 3}"));
     assert_eq!((&late["ok"], &late["code"]), (&json!(false), &json!("changed")));
-    assert_eq!(late["message"], "Nothing was saved. The data of job a changed meanwhile.");
+    assert_eq!(late["message"], "Nothing was saved. The payload of job a has changed since it was loaded.");
     let seen = job(&bench, "a");
     bench.pull();
     let started = bench.ask(edit(&seen, "{\"n\": 3}"));

@@ -76,7 +76,10 @@ fn it_says_why_nothing_would_change() {
     let view = ask(&bench, rule(json!(["amount.net"]), json!(600_000)));
     assert_eq!(view["notes"][0], "1 add has no `amount.net`: each would stay a job of its own.");
     let refused = bench.refused(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
-    assert_eq!(refused.message, "rule.same must name a part of the data; without it, all data is compared");
+    assert_eq!(
+        refused.message,
+        "rule.same must list at least one payload field; omit it to compare the entire payload"
+    );
 }
 
 #[test]

@@ -89,7 +89,7 @@ impl<'row> Cells<'row, '_> {
     pub(super) fn state(&mut self) -> Result<Option<StoredState>, String> {
         let Some(text) = self.text_or_null("state")? else { return Ok(None) };
         let known = STATES.into_iter().find(|state| state_text(*state) == text);
-        known.map(Some).ok_or_else(|| format!("column state: no state is called '{text}'"))
+        known.map(Some).ok_or_else(|| format!("column state: unknown state '{text}'"))
     }
 
     /// JSON text; NULL is read as JSON's null.

@@ -282,7 +282,7 @@ impl Writer<'_> {
             return Ok(());
         }
         // Only another program can have taken it away; going on would lose the job at the next start without a word.
-        let what = format!("table jobs, row {}: the row has disappeared from the file", job.key.0);
+        let what = format!("table jobs, row {}: the row is missing from the database", job.key.0);
         Err(StoreError::Corrupt { operation: WRITE, file: self.statements.file.to_owned(), what })
     }
 

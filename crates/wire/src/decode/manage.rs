@@ -123,5 +123,5 @@ fn from_zero(fields: &Fields<'_>, name: &str) -> Result<Option<f64>> {
         Some(value) => value.number(),
     };
     let number = number.filter(|number: &f64| number.is_finite() && *number >= 0.0);
-    number.map(Some).ok_or_else(|| fields.must_be(name, "a number from 0"))
+    number.map(Some).ok_or_else(|| fields.must_be(name, "a non-negative number"))
 }

@@ -47,7 +47,7 @@ fn offset(options: &Fields<'_>) -> Result<Millis> {
     match options.number("offset") {
         Ok(None) => Ok(Millis(0)),
         Ok(Some(offset)) if offset.abs() <= Millis::YEAR.0 as f64 => Ok(Millis(offset.floor() as i64)),
-        Ok(Some(_)) => Err(options.must_be("offset", "at most 31536000000 either way")),
+        Ok(Some(_)) => Err(options.must_be("offset", "between -31536000000 and 31536000000")),
         Err(_) => Err(options.must_be("offset", "a finite number")),
     }
 }

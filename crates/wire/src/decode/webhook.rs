@@ -47,7 +47,7 @@ fn reach_of(url: &str) -> Result<Reach> {
     }
     // Everybody who lists webhooks would see them, and they would not be sent with a call anyway.
     if !url.username().is_empty() || url.password().is_some() {
-        return Err(DecodeError::invalid("Webhook URL must not hold a user name or password"));
+        return Err(DecodeError::invalid("Webhook URL must not contain a user name or password"));
     }
     url.host().map(|host| reach::of_host(&host)).ok_or_else(|| DecodeError::invalid("Invalid URL format"))
 }

@@ -400,7 +400,7 @@ fn wrong(must: Must) -> Vec<(&'static str, Json, String)> {
             .flat_map(|must| wrong(*must))
             .map(|(member, value, text)| (name, merged(least(name), json!({member: value})), format!("{name}.{text}")))
             .collect(),
-        FromZero(name) => of_types(name, &[json!("many"), json!(true), json!([]), json!(-1)], "a number from 0"),
+        FromZero(name) => of_types(name, &[json!("many"), json!(true), json!([]), json!(-1)], "a non-negative number"),
         Object(name) => of_types(name, &[json!(5), json!("a"), json!([])], "an object"),
     }
 }

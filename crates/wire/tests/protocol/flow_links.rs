@@ -225,7 +225,7 @@ fn a_child_that_expires_or_is_discarded_has_failed() {
     bench.ok(&tree(json!({"ignoreDependencyOnFailure": true, "ttl": 500}), json!({"ignoreDependencyOnFailure": true})));
     bench.at(501);
     assert_eq!(bench.state("a"), "unknown");
-    let expired = json!({"q2:a": "Job expired before it was taken"});
+    let expired = json!({"q2:a": "Job expired before it was processed"});
     assert_eq!(failures(&mut bench, "GetIgnoredChildrenFailures", "p"), expired);
     bench.ok(&json!({"cmd": "Discard", "id": "b"}));
     assert_eq!(bench.state("p"), "waiting");

@@ -213,7 +213,7 @@ fn a_list_that_is_too_long_is_refused_and_its_pages_are_not() {
     let all = json!({"limit": 1_000_000_000});
     assert_eq!(listed(&mut bench, all.clone()).len(), 10_000);
     bench.push(json!({}));
-    let text = "The answer is too large: at most 10000 jobs and 60 MB; ask for fewer with limit and offset";
+    let text = "The response is too large (max 10000 jobs and 60 MB); request fewer jobs with limit and offset";
     assert_eq!(bench.refusal(&crate::bench::merged(json!({"cmd": "GetJobs", "queue": "q"}), all)), text);
     assert_eq!(listed(&mut bench, json!({"limit": 1_000, "offset": 10_000})).len(), 1);
 }

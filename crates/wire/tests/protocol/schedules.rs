@@ -390,7 +390,7 @@ fn a_repeat_with_a_beginning_and_an_end() {
     for timing in [json!({"pattern": "0 0 * * *"}), json!({"every": 1_000, "immediately": false})] {
         let repeat = merged(timing, json!({"endDate": START + 10_010}));
         let refusal = bench.refusal(&json!({"cmd": "PUSH", "queue": "q", "repeat": repeat}));
-        assert_eq!(refusal, "repeat.endDate comes before the first run");
+        assert_eq!(refusal, "repeat.endDate is before the first run");
     }
 }
 
