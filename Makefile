@@ -8,13 +8,13 @@ UI_SOURCES := $(shell find ui/src ui/public ui/index.html ui/package.json ui/pac
 .DEFAULT_GOAL := help
 .PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package check-elsewhere
 
-help: ## lists the tasks
+help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-setup: ## installs what is missing to build and run (system packages by name, packages of the front end)
+setup: ## Install missing build dependencies (system and npm packages)
 	@scripts/setup
 
-setup-test: ## the same, and what the tests need: a browser, a virtual display, the official clients
+setup-test: ## Install missing build and test dependencies (browser, virtual display, official clients)
 	@scripts/setup test
 
 # Unoptimised on purpose: the first build takes less than half as long, and the window is as quick. The broker then does some
@@ -30,23 +30,23 @@ ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
 run headless dev test: export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
-run: setup ui/dist/index.html ## builds and opens the window, on a broker at 127.0.0.1:6789
-	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling the programs. This first time takes some minutes; the line below counts the parts."
+run: setup ui/dist/index.html ## Build and start the desktop app, with a broker on 127.0.0.1:6789
+	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling Onceover. The first build takes a few minutes."
 	cargo run --bin onceover $(if $(ARGS),-- $(ARGS))
 
 setup-headless:
 	@scripts/setup headless
 
-headless: setup-headless ui/dist/index.html ## builds and runs the broker without a window; its page is at the printed address
+headless: setup-headless ui/dist/index.html ## Build and start the broker without the desktop app, and print the address of the web UI
 	cargo run --package onceover-headless --bin onceoverd $(if $(ARGS),-- $(ARGS))
 
-dev: setup ## opens the window with a front end that reloads while you edit
+dev: setup ## Start the desktop app with hot reload for the front end
 	$(TAURI) dev --features tauri/devtools
 
-test: setup-test ## everything that has to be green; STAGES=list tells the stages, STAGES=quick runs those for after a change
+test: setup-test ## Run all tests; STAGES=quick runs a fast subset, STAGES=list describes the stages
 	@$(PYTHON) tests/run.py $(STAGES)
 
-simulate: ## random commands against a model of the rules, then worlds with crashes and power cuts; MINUTES=10, SEED=1
+simulate: ## Run randomized model tests, then simulate crashes and power failures; MINUTES=10, SEED=1
 	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --package onceover-engine --test model
 	cargo run --quiet --release --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
@@ -55,7 +55,7 @@ SDKS := tests/sdk/npm/node_modules
 BUNQUEUE := TCP_PORT={port} HTTP_PORT={http} BUNQUEUE_DATA_PATH={data}/bunqueue.db RATE_LIMIT_MAX_REQUESTS=1000000000 \
 	$(SDKS)/.bin/bun $(SDKS)/bunqueue/dist/cli/index.js start
 
-bench: setup-headless ui/dist/index.html ## jobs per second and how long answers take; ARGS="push_pipe --seconds 5", ARGS=attach, ARGS=--help
+bench: setup-headless ui/dist/index.html ## Measure throughput and latency; ARGS="push_pipe --seconds 5", ARGS=attach, ARGS=--help
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 ifeq ($(ARGS),attach)
 	@scripts/setup test
@@ -64,60 +64,60 @@ else
 	@$(BENCH) $(ARGS)
 endif
 
-bench-bunqueue: setup-test ui/dist/index.html ## the same beside bunqueue from npm, in turns, with the ratios and their goals
+bench-bunqueue: setup-test ui/dist/index.html ## Compare throughput and latency with bunqueue, and check the target ratios
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@$(BENCH) $(ARGS) --names onceover,bunqueue --against "$(BUNQUEUE)" --markdown $(TARGET)/speed.md
 
-bench-rivals: setup-test ui/dist/index.html ## beside BullMQ, NATS JetStream and bunqueue, each with its official client; ARGS="--rounds 5"
+bench-rivals: setup-test ui/dist/index.html ## Compare with BullMQ, NATS JetStream and bunqueue using their official clients; ARGS="--rounds 5"
 	@scripts/setup rivals
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/rivals/measure.py $(ARGS)
 
-bench-history: setup-test ui/dist/index.html ## how large the history of 50 busy queues gets, and how soon it opens
+bench-history: setup-test ui/dist/index.html ## Measure the size and load time of the history for 50 busy queues
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/history.py
 
-bench-instructions: setup-test ## what an operation of the optimised program costs in instructions; ARGS=--renew
+bench-instructions: setup-test ## Count instructions per operation in an optimized build; ARGS=--renew updates the budget
 	cargo build --quiet --profile profiling --package onceover-bench --bin onceover-turns
 	@$(PYTHON) tests/budget/instructions.py --optimised $(ARGS)
 
-bench-lists: setup-test ui/dist/index.html ## how long answers about lists take as they grow, and the ratio; ARGS=--full
+bench-lists: setup-test ui/dist/index.html ## Measure how list queries scale with the number of jobs; ARGS=--full
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@$(PYTHON) tests/budget/lists.py $(ARGS)
 
-bench-hostile: setup-test ui/dist/index.html ## how long others wait while somebody attacks, and the ratio; ARGS="large_acks silent"
+bench-hostile: setup-test ui/dist/index.html ## Measure latency for normal clients while another client is abusive; ARGS="large_acks silent"
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/hostile/latency.py $(ARGS)
 
-bench-window: setup-test ui/dist/index.html ## what the window costs, and how it feels under load; ARGS="--full chromium"
+bench-window: setup-test ui/dist/index.html ## Measure the resource use and responsiveness of the UI; ARGS="--full chromium"
 	cargo build --quiet --release --package onceover --package onceover-headless --bins
 	@$(PYTHON) tests/budget/run.py --release $(ARGS)
 
-soak: setup-test ## hours of mixed traffic: flat memory, bounded files, no leaked handle; MINUTES=60
+soak: setup-test ## Run mixed traffic and check for memory, disk and file handle leaks; MINUTES=60
 	cargo build --quiet --profile test --package onceover-headless --bin onceoverd
 	@$(PYTHON) tests/soak/soak.py --minutes $(or $(MINUTES),60) --kept 100000 --every 5
 
-audit: setup-test ## asks the network for new holes in what others wrote: RustSec, then the npm registry
+audit: setup-test ## Check dependencies for new RustSec and npm advisories (requires network access)
 	rm -rf $(TARGET)/advisory-db && git clone --quiet --depth 1 https://github.com/rustsec/advisory-db $(TARGET)/advisory-db
 	@$(PYTHON) tests/audit/renew.py $(TARGET)/advisory-db
 	@$(PYTHON) tests/audit/test_audit.py
 	npm --prefix ui audit --omit=dev
 
-screenshots: setup-test ui/dist/index.html ## pictures of every screen, in target/screenshots and docs
+screenshots: setup-test ui/dist/index.html ## Save screenshots of every screen to target/screenshots and docs
 	cargo build --quiet --package onceover-headless --bin onceoverd
 	@$(PYTHON) tests/screenshots.py
 
-build: setup ui/dist/index.html ## optimised programs in target/release: onceover and onceoverd
+build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
 	cargo build --release --workspace --bin onceover --bin onceoverd
 
-package: build ## packages to install, in target/release/bundle: .deb and .tar.gz here, .dmg on macOS, .msi on Windows
+package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows
 	@scripts/package
 
-check-elsewhere: setup-test ## runs the broker of Windows under wine, and compiles for macOS
+check-elsewhere: setup-test ## Compile for Windows and macOS, and test the Windows broker under Wine
 	@tests/elsewhere/check
 
 # The window program carries the built front end inside, so this comes before cargo.
 ui/dist/index.html: $(UI_SOURCES)
-	@echo "Building the page"
+	@echo "Building the UI"
 	@npm --prefix ui run --silent build
 	@touch $@

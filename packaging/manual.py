@@ -45,9 +45,9 @@ def manual(program):
     yield from paragraphs(lines)
     if name == "onceoverd":
         title, lines = help_of(program, "keys")
-        yield f".SH COMMANDS FOR QUEUES\n{escape(title)}\n.PP"
+        yield f".SH QUEUE COMMANDS\n{escape(title)}\n.PP"
         yield from paragraphs(lines)
-    yield ".SH FILES\n.TP\n.B ~/.local/share/onceover/onceover.db\nThe jobs, unless settings name another place."
+    yield ".SH FILES\n.TP\n.B ~/.local/share/onceover/onceover.db\nThe default location of the database."
 
 
 if __name__ == "__main__":

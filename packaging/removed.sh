@@ -1,5 +1,5 @@
 #!/bin/sh
 # Says, after the package was removed, what was not.
 if [ "$1" = remove ]; then
-    echo "Jobs are kept in ~/.local/share/onceover of each account. Remove that folder to delete them."
+    echo "Onceover's data was not removed. To delete it, remove ~/.local/share/onceover for each user."
 fi

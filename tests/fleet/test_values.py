@@ -17,7 +17,7 @@ from kit.rest import Client
 from kit.tagged import tag, untag
 
 checks = Checks("values")
-PAGE, HEAD = os.path.join(ROOT, "docs", "clients.md"), "| sent | TypeScript | Python | Rust | HTTP |\n|---|---|---|---|---|\n"
+PAGE, HEAD = os.path.join(ROOT, "docs", "clients.md"), "| Value sent | TypeScript | Python | Rust | HTTP |\n|---|---|---|---|---|\n"
 READERS = [*PROGRAMS, "http"]
 ALL, TYPED, NPM = READERS, list(PROGRAMS), ["npm"]
 # The Rust client reads moments and sends none.
@@ -43,9 +43,9 @@ VALUES = [
     Sent("letters of many languages", "grüße 数据 می‌خواهم \u202e"),
     Sent("emoji", "🦊 👩‍💻"),
     Sent("a long text", "x" * 70_000),
-    Sent("a text that was cut within an emoji", {"$cut": "fox "}, NPM, read="fox \ufffd\ufffd\ufffd"),
+    Sent("A string truncated in the middle of an emoji", {"$cut": "fox "}, NPM, read="fox \ufffd\ufffd\ufffd"),
     Sent("0 and small numbers", [0, 1, -1, 127, 128, -129, 65_536]),
-    Sent("-0, of which TypeScript makes 0", {"$number": "-0"}, ["python", "rust", "http"], http=0),
+    Sent("-0 (the TypeScript client sends it as 0)", {"$number": "-0"}, ["python", "rust", "http"], http=0),
     Sent("-0 of TypeScript", {"$number": "-0"}, NPM, read=0, listed=False),
     Sent("fractions", [1.5, 0.1 + 0.2, -1.2345678901234567e-7]),
     Sent("the smallest and the largest number", [5e-324, 1.7976931348623157e308]),
@@ -53,17 +53,17 @@ VALUES = [
     Sent("numbers around 32 bits", [2**31, -(2**31) - 1, 2**32 - 1, 2**32]),
     Sent("a time in milliseconds", MOMENT),
     Sent("the largest whole numbers that are exact", [2**53 - 1, 1 - 2**53]),
-    Sent("a whole number beyond 2^53, such as 1234567890123456789", 1234567890123456789, read=1234567890123456768),
-    Sent("a `BigInt` of up to 2^53", {"$integer": "5"}, NPM, read=5, npm={"$integer": "5"}),
+    Sent("An integer above 2^53, such as 1234567890123456789", 1234567890123456789, read=1234567890123456768),
+    Sent("A `BigInt` up to 2^53", {"$integer": "5"}, NPM, read=5, npm={"$integer": "5"}),
     Sent("a larger `BigInt`", {"$integer": "9223372036854775807"}, NPM),
     Sent("the largest `BigInt`", {"$integer": "18446744073709551615"}, NPM),
     Sent("`NaN`", {"$number": "NaN"}, TYPED, http=None),
     Sent("`Infinity`", {"$number": "Infinity"}, TYPED, http=None),
     Sent("`-Infinity`", {"$number": "-Infinity"}, TYPED, http=None, listed=False),
-    Sent("a moment", {"$date": MOMENT}, MOMENTS, http="2026-12-24T09:00:00.120Z"),
+    Sent("A timestamp", {"$date": MOMENT}, MOMENTS, http="2026-12-24T09:00:00.120Z"),
     Sent("a moment before 1970", {"$date": -1_500}, MOMENTS, listed=False, http="1969-12-31T23:59:58.500Z"),
-    Sent("an invalid `Date`", {"$date": None}, NPM, read=None),
-    Sent("bytes", {"$bytes": "00ff80"}, TYPED, http="data:AP+A"),
+    Sent("An invalid `Date`", {"$date": None}, NPM, read=None),
+    Sent("Binary data", {"$bytes": "00ff80"}, TYPED, http="data:AP+A"),
     Sent("no bytes", {"$bytes": ""}, TYPED, listed=False, http="data:"),
     Sent("an empty list", []),
     Sent("lists in lists", [1, [2, ["3", []]], {"a": [None]}]),
@@ -72,17 +72,17 @@ VALUES = [
     Sent("members with odd names", {"": 1, "a b": 2, "__proto__": 3, "constructor": {"prototype": 4}, "7": 5, "é\"": 6}),
     Sent("many members", {f"member {number}": number for number in range(300)}),
     Sent("`{a: undefined, b: [undefined]}`", {"a": {"$undefined": True}, "b": [{"$undefined": True}]}, NPM, read={"b": [None]}),
-    Sent("a `Set`", {"$set": [1, "two"]}, NPM, read=[1, "two"]),
-    Sent("a `Map`", {"$map": [["a", 1], ["b", {"$map": []}]]}, NPM, read={"a": 1, "b": {}}),
-    Sent("a `Map` whose keys are no texts", {"$map": [[1, "gold"], [True, 2], [None, 3]]}, NPM, read={"1": "gold", "true": 2, "null": 3}),
-    Sent("a `Map` with moments as keys", {"$map": [[{"$date": MOMENT}, 1]]}, NPM, read={"2026-12-24T09:00:00.120Z": 1}),
+    Sent("A `Set`", {"$set": [1, "two"]}, NPM, read=[1, "two"]),
+    Sent("A `Map`", {"$map": [["a", 1], ["b", {"$map": []}]]}, NPM, read={"a": 1, "b": {}}),
+    Sent("A `Map` with non-string keys", {"$map": [[1, "gold"], [True, 2], [None, 3]]}, NPM, read={"1": "gold", "true": 2, "null": 3}),
+    Sent("A `Map` with `Date` keys", {"$map": [[{"$date": MOMENT}, 1]]}, NPM, read={"2026-12-24T09:00:00.120Z": 1}),
     # The Rust client reads some 470.
     Sent("450 objects in one another", {"$nested": 450}),
 ]
 # What is refused, and what is said of it.
 REFUSED = [
-    ("600 objects in one another", {"$nested": 600}, ["npm", "rust", "http"], "nested deeper than 512 levels"),
-    ("a `Map` whose keys are objects", {"$map": [[{"id": 1}, "a"]]}, NPM, "has a list or an object as a key"),
+    ("Objects nested 600 levels deep", {"$nested": 600}, ["npm", "rust", "http"], "nested deeper than 512 levels"),
+    ("A `Map` with object keys", {"$map": [[{"id": 1}, "a"]]}, NPM, "has a list or an object as a key"),
 ]
 # How a value of a kind is written in a cell, by who reads it.
 NATIVE = {
@@ -171,7 +171,7 @@ def cell(reader, value):
 
 def table():
     rows = [(value.what, *(cell(reader, value.read[reader]) for reader in READERS)) for value in VALUES if value.differs and value.listed]
-    rows += [(what, *["refused"] * len(READERS)) for what, *_ in REFUSED]
+    rows += [(what, *["Rejected"] * len(READERS)) for what, *_ in REFUSED]
     return HEAD + "".join(f"| {' | '.join(row)} |\n" for row in rows)
 
 

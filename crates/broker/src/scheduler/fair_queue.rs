@@ -8,7 +8,7 @@
 //!   same length in which only first messages are taken. So an interactive client waits for one short turn at most.
 //! - The pause is kept even if nothing comes in it. Without it the thread would use a processor all the time, and the
 //!   system would take that away in the middle of a turn, for some milliseconds.
-//! - A client that pipelines its requests does not count as interactive.
+//! - A client that pipelines its requests does not count as interactive: pausing for it slowed deduplicated adds by 30%.
 //! - A stop, or a switch to other data, comes after everything that arrived before it.
 
 use crate::common::limits::{

@@ -1,5 +1,5 @@
 //! Every refusal a client must expect. `Display` is the exact text that clients test
-//! (docs/protocol.md, "Requests and answers").
+//! (docs/protocol.md, "Requests and responses").
 
 use crate::model::ids::JobId;
 use crate::model::limits::ANSWER_BYTES_MAX;

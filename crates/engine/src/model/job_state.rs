@@ -1,4 +1,4 @@
-//! The states of a job as clients see them, and what commands say with them (docs/protocol.md, "States of a job").
+//! The states of a job as clients see them, and what commands say with them (docs/protocol.md, "Job states").
 
 use serde::{Deserialize, Serialize};
 

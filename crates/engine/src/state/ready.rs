@@ -1,4 +1,4 @@
-//! The ready jobs of a queue, in the order in which they are taken (docs/protocol.md, "Taking jobs").
+//! The ready jobs of a queue, in the order in which they are taken (docs/protocol.md, "Pulling jobs").
 //!
 //! Jobs without a group come first: priority descending; lifo jobs before others, newest first; then by `runAt`, ties by
 //! insertion. Then the groups take turns; within a group the lower priority number goes first, then `runAt`.
