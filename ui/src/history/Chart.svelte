@@ -56,14 +56,14 @@
     <h2>{spec.title}</h2>
     <span class="t3 num">
       {#if pointed !== null}at {time(pointed)}
-      {:else if top > 0}up to {text(top)}{spec.kind === 'counts' ? ` in ${span(view.stepMs)}` : ''}{/if}
+      {:else if top > 0}max {text(top)}{spec.kind === 'counts' ? ` per ${span(view.stepMs)}` : ''}{/if}
     </span>
   </header>
   <div
     class="plot"
     role="slider"
     tabindex="0"
-    aria-label="{spec.title}: arrow keys choose a time, with Shift a longer one"
+    aria-label="{spec.title}: use the arrow keys to select a time, and hold Shift to select a range"
     aria-valuemin={0}
     aria-valuemax={steps - 1}
     aria-valuenow={pointed ?? steps - 1}

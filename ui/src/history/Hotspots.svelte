@@ -12,7 +12,7 @@
 
 {#snippet row(testid: string, text: string, figure: string, more: string, onclick: () => void)}
   <li data-testid={testid}>
-    <button class="link mono cut" type="button" title={visible(text)} {onclick}>{visible(text) || '(no text)'}</button>
+    <button class="link mono cut" type="button" title={visible(text)} {onclick}>{visible(text) || '(empty)'}</button>
     <b class="num">{figure}</b>
     <span class="t3 cut" title={visible(more)}>{visible(more)}</span>
   </li>
@@ -27,14 +27,14 @@
           'history.error',
           example,
           plural(jobs, 'job'),
-          `${count(failed)} failed for good · ${names.join(', ')}`,
+          `${count(failed)} failed permanently · ${names.join(', ')}`,
           () => showJobs(queue, `error:${parts.map(quoted).join('*')}`),
         )}
       {:else}<li class="t3">None.</li>{/each}
     </ul>
   </section>
   <section>
-    <h2>Slowest names <small class="t3">95th percentile</small></h2>
+    <h2>Slowest jobs <small class="t3">95th percentile</small></h2>
     <ul>
       {#each view.slowest as { queue, name, jobs, median, p95 }, at (at)}
         {@render row(
@@ -48,10 +48,10 @@
     </ul>
   </section>
   <section>
-    <h2>Keys that absorbed most</h2>
+    <h2>Keys with most duplicates</h2>
     <ul>
       {#each view.keys as { queue, key, absorbed }, at (at)}
-        {@render row('history.key', key, plural(absorbed, 'add'), `in ${queue}`, () =>
+        {@render row('history.key', key, plural(absorbed, 'duplicate'), `in ${queue}`, () =>
           go('adds', { key: joinKey(queue, key), q: during('added', time) }),
         )}
       {:else}<li class="t3">None.</li>{/each}

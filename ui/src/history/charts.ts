@@ -36,24 +36,24 @@ export const CHARTS: ChartSpec[] = [
     kind: 'counts',
     series: [
       counted('created', 'created'),
-      counted('absorbed', 'ctl'),
+      { of: 'absorbed', label: 'deduplicated', color: 'ctl' },
       counted('replaced', 'replaced'),
       counted('rejected', 'rejected'),
     ],
   },
   {
     id: 'jobs',
-    title: 'Jobs that ended',
+    title: 'Finished jobs',
     kind: 'counts',
     series: [counted('completed', 'created'), counted('failed', 'rejected')],
   },
-  { id: 'waited', title: 'Waited', kind: 'durations', series: percentiles('waited') },
-  { id: 'ran', title: 'Ran', kind: 'durations', series: percentiles('ran') },
+  { id: 'waited', title: 'Wait time', kind: 'durations', series: percentiles('waited') },
+  { id: 'ran', title: 'Run time', kind: 'durations', series: percentiles('ran') },
   {
     id: 'oldest',
-    title: 'Oldest that waited',
+    title: 'Oldest waiting job',
     kind: 'durations',
-    series: [{ of: 'oldestWait', label: 'longest', color: 'extended' }],
+    series: [{ of: 'oldestWait', label: 'longest wait', color: 'extended' }],
   },
 ];
 

@@ -15,10 +15,10 @@
   let { next = $bindable(), onadd }: { next: NextAdd; onadd: () => void } = $props();
 
   const MOVES: { what: WorkerMove; label: string; keys: string; title: string }[] = [
-    { what: 'pickUp', label: 'Pick up', keys: 'W', title: 'Take the next job (W)' },
-    { what: 'complete', label: 'Complete', keys: 'C', title: 'Complete the job taken first (C)' },
-    { what: 'fail', label: 'Fail', keys: 'F', title: 'Fail the job taken first (F)' },
-    { what: 'kill', label: 'Kill', keys: '', title: 'The worker is gone without a word; its lease runs out' },
+    { what: 'pickUp', label: 'Pick up', keys: 'W', title: 'Pick up the next job (W)' },
+    { what: 'complete', label: 'Complete', keys: 'C', title: 'Complete the oldest active job (C)' },
+    { what: 'fail', label: 'Fail', keys: 'F', title: 'Fail the oldest active job (F)' },
+    { what: 'kill', label: 'Kill', keys: '', title: 'Crash the worker. Its job stays active until the lock expires.' },
   ];
   const TAKES = [100, 300, 500, 800, 1_200, 1_500, 3_000, 5_000, 10_000];
   const LEASES = [2_000, 4_000, 5_000, 10_000, 30_000];
@@ -42,8 +42,8 @@
     <button class="btn primary" type="button" data-testid="playground.add" onclick={onadd}>
       <Icon name="plus" size={12} /> Add <kbd>Space</kbd>
     </button>
-    <label title="Version of the data; the same one again is a repeat">
-      data v
+    <label title="Payload version. Reuse a number to send an identical payload.">
+      payload v
       <input
         class="v"
         inputmode="numeric"
@@ -59,18 +59,18 @@
   </div>
   {#if worker}
     <div class="group" role="group" aria-label="Worker">
-      <label title="Takes jobs by itself; otherwise you are the worker">
+      <label title="Process jobs automatically. Turn this off to act as the worker yourself.">
         <input
           type="checkbox"
           checked={worker.auto}
           data-testid="playground.auto"
           onchange={(event) => set({ auto: event.currentTarget.checked })}
         />
-        worker by itself
+        auto worker
       </label>
       {#if worker.auto}
         <label>
-          takes
+          run time
           <select value={String(worker.durationMs)} onchange={(event) => set({ durationMs: number(event) })}>
             {#each durations(TAKES, worker.durationMs) as { value, label } (value)}<option {value}>{label}</option
               >{/each}
@@ -91,8 +91,8 @@
           </select>
         </label>
       {/if}
-      <label title="How long a worker that says nothing keeps its job">
-        lease
+      <label title="How long a job stays locked after the last heartbeat from its worker">
+        lock
         <select value={String(worker.leaseMs)} onchange={(event) => set({ leaseMs: number(event) })}>
           {#each durations(LEASES, worker.leaseMs) as { value, label } (value)}<option {value}>{label}</option>{/each}
         </select>

@@ -42,7 +42,7 @@
       {#each LANGUAGES as one (one.id)}<option value={one.id}>{one.label}</option>{/each}
     </select>
   </label>
-  <CopyButton text={code} what="the program" testid="playground.code.copy" />
+  <CopyButton text={code} what="the code" testid="playground.code.copy" />
 </div>
 <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
 <pre tabindex="0" data-testid="playground.code">{code}</pre>

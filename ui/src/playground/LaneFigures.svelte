@@ -20,12 +20,12 @@
   <div class="counts num">
     {#each counts as [name, n] (name)}
       <span data-testid="playground.figure.{name}" class:bad={name === 'rejected' || name === 'failed'}
-        ><span class="t2">{name}</span> <b>{n}</b></span
+        ><span class="t2">{name === 'absorbed' ? 'deduplicated' : name}</span> <b>{n}</b></span
       >
     {/each}
   </div>
   {#if figures.lastRun !== null}
-    <div class="last" data-testid="playground.last">last data <b>v{figures.lastRun}</b></div>
+    <div class="last" data-testid="playground.last">last run <b>v{figures.lastRun}</b></div>
   {/if}
   <p class="t2" data-testid="playground.ran">{figures.ran}</p>
 </div>

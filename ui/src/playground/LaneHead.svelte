@@ -29,13 +29,13 @@
       class:chosen
       type="button"
       aria-pressed={chosen}
-      aria-label="Lane {at + 1}: the worker's buttons mean this lane only"
-      title="The worker's buttons mean this lane only ({at + 1})"
+      aria-label="Apply the worker buttons to lane {at + 1} only"
+      title="Apply the worker buttons to this lane only ({at + 1})"
       data-testid="playground.lane.choose"
       onclick={onchoose}>{at + 1}</button
     >
     <select
-      aria-label="Strategy of lane {at + 1}"
+      aria-label="Lane {at + 1} strategy"
       data-testid="playground.strategy"
       value={spec.strategy}
       onchange={(event) => onchange(withStrategy(spec, event.currentTarget.value as LaneStrategy))}
@@ -57,8 +57,8 @@
   <div class="line">
     {#if hasKey(spec.strategy)}
       <select
-        aria-label="TTL of lane {at + 1}"
-        title="Window of the key"
+        aria-label="Lane {at + 1} TTL"
+        title="How long the key is held"
         data-testid="playground.ttl"
         value={String(spec.ttlMs ?? '')}
         onchange={(event) => onchange({ ...spec, ttlMs: Number(event.currentTarget.value) || null })}
@@ -68,8 +68,8 @@
       </select>
     {/if}
     <select
-      aria-label="Delay of lane {at + 1}"
-      title="Each job waits this long before it may run"
+      aria-label="Lane {at + 1} delay"
+      title="How long each job is delayed before it can run"
       value={String(spec.delayMs)}
       onchange={(event) => onchange({ ...spec, delayMs: Number(event.currentTarget.value) })}
     >

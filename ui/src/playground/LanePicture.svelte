@@ -74,7 +74,7 @@
   tabindex="0"
   role="group"
   aria-roledescription="timeline"
-  aria-label="Lane {at + 1}, {lane.title}. {lane.figures.ran} Arrow keys go from one thing to the next."
+  aria-label="Lane {at + 1}, {lane.title}. {lane.figures.ran} Use the arrow keys to move between adds, jobs and keys."
   data-testid="playground.picture"
   data-lane={at}
   onkeydown={keydown}

@@ -11,9 +11,11 @@
 
 <div class="tables" data-testid="playground.table">
   <table>
-    <caption class="sr">Adds of lane {at + 1}, {lane.title}</caption>
+    <caption class="sr">Adds in lane {at + 1}, {lane.title}</caption>
     <thead
-      ><tr><th scope="col">Time</th><th scope="col">Data</th><th scope="col">Decision</th><th scope="col">Why</th></tr
+      ><tr
+        ><th scope="col">Time</th><th scope="col">Payload</th><th scope="col">Decision</th><th scope="col">Reason</th
+        ></tr
       ></thead
     >
     <tbody>
@@ -25,11 +27,11 @@
           <td><Sentence text={add.why} /></td>
         </tr>
       {:else}
-        <tr><td colspan="4" class="t3">No add yet.</td></tr>
+        <tr><td colspan="4" class="t3">No adds yet.</td></tr>
       {/each}
     </tbody>
   </table>
-  <ul aria-label="Jobs and keys of lane {at + 1}">
+  <ul aria-label="Jobs and keys in lane {at + 1}">
     {#each lane.jobs as job, i (i)}<li>{jobText(job, t)}</li>{/each}
     {#each lane.keys as key, i (i)}<li class="t2"><Sentence text={keyText(key)} /></li>{/each}
   </ul>

@@ -112,7 +112,7 @@
       data-testid="playground.more"
       onclick={() => play.setLanes([...specs(), { strategy: 'replace', ttlMs: null, delayMs: 0 }])}
     >
-      <Icon name="plus" size={12} /> Add a lane
+      <Icon name="plus" size={12} /> Add lane
     </button>
   {/if}
 </div>
@@ -126,14 +126,12 @@
       <span class="t2" data-testid="playground.note">{note}</span>
     {:else if run.newestV === 0 && run.scenario.script.length === 0}
       <span class="t2" data-testid="playground.empty"
-        >Press Space to add. Every lane gets the same add; watch what each strategy does with it.</span
+        >Press Space to add a job. Every lane receives the same add, so you can compare the strategies.</span
       >
     {:else if run.newestV === 0}
-      <span class="t2"
-        >Run plays it. Every lane gets the same adds at the same instant; Space adds one of your own.</span
-      >
+      <span class="t2">Click Run to send the same adds to every lane, or press Space to add a job yourself.</span>
     {:else}
-      <span class="t3">Point at the picture, or walk through it with the arrow keys, to read what was decided.</span>
+      <span class="t3">Hover over a timeline, or use the arrow keys, to see each decision.</span>
     {/if}
   </span>
   {#if !table}

@@ -16,7 +16,7 @@
   const isShipped = $derived(play.scenarios.some((scenario) => scenario.id === id));
   const clock = $derived(play.view?.clock);
   const runLabel = $derived(
-    clock === 'running' ? 'Pause' : clock === 'paused' ? 'Continue' : clock === 'done' ? 'Run again' : 'Run',
+    clock === 'running' ? 'Pause' : clock === 'paused' ? 'Resume' : clock === 'done' ? 'Run again' : 'Run',
   );
 </script>
 
@@ -39,7 +39,7 @@
   <button
     class="btn"
     type="button"
-    title="To the next thing that happens (S)"
+    title="Advance to the next event (S)"
     disabled={clock === 'done'}
     data-testid="playground.step"
     onclick={() => play.act({ do: 'step' })}>Step</button
@@ -47,7 +47,7 @@
   <button
     class="btn"
     type="button"
-    title="Back to the start (0)"
+    title="Reset to the start (0)"
     data-testid="playground.reset"
     onclick={() => play.act({ do: 'reset' })}>Reset</button
   >
@@ -59,24 +59,24 @@
   >
     {#each ['1', '2', '5'] as speed (speed)}<option value={speed}>{speed}x</option>{/each}
   </select>
-  <span class="clock num" data-testid="playground.clock" data-clock={clock}>t={(play.t / 1000).toFixed(1)} s</span>
+  <span class="clock num" data-testid="playground.clock" data-clock={clock}>t={(play.t / 1000).toFixed(1)}s</span>
   <span class="space"></span>
   <button class="btn" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
   <button
     class="btn"
     type="button"
     aria-pressed={table}
-    title="The pictures as tables"
+    title="Switch between timelines and tables"
     data-testid="playground.tables"
-    onclick={ontable}>{table ? 'Picture' : 'Table'}</button
+    onclick={ontable}>{table ? 'Timeline' : 'Table'}</button
   >
   <button
     class="btn"
     type="button"
     aria-pressed={presentation.on}
-    title="In full screen, larger, without navigation"
+    title="Full screen, with larger text and no navigation"
     data-testid="playground.present"
-    onclick={() => present(!presentation.on)}>{presentation.on ? 'Leave' : 'Present'}</button
+    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit' : 'Present'}</button
   >
 </div>
 

@@ -3,6 +3,7 @@
   import type { PlayRun } from '../bindings/PlayRun';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
+  import { plural } from '../lib/format';
   import { CHIPS } from '../lib/words';
   import { seconds } from './layout';
 
@@ -25,7 +26,7 @@
   class="log"
   role="log"
   aria-live="off"
-  aria-label="What happened"
+  aria-label="Event log"
   tabindex="0"
   data-testid="playground.log"
   bind:this={list}
@@ -33,7 +34,7 @@
     if (list) follows = list.scrollHeight - list.scrollTop - list.clientHeight < 30;
   }}
 >
-  {#if run.linesDropped > 0}<p class="t3">{run.linesDropped} earlier lines are not kept.</p>{/if}
+  {#if run.linesDropped > 0}<p class="t3">{plural(run.linesDropped, 'earlier line')} not shown</p>{/if}
   {#each run.lines as line (line.n)}
     <div class="entry" data-testid="playground.line" data-lane={line.lane}>
       <span class="t3 num">t={seconds(line.t)}</span>
@@ -67,7 +68,7 @@
     content-visibility: auto;
     contain-intrinsic-block-size: auto 18px;
     display: grid;
-    grid-template-columns: 62px 150px 82px minmax(0, 1fr);
+    grid-template-columns: 62px 150px 108px minmax(0, 1fr);
     gap: 0 8px;
     padding: 1px 0;
   }

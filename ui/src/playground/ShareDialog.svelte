@@ -37,28 +37,24 @@
     <Dialog.Content class="popup dialog" data-testid="playground.share.dialog">
       <Dialog.Title level={2} class="dialog-title">Share this scenario</Dialog.Title>
       <Dialog.Description class="t2">
-        {#if run.played.length > 0}What you did by hand is part of it: whoever opens the file sees the same run.
-        {:else}Whoever opens the file sees the same run.{/if} To open what somebody sent you, paste it over the text, or
-        drop the file on the playground.
+        {#if run.played.length > 0}Anyone who opens this file sees the same run, including your manual actions.
+        {:else}Anyone who opens this file sees the same run.{/if} To open a shared scenario, paste it over the JSON below
+        or drop its file on the playground.
       </Dialog.Description>
-      <div class="row-buttons" role="group" aria-label="What to share">
+      <div class="row-buttons" role="group" aria-label="Share format">
         {#each ['file', 'code'] as const as one (one)}
           <button
             class="btn"
             type="button"
             aria-pressed={shows === one}
             data-testid="playground.share.{one}.tab"
-            onclick={() => (shows = one)}>{one === 'file' ? 'Scenario' : 'Code of a lane'}</button
+            onclick={() => (shows = one)}>{one === 'file' ? 'Scenario' : 'Client code'}</button
           >
         {/each}
       </div>
       {#if shows === 'code'}<LaneCode {run} />
       {:else}
-        <textarea
-          aria-label="The scenario as JSON"
-          spellcheck="false"
-          data-testid="playground.share.text"
-          bind:value={written}
+        <textarea aria-label="Scenario JSON" spellcheck="false" data-testid="playground.share.text" bind:value={written}
         ></textarea>
       {/if}
       <input
@@ -78,11 +74,11 @@
               class="btn primary"
               type="button"
               data-testid="playground.share.take"
-              onclick={() => ontext(written)}>Open this text</button
+              onclick={() => ontext(written)}>Load JSON</button
             >
           {/if}
           <button class="btn" type="button" data-testid="playground.share.open" onclick={() => input?.click()}>
-            Open a file…
+            Open file…
           </button>
           <button
             class="btn"

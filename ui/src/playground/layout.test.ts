@@ -143,7 +143,7 @@ it('shows the whole script, then as much as is needed, and a minute at most', ()
 it('the axis has whole numbers with room for them', () => {
   expect(axisOf(DOMAIN, 416).map((place) => place.label)).toEqual([
     '0 s',
-    '0.5 s',
+    '500 ms',
     '1 s',
     '1.5 s',
     '2 s',
@@ -190,11 +190,11 @@ it('says what a bar and a band mean', () => {
     { state: 'waiting', from: 5_000, to: null, workerGone: null },
   ];
   expect(jobText(job(0, null, { spans }), 5_500)).toBe(
-    'v1 (…a1b2c3) in q: waiting 0.4 s, active 4.6 s, its worker gone since 1.0 s, waiting 0.5 s, so far.',
+    'v1 (…a1b2c3) in q: waiting for 400 ms, active for 4.6 s (worker crashed at 1.0s), waiting for 500 ms, not finished yet.',
   );
-  expect(jobText(job(0, 300, { end: { t: 300, how: 'removed' } }), 900)).toContain('removed at 0.3 s.');
+  expect(jobText(job(0, 300, { end: { t: 300, how: 'removed' } }), 900)).toContain('removed at 0.3s.');
   expect(keyText(key(400, null, { until: 8_400, ownerEnded: 900 }))).toBe(
-    '`k` in q, held by v1 from 0.4 s; its window ends at 8.4 s, although the job ended at 0.9 s.',
+    'Key `k` in q: held by v1 from 0.4s until its TTL expires at 8.4s, even though the job finished at 0.9s.',
   );
-  expect(keyText(key(400, 900))).toBe('`k` in q, held by v1 from 0.4 s to 0.9 s.');
+  expect(keyText(key(400, 900))).toBe('Key `k` in q: held by v1 from 0.4s to 0.9s.');
 });

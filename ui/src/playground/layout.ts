@@ -9,7 +9,7 @@ import type { LaneKey } from '../bindings/LaneKey';
 import type { LaneSpan } from '../bindings/LaneSpan';
 import type { LaneView } from '../bindings/LaneView';
 import type { PlayRun } from '../bindings/PlayRun';
-import { shortId, visible } from '../lib/format';
+import { shortId, span, took, visible } from '../lib/format';
 import { STATES } from '../lib/words';
 
 /** Height of the marks of adds, of the jobs and of the key bands, in px. */
@@ -62,14 +62,14 @@ export function axisOf(domain: Domain, width: number): { x: number; label: strin
   const step = steps.find((ms) => at(domain.from + ms) - at(domain.from) >= 44) ?? 30_000;
   const places = [];
   for (let t = Math.ceil(domain.from / step) * step; t <= domain.to; t += step) {
-    places.push({ x: at(t), label: `${t / 1000} s` });
+    places.push({ x: at(t), label: span(t) });
   }
   return places;
 }
 
-/** `2.1 s`, or `2.15 s` where a tenth is not enough. */
+/** Formats a time on the run's clock: `2.1s`, or `2.15s` where a tenth is not enough. */
 export function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(ms % 100 === 0 ? 1 : 2)} s`;
+  return `${(ms / 1000).toFixed(ms % 100 === 0 ? 1 : 2)}s`;
 }
 
 /** Turns a moment into its x in px. The edges are kept free, so that a mark at the start is not cut. */
@@ -266,24 +266,24 @@ export function thingsOf(lane: LaneView): Thing[] {
   return things.sort((a, b) => a.t - b.t || kinds.indexOf(a.kind) - kinds.indexOf(b.kind) || a.index - b.index);
 }
 
-/** A job's life in words: `v3 (…a1b2c3): waiting 0.4 s, active 1.2 s, completed at 2.8 s.` */
+/** A job's life in words: `v3 (…a1b2c3): waiting for 400ms, active for 1.2s, completed at 2.8s.` */
 export function jobText(job: LaneJob, t: number): string {
-  const spans = job.spans.map((span) => {
-    const gone = span.workerGone === null ? '' : `, its worker gone since ${seconds(span.workerGone)}`;
-    return `${STATES[span.state].text} ${seconds((span.to ?? t) - span.from)}${gone}`;
+  const spans = job.spans.map(({ state, from, to, workerGone }) => {
+    const gone = workerGone === null ? '' : ` (worker crashed at ${seconds(workerGone)})`;
+    return `${STATES[state].text} for ${took((to ?? t) - from)}${gone}`;
   });
   const end =
     job.end === null
-      ? 'so far'
-      : `${job.end.how === 'failed' ? 'failed for good' : job.end.how} at ${seconds(job.end.t)}`;
+      ? 'not finished yet'
+      : `${job.end.how === 'failed' ? 'failed permanently' : job.end.how} at ${seconds(job.end.t)}`;
   return `v${job.v} (${shortId(job.id)}) in ${visible(job.queue)}: ${spans.join(', ')}, ${end}.`;
 }
 
 /** A key's holding in words. */
 export function keyText(key: LaneKey): string {
-  const held = `\`${key.key}\` in ${visible(key.queue)}, held by v${key.v} from ${seconds(key.from)}`;
+  const held = `Key \`${key.key}\` in ${visible(key.queue)}: held by v${key.v} from ${seconds(key.from)}`;
   const to = key.to === null ? '' : ` to ${seconds(key.to)}`;
-  const window = key.until === null ? '; it ends with its job' : `; its window ends at ${seconds(key.until)}`;
-  const idle = key.ownerEnded === null ? '' : `, although the job ended at ${seconds(key.ownerEnded)}`;
+  const window = key.until === null ? ' until the job finishes' : ` until its TTL expires at ${seconds(key.until)}`;
+  const idle = key.ownerEnded === null ? '' : `, even though the job finished at ${seconds(key.ownerEnded)}`;
   return `${held}${to}${key.to === null ? `${window}${idle}` : idle}.`;
 }

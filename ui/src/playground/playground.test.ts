@@ -96,7 +96,7 @@ it('sends what is written beside the button', async () => {
   await user.clear(screen.getByTestId('playground.v'));
   await user.type(screen.getByTestId('playground.v'), 'x');
   await user.click(screen.getByTestId('playground.add'));
-  expect(toasts.list[0]?.text).toContain('data v:');
+  expect(toasts.list[0]?.text).toContain('The payload version must be');
   expect(done('add')).toHaveLength(1);
 });
 
@@ -155,7 +155,7 @@ it('arrow keys walk through a picture and the sentence follows', async () => {
   await user.keyboard('{ArrowRight}');
   const said = screen.getByTestId('playground.said');
   expect(said.textContent).toContain('No live job held');
-  expect(said.textContent).toContain('t=0.3 s');
+  expect(said.textContent).toContain('t=0.3s');
   await user.keyboard('{ArrowRight}');
   expect(said.textContent).toContain('Returned the owner.');
   await user.keyboard('{ArrowDown}');
@@ -218,19 +218,19 @@ it('a link opens its scenario', async () => {
     (view = act.do === 'load' ? playView({ run: playRun({}, act.scenario) }) : view);
   render(App);
   await waitFor(() => expect(done('load')).toEqual([{ do: 'load', scenario: other }]));
-  await waitFor(() => expect(screen.getByTestId('playground.text').textContent).toContain('Which option to take'));
+  await waitFor(() => expect(screen.getByTestId('playground.text').textContent).toContain('Recommendation'));
   expect(location.hash).toContain('s=double-click');
 });
 
 it('says what a refused file lacks, and keeps the run', async () => {
   await open();
   host.handlers.playground = ({ act }) => {
-    if (act.do === 'open') throw new HostError('badRequest', 'Not a scenario: EOF.');
+    if (act.do === 'open') throw new HostError('badRequest', 'Invalid scenario: EOF.');
     return view;
   };
   const file = new File(['{'], 'broken.json', { type: 'application/json' });
   await fireEvent.drop(screen.getByTestId('playground'), { dataTransfer: { files: [file] } });
-  await waitFor(() => expect(toasts.list[0]?.text).toBe('Not a scenario: EOF.'));
+  await waitFor(() => expect(toasts.list[0]?.text).toBe('Invalid scenario: EOF.'));
   expect(done('open')).toEqual([{ do: 'open', text: '{' }]);
   expect(screen.queryByTestId('playground.trouble')).toBeNull();
 });

@@ -33,7 +33,7 @@ function withHandwork(run: PlayRun): Scenario {
 }
 
 function mine(title: string): string {
-  return title.endsWith('(mine)') ? title : `${title.slice(0, 73)} (mine)`;
+  return title.endsWith('(edited)') ? title : `${title.slice(0, 71)} (edited)`;
 }
 
 /** The file's text. */

@@ -3,16 +3,17 @@ import type { LaneSpec } from '../bindings/LaneSpec';
 import type { LaneStrategy } from '../bindings/LaneStrategy';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { Scenario } from '../bindings/Scenario';
+import { span } from '../lib/format';
 
 export const LANE_STRATEGIES: Record<LaneStrategy, string> = {
-  none: 'no id',
+  none: 'no deduplication',
   jobId: 'job ID',
   plain: 'plain key',
   ttl: 'key with TTL',
   extend: 'extend',
   replace: 'replace',
   extendReplace: 'extend + replace',
-  hash: 'hash of data',
+  hash: 'payload hash',
   keepLast: 'keep last if active',
 };
 
@@ -37,7 +38,7 @@ export function withStrategy(lane: LaneSpec, strategy: LaneStrategy): LaneSpec {
 /** Choices for a duration in ms, the present one among them. */
 export function durations(choices: number[], present: number | null): { value: string; label: string }[] {
   const all = present === null || choices.includes(present) ? choices : [...choices, present].sort((a, b) => a - b);
-  return all.map((ms) => ({ value: String(ms), label: `${ms / 1000} s` }));
+  return all.map((ms) => ({ value: String(ms), label: span(ms) }));
 }
 
 /** The add that a lane makes, as a draft for the composer. */

@@ -104,19 +104,20 @@
           class="btn"
           type="button"
           data-testid="history.show.{field}"
-          onclick={() => go('jobs', { queue, q: during(field, chosen) })}>Jobs {field}</button
+          onclick={() => go('jobs', { queue, q: during(field, chosen) })}
+          >{field === 'added' ? 'Added jobs' : 'Finished jobs'}</button
         >
       {/each}
       <button
         class="btn bare"
         type="button"
-        aria-label="The whole {period}"
-        title="The whole {period}"
+        aria-label="Clear selection"
+        title="Clear selection"
         onclick={() => choose(null)}><Icon name="close" /></button
       >
     {:else}
       <span class="t2"
-        >Drag over a curve for the adds and jobs of that time. Dotted, and “was”: the {period} before.</span
+        >Drag across a chart to view adds and jobs. Dotted lines and “was” show the previous {period}.</span
       >
     {/if}
   </div>
@@ -131,7 +132,7 @@
       {#if hotspots.value}<Hotspots view={hotspots.value} {queue} {time} />{/if}
     {/if}
     <section>
-      <h2>Raise an alarm when</h2>
+      <h2>Enabled alerts</h2>
       {#each alarms as { cause, title, muted, unknown } (cause)}
         <label class="pair">
           <input
@@ -142,7 +143,7 @@
             data-cause={cause}
             onchange={() => mute(cause, !muted)}
           />
-          {title.toLowerCase()} <span class="t3">{unknown}</span>
+          {title} <span class="t3">{unknown}</span>
         </label>
       {/each}
     </section>

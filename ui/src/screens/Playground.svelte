@@ -16,7 +16,7 @@
   import PlayLog from '../playground/PlayLog.svelte';
   import ShareDialog from '../playground/ShareDialog.svelte';
 
-  const WORDS = ['What happens', 'What to watch', 'Which option to take'];
+  const WORDS = ['Situation', 'What to watch', 'Recommendation'];
 
   /** A low window has room for the lanes or for the text, so the text starts closed there. */
   const tall = innerHeight >= 700;
@@ -60,7 +60,7 @@
   function add() {
     const v = next.v.trim();
     if (v !== '' && !/^[1-9]\d{0,8}$/.test(v)) {
-      toasts.error('data v: a whole number from 1 on, or empty for the next one.');
+      toasts.error('The payload version must be a positive integer. Leave it empty to use the next version.');
       return;
     }
     void play.add(v === '' ? null : Number(v), next.key || null, next.queue || null);
@@ -148,7 +148,7 @@
   />
   {#if play.trouble}
     <p class="trouble" role="alert" data-testid="playground.trouble">
-      <Icon name="warn" /> The playground does not answer: {play.trouble} It is tried again every second.
+      <Icon name="warn" /> The playground is not responding. {play.trouble} Retrying every second.
     </p>
   {/if}
   {#if run}

@@ -1,4 +1,4 @@
-//! What is counted of a queue's past, and in which steps it is kept (docs/history.md, "Looking back").
+//! What is counted of a queue's past, and in which steps it is kept (docs/history.md, "Charts").
 
 use crate::model::histogram::Histogram;
 use crate::model::key::{DecisionCode, Outcome};

@@ -1,4 +1,4 @@
-//! Alarms: what somebody should be told without having asked (docs/history.md, "Alarms").
+//! Alarms: what somebody should be told without having asked (docs/history.md, "Alerts").
 
 pub(crate) mod own;
 pub(crate) mod watch;

@@ -4,6 +4,7 @@ use crate::alarms::watch::{Vitals, Watch};
 use crate::api::view::{ActionResult, Alarm, AlarmCause, AttentionCode, RefusalCode};
 use crate::query::attention::{KeyInspector, has_worker};
 use crate::query::core_access::{done, refused};
+use crate::text::words::plural;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlarm};
 use onceover_engine::api::view::QueueView;
 use onceover_engine::model::ids::QueueId;
@@ -36,7 +37,7 @@ impl Alarms {
 
     pub async fn mute(&self, broker: &BrokerHandle, cause: AlarmCause, muted: bool) -> ActionResult {
         if let Err(error) = broker.mute_alarm(cause.as_str(), muted).await {
-            return refused(RefusalCode::NotPossible, format!("Nothing was changed: {error}"));
+            return refused(RefusalCode::NotPossible, format!("Cannot save the alert setting: {error}"));
         }
         let message = self.locked().mute(cause, muted);
         broker.changed_outside();
@@ -56,8 +57,11 @@ impl Alarms {
         queues.iter().for_each(|vitals| self.locked().count_from_zero(&vitals.queue));
         let raised = self.locked().look(now, queues);
         for (cause, queues) in raised {
-            let more =
-                if queues.len() > 1 { format!(" The same in {} more.", queues.len() - 1) } else { String::new() };
+            let more = if queues.len() > 1 {
+                format!(" Also affects {}.", plural(queues.len() as u64 - 1, "other queue"))
+            } else {
+                String::new()
+            };
             announce(cause.title(), &format!("{}{more}", queues[0].text.replace('`', "")));
             let queues = queues.into_iter().map(|one| (one.queue, one.text)).collect();
             broker.raise_alarm(RaisedAlarm { cause: cause.as_str(), queues });

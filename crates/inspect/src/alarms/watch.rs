@@ -36,10 +36,10 @@ impl AlarmCause {
 
     pub(crate) fn title(self) -> &'static str {
         match self {
-            AlarmCause::StuckKeys => "Keys are stuck",
-            AlarmCause::NoWorker => "No worker takes jobs",
-            AlarmCause::FailuresRise => "Failures rise",
-            AlarmCause::LongWait => "Jobs wait too long",
+            AlarmCause::StuckKeys => "Stuck keys",
+            AlarmCause::NoWorker => "No workers",
+            AlarmCause::FailuresRise => "High failure rate",
+            AlarmCause::LongWait => "Long wait time",
         }
     }
 }
@@ -121,7 +121,7 @@ impl Watch {
     pub fn mute(&mut self, cause: AlarmCause, muted: bool) -> String {
         self.muted.retain(|other| *other != cause);
         self.muted.extend(muted.then_some(cause));
-        format!("The alarm “{}” is {}.", cause.title(), if muted { "muted" } else { "on" })
+        format!("The “{}” alert is {}.", cause.title(), if muted { "muted" } else { "enabled" })
     }
 
     /// One for each cause, as of the last look.
@@ -152,25 +152,28 @@ impl Past {
     fn says(&self, cause: AlarmCause, vitals: &Vitals, now: i64, watched: i64) -> Option<String> {
         let queue = || code(&vitals.queue);
         match cause {
-            AlarmCause::StuckKeys => (vitals.stuck_keys > 0).then(|| {
-                format!("{} has {}: adds go in, and no job runs.", queue(), plural(vitals.stuck_keys, "stuck key"))
-            }),
-            AlarmCause::NoWorker => (now - self.unserved_since? >= UNSERVED_MAX).then(|| {
-                format!("Nobody takes jobs from {}, which has {} ready.", queue(), plural(vitals.ready, "job"))
-            }),
+            AlarmCause::StuckKeys => (vitals.stuck_keys > 0)
+                .then(|| format!("{} has {} blocking new jobs.", queue(), plural(vitals.stuck_keys, "stuck key"))),
+            AlarmCause::NoWorker => (now - self.unserved_since? >= UNSERVED_MAX)
+                .then(|| format!("{} has {} ready to run but no workers.", queue(), plural(vitals.ready, "job"))),
             AlarmCause::FailuresRise => {
                 let within =
                     |time| self.failures.iter().filter(|(at, _)| now - at < time).map(|(_, jobs)| jobs).sum::<u64>();
                 let (lately, before) = (within(LATELY), (watched - LATELY).clamp(1, BEFORE));
                 let usual = (within(LATELY + BEFORE) - lately) * LATELY.unsigned_abs() / before.unsigned_abs();
                 (lately >= FAILURES_MIN.max(FAILURES_FACTOR * usual)).then(|| {
-                    format!("{} of {} failed for good within {}.", plural(lately, "job"), queue(), span(Millis(LATELY)))
+                    format!(
+                        "{} in {} failed permanently in the last {}.",
+                        plural(lately, "job"),
+                        queue(),
+                        span(Millis(LATELY))
+                    )
                 })
             }
             // Without a worker that is no news.
             AlarmCause::LongWait => {
                 (vitals.ready > 0 && self.unserved_since.is_none() && now - vitals.ready_since? >= WAIT_MAX)
-                    .then(|| format!("A job of {} has been ready for more than {}.", queue(), span(Millis(WAIT_MAX))))
+                    .then(|| format!("A job in {} has been waiting for more than {}.", queue(), span(Millis(WAIT_MAX))))
             }
         }
     }

@@ -19,7 +19,9 @@ pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryV
     let unread = |error: StoreError| Failure { code: FailureCode::Internal, message: error.to_string() };
     let (queues, curve, now) = read.await?.map_err(unread)?;
     let note = (queues.len() >= HISTORY_QUEUES_MAX).then(|| {
-        format!("{HISTORY_QUEUES_MAX} queues at a time have curves of their own. Others count in those of all.")
+        format!(
+            "Per-queue charts are limited to {HISTORY_QUEUES_MAX} queues. The rest are counted only under All queues."
+        )
     });
     Ok(shown(&curve, now, queues.into_iter().collect(), note.into_iter().collect()))
 }

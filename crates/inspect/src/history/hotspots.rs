@@ -95,12 +95,12 @@ impl Hotspots {
             Some(SlowName { queue, name, jobs: ran.count(), median: ran.percentile(50)?.0, p95: ran.percentile(95)?.0 })
         });
         let keys = flat(self.absorbed).map(|(queue, key, absorbed)| AbsorbingKey { queue, key, absorbed });
-        let (jobs, adds) = (plural(self.jobs, "ended job"), plural(self.adds, "absorbed add"));
+        let (jobs, adds) = (plural(self.jobs, "finished job"), plural(self.adds, "deduplicated add"));
         HotspotsView {
             errors: worst(self.errors.into_values(), |group| group.jobs),
             slowest: worst(slow, |name| name.p95.unsigned_abs()),
             keys: worst(keys, |key| key.absorbed),
-            note: format!("Among what is still at hand of this time: {jobs} and {adds}."),
+            note: format!("Based on retained data for this period: {jobs} and {adds}."),
         }
     }
 

@@ -133,14 +133,14 @@ impl Lane {
         match (what, first) {
             (WorkerMove::PickUp, _) => {
                 if !self.pick_up(now) {
-                    self.record.say(now, "No job waits to be picked up.".to_owned());
+                    self.record.say(now, "No job is ready to be picked up.".to_owned());
                 }
             }
             (WorkerMove::Complete, Some(at)) => self.finish(now, at, false),
             (WorkerMove::Fail, Some(at)) => self.finish(now, at, true),
             (WorkerMove::Kill, Some(at)) => self.kill(now, at),
             (WorkerMove::Complete | WorkerMove::Fail | WorkerMove::Kill, None) => {
-                self.record.say(now, "No worker has a job in its hands.".to_owned());
+                self.record.say(now, "No worker is running a job.".to_owned());
             }
         }
         self.settle(now);
@@ -234,10 +234,9 @@ impl Lane {
         (hand.beat_at, hand.done_at) = (None, None);
         let delivery = self.engine.job_by_key(hand.key).and_then(|job| job.delivery.as_ref());
         let lease = delivery.and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.expires_at.since(now));
-        let lease = lease.map_or_else(String::new, |left| format!(" Its lease ends in {}.", words::duration(left)));
+        let lease = lease.map_or_else(String::new, |left| format!(" Its lock expires in {}.", words::duration(left)));
         let name = self.record.name_of(&hand.id);
-        self.record
-            .say(now, format!("The worker of {name} is gone without a word.{lease} Until then the job stays active."));
+        self.record.say(now, format!("The worker running {name} crashed.{lease} The job stays active until then."));
     }
 
     fn beat(&mut self, now: Timestamp) {

@@ -32,7 +32,7 @@ impl Playgrounds {
     /// What was requested makes no sense; the text names the field.
     pub fn act(&self, name: &str, act: PlaygroundAct, at: Instant) -> Result<PlaygroundView, Failure> {
         if name.is_empty() || name.len() > SESSION_NAME_MAX {
-            return Err(bad(format!("session: must be 1 to {SESSION_NAME_MAX} characters")));
+            return Err(bad(format!("session: must be 1 to {SESSION_NAME_MAX} characters long")));
         }
         // A panic in another run leaves the others as they were.
         let mut sessions = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
@@ -70,7 +70,7 @@ fn carry_out(session: &mut Session, act: PlaygroundAct, at: Instant) -> Result<(
             Ok(())
         }
         PlaygroundAct::Open { text } if text.len() > FILE_BYTES_MAX => {
-            Err(format!("Not a scenario: the file has more than {} KiB.", FILE_BYTES_MAX / 1024))
+            Err(format!("Invalid scenario: the file is larger than {} KiB.", FILE_BYTES_MAX / 1024))
         }
         PlaygroundAct::Open { text } => {
             load(session, scenario::parse(&text)?, at);

@@ -159,7 +159,7 @@ impl Record {
         let decision = record.decision.code;
         let follows = record.origin == Origin::Internal;
         let sentence = explain::sentence(record);
-        let why = if follows { format!("The kept data becomes a job. {sentence}") } else { sentence };
+        let why = if follows { format!("The deferred add is now processed. {sentence}") } else { sentence };
         self.absorbed += u32::from(words::is_deduplicated(record.decision.code));
         self.rejected += u32::from(record.decision.code.outcome() == Outcome::Rejected);
         self.note_name(record);
@@ -212,9 +212,11 @@ impl Record {
             }
             EventKind::Completed { .. } => format!("{name} completed."),
             EventKind::Failed { terminal: Some(false), .. } => retry_text(&name, engine.job_by_id(id), now),
-            EventKind::Failed { .. } => format!("{name} failed for good."),
-            EventKind::Stalled { detail: Some((_, true)) } => format!("The lease of {name} ran out once too often."),
-            EventKind::Stalled { .. } => format!("The lease of {name} ran out: it waits again."),
+            EventKind::Failed { .. } => format!("{name} failed permanently."),
+            EventKind::Stalled { detail: Some((_, true)) } => {
+                format!("The lock on {name} expired, and the job has stalled too many times.")
+            }
+            EventKind::Stalled { .. } => format!("The lock on {name} expired. The job is waiting again."),
             EventKind::Pushed
             | EventKind::Duplicated { .. }
             | EventKind::Progress { .. }
@@ -287,7 +289,7 @@ impl Record {
         let Name::Key { queue, key } = &self.names[at] else { return };
         let Some(freed) = seen.engine.freed(queue, key) else { return };
         let owner = self.name_of(&freed.owner_id);
-        let text = format!("{} is free: its owner {owner} {}.", words::code(key), words::freed(freed.by));
+        let text = format!("Key {} is no longer held: its owner {owner} {}.", words::code(key), words::freed(freed.by));
         self.line(seen.now, None, text);
     }
 
@@ -359,7 +361,7 @@ fn is_live(engine: &Engine, owner: Generation) -> bool {
 fn retry_text(name: &str, job: Option<&Job>, now: Timestamp) -> String {
     let Some(job) = job else { return format!("{name} failed.") };
     format!(
-        "{name} failed, attempt {} of {}. It is tried again in {}.",
+        "{name} failed (attempt {} of {}). Retrying in {}.",
         job.attempts,
         job.spec.max_attempts,
         words::duration(job.run_at.since(now))

@@ -45,12 +45,14 @@ impl Scenario {
     pub fn check(&self) -> Result<(), String> {
         chars("title", &self.title, TITLE_CHARS_MAX)?;
         if self.text.len() > TEXT_LINES_MAX || self.text.iter().any(|line| line.chars().count() > TEXT_CHARS_MAX) {
-            return Err(format!("text: at most {TEXT_LINES_MAX} lines of {TEXT_CHARS_MAX} characters"));
+            return Err(format!(
+                "text: must have at most {TEXT_LINES_MAX} lines of up to {TEXT_CHARS_MAX} characters each"
+            ));
         }
         check_queue(&self.queue).map_err(|why| format!("queue: {why}"))?;
         chars("key", &self.key, KEY_CHARS_MAX)?;
         if !(1..=LANES_MAX).contains(&self.lanes.len()) {
-            return Err(format!("lanes: must be 1 to {LANES_MAX}"));
+            return Err(format!("lanes: must have 1 to {LANES_MAX} entries"));
         }
         for (at, lane) in self.lanes.iter().enumerate() {
             lane.check().map_err(|why| format!("lanes[{at}].{why}"))?;
@@ -62,15 +64,15 @@ impl Scenario {
 
     fn check_script(&self) -> Result<(), String> {
         if self.script.len() > ADDS_MAX {
-            return Err(format!("script: at most {ADDS_MAX} steps"));
+            return Err(format!("script: must have at most {ADDS_MAX} steps"));
         }
         let mut before = 0;
         for (at, step) in self.script.iter().enumerate() {
             if step.at_ms < before {
-                return Err(format!("script[{at}].atMs: must not be before the step above it"));
+                return Err(format!("script[{at}].atMs: must not be earlier than the previous step"));
             }
             if step.at_ms > self.length_ms {
-                return Err(format!("script[{at}].atMs: must not be after lengthMs, {}", self.length_ms));
+                return Err(format!("script[{at}].atMs: must not exceed lengthMs ({})", self.length_ms));
             }
             before = step.at_ms;
             step.check(self.lanes.len()).map_err(|why| format!("script[{at}].{why}"))?;
@@ -83,8 +85,8 @@ impl LaneSpec {
     fn check(&self) -> Result<(), String> {
         ranged("delayMs", self.delay_ms, ZERO_MS)?;
         match self.ttl_ms {
-            Some(_) if !self.strategy.has_key() => Err("ttlMs: a lane without a key has no window".to_owned()),
-            None if self.strategy.needs_ttl() => Err("ttlMs: this strategy needs one".to_owned()),
+            Some(_) if !self.strategy.has_key() => Err("ttlMs: not allowed for a strategy without a key".to_owned()),
+            None if self.strategy.needs_ttl() => Err("ttlMs: required for this strategy".to_owned()),
             Some(ttl) => ranged("ttlMs", ttl, ZERO_MS),
             None => Ok(()),
         }
@@ -104,14 +106,14 @@ impl WorkerSpec {
 impl ScriptStep {
     fn check(&self, lanes: usize) -> Result<(), String> {
         if self.note.as_ref().is_some_and(|note| note.chars().count() > TEXT_CHARS_MAX) {
-            return Err(format!("note: at most {TEXT_CHARS_MAX} characters"));
+            return Err(format!("note: must be at most {TEXT_CHARS_MAX} characters"));
         }
         match &self.act {
             ScriptAct::Add { v, key, queue } => {
                 check_add(*v, key.as_deref(), queue.as_deref()).map_err(|why| format!("act.{why}"))
             }
             ScriptAct::Work { lane: Some(lane), .. } if usize::from(*lane) >= lanes => {
-                Err(format!("act.lane: must be 0 to {}", lanes - 1))
+                Err(format!("act.lane: must be between 0 and {}", lanes - 1))
             }
             ScriptAct::Work { .. } => Ok(()),
         }
@@ -131,7 +133,7 @@ pub fn check_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<(), S
 fn chars(name: &str, text: &str, max: usize) -> Result<(), String> {
     match text.chars().count() {
         0 => Err(format!("{name}: must not be empty")),
-        count if count > max => Err(format!("{name}: at most {max} characters")),
+        count if count > max => Err(format!("{name}: must be at most {max} characters")),
         _ => Ok(()),
     }
 }
@@ -140,7 +142,7 @@ fn ranged(name: &str, value: u32, range: RangeInclusive<u32>) -> Result<(), Stri
     if range.contains(&value) {
         return Ok(());
     }
-    Err(format!("{name}: must be {} to {}", range.start(), range.end()))
+    Err(format!("{name}: must be between {} and {}", range.start(), range.end()))
 }
 
 /// The scenario in a file, or in a text as chats and editors pass it on.
@@ -155,8 +157,8 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         field => format!("{field}: {}", error.inner()),
     });
     let whole = read.and_then(|read: Scenario| json.end().map(|()| read).map_err(|error| error.to_string()));
-    let scenario = whole.map_err(|why| format!("Not a scenario: {why}."))?;
-    scenario.check().map_err(|why| format!("Not a scenario that can run: {why}."))?;
+    let scenario = whole.map_err(|why| format!("Invalid scenario: {why}."))?;
+    scenario.check().map_err(|why| format!("Cannot run this scenario: {why}."))?;
     Ok(scenario)
 }
 

@@ -38,7 +38,7 @@ fn ran(run: &PlayRun) -> Vec<&str> {
 #[test]
 fn double_click_runs_once_with_a_job_id() {
     let run = played("double-click");
-    let wanted = [("no id", [2, 2, 0, 0, 0], Some(1)), ("job ID", [1, 1, 1, 0, 0], Some(1))];
+    let wanted = [("no deduplication", [2, 2, 0, 0, 0], Some(1)), ("job ID", [1, 1, 1, 0, 0], Some(1))];
     assert_eq!(outcome(&run), wanted);
     assert_eq!(ran(&run), ["v1 ran twice.", "v1 ran once."]);
     assert_eq!(run.lanes[1].adds[1].decision, DecisionCode::ExistingJobId);
@@ -48,7 +48,7 @@ fn double_click_runs_once_with_a_job_id() {
 fn webhook_storm_is_absorbed_by_a_window_only() {
     let run = played("webhook-storm");
     let wanted = [
-        ("no id", [8, 8, 0, 0, 0], Some(1)),
+        ("no deduplication", [8, 8, 0, 0, 0], Some(1)),
         ("plain key", [6, 6, 2, 0, 0], Some(1)),
         ("key, TTL 8 s", [1, 1, 7, 0, 0], Some(1)),
     ];
@@ -61,13 +61,13 @@ fn webhook_storm_is_absorbed_by_a_window_only() {
 fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace() {
     let run = played("search-as-you-type");
     let wanted = [
-        ("no id, delay 1 s", [6, 6, 0, 0, 0], Some(6)),
+        ("no deduplication, delay 1 s", [6, 6, 0, 0, 0], Some(6)),
         ("extend, TTL 1.5 s, delay 1 s", [1, 1, 5, 0, 0], Some(1)),
         ("replace, TTL 1.5 s, delay 1 s", [6, 1, 0, 5, 0], Some(6)),
     ];
     assert_eq!(outcome(&run), wanted);
-    assert_eq!(ran(&run)[1], "v1 ran last: the oldest data. v2 to v6 did not run.");
-    assert_eq!(ran(&run)[2], "v6 ran last: the newest data. v1 to v5 did not run.");
+    assert_eq!(ran(&run)[1], "v1 ran last: the oldest payload. v2 to v6 did not run.");
+    assert_eq!(ran(&run)[2], "v6 ran last: the newest payload. v1 to v5 did not run.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
 }
@@ -82,13 +82,13 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     ];
     assert_eq!(outcome(&run), wanted);
     let words = [
-        "v1 ran last: the oldest data. v2 to v4 did not run.",
-        "v4 ran last: the newest data. v2 and v3 did not run.",
-        "v4 ran last: the newest data. v2 and v3 did not run.",
+        "v1 ran last: the oldest payload. v2 to v4 did not run.",
+        "v4 ran last: the newest payload. v2 and v3 did not run.",
+        "v4 ran last: the newest payload. v2 and v3 did not run.",
     ];
     assert_eq!(ran(&run), words);
     let follower = run.lanes[2].adds.last().unwrap();
-    assert!(follower.follows && follower.why.starts_with("The kept data becomes a job."), "{follower:?}");
+    assert!(follower.follows && follower.why.starts_with("The deferred add is now processed."), "{follower:?}");
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_dead_worker_is_waited_for_and_a_short_window_lets_a_twin_in() {
     assert_eq!((spans[0].worker_gone, spans[0].to), (Some(1_000), Some(5_000)));
     assert_eq!((spans[1].state, spans[1].from, spans[1].to), (JobState::Active, 5_000, Some(6_500)));
     assert_eq!(run.lanes[1].adds[2].decision, DecisionCode::CreatedTwin);
-    assert!(run.lines.iter().any(|line| line.text.contains("is gone without a word. Its lease ends in 3.3 s.")));
+    assert!(run.lines.iter().any(|line| line.text.contains("crashed. Its lock expires in 3.3 s.")));
 }
 
 #[test]
@@ -122,13 +122,13 @@ fn the_same_id_in_two_queues_is_one_job_but_two_keys() {
 fn a_retry_after_a_lost_reply_runs_once_with_a_window() {
     let run = played("lost-reply");
     let wanted = [
-        ("no id", [3, 3, 0, 0, 0], Some(1)),
+        ("no deduplication", [3, 3, 0, 0, 0], Some(1)),
         ("job ID", [2, 2, 1, 0, 0], Some(1)),
         ("key, TTL 10 s", [1, 1, 2, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), wanted);
     assert_eq!(ran(&run), ["v1 ran 3 times.", "v1 ran twice.", "v1 ran once."]);
-    assert!(run.lines.iter().any(|line| line.lane.is_none() && line.text.contains("the reply is lost")));
+    assert!(run.lines.iter().any(|line| line.lane.is_none() && line.text.contains("the response is lost")));
 }
 
 #[test]
@@ -166,19 +166,27 @@ fn a_mistake_in_a_file_is_named() {
     let refusals = [
         ("/title", "\"\"", "title: must not be empty"),
         ("/queue", "\"a b\"", "queue: Queue name contains invalid characters"),
-        ("/lanes", "[]", "lanes: must be 1 to 3"),
-        ("/lanes/0", r#"{"strategy": "extend"}"#, "lanes[0].ttlMs: this strategy needs one"),
-        ("/lanes/1", r#"{"strategy": "jobId", "ttlMs": 5}"#, "lanes[1].ttlMs: a lane without a key has no window"),
-        ("/lanes/1", r#"{"strategy": "ttl", "ttlMs": 3600001}"#, "lanes[1].ttlMs: must be 0 to 3600000"),
+        ("/lanes", "[]", "lanes: must have 1 to 3 entries"),
+        ("/lanes/0", r#"{"strategy": "extend"}"#, "lanes[0].ttlMs: required for this strategy"),
+        (
+            "/lanes/1",
+            r#"{"strategy": "jobId", "ttlMs": 5}"#,
+            "lanes[1].ttlMs: not allowed for a strategy without a key",
+        ),
+        ("/lanes/1", r#"{"strategy": "ttl", "ttlMs": 3600001}"#, "lanes[1].ttlMs: must be between 0 and 3600000"),
         ("/lanes/0", r#"{"strategy": "magic"}"#, "unknown variant `magic`"),
         ("/lanes/0", r#"{"strategy": "plain", "tll": 5}"#, "unknown field `tll`"),
-        ("/worker/durationMs", "1", "worker.durationMs: must be 10 to 600000"),
+        ("/worker/durationMs", "1", "worker.durationMs: must be between 10 and 600000"),
         ("/worker/leaseMs", "-4", "invalid value: integer `-4`"),
-        ("/script/1/atMs", "1", "script[1].atMs: must not be before the step above it"),
-        ("/script/1/atMs", "9999", "script[1].atMs: must not be after lengthMs, 3500"),
-        ("/script/0/act", r#"{"do": "add", "v": 0}"#, "script[0].act.v: must be 1 to 4294967295"),
-        ("/script/0/act", r#"{"do": "work", "what": "kill", "lane": 2}"#, "script[0].act.lane: must be 0 to 1"),
-        ("/lengthMs", "600001", "lengthMs: must be 0 to 600000"),
+        ("/script/1/atMs", "1", "script[1].atMs: must not be earlier than the previous step"),
+        ("/script/1/atMs", "9999", "script[1].atMs: must not exceed lengthMs (3500)"),
+        ("/script/0/act", r#"{"do": "add", "v": 0}"#, "script[0].act.v: must be between 1 and 4294967295"),
+        (
+            "/script/0/act",
+            r#"{"do": "work", "what": "kill", "lane": 2}"#,
+            "script[0].act.lane: must be between 0 and 1",
+        ),
+        ("/lengthMs", "600001", "lengthMs: must be between 0 and 600000"),
     ];
     for (place, value, wanted) in refusals {
         let mut bad = good.clone();
@@ -189,9 +197,9 @@ fn a_mistake_in_a_file_is_named() {
     let mut bad = good.clone();
     bad["lanes"][0]["ttlMs"] = "soon".into();
     let unread = parse(&bad.to_string()).unwrap_err();
-    assert!(unread.starts_with("Not a scenario: lanes[0].ttlMs: invalid type: string \"soon\""), "{unread}");
-    assert!(parse("{").unwrap_err().starts_with("Not a scenario: EOF"));
-    assert!(parse("[]").unwrap_err().starts_with("Not a scenario: "));
+    assert!(unread.starts_with("Invalid scenario: lanes[0].ttlMs: invalid type: string \"soon\""), "{unread}");
+    assert!(parse("{").unwrap_err().starts_with("Invalid scenario: EOF"));
+    assert!(parse("[]").unwrap_err().starts_with("Invalid scenario: "));
 }
 
 #[test]
@@ -213,14 +221,14 @@ fn texts_are_taken_as_editors_and_chats_pass_them_on() {
 #[test]
 fn which_data_ran_is_said_in_words() {
     let cases: [(&[u32], &[u32], &str); 8] = [
-        (&[], &[], "Nothing was added yet."),
-        (&[1, 2], &[], "Nothing has run yet."),
+        (&[], &[], "No adds yet."),
+        (&[1, 2], &[], "No job has run yet."),
         (&[1, 1], &[1], "v1 ran once."),
         (&[1], &[1, 1], "v1 ran twice."),
-        (&[1, 2, 3], &[1, 2, 3], "v3 ran last: the newest data."),
-        (&[1, 2, 3, 4], &[1, 3], "v3 ran last: neither the oldest nor the newest data. v2 and v4 did not run."),
-        (&[1, 2, 3, 4], &[1], "v1 ran last: the oldest data. v2 to v4 did not run."),
-        (&[1, 2, 4, 5, 6, 8], &[8], "v8 ran last: the newest data. v1, v2 and v4 to v6 did not run."),
+        (&[1, 2, 3], &[1, 2, 3], "v3 ran last: the newest payload."),
+        (&[1, 2, 3, 4], &[1, 3], "v3 ran last: neither the oldest nor the newest payload. v2 and v4 did not run."),
+        (&[1, 2, 3, 4], &[1], "v1 ran last: the oldest payload. v2 to v4 did not run."),
+        (&[1, 2, 4, 5, 6, 8], &[8], "v8 ran last: the newest payload. v1, v2 and v4 to v6 did not run."),
     ];
     for (added, runs, wanted) in cases {
         assert_eq!(super::title::ran(added, runs), wanted);

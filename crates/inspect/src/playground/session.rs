@@ -9,7 +9,8 @@ use super::limits::{ADDS_MAX, LENGTH_MS_MAX, LINES_MAX, LOOK_GAP_MAX, QUIET_MS, 
 use super::scenario::check_add;
 use crate::api::scenario::{Scenario, ScriptAct, ScriptStep, WorkerMove, WorkerSpec};
 use crate::api::view::{PlayClock, PlayLine, PlayRun, PlaygroundView};
-use onceover_engine::time::Timestamp;
+use crate::text::words::span;
+use onceover_engine::time::{Millis, Timestamp};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
@@ -110,7 +111,7 @@ impl Session {
         self.set_clock(PlayClock::Paused, None);
         let (before, limit) = (self.revision(), self.now + STEP_MS_MAX);
         if self.next_script().is_none() && !self.lanes.iter().any(Lane::stirs) && self.end().is_none() {
-            self.note = Some("Nothing happens by itself now. Press Space to add.".to_owned());
+            self.note = Some("No events are pending. Press Space to add a job.".to_owned());
             return;
         }
         while self.revision() == before {
@@ -124,7 +125,7 @@ impl Session {
         }
         match self.end() {
             Some(end) => self.finish(end),
-            None => self.note = Some(format!("Nothing happened within {} s.", STEP_MS_MAX / 1_000)),
+            None => self.note = Some(format!("No events in the next {}.", span(Millis(STEP_MS_MAX)))),
         }
     }
 
@@ -159,7 +160,7 @@ impl Session {
         let v = v.unwrap_or(self.newest_v.saturating_add(1));
         check_add(v, key.as_deref(), queue.as_deref())?;
         if self.adds >= ADDS_MAX {
-            return Err(format!("This run has {ADDS_MAX} adds, the most that are kept. Reset to go on."));
+            return Err(format!("This run has reached the limit of {ADDS_MAX} adds. Reset it to continue."));
         }
         self.act_by_hand(ScriptAct::Add { v, key, queue }, at);
         Ok(())
@@ -171,7 +172,7 @@ impl Session {
     /// There is no such lane.
     pub fn work(&mut self, lane: Option<u8>, what: WorkerMove, at: Instant) -> Result<(), String> {
         if lane.is_some_and(|lane| usize::from(lane) >= self.lanes.len()) {
-            return Err(format!("lane: must be 0 to {}", self.lanes.len() - 1));
+            return Err(format!("lane: must be between 0 and {}", self.lanes.len() - 1));
         }
         self.act_by_hand(ScriptAct::Work { what, lane }, at);
         Ok(())
@@ -260,7 +261,7 @@ impl Session {
         if self.end() == Some(to) {
             self.finish(to);
         } else if to == i64::from(LENGTH_MS_MAX) {
-            let text = format!("A run ends after {} minutes. Reset to start anew.", LENGTH_MS_MAX / 60_000);
+            let text = format!("This run has reached the time limit of {}. Reset it to start again.", span(Millis(to)));
             self.set_clock(PlayClock::Done, Some(text));
         }
     }
@@ -273,7 +274,10 @@ impl Session {
             return false;
         }
         self.now = self.now.max(quiet_at);
-        self.set_clock(PlayClock::Paused, Some("Nothing is left that could happen. Press Space to add.".to_owned()));
+        self.set_clock(
+            PlayClock::Paused,
+            Some("Paused because no events are pending. Press Space to add a job.".to_owned()),
+        );
         true
     }
 

@@ -115,7 +115,7 @@ fn a_worker_by_hand_takes_completes_fails_and_dies() {
     assert_eq!((run(&view).lanes[0].held, run(&view).lanes[1].ready), (1, 1));
     let view = window.work(Some(0), WorkerMove::Fail);
     assert_eq!(states(run(&view), 0), [Some(JobState::Delayed)]);
-    assert!(run(&view).lines.iter().any(|line| line.text.contains("failed, attempt 1 of 3. It is tried again in")));
+    assert!(run(&view).lines.iter().any(|line| line.text.contains("failed (attempt 1 of 3). Retrying in")));
     window.wait(1_500);
     window.work(Some(0), WorkerMove::PickUp);
     let view = window.work(Some(0), WorkerMove::Complete);
@@ -129,9 +129,9 @@ fn a_worker_by_hand_takes_completes_fails_and_dies() {
     assert_eq!(run(&view).lanes[1].held, 0);
     let view = window.wait(10_000);
     assert_eq!(states(run(&view), 1), [Some(JobState::Waiting)]);
-    assert!(run(&view).lines.iter().any(|line| line.text.ends_with("ran out: it waits again.")));
+    assert!(run(&view).lines.iter().any(|line| line.text.ends_with("expired. The job is waiting again.")));
     let view = window.work(Some(1), WorkerMove::Complete);
-    assert_eq!(run(&view).lines.last().unwrap().text, "No worker has a job in its hands.");
+    assert_eq!(run(&view).lines.last().unwrap().text, "No worker is running a job.");
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn every_nth_attempt_fails_until_the_job_is_lost() {
     let view = window.wait(8_000);
     let figures = &run(&view).lanes[0].figures;
     assert_eq!((figures.jobs, figures.runs, figures.failed), (1, 3, 1));
-    assert!(run(&view).lines.last().unwrap().text.ends_with("failed for good."));
+    assert!(run(&view).lines.last().unwrap().text.ends_with("failed permanently."));
     assert_eq!((view.clock, view.note.is_some()), (PlayClock::Paused, true), "nothing is left that could happen");
 }
 
@@ -200,7 +200,7 @@ fn a_step_without_anything_to_come_says_so() {
     let mut window = Window::new(by_hand(&[lane(LaneStrategy::Plain, None)]));
     assert_eq!(
         window.act(PlaygroundAct::Step).note.as_deref(),
-        Some("Nothing happens by itself now. Press Space to add.")
+        Some("No events are pending. Press Space to add a job.")
     );
     window.add();
     window.work(None, WorkerMove::PickUp);
@@ -259,14 +259,14 @@ fn a_run_is_bounded() {
         window.add();
     }
     let text = window.refused(PlaygroundAct::Add { v: None, key: None, queue: None });
-    assert_eq!(text, "This run has 200 adds, the most that are kept. Reset to go on.");
+    assert_eq!(text, "This run has reached the limit of 200 adds. Reset it to continue.");
     for _ in 0..320 {
         window.at += Duration::from_secs(2);
         window.act(PlaygroundAct::Look { since: None });
     }
     let view = window.act(PlaygroundAct::Look { since: None });
     assert_eq!((view.t_ms, view.clock), (600_000, PlayClock::Done));
-    assert!(view.note.as_deref().unwrap().starts_with("A run ends after 10 minutes."));
+    assert!(view.note.as_deref().unwrap().starts_with("This run has reached the time limit of 10 min."));
     assert!(run(&view).lines.len() <= LINES_MAX && run(&view).lines_dropped > 0);
 }
 
@@ -291,17 +291,17 @@ fn bad_requests_name_the_field() {
     let mut window = Window::new(shipped().remove(0));
     let mut bad = shipped().remove(0);
     bad.lanes.clear();
-    assert_eq!(window.refused(PlaygroundAct::Load { scenario: bad }), "scenario.lanes: must be 1 to 3");
+    assert_eq!(window.refused(PlaygroundAct::Load { scenario: bad }), "scenario.lanes: must have 1 to 3 entries");
     let add = |v, key: &str, queue: &str| PlaygroundAct::Add { v, key: Some(key.into()), queue: Some(queue.into()) };
-    assert_eq!(window.refused(add(Some(0), "k", "q")), "v: must be 1 to 4294967295");
+    assert_eq!(window.refused(add(Some(0), "k", "q")), "v: must be between 1 and 4294967295");
     assert_eq!(window.refused(add(None, "", "q")), "key: must not be empty");
     assert_eq!(window.refused(add(None, "k", "a b")), "queue: Queue name contains invalid characters");
     let work = PlaygroundAct::Work { lane: Some(2), what: WorkerMove::PickUp };
-    assert_eq!(window.refused(work), "lane: must be 0 to 1");
+    assert_eq!(window.refused(work), "lane: must be between 0 and 1");
     let worker = WorkerSpec { auto: true, duration_ms: 5, fail_every: 0, lease_ms: 5_000 };
-    assert_eq!(window.refused(PlaygroundAct::SetWorker { worker }), "worker.durationMs: must be 10 to 600000");
+    assert_eq!(window.refused(PlaygroundAct::SetWorker { worker }), "worker.durationMs: must be between 10 and 600000");
     let big = PlaygroundAct::Open { text: " ".repeat(300_000) };
-    assert_eq!(window.refused(big), "Not a scenario: the file has more than 256 KiB.");
+    assert_eq!(window.refused(big), "Invalid scenario: the file is larger than 256 KiB.");
     for name in ["", &"x".repeat(65)] {
         assert!(window.all.act(name, PlaygroundAct::Run, window.at).unwrap_err().message.starts_with("session: "));
     }

@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 /// Such as `extend, TTL 3 s`.
 pub fn of(lane: &LaneSpec) -> String {
     let mut title = match lane.strategy {
-        LaneStrategy::None => "no id",
+        LaneStrategy::None => "no deduplication",
         LaneStrategy::JobId => "job ID",
         LaneStrategy::Plain => "plain key",
         LaneStrategy::Ttl => "key",
         LaneStrategy::Extend => "extend",
         LaneStrategy::Replace => "replace",
         LaneStrategy::ExtendReplace => "extend + replace",
-        LaneStrategy::Hash => "hash of data",
+        LaneStrategy::Hash => "payload hash",
         LaneStrategy::KeepLast => "keep last if active",
     }
     .to_owned();
@@ -31,9 +31,9 @@ pub fn of(lane: &LaneSpec) -> String {
 /// Which data ran, in one or two sentences. `added` and `runs` are versions, in the order in which they came.
 pub fn ran(added: &[u32], runs: &[u32]) -> String {
     let (Some(first), Some(newest)) = (added.iter().min(), added.iter().max()) else {
-        return "Nothing was added yet.".to_owned();
+        return "No adds yet.".to_owned();
     };
-    let Some(last) = runs.last() else { return "Nothing has run yet.".to_owned() };
+    let Some(last) = runs.last() else { return "No job has run yet.".to_owned() };
     if first == newest {
         return match runs.len() {
             1 => format!("v{last} ran once."),
@@ -42,9 +42,9 @@ pub fn ran(added: &[u32], runs: &[u32]) -> String {
         };
     }
     let place = match (last == newest, last == first) {
-        (true, _) => "the newest data",
-        (false, true) => "the oldest data",
-        (false, false) => "neither the oldest nor the newest data",
+        (true, _) => "the newest payload",
+        (false, true) => "the oldest payload",
+        (false, false) => "neither the oldest nor the newest payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
     let lost = if missed.is_empty() { String::new() } else { format!(" {} did not run.", list(&missed)) };
