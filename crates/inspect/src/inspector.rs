@@ -115,7 +115,7 @@ impl Inspector {
 
     async fn answer_at(&self, address: &str, request: Request) -> Result<Reply, Failure> {
         if self.settings.read_only() {
-            return Err(failure(FailureCode::ReadOnly, "This window may only look at its own broker.".to_owned()));
+            return Err(failure(FailureCode::ReadOnly, "The local broker is read-only.".to_owned()));
         }
         self.places.at(address)?.answer(request).await
     }
@@ -200,7 +200,7 @@ impl Inspector {
             Request::UsePort { port } => admin::listen::use_port(broker, port).await,
             Request::RetryPort => admin::listen::retry_port(broker).await,
             Request::MuteAlarm { cause, muted } => Ok(self.alarms.mute(broker, cause, muted).await),
-            _ => Err(failure(FailureCode::Internal, "This request has no answer.".to_owned())),
+            _ => Err(failure(FailureCode::Internal, "This request is not supported.".to_owned())),
         }
     }
 
@@ -216,7 +216,7 @@ impl Inspector {
         let broker = self.broker()?;
         let unlocks = matches!(request, Request::ChangeSetting { change: SettingChange::ReadOnly { .. } });
         match self.settings.read_only() && !unlocks {
-            true => Err(failure(FailureCode::ReadOnly, "This window may only look.".to_owned())),
+            true => Err(failure(FailureCode::ReadOnly, "Cannot make changes in read-only mode.".to_owned())),
             false => Ok(broker),
         }
     }
@@ -253,7 +253,7 @@ fn parsed(value: Value) -> Result<Request, Failure> {
     let bad = |message: String| failure(FailureCode::BadRequest, message);
     let Value::Object(members) = &value else { return Err(bad("the request must be an object".to_owned())) };
     if !members.get("type").is_some_and(Value::is_string) {
-        return Err(bad("type: must name the request".to_owned()));
+        return Err(bad("type: must be a string that names the request".to_owned()));
     }
     serde_json::from_value(value.clone()).map_err(|error| {
         let text = error.to_string();
@@ -274,7 +274,7 @@ fn changes_error(value: &Value, name: &str, text: &str) -> bool {
 
 /// Some requests are for places elsewhere only.
 fn no_place<T>() -> Result<T, Failure> {
-    Err(failure(FailureCode::BadRequest, "at: must be the address of a place".to_owned()))
+    Err(failure(FailureCode::BadRequest, "at: must be a server address".to_owned()))
 }
 
 fn failure(code: FailureCode, message: String) -> Failure {

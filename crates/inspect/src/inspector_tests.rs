@@ -9,14 +9,14 @@ fn a_request_that_makes_no_sense_is_refused_with_its_field() {
     let bench = Bench::new("refused");
     let table = [
         (json!(1), "the request must be an object"),
-        (json!({}), "type: must name the request"),
+        (json!({}), "type: must be a string that names the request"),
         (json!({ "type": "add" }), "missing field `seq`"),
         (json!({ "type": "add", "seq": "x" }), "seq: invalid type: string \"x\", expected u64"),
         (json!({ "type": "keys", "chip": "all", "limit": -1 }), "limit: invalid value: integer `-1`, expected u32"),
-        (json!({ "type": "usePort", "port": 0 }), "port: must be 1 to 65535"),
-        (json!({ "type": "adds", "after": "x" }), "after: not a cursor of this list"),
-        (json!({ "type": "keys", "after": "x" }), "after: not a cursor of this list"),
-        (json!({ "type": "jobs", "state": "gone" }), "state: no job is gone, only owners of keys are"),
+        (json!({ "type": "usePort", "port": 0 }), "port: must be between 1 and 65535"),
+        (json!({ "type": "adds", "after": "x" }), "after: invalid cursor for this list"),
+        (json!({ "type": "keys", "after": "x" }), "after: invalid cursor for this list"),
+        (json!({ "type": "jobs", "state": "gone" }), "state: gone applies only to key owners, not to jobs"),
         (
             json!({ "type": "releaseKey", "queue": "q", "key": "", "ownerId": "a", "generation": 1 }),
             "key: must not be empty",
@@ -46,10 +46,10 @@ fn an_add_and_its_repetition_are_listed_with_their_sentences() {
     let bench = Bench::new("listed");
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
-    assert_eq!(first["message"], "Created. No live job held `k` in `q`.");
+    assert_eq!(first["message"], "Created: no job held key `k` in `q`.");
     let second = bench.add(json!({ "dataText": "{\"n\": 2}" }));
     assert_eq!(second["jobId"], first["jobId"]);
-    assert!(second["message"].as_str().unwrap().starts_with("Returned …"));
+    assert!(second["message"].as_str().unwrap().starts_with("Deduplicated: job …"));
 
     let page = bench.ask(json!({ "type": "adds", "limit": 10, "since": 1 }));
     let decisions: Vec<&Value> = page["rows"].as_array().unwrap().iter().map(|row| &row["decision"]).collect();
@@ -117,7 +117,7 @@ fn a_release_names_owner_and_generation_and_can_be_undone() {
     assert_ne!(first["jobId"], second["jobId"]);
 
     let preview = bench.ask(json!({ "type": "releasePreview", "queue": "q", "key": "k" }));
-    assert!(preview["text"].as_str().unwrap().contains("The next add of `k` creates a second job"));
+    assert!(preview["text"].as_str().unwrap().contains("The next add with key `k` creates a second job"));
     let released = bench.ask(bench.key("releaseKey"));
     assert_eq!((&released["ok"], &released["message"]), (&json!(true), &json!("Released `k`.")));
     let again = json!({ "type": "releaseKey", "queue": "q", "key": "k", "ownerId": second["jobId"], "generation": 2 });
@@ -139,13 +139,13 @@ fn a_logged_add_is_sent_again() {
     assert_eq!(bench.ask(json!({ "type": "add", "seq": 2 }))["row"]["replayOf"], 1);
     bench.ask(bench.key("releaseKey"));
     let made = bench.ask(json!({ "type": "replayAdd", "seq": 1 }));
-    assert!(made["message"].as_str().unwrap().starts_with("Created, but …"), "{made}");
+    assert!(made["message"].as_str().unwrap().starts_with("Created, but job …"), "{made}");
     let job = bench.ask(json!({ "type": "job", "id": made["jobId"] }));
     assert_eq!((&job["data"]["text"], &job["priority"]), (&json!("{\n  \"big\": 9007199254740993\n}"), &json!(5)));
     assert_eq!(bench.ask(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");
     let keys = bench.ask(json!({ "type": "keys", "limit": 10 }));
     assert_eq!(keys["rows"][0]["attention"][0]["code"], "twin");
-    assert_eq!(keys["rows"][0]["attention"][0]["title"], "2 live jobs carry `k`");
+    assert_eq!(keys["rows"][0]["attention"][0]["title"], "2 unfinished jobs have key `k`");
 }
 
 #[test]
@@ -161,7 +161,7 @@ fn refused_adds_say_what_a_client_would_read() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("so it cannot be kept by `extend`"));
+    assert!(extended["detail"].as_str().unwrap().contains("and `extend` requires a job that is waiting to run"));
 }
 
 #[test]
@@ -204,7 +204,7 @@ fn jobs_are_shown_retried_promoted_and_removed_as_far_as_possible() {
     assert_eq!((&page["rows"][0]["id"], &page["rows"][0]["key"]["held"]), (&id, &json!(true)));
     let retried = bench.ask(json!({ "type": "retryJob", "id": id }));
     assert_eq!(
-        (&retried["code"], retried["message"].as_str().unwrap().contains("It is delayed")),
+        (&retried["code"], retried["message"].as_str().unwrap().contains("The job is delayed")),
         (&json!("notPossible"), true)
     );
     assert_eq!(bench.ask(json!({ "type": "promoteJob", "id": id }))["ok"], true);
@@ -232,9 +232,12 @@ fn a_key_whose_worker_left_says_so_and_when_it_heals() {
     let key = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }));
     let attention = &key["row"]["attention"][0];
     assert_eq!((&attention["code"], &attention["severity"]), (&json!("worker_gone"), &json!("warn")));
-    assert_eq!(attention["title"], "Owner is active but its worker left");
+    assert_eq!(attention["title"], "Job is active, but its worker is gone");
     // A lock of 30 s, and the sweep that finds it.
-    assert!(attention["text"].as_str().unwrap().starts_with("Heals by itself in about 3"), "{attention}");
+    assert!(
+        attention["text"].as_str().unwrap().starts_with("The job recovers automatically in about 3"),
+        "{attention}"
+    );
     assert_eq!((&key["worker"]["gone"], &key["release"]["risky"]), (&json!(true), &json!(true)));
     assert_eq!(bench.ask(json!({ "type": "overview" }))["counts"]["attention"], 1);
     assert_eq!(bench.ask(json!({ "type": "keys", "chip": "attention", "limit": 5 }))["total"], 1);

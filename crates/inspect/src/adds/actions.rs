@@ -17,7 +17,7 @@ use onceover_engine::model::job_spec::Add;
 pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
     let logged = read_core(broker, move |core| core.activity.get(seq).map(|entry| replayable(core, entry))).await?;
     let add = match logged {
-        None => Err((RefusalCode::Gone, format!("Add #{seq} is not in the log any more."))),
+        None => Err((RefusalCode::Gone, format!("Add #{seq} is no longer in the add log."))),
         Some(logged) => logged,
     };
     match add {
@@ -48,7 +48,7 @@ pub async fn send_add(broker: &BrokerHandle, new: &NewAdd) -> Outcome {
 pub async fn clear_log(broker: &BrokerHandle) -> Outcome {
     broker.clear_log().map_err(|error| down(broker, &error))?;
     // Answered by the core after it has done that.
-    read_core(broker, |_| done("The log of adds is empty. Jobs and keys are as they were.".to_owned())).await
+    read_core(broker, |_| done("Cleared the add log. Jobs and keys were not changed.".to_owned())).await
 }
 
 async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcome {

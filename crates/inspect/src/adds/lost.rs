@@ -43,7 +43,7 @@ pub fn kept(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
 
 /// What was lost, to be put behind "lost:"; none when nothing was. Where the other data is not there any more, it is all of it.
 pub fn of(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
-    let whole = || Some("the whole add".to_owned());
+    let whole = || Some("the entire add".to_owned());
     let Some(record) = entry.decided() else { return whole() };
     let decision = &record.decision;
     if decision.code.outcome() == Outcome::Rejected || decision.code == DecisionCode::ExistingElsewhere {

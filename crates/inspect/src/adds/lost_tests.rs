@@ -61,5 +61,5 @@ fn a_row_tells_what_was_lost_as_far_as_it_is_known() {
     let order = |queue: &str| json!({ "queue": queue, "dedupId": null, "ttlMs": null, "jobId": "order-1" });
     bench.add(order("orders"));
     bench.add(order("mails"));
-    assert_eq!(newest(&bench)["lost"], "the whole add");
+    assert_eq!(newest(&bench)["lost"], "the entire add");
 }

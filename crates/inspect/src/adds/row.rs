@@ -269,8 +269,10 @@ fn detail(found: FoundOne) -> AddDetail {
         revision,
         now: now.0,
         asked,
-        steps: record
-            .map_or_else(|| vec![format!("Refused before anything was looked up: {}", row.why)], explain::steps),
+        steps: record.map_or_else(
+            || vec![format!("Rejected before the job ID or key was checked: {}", row.why)],
+            explain::steps,
+        ),
         key_before,
         key_after,
         data: kept.map(|data| shown(data, entry.data_bytes)),

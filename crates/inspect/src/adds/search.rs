@@ -69,7 +69,7 @@ impl Cursor {
 /// # Errors
 /// The filter has a mistake, or the cursor is none of ours.
 pub fn question(query: &AddsQuery) -> Result<Question, Failure> {
-    let message = "after: not a cursor of this list".to_owned();
+    let message = "after: invalid cursor for this list".to_owned();
     let bad = || Failure { code: FailureCode::BadRequest, message };
     let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(bad)).transpose()?;
     Ok(Question {

@@ -69,7 +69,7 @@ fn pages_make_up_the_log_whatever_picks_their_rows() {
     }
     for after in ["", "7", "1.2.x"] {
         let refused = bench.refused(json!({ "type": "adds", "after": after, "limit": 5 }));
-        assert_eq!(refused.message, "after: not a cursor of this list");
+        assert_eq!(refused.message, "after: invalid cursor for this list");
     }
 }
 

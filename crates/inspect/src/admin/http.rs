@@ -23,15 +23,15 @@ pub trait HttpHost: Send + Sync {
 /// Opens or closes the interface now, and at the next start.
 pub fn switch(settings: &Settings, on: bool) -> ActionResult {
     let Some(host) = settings.http_host().filter(|_| settings.keeps()) else {
-        let text = "Only a start can change this, and this program keeps no settings: use --no-ui.";
+        let text = "This setting can be changed only at startup. Use --no-ui.";
         return refused(RefusalCode::NotPossible, text.to_owned());
     };
     if let Err(why) = host.switch(on) {
         return refused(RefusalCode::NotPossible, why);
     }
     let message = match host.addr() {
-        Some(addr) => format!("The HTTP interface is open at http://{addr}."),
-        None => "The HTTP interface is closed.".to_owned(),
+        Some(addr) => format!("The HTTP API is listening on http://{addr}."),
+        None => "The HTTP API is off.".to_owned(),
     };
     ActionResult { detail: settings.keep(|kept| kept.http = Some(on)), ..done(message) }
 }

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 /// Listens for clients on another port of the same host.
 pub async fn use_port(broker: &BrokerHandle, port: u16) -> Outcome {
     if port == 0 {
-        let message = "port: must be 1 to 65535".to_owned();
+        let message = "port: must be between 1 and 65535".to_owned();
         return Err(Failure { code: FailureCode::BadRequest, message });
     }
     match wanted(broker) {
@@ -35,7 +35,7 @@ fn wanted(broker: &BrokerHandle) -> Option<SocketAddr> {
 
 async fn listen(broker: &BrokerHandle, addr: SocketAddr) -> Outcome {
     let result = match broker.listen(addr) {
-        Ok(bound) => done(format!("Clients can connect at {bound}.")),
+        Ok(bound) => done(format!("Listening for clients on {bound}.")),
         Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
     };
     broker.changed_outside();

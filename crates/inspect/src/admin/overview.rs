@@ -86,16 +86,14 @@ fn notice(notice: &HealthNotice) -> Notice {
         Event::File(text) => text.clone(),
         Event::WorksAgain { since, error } => {
             let lasted = duration(notice.at.since(*since));
-            format!("The data file can be written again. For {lasted} it was refused: {error}")
+            format!("The database is writable again. Writes failed for {lasted}: {error}")
         }
         Event::Clock(Jump::Ahead(by)) => format!(
-            "The clock went ahead by {}, or the machine slept. Windows of keys and delays follow the clock; leases, timeouts \
-             and waiting requests last as long as before.",
+            "The system clock jumped forward by {}, or the computer was asleep. Key TTLs and delays follow the clock. Locks, timeouts and waiting requests keep their remaining time.",
             jump_length(*by)
         ),
         Event::Clock(Jump::Back { by, .. }) => format!(
-            "The clock was set back by {}. Delays, windows of keys, leases and waiting requests last as long as before; what \
-             was dated meanwhile is dated anew, and times of day follow the clock.",
+            "The system clock was set back by {}. Delays, key TTLs, locks and waiting requests keep their remaining time. Timestamps recorded in that period were adjusted, and times of day follow the clock.",
             jump_length(*by)
         ),
     };
@@ -141,7 +139,7 @@ fn state(status: BrokerStatus) -> (BrokerState, Option<SocketAddr>) {
             (BrokerState::PortTaken { port: addr.port(), suggestion: free }, Some(wanted))
         }
         BrokerStatus::NotListening { wanted, error: Some(error) } => {
-            let remedy = "Everything else works; only clients cannot connect.".to_owned();
+            let remedy = "Clients cannot connect, but everything else works.".to_owned();
             (BrokerState::NotListening { message: error.to_string(), remedy }, Some(wanted))
         }
         BrokerStatus::Failed { message, remedy } => (BrokerState::Failed { message, remedy }, None),
@@ -156,7 +154,7 @@ pub fn of_ended(broker: &BrokerHandle) -> Overview {
 
 /// Without a broker: it could not be opened.
 pub fn of_closed(closed: &Closed) -> Overview {
-    let remedy = "Then start Onceover again.".to_owned();
+    let remedy = "Fix the problem, then restart Onceover.".to_owned();
     Overview {
         now: closed.at,
         broker: BrokerState::Failed { message: closed.message.clone(), remedy },

@@ -12,13 +12,13 @@ use std::sync::Arc;
 
 /// Stops handing out jobs of a queue.
 pub async fn pause(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = format!("{} is paused: its jobs wait, adds are accepted.", code(&queue));
+    let message = format!("Paused {}. Adds are still accepted, but no jobs will start.", code(&queue));
     switch(broker, queue, message, |queue| Command::Queue(QueueCommand::Pause { queue })).await
 }
 
 /// Hands out jobs of a queue again.
 pub async fn resume(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = format!("{} hands out jobs again.", code(&queue));
+    let message = format!("Resumed {}.", code(&queue));
     switch(broker, queue, message, |queue| Command::Queue(QueueCommand::Resume { queue })).await
 }
 
@@ -38,7 +38,7 @@ async fn switch(broker: &BrokerHandle, queue: String, message: String, command: 
 pub(crate) async fn gone(broker: &BrokerHandle, name: &Arc<str>) -> Result<Option<ActionResult>, Failure> {
     let asked = Arc::clone(name);
     let known = read_core(broker, move |core| core.engine.queues().iter().any(|queue| queue.name == asked)).await?;
-    let refusal = || refused(RefusalCode::Gone, format!("There is no queue {} any more.", code(name)));
+    let refusal = || refused(RefusalCode::Gone, format!("Queue {} no longer exists.", code(name)));
     Ok((!known).then(refusal))
 }
 
@@ -49,7 +49,7 @@ pub async fn drain(broker: &BrokerHandle, queue: String) -> Outcome {
         return Ok(gone);
     }
     let result = match act_for(broker, Command::Chunked(ChunkedCommand::Drain { queue: Arc::clone(&name) })).await? {
-        Ok(Reply::Count(0)) => done(format!("Nothing waited in {}; nothing was removed.", code(&name))),
+        Ok(Reply::Count(0)) => done(format!("{} has no waiting jobs. Nothing was removed.", code(&name))),
         Ok(Reply::Count(jobs)) => done(format!("Drained {}: {} removed.", code(&name), plural(jobs, "job"))),
         Ok(_) => done(format!("Drained {}.", code(&name))),
         Err(text) => refused(RefusalCode::NotPossible, text),
@@ -71,7 +71,7 @@ pub async fn clean(broker: &BrokerHandle, queue: String, state: JobState, older_
     let command =
         Command::Chunked(ChunkedCommand::Clean { queue: Arc::clone(&name), grace, state: wanted, limit: usize::MAX });
     let result = match act_for(broker, command).await? {
-        Ok(Reply::Cleaned(jobs)) if jobs.is_empty() => done("Nothing was that old; nothing was removed.".to_owned()),
+        Ok(Reply::Cleaned(jobs)) if jobs.is_empty() => done("No jobs are that old. Nothing was removed.".to_owned()),
         Ok(Reply::Cleaned(jobs)) => {
             done(format!("Cleaned {}: {} removed.", code(&name), plural(jobs.len() as u64, "job")))
         }
@@ -126,7 +126,7 @@ pub async fn configure(broker: &BrokerHandle, asked: QueueConfigured) -> Outcome
     };
     let letters = act(broker, Command::Dead(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
     let result = match (stalls, letters) {
-        (Done::Yes, Done::Yes) => done(format!("Set for {}.", code(&name))),
+        (Done::Yes, Done::Yes) => done(format!("Saved the settings for {}.", code(&name))),
         (Done::No(text), _) | (_, Done::No(text)) => refused(RefusalCode::NotPossible, text),
     };
     Ok(result)
@@ -134,6 +134,6 @@ pub async fn configure(broker: &BrokerHandle, asked: QueueConfigured) -> Outcome
 
 /// Removes a queue with everything in it.
 pub async fn obliterate(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = format!("Obliterated {}: its jobs, results and keys are gone.", code(&queue));
+    let message = format!("Obliterated {}: its jobs, results and keys were deleted.", code(&queue));
     switch(broker, queue, message, |queue| Command::Chunked(ChunkedCommand::Obliterate { queue })).await
 }

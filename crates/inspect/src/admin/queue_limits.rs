@@ -46,9 +46,9 @@ fn rate(rate: Rate) -> RateLimit {
 }
 
 fn row(group: &GroupView, now: Timestamp) -> GroupRow {
-    let held = group.settings.held_until.map(|end| format!("held for {}", left(end.since(now))));
+    let held = group.settings.held_until.map(|end| format!("rate-limited for {}", left(end.since(now))));
     let rate = group.settings.rate.map(|rate| format!("{} per {}", rate.max, span(rate.duration)));
-    let most = group.settings.concurrency.map(|most| format!("{most} at once"));
+    let most = group.settings.concurrency.map(|most| format!("{most} at a time"));
     GroupRow {
         name: group.name.to_string(),
         waiting: group.queued,
@@ -69,7 +69,8 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
         rate.is_some_and(|rate| over(Some(rate.max)) || rate.duration_ms == 0 || over(Some(rate.duration_ms)));
     let wrong = [("concurrency", over(concurrency)), ("rate", is_bad_rate)].into_iter().find(|(_, wrong)| *wrong);
     if let Some((field, _)) = wrong {
-        let message = format!("{field}: must be whole numbers up to {SAFE_MAX}, its time at least 1 ms");
+        let message =
+            format!("{field}: values must be integers up to {SAFE_MAX}, and the duration must be at least 1ms");
         return Err(Failure { code: FailureCode::BadRequest, message });
     }
     let name: Arc<str> = Arc::from(queue);
@@ -98,7 +99,7 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
 
 /// What holds from now on.
 fn told(name: &str, concurrency: Option<u64>, rate: Option<RateLimit>) -> String {
-    let most = concurrency.map(|most| format!("at most {} at once", plural(most, "job")));
+    let most = concurrency.map(|most| format!("{} at a time", plural(most, "job")));
     let rate = rate.map(|rate| {
         let time = span(Millis(i64::try_from(rate.duration_ms).unwrap_or(i64::MAX)));
         format!("{} per {time}", plural(rate.max, "job"))
@@ -106,7 +107,7 @@ fn told(name: &str, concurrency: Option<u64>, rate: Option<RateLimit>) -> String
     let parts: Vec<String> = [most, rate].into_iter().flatten().collect();
     match parts.is_empty() {
         true => format!("{} has no limits.", code(name)),
-        false => format!("{} hands out {}.", code(name), parts.join(" and ")),
+        false => format!("{} is limited to {}.", code(name), parts.join(" and ")),
     }
 }
 
@@ -119,8 +120,8 @@ pub async fn pause_group(broker: &BrokerHandle, asked: GroupPause) -> Outcome {
     }
     let about = if paused { GroupAction::Pause } else { GroupAction::Resume };
     let message = match paused {
-        true => format!("Group {} is paused: its jobs wait, adds are accepted.", code(&group)),
-        false => format!("Group {} hands out jobs again.", code(&group)),
+        true => format!("Paused group {}. Adds are still accepted, but no jobs will start.", code(&group)),
+        false => format!("Resumed group {}.", code(&group)),
     };
     let command = Command::Group(GroupCommand::Of { queue: name, group: Arc::from(group), about });
     let result = match act(broker, command).await? {

@@ -61,10 +61,10 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
             dead_max: queue.dlq.max_entries.unwrap_or(u32::MAX),
         },
         can: vec![
-            can(Action::Pause, queue.paused, "It is paused."),
-            can(Action::Resume, !queue.paused, "It is not paused."),
-            can(Action::Drain, waiting + queue.counts.delayed == 0, "Nothing waits in it."),
-            can(Action::Clean, jobs == 0, "It has no jobs."),
+            can(Action::Pause, queue.paused, "The queue is already paused."),
+            can(Action::Resume, !queue.paused, "The queue is not paused."),
+            can(Action::Drain, waiting + queue.counts.delayed == 0, "The queue has no waiting or delayed jobs."),
+            can(Action::Clean, jobs == 0, "The queue has no jobs."),
             can(Action::Obliterate, false, ""),
         ],
     }

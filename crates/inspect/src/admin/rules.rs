@@ -49,10 +49,13 @@ pub async fn change(broker: &BrokerHandle, wanted: RuleUse) -> Outcome {
     let of_queue = Arc::clone(&name);
     let before = read_core(broker, move |core: &CoreView<'_>| core.engine.rule_of(&of_queue)).await?;
     let message = match (&rule, &before) {
-        (None, None) => return Ok(refused(RefusalCode::Gone, format!("{} has no rule any more.", code(&queue)))),
-        (None, Some(_)) => format!("Stopped the rule of {}. Its keys are free, its jobs stay.", code(&queue)),
-        (Some(_), _) if mark => format!("The rule of {} marks repeats. Every add still makes a job.", code(&queue)),
-        (Some(_), _) => format!("From now on the rule of {} absorbs repeats.", code(&queue)),
+        (None, None) => return Ok(refused(RefusalCode::Gone, format!("{} no longer has a rule.", code(&queue)))),
+        (None, Some(_)) => format!("Stopped the {} rule and released its keys. Existing jobs were kept.", code(&queue)),
+        (Some(_), _) if mark => format!(
+            "The {} rule is in dry-run mode. Duplicates are flagged, but every add still creates a job.",
+            code(&queue)
+        ),
+        (Some(_), _) => format!("The {} rule is now enforced.", code(&queue)),
     };
     let command = rule.map_or(RuleCommand::Remove { queue: name }, |rule| RuleCommand::Set(Arc::new(rule)));
     if let Done::No(text) = act(broker, Command::Rule(command)).await? {

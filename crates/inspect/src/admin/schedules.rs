@@ -4,12 +4,11 @@ use crate::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSo
 use crate::api::view::{Failure, FailureCode, RefusalCode, ScheduleRow, SchedulesView};
 use crate::payload::Needle;
 use crate::query::core_access::{Outcome, act_for, done, read_core, refused};
-use crate::text::words::code;
+use crate::text::words::{code, span};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
-use onceover_engine::time::Millis;
 use std::sync::Arc;
 
 /// Most rows in one answer.
@@ -83,7 +82,7 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
 }
 
 fn bad_cursor() -> Failure {
-    Failure { code: FailureCode::BadRequest, message: "after: names no place in this list".to_owned() }
+    Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() }
 }
 
 fn row(schedule: &Schedule, own: &Arc<str>) -> ScheduleRow {
@@ -118,19 +117,10 @@ fn row(schedule: &Schedule, own: &Arc<str>) -> ScheduleRow {
 fn outcome(outcome: RunOutcome) -> &'static str {
     match outcome {
         RunOutcome::Added => "added",
-        RunOutcome::Collapsed => "collapsed",
-        RunOutcome::Refused => "refused",
+        RunOutcome::Collapsed => "deduplicated",
+        RunOutcome::Refused => "rejected",
         RunOutcome::NoWorker => "no worker",
         RunOutcome::Missed => "missed while stopped",
-    }
-}
-
-/// An interval in its largest whole unit.
-fn span(time: Millis) -> String {
-    let units = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1_000, "s")];
-    match units.into_iter().find(|(unit, _)| time.0 % unit == 0) {
-        Some((unit, name)) => format!("{} {name}", time.0 / unit),
-        None => format!("{} ms", time.0),
     }
 }
 
@@ -149,14 +139,16 @@ pub async fn act(broker: &BrokerHandle, asked: ScheduleAct) -> Outcome {
         Ok(Reply::Schedule(ScheduleReply::One(schedule))) => {
             done(match schedule.last.as_ref().map(|last| last.outcome) {
                 Some(RunOutcome::Collapsed) => {
-                    format!("{shown} ran: a job of it is there already, so no other was made.")
+                    format!("Ran {shown}, but the add was deduplicated because the schedule already has a job.")
                 }
-                Some(RunOutcome::Refused) => format!("{shown} ran, and its add was refused; the log of adds says why."),
-                _ => format!("{shown} ran: its job is in {}.", code(&schedule.rule.spec.queue)),
+                Some(RunOutcome::Refused) => {
+                    format!("Ran {shown}, but the add was rejected. See the add log for the reason.")
+                }
+                _ => format!("Ran {shown} and added a job to {}.", code(&schedule.rule.spec.queue)),
             })
         }
-        Ok(_) => done(format!("Deleted the schedule {shown}. Jobs that it made stay.")),
-        Err(_) => refused(RefusalCode::Gone, format!("There is no schedule {shown} any more.")),
+        Ok(_) => done(format!("Deleted schedule {shown}. Its existing jobs were kept.")),
+        Err(_) => refused(RefusalCode::Gone, format!("Schedule {shown} no longer exists.")),
     };
     Ok(result)
 }

@@ -5,6 +5,7 @@ use crate::testing::Bench;
 use onceover_engine::api::command::SaveSchedule;
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::Rule;
+use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
 use serde_json::{Value, json};
 
@@ -31,8 +32,8 @@ fn list(bench: &Bench, filter: &str) -> Value {
 }
 
 #[test]
-fn intervals_in_their_largest_whole_unit() {
-    let cases = [(86_400_000, "1 d"), (5_400_000, "90 min"), (30_000, "30 s"), (1_500, "1500 ms"), (7_200_000, "2 h")];
+fn intervals_use_the_common_duration_format() {
+    let cases = [(86_400_000, "1d"), (5_400_000, "1h 30m"), (30_000, "30s"), (1_500, "1.5s"), (7_200_000, "2h")];
     for (millis, text) in cases {
         assert_eq!(span(Millis(millis)), text);
     }
@@ -48,7 +49,7 @@ fn a_schedule_is_listed_run_and_deleted() {
     save(&bench, "tick", Timing::Every(Millis(90_000)), None, None);
     let all = list(&bench, "");
     let words: Vec<&Value> = all["rows"].as_array().unwrap().iter().map(|row| &row["words"]).collect();
-    assert_eq!(words, ["At 08:00, on Monday", "At 00:00", "Every 90 s"]);
+    assert_eq!(words, ["At 08:00, on Monday", "At 00:00", "Every 1m 30s"]);
     assert_eq!((&all["rows"][0]["zone"], &all["rows"][0]["ownZone"]), (&json!("Asia/Tokyo"), &json!(false)));
     assert_eq!((&all["rows"][1]["ownZone"], &all["rows"][2]["zone"]), (&json!(true), &json!("")));
     let found = list(&bench, "NIGHT");
@@ -58,13 +59,16 @@ fn a_schedule_is_listed_run_and_deleted() {
 
     let act = |act: &str| bench.ask(json!({ "type": "actOnSchedule", "name": "nightly", "act": act }));
     let ran = act("run");
-    assert_eq!((&ran["ok"], &ran["message"]), (&json!(true), &json!("`nightly` ran: its job is in `reports`.")));
-    assert_eq!(act("run")["message"], "`nightly` ran: a job of it is there already, so no other was made.");
+    assert_eq!((&ran["ok"], &ran["message"]), (&json!(true), &json!("Ran `nightly` and added a job to `reports`.")));
+    assert_eq!(
+        act("run")["message"],
+        "Ran `nightly`, but the add was deduplicated because the schedule already has a job."
+    );
     let row = list(&bench, "nightly")["rows"][0].clone();
-    assert_eq!((&row["last"], &row["executions"]), (&json!("collapsed"), &json!(0)), "runs by hand do not count");
+    assert_eq!((&row["last"], &row["executions"]), (&json!("deduplicated"), &json!(0)), "runs by hand do not count");
     assert!(row["lastJob"].is_string() && row["nextRun"] == found["rows"][0]["nextRun"], "{row}");
-    assert_eq!(act("delete")["message"], "Deleted the schedule `nightly`. Jobs that it made stay.");
-    assert_eq!(act("run")["message"], "There is no schedule `nightly` any more.");
+    assert_eq!(act("delete")["message"], "Deleted schedule `nightly`. Its existing jobs were kept.");
+    assert_eq!(act("run")["message"], "Schedule `nightly` no longer exists.");
     assert_eq!((&list(&bench, "")["all"], &act("delete")["ok"]), (&json!(2), &json!(false)));
 }
 

@@ -125,7 +125,7 @@ impl Settings {
         let keeper = self.0.keeper.as_ref()?;
         let mut kept = self.locked();
         change(&mut kept);
-        keeper(&kept).err().map(|why| format!("It could not be kept for the next start: {why}"))
+        keeper(&kept).err().map(|why| format!("The setting could not be saved and will be lost on restart: {why}"))
     }
 
     /// Each member is replaced as a whole, so a panic elsewhere cannot leave one half changed.
@@ -189,10 +189,13 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         SettingChange::Tokens { tokens } => match broker.set_auth_tokens(&tokens) {
             Ok(()) => {
                 let message = match tokens.len() as u64 {
-                    0 => "Clients need no token now.".to_owned(),
-                    1 => "Clients need the token now; those without were closed.".to_owned(),
+                    0 => "Clients no longer need a token.".to_owned(),
+                    1 => "Clients now need the token. Clients without it were disconnected.".to_owned(),
                     number => {
-                        format!("Clients need one of {} now; those without were closed.", plural(number, "token"))
+                        format!(
+                            "Clients now need one of {}. Clients without one were disconnected.",
+                            plural(number, "token")
+                        )
                     }
                 };
                 ActionResult { detail: settings.keep(|kept| kept.auth_tokens = Some(tokens)), ..done(message) }
@@ -203,15 +206,15 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         SettingChange::Empty => empty(broker).await?,
         SettingChange::BackUp { path } => {
             let target = whole_path(&path)?;
-            let written = format!("The backup is in {}.", code(&target.display().to_string()));
+            let written = format!("Saved the backup to {}.", code(&target.display().to_string()));
             exchanged(broker.back_up(target).await.map(|()| written))
         }
         SettingChange::Restore { path } => {
             let restored = broker.restore(whole_path(&path)?, Progress::default()).await;
-            exchanged(restored.map(|kept| format!("The backup is open. {}", kept_in(&kept))))
+            exchanged(restored.map(|kept| format!("Restored the backup. {}", kept_in(&kept))))
         }
         SettingChange::StartAfresh => exchanged(
-            broker.reset(Progress::default()).await.map(|kept| format!("The queues are empty. {}", kept_in(&kept))),
+            broker.reset(Progress::default()).await.map(|kept| format!("Reset the database. {}", kept_in(&kept))),
         ),
         SettingChange::Import { path } => {
             let import = Import { file: whole_path(&path)?, rename_queues: Vec::new() };
@@ -229,11 +232,11 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         SettingChange::ReadOnly { on } => set_read_only(settings, on),
         SettingChange::DedupWindow { window } => {
             if !settings.keeps() {
-                let text = "Only a start can change this, and this program keeps no settings: use --dedup-window.";
+                let text = "This setting can be changed only at startup. Use --dedup-window.";
                 refused(RefusalCode::NotPossible, text.to_owned())
             } else {
                 let failed = settings.keep(|kept| kept.dedup_window = Some(window));
-                ActionResult { detail: failed, ..done("It holds from the next start on.".to_owned()) }
+                ActionResult { detail: failed, ..done("Saved. The change takes effect after a restart.".to_owned()) }
             }
         }
     };
@@ -257,12 +260,12 @@ fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16
         other => other.parse().map_err(|_| bad("host: must be an IP address or localhost"))?,
     };
     if port == 0 {
-        return Err(bad("port: must be 1 to 65535"));
+        return Err(bad("port: must be between 1 and 65535"));
     }
     Ok(match broker.listen(SocketAddr::new(ip, port)) {
         Ok(bound) => {
             let failed = settings.keep(|kept| (kept.host, kept.port) = (Some(ip), Some(port)));
-            let message = format!("Clients can connect at {bound}. Those that are connected stay.");
+            let message = format!("Listening for clients on {bound}. Existing connections stay open.");
             ActionResult { detail: failed, ..done(message) }
         }
         Err(error) => refused(RefusalCode::NotPossible, sentence(&error.to_string())),
@@ -273,13 +276,13 @@ fn whole_path(text: &str) -> Result<PathBuf, Failure> {
     let expanded = parse_path("path", text.trim(), &|name| std::env::var(name).ok());
     match expanded.map_err(|error| bad(&error.to_string()))? {
         path if path.as_os_str().is_empty() => Err(bad("path: must name a file or a folder")),
-        path if !path.is_absolute() => Err(bad("path: must be an absolute path, or begin with ~/")),
+        path if !path.is_absolute() => Err(bad("path: must be an absolute path or start with ~/")),
         path => Ok(path),
     }
 }
 
 fn kept_in(file: &Path) -> String {
-    format!("The data before is kept in {}.", code(&file.display().to_string()))
+    format!("The previous database was saved as {}.", code(&file.display().to_string()))
 }
 
 fn exchanged(result: Result<String, DataError>) -> ActionResult {
@@ -303,9 +306,11 @@ async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice)
         Ok(()) => {
             let file = broker.data_file();
             let message = match &data {
-                DataChoice::Temporary => "A temporary workspace is open: its jobs go away with it.".to_owned(),
+                DataChoice::Temporary => {
+                    "Opened a temporary workspace. Its jobs are deleted when it closes.".to_owned()
+                }
                 DataChoice::File { .. } => {
-                    format!("{} is open. Clients connect anew.", code(&file.display().to_string()))
+                    format!("Opened {}. Clients must reconnect.", code(&file.display().to_string()))
                 }
             };
             let failed = match data {
@@ -329,17 +334,17 @@ async fn empty(broker: &BrokerHandle) -> Result<ActionResult, Failure> {
     for queue in queues {
         act(broker, Command::Chunked(ChunkedCommand::Obliterate { queue })).await?;
     }
-    Ok(done(format!("The workspace is empty: {} removed with all jobs and keys.", plural(number, "queue"))))
+    Ok(done(format!("Cleared the workspace: removed {}, including all jobs and keys.", plural(number, "queue"))))
 }
 
 fn set_read_only(settings: &Settings, on: bool) -> ActionResult {
     if settings.0.locked {
-        let text = "This window was started to look only; only another start changes that.";
+        let text = "Onceover was started in read-only mode. To make changes, restart it without --read-only.";
         return refused(RefusalCode::NotPossible, text.to_owned());
     }
     settings.0.read_only.store(on, Ordering::Relaxed);
     let failed = settings.keep(|kept| kept.read_only = Some(on));
-    let message = if on { "This window only looks now." } else { "This window can act again." };
+    let message = if on { "Read-only mode is on." } else { "Read-only mode is off." };
     ActionResult { detail: failed, ..done(message.to_owned()) }
 }
 

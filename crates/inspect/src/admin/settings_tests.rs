@@ -27,7 +27,7 @@ fn values_that_make_no_sense_are_named() {
     let bench = Bench::new("settings-bad");
     let table = [
         (json!({ "setting": "address", "host": "nowhere", "port": 1 }), "host: must be an IP address or localhost"),
-        (json!({ "setting": "address", "host": "127.0.0.1", "port": 0 }), "port: must be 1 to 65535"),
+        (json!({ "setting": "address", "host": "127.0.0.1", "port": 0 }), "port: must be between 1 and 65535"),
         (json!({ "setting": "data", "data": { "kind": "file", "path": " " } }), "path: must name a file or a folder"),
         (
             json!({ "setting": "data", "data": { "kind": "file", "path": "a.db" } }),
@@ -48,7 +48,7 @@ fn address_and_tokens_change_while_it_runs_and_are_kept() {
     let (bench, kept) = keeping("settings-kept");
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let moved = change(&bench, json!({ "setting": "address", "host": "localhost", "port": port }));
-    assert_eq!(moved["message"], format!("Clients can connect at 127.0.0.1:{port}. Those that are connected stay."));
+    assert_eq!(moved["message"], format!("Listening for clients on 127.0.0.1:{port}. Existing connections stay open."));
     assert_eq!(change(&bench, json!({ "setting": "tokens", "tokens": ["one", "two"] }))["ok"], true);
     let seen = bench.ask(json!({ "type": "settings" }));
     assert_eq!((&seen["port"], &seen["authTokens"]), (&json!(port), &json!(["one", "two"])));
@@ -90,7 +90,7 @@ fn a_backup_is_made_and_opened_and_what_was_open_is_kept() {
     bench.add(json!({}));
     let backup = bench.folder.join("monday.db");
     let made = change(&bench, json!({ "setting": "backUp", "path": backup }));
-    assert_eq!(made["message"], format!("The backup is in `{}`.", backup.display()));
+    assert_eq!(made["message"], format!("Saved the backup to `{}`.", backup.display()));
     let again = change(&bench, json!({ "setting": "backUp", "path": backup }));
     assert!(again["ok"] == false && again["message"].as_str().unwrap().contains("monday.db"), "{again}");
     bench.add(json!({ "queue": "later" }));
@@ -120,7 +120,7 @@ fn an_emptied_workspace_has_no_queues() {
     bench.add(json!({}));
     bench.add(json!({ "queue": "r" }));
     let emptied = change(&bench, json!({ "setting": "empty" }));
-    assert_eq!(emptied["message"], "The workspace is empty: 2 queues removed with all jobs and keys.");
+    assert_eq!(emptied["message"], "Cleared the workspace: removed 2 queues, including all jobs and keys.");
     assert_eq!(bench.ask(json!({ "type": "queues" }))["rows"], json!([]));
 }
 
@@ -130,7 +130,10 @@ fn a_window_that_only_looks_refuses_every_action_but_the_way_back() {
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": true }))["ok"], true);
     assert_eq!(bench.ask(json!({ "type": "overview" }))["readOnly"], true);
     let refused = bench.refused(json!({ "type": "pauseQueue", "queue": "q" }));
-    assert_eq!((refused.code, refused.message.as_str()), (FailureCode::ReadOnly, "This window may only look."));
+    assert_eq!(
+        (refused.code, refused.message.as_str()),
+        (FailureCode::ReadOnly, "Cannot make changes in read-only mode.")
+    );
     for setting in ["empty", "backUp", "restore", "startAfresh"] {
         let change = json!({ "setting": setting, "path": "/tmp/none.db" });
         let refused = bench.refused(json!({ "type": "changeSetting", "change": change }));
@@ -156,7 +159,7 @@ fn a_window_that_only_looks_refuses_every_action_but_the_way_back() {
 fn what_only_a_start_changes_is_kept_or_refused() {
     let (bench, kept) = keeping("settings-start");
     let later = change(&bench, json!({ "setting": "dedupWindow", "window": "untilDone" }));
-    assert_eq!(later["message"], "It holds from the next start on.");
+    assert_eq!(later["message"], "Saved. The change takes effect after a restart.");
     assert_eq!(kept.lock().unwrap().dedup_window, Some(DedupWindow::UntilDone));
     let seen = bench.ask(json!({ "type": "settings" }));
     assert_eq!((&seen["dedupWindow"], &seen["dedupWindowNext"]), (&json!("ttl"), &json!("untilDone")));

@@ -67,15 +67,13 @@ pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
 pub async fn act(broker: &BrokerHandle, asked: WebhookAct) -> Outcome {
     let id: Arc<str> = Arc::from(asked.id);
     let (request, text) = match asked.act {
-        WebhookVerb::Enable => (WebhookCommand::SetEnabled { id, enabled: true }, "The webhook is called again."),
-        WebhookVerb::Disable => {
-            (WebhookCommand::SetEnabled { id, enabled: false }, "The webhook is not called any more.")
-        }
+        WebhookVerb::Enable => (WebhookCommand::SetEnabled { id, enabled: true }, "Enabled the webhook."),
+        WebhookVerb::Disable => (WebhookCommand::SetEnabled { id, enabled: false }, "Disabled the webhook."),
         WebhookVerb::Remove => (WebhookCommand::Remove { id }, "Removed the webhook."),
     };
     let result = match act_for(broker, Command::Webhook(request)).await? {
         Ok(_) => done(text.to_owned()),
-        Err(_) => refused(RefusalCode::Gone, "This webhook is not there any more.".to_owned()),
+        Err(_) => refused(RefusalCode::Gone, "This webhook no longer exists.".to_owned()),
     };
     Ok(result)
 }

@@ -56,12 +56,12 @@ fn a_dry_run_changes_nothing_and_says_what_then_happens() {
     let first = bench.ask(with("dryRun", &add, json!({})));
     assert_eq!(
         (&first["decision"], &first["why"]),
-        (&json!("created"), &json!("Created. No live job held `k` in `q`."))
+        (&json!("created"), &json!("Created: no job held key `k` in `q`."))
     );
     assert_eq!(bench.ask(json!({ "type": "adds" }))["total"], json!(0), "a dry run is not logged");
     bench.ask(with("sendAdd", &add, json!({})));
     let again = bench.ask(with("dryRun", &add, json!({ "dataText": "2", "extend": true })));
-    assert_eq!((&again["decision"], &again["facts"][0]["label"]), (&json!("extended"), &json!("data lost")));
+    assert_eq!((&again["decision"], &again["facts"][0]["label"]), (&json!("extended"), &json!("payload discarded")));
     let sent = bench.ask(with("sendAdd", &add, json!({ "dataText": "2", "extend": true })));
     let row = bench.ask(json!({ "type": "add", "seq": sent["seq"] }))["row"].clone();
     assert_eq!((&row["decision"], &row["facts"][0]["label"]), (&again["decision"], &again["facts"][0]["label"]));
@@ -167,9 +167,10 @@ fn a_thousand_adds_over_sixteen_connections_make_one_job() {
     assert_eq!(&*payload_of(&bench, 1), &*payload_of(&bench, 2));
     let bad = bench.ask(run(1, 1, json!({ "attempts": 0 })));
     assert_eq!((&bad["ok"], &bad["message"]), (&json!(false), &json!("maxAttempts must be at least 1")));
-    for (request, text) in
-        [(run(0, 1, json!({})), "times: must be 1 to 1000"), (run(1, 17, json!({})), "connections: must be 1 to 16")]
-    {
+    for (request, text) in [
+        (run(0, 1, json!({})), "times: must be between 1 and 1000"),
+        (run(1, 17, json!({})), "connections: must be between 1 and 16"),
+    ] {
         assert_eq!(bench.refused(request).message, text);
     }
 }
@@ -188,7 +189,7 @@ fn a_run_can_be_stopped_and_is_alone() {
     }
     assert_eq!(bench.ask(json!({ "type": "stopRun", "id": 1 }))["ok"], json!(true));
     let sentence = ended(&bench)["sentence"].as_str().unwrap().to_owned();
-    assert!(sentence.starts_with("Stopped after 1 of 3 adds: 1 created, 0 returned, 0 rejected in "), "{sentence}");
+    assert!(sentence.starts_with("Stopped after 1 of 3 adds: 1 created, 0 deduplicated, 0 rejected in "), "{sentence}");
     assert_eq!(bench.ask(json!({ "type": "stopRun", "id": 1 }))["ok"], json!(false));
 }
 

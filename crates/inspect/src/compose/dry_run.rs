@@ -104,12 +104,12 @@ fn notes(new: &NewAdd) -> Vec<String> {
     };
     let has_key = new.dedup_hash || new.dedup_id.as_deref().is_some_and(|id| !id.is_empty());
     let has_id = new.job_id.as_deref().is_some_and(|id| !id.is_empty());
-    note(has_key && has_id, "Both are set: the job ID is looked up first and wins.");
-    note(new.extend && new.replace, "`replace` wins over `extend`.");
+    note(has_key && has_id, "Both a job ID and a key are set. The job ID is checked first and takes precedence.");
+    note(new.extend && new.replace, "`replace` takes precedence over `extend`.");
     let without_ttl = new.ttl_ms.is_none_or(|ttl| ttl == 0);
     note(has_key && new.extend && !new.replace && without_ttl, "`extend` has no effect without a `ttl`.");
-    note(has_key && new.ttl_ms == Some(0), "A `ttl` of 0 registers no key.");
-    note(new.keep_last_if_active && new.extend && !new.replace, "`keepLastIfActive` wins over `extend`.");
+    note(has_key && new.ttl_ms == Some(0), "With a `ttl` of 0, the key is not held.");
+    note(new.keep_last_if_active && new.extend && !new.replace, "`keepLastIfActive` takes precedence over `extend`.");
     notes
 }
 

@@ -26,12 +26,15 @@ fn what_has_no_effect_is_said() {
     let table = [
         (key.clone(), vec![]),
         (NewAdd { extend: true, ..key.clone() }, vec!["`extend` has no effect without a `ttl`."]),
-        (NewAdd { extend: true, replace: true, ttl_ms: Some(5), ..key.clone() }, vec!["`replace` wins over `extend`."]),
+        (
+            NewAdd { extend: true, replace: true, ttl_ms: Some(5), ..key.clone() },
+            vec!["`replace` takes precedence over `extend`."],
+        ),
         (
             NewAdd { job_id: Some("x".to_owned()), ..key.clone() },
-            vec!["Both are set: the job ID is looked up first and wins."],
+            vec!["Both a job ID and a key are set. The job ID is checked first and takes precedence."],
         ),
-        (NewAdd { ttl_ms: Some(0), ..key }, vec!["A `ttl` of 0 registers no key."]),
+        (NewAdd { ttl_ms: Some(0), ..key }, vec!["With a `ttl` of 0, the key is not held."]),
     ];
     for (add, said) in table {
         assert_eq!(notes(&add), said);

@@ -14,7 +14,7 @@ async fn a_body_is_spliced_in_and_the_answer_is_the_clients() {
     let body =
         Body::parse(br#"{"name": "n", "data": {"z": 1, "a": [9007199254740993]}, "cmd": "Obliterate", "jobId": "j"}"#);
     let added = Call::new("PUSH").take_all(&body.unwrap()).text("queue", "q").run(&broker.handle()).await.unwrap();
-    let why = "Created. No unfinished job had the ID `j`.";
+    let why = "Created: no unfinished job had the ID `j`.";
     let added = added.tree();
     assert_eq!((&added["id"], &added["decision"]), (&json!("j"), &json!({ "code": "created", "why": why })));
     assert_eq!(added["rounded"], json!(["data.a[0]"]));

@@ -56,20 +56,20 @@ fn notes(record: &AddRecord) -> Vec<String> {
     let spec = &record.add.spec;
     let mut notes = Vec::new();
     if let Some((index, of)) = record.bulk {
-        notes.push(format!("It was entry {index} of {of} of one bulk add; it is sent alone."));
+        notes.push(format!("The original was entry {index} of {of} in a bulk add. It will be sent as a single add."));
     }
     if spec.delay.0 > 0 || spec.dedup.ttl.is_some() {
-        notes.push("`delay` and `ttl` count from the moment it is sent.".to_owned());
+        notes.push("`delay` and `ttl` start when the add is sent.".to_owned());
     }
     let rare = spec.rare.as_deref();
     if rare.is_some_and(|rare| rare.parent_id.is_some() && rare.parent_queue.is_none()) {
-        notes.push("The parent's ID is stored with the job; it links nothing.".to_owned());
+        notes.push("The parent ID is stored with the job, but the jobs are not linked.".to_owned());
     }
     if rare.is_some_and(|rare| rare.parent_queue.is_some()) {
-        notes.push("It joins its parent, which must wait in its queue or for children.".to_owned());
+        notes.push("The job will be linked to its parent, which must be queued or waiting for children.".to_owned());
     }
     if rare.is_some_and(|rare| rare.timestamp.is_some()) {
-        notes.push("Its `timestamp` stays the one it had, and `delay` counts from there.".to_owned());
+        notes.push("The original `timestamp` is kept, and `delay` is measured from it.".to_owned());
     }
     notes
 }
@@ -158,7 +158,7 @@ pub async fn data(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Option<P
 
 /// Returns the payload of the add that the draft was made from, with the digits that were sent, or why it is not there.
 fn origin(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, String> {
-    let Some(entry) = core.activity.get(seq) else { return Err(format!("Add #{seq} is not in the log any more.")) };
+    let Some(entry) = core.activity.get(seq) else { return Err(format!("Add #{seq} is no longer in the add log.")) };
     let data = whole_data(core, entry);
     let can = can_replay(entry, data.is_some());
     let exact = entry.decided().zip(data).map(|(record, data)| Payload::from(exact_payload(&record.add, &data)));

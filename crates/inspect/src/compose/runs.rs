@@ -4,9 +4,10 @@ use crate::api::request::{NewAdd, StartRun};
 use crate::api::view::{ActionResult, Failure, FailureCode, RefusalCode, RunProgress, RunView};
 use crate::compose::{self, send};
 use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::text::words::{count, plural};
+use crate::text::words::{count, duration, plural};
 use onceover_broker::BrokerHandle;
 use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunFigures, RunPlan, RunState};
+use onceover_engine::time::Millis;
 use std::time::Duration;
 
 pub async fn start(broker: &BrokerHandle, asked: StartRun) -> Outcome {
@@ -43,15 +44,15 @@ fn bounded<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max
     if value >= min && value <= max {
         return Ok(());
     }
-    Err(Failure { code: FailureCode::BadRequest, message: format!("{field}: must be {min} to {max}") })
+    Err(Failure { code: FailureCode::BadRequest, message: format!("{field}: must be between {min} and {max}") })
 }
 
 /// Ends a run before its time.
 pub async fn stop(broker: &BrokerHandle, id: u64) -> Outcome {
     let result: ActionResult = if broker.stop_run(id) {
-        done(format!("Run {id} stops: nothing more is sent."))
+        done(format!("Stopping run {id}. No more adds will be sent."))
     } else {
-        refused(RefusalCode::Gone, format!("Run {id} has ended."))
+        refused(RefusalCode::Gone, format!("Run {id} has already finished."))
     };
     Ok(result)
 }
@@ -90,18 +91,18 @@ fn sentence(figures: &RunFigures) -> String {
         some => format!("{} replaced, ", number(some)),
     };
     let counts = format!(
-        "{} created, {replaced}{} returned, {} rejected",
+        "{} created, {replaced}{} deduplicated, {} rejected",
         number(figures.created),
         number(figures.returned),
         number(figures.rejected)
     );
-    let took = count(u64::try_from(figures.took.as_millis()).unwrap_or(u64::MAX));
+    let took = duration(Millis(i64::try_from(figures.took.as_millis()).unwrap_or(i64::MAX)));
     let (answered, times) = (number(figures.answered()), plural(u64::from(figures.times), "add"));
     match figures.state {
         RunState::Going => format!("{answered} of {times}: {counts}."),
-        RunState::Done => format!("{times}: {counts} in {took} ms."),
-        RunState::Stopped => format!("Stopped after {answered} of {times}: {counts} in {took} ms."),
-        RunState::Failed => format!("Ended after {answered} of {times}: {counts} in {took} ms."),
+        RunState::Done => format!("{times}: {counts} in {took}."),
+        RunState::Stopped => format!("Stopped after {answered} of {times}: {counts} in {took}."),
+        RunState::Failed => format!("Failed after {answered} of {times}: {counts} in {took}."),
     }
 }
 

@@ -58,7 +58,7 @@ async fn stuck_keys_come_first_and_are_told() {
     assert_eq!((page.rows[0].collapsed, page.rows[0].queue.as_str()), (2, "orders"));
     let stuck = view(&at).stuck.expect("there is one");
     assert_eq!(stuck.title, "1 key is stuck: nothing will ever end it, and adds with it do nothing.");
-    assert_eq!(stuck.text, "In the last 2 m 00 s, 2 adds made no job because of them.");
+    assert_eq!(stuck.text, "In the last 2m, 2 adds made no job because of them.");
     assert_eq!(keys(&at, KeysChip::Attention).await.total, 1);
 }
 
@@ -93,7 +93,7 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
         panic!("no preview");
     };
     let owners: Vec<&str> = preview.groups.iter().map(|group| group.owners.as_str()).collect();
-    assert_eq!(owners, ["1 owner has completed", "1 owner is gone", "1 owner is in no list"]);
+    assert_eq!(owners, ["1 owner has completed", "1 owner has been removed", "1 owner is in no list"]);
     assert!(!preview.undoable);
     // Another job takes one of them before the button is pressed.
     fake.change(|content| {
@@ -101,7 +101,7 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
         (owner.id, owner.state) = ("9".to_owned(), JobState::Waiting);
     });
     let told = done_of(&at, Request::ReleaseKeys { keys: preview.keys, leave_out_active: false }).await;
-    assert_eq!(told.message, "Released 2 keys. 1 had changed and was left alone.");
+    assert_eq!(told.message, "Released 2 keys. 1 had changed and was skipped.");
     assert_eq!((told.undo, told.left_alone.len()), (None, 1));
     assert!(told.left_alone[0].reason.contains("belongs to `9` now"), "{}", told.left_alone[0].reason);
     assert_eq!((keys(&at, KeysChip::All).await.total, view(&at).stuck), (1, None));

@@ -22,7 +22,7 @@ pub async fn retry(broker: &BrokerHandle, id: String) -> Outcome {
     let job = JobId::parse(&id);
     let shown = short_id(&job);
     let result = match act(broker, Command::Job(JobCommand::RetryJob { id: job.clone() })).await? {
-        Done::Yes => ActionResult { job_id: Some(id), ..done(format!("{shown} waits again.")) },
+        Done::Yes => ActionResult { job_id: Some(id), ..done(format!("Job {shown} is waiting again.")) },
         Done::No(text) => read_core(broker, move |core| retry_refused(core, &job, &text)).await?,
     };
     Ok(result)
@@ -32,7 +32,7 @@ fn retry_refused(core: &CoreView<'_>, id: &JobId, text: &str) -> ActionResult {
     let Some(job) = core.engine.job_by_id(id) else { return gone(id) };
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now));
     let reason = retry_refusal(core, job).unwrap_or_else(|| format!("{text}."));
-    let message = format!("Could not retry {}: {reason}", short_id(id));
+    let message = format!("Cannot retry job {}. {reason}", short_id(id));
     match holder.filter(|entry| entry.owner != job.key && !job.is_live()) {
         Some(entry) => {
             ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::KeyTaken, message) }
@@ -44,7 +44,7 @@ fn retry_refused(core: &CoreView<'_>, id: &JobId, text: &str) -> ActionResult {
 /// Removes a job, and with it the key it holds.
 pub async fn remove(broker: &BrokerHandle, id: String) -> Outcome {
     let job = JobId::parse(&id);
-    let message = format!("Removed {}.", short_id(&job));
+    let message = format!("Removed job {}.", short_id(&job));
     change(broker, Command::Job(JobCommand::RemoveJob { id: job.clone() }), job, message, |_, job| remove_refusal(job))
         .await
 }
@@ -52,7 +52,7 @@ pub async fn remove(broker: &BrokerHandle, id: String) -> Outcome {
 /// Makes a delayed job runnable now.
 pub async fn promote(broker: &BrokerHandle, id: String) -> Outcome {
     let job = JobId::parse(&id);
-    let message = format!("{} may run now.", short_id(&job));
+    let message = format!("Job {} is ready to run.", short_id(&job));
     change(broker, Command::Job(JobCommand::Promote { id: job.clone() }), job, message, promote_refusal).await
 }
 
@@ -60,7 +60,7 @@ pub async fn promote(broker: &BrokerHandle, id: String) -> Outcome {
 pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, mark: &str, text: &str) -> Outcome {
     let job = JobId::parse(id);
     let Ok(seen) = u64::from_str_radix(mark, 16) else {
-        let message = "dataMark: must be the mark of the data that was on the screen".to_owned();
+        let message = "dataMark: must be the value returned when the payload was loaded".to_owned();
         return Ok(refused(RefusalCode::NotPossible, message));
     };
     let asked = job.clone();
@@ -75,7 +75,7 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, mark: &
     let result = match act(broker, command).await? {
         Done::Yes => ActionResult {
             job_id: Some(id.to_owned()),
-            ..done(format!("{} has other data now. No add was made.", short_id(&job)))
+            ..done(format!("Updated the payload of job {}. No new job was added.", short_id(&job)))
         },
         Done::No(text) => read_core(broker, move |core| edit_refused(core, &job, generation, &text)).await?,
     };
@@ -95,7 +95,7 @@ fn edit_refused(core: &CoreView<'_>, id: &JobId, generation: u64, text: &str) ->
 pub async fn fail(broker: &BrokerHandle, id: String) -> Outcome {
     let job = JobId::parse(&id);
     let claim = claim_of(broker, &job).await?;
-    let message = format!("{} failed for good.", short_id(&job));
+    let message = format!("Marked job {} as failed.", short_id(&job));
     change(broker, Command::Job(JobCommand::Discard { claim }), job, message, fail_refusal).await
 }
 
@@ -107,14 +107,16 @@ pub async fn return_to_waiting(broker: &BrokerHandle, id: String) -> Outcome {
         None => Some(gone(&asked)),
         Some(job) => {
             let why = return_refusal(core, job);
-            why.map(|why| refused(RefusalCode::NotPossible, format!("{} stays where it is. {why}", short_id(&asked))))
+            why.map(|why| {
+                refused(RefusalCode::NotPossible, format!("Cannot move job {} to waiting. {why}", short_id(&asked)))
+            })
         }
     });
     if let Some(refusal) = refusal.await? {
         return Ok(refusal);
     }
     let claim = claim_of(broker, &job).await?;
-    let message = format!("{} waits again.", short_id(&job));
+    let message = format!("Job {} is waiting again.", short_id(&job));
     change(broker, Command::Job(JobCommand::MoveToWait { claim }), job, message, return_refusal).await
 }
 
@@ -131,7 +133,7 @@ async fn claim_of(broker: &BrokerHandle, id: &JobId) -> Result<Claim, crate::api
 
 /// There is no such job.
 pub fn gone(id: &JobId) -> ActionResult {
-    refused(RefusalCode::Gone, format!("There is no job {} any more.", short_id(id)))
+    refused(RefusalCode::Gone, format!("Job {} no longer exists.", short_id(id)))
 }
 
 async fn change(broker: &BrokerHandle, command: Command, id: JobId, message: String, why: Refusal) -> Outcome {

@@ -41,11 +41,11 @@ fn data_is_edited_only_while_it_is_what_was_on_the_screen() {
     let started = bench.ask(edit(&seen, "{\"n\": 3}"));
     assert_eq!(
         started["message"],
-        "Nothing was saved. It is active; only the data of jobs that have not started can be edited."
+        "Nothing was saved. The job is active. A payload can be edited only before the job starts."
     );
     assert_eq!(
         can(&job(&bench, "a"), "edit")["reason"],
-        "It is active; only the data of jobs that have not started can be edited."
+        "The job is active. A payload can be edited only before the job starts."
     );
     assert_eq!(
         bench.ask(edit(&json!({ "row": { "id": "b" }, "generation": 1, "dataMark": "0" }), "1"))["code"],
@@ -83,26 +83,29 @@ fn an_active_job_is_failed_by_hand_and_its_worker_is_not_listened_to_any_more() 
     );
     assert_eq!(bench.ask(json!({ "type": "removeJob", "id": "a" }))["code"], "notPossible");
     let failed = bench.ask(json!({ "type": "failJob", "id": "a" }));
-    assert_eq!((&failed["ok"], &failed["message"]), (&json!(true), &json!("`a` failed for good.")));
+    assert_eq!((&failed["ok"], &failed["message"]), (&json!(true), &json!("Marked job `a` as failed.")));
     let dead = job(&bench, "a");
     assert_eq!(
         (&dead["row"]["state"], &dead["row"]["holder"], &dead["row"]["reason"]),
         (&json!("failed"), &Value::Null, &json!("unknown"))
     );
     let again = bench.ask(json!({ "type": "failJob", "id": "a" }));
-    assert_eq!(again["message"], "It is failed; only waiting and active jobs can be failed.");
+    assert_eq!(again["message"], "The job is failed. Only waiting and active jobs can be failed.");
 }
 
 #[test]
 fn a_job_goes_back_to_waiting_only_when_its_worker_has_left() {
     let bench = Bench::new("return");
     bench.add(json!({ "jobId": "a" }));
-    assert_eq!(can(&job(&bench, "a"), "return")["reason"], "It is waiting; only active jobs can go back to waiting.");
+    assert_eq!(
+        can(&job(&bench, "a"), "return")["reason"],
+        "The job is waiting. Only active jobs can be moved back to waiting."
+    );
     // The bench takes jobs without a connection, so its worker counts as gone at once.
     bench.pull();
     let active = job(&bench, "a");
     assert!(active["row"]["holder"]["goneSince"].is_i64());
-    assert_eq!(bench.ask(json!({ "type": "returnJob", "id": "a" }))["message"], "`a` waits again.");
+    assert_eq!(bench.ask(json!({ "type": "returnJob", "id": "a" }))["message"], "Job `a` is waiting again.");
     assert_eq!(job(&bench, "a")["row"]["state"], "waiting");
 }
 
@@ -124,16 +127,16 @@ fn many_jobs_are_acted_on_one_by_one_and_the_refused_are_named() {
     assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
 
     let promoted = bench.ask(json!({ "type": "bulkJobs", "action": "promote", "jobs": { "by": "ids", "ids": ["job-7", "ready", "nobody"] } }));
-    assert_eq!(promoted["message"], "1 job may run now. 2 were left alone.");
+    assert_eq!(promoted["message"], "Promoted 1 job. 2 were skipped.");
     let reasons: Vec<&Value> = promoted["leftAlone"].as_array().unwrap().iter().map(|left| &left["reason"]).collect();
-    assert_eq!(reasons, ["It is active; only delayed jobs can be run now.", "There is no job `nobody` any more."]);
+    assert_eq!(reasons, ["The job is active. Only delayed jobs can be run now.", "Job `nobody` no longer exists."]);
 
     let removed = bench.ask(json!({ "type": "bulkJobs", "action": "remove", "jobs": all }));
-    assert_eq!((&removed["ok"], &removed["message"]), (&json!(true), &json!("Removed 1,200 jobs. 1 was left alone.")));
+    assert_eq!((&removed["ok"], &removed["message"]), (&json!(true), &json!("Removed 1,200 jobs. 1 was skipped.")));
     assert_eq!(removed["leftAlone"][0]["id"], "ready");
     assert_eq!(bench.ask(json!({ "type": "jobs", "queue": "q", "limit": 10 }))["counts"]["all"], 1);
     let nothing = bench.ask(json!({ "type": "bulkJobs", "action": "retry", "jobs": all }));
-    assert_eq!((&nothing["ok"], &nothing["message"]), (&json!(false), &json!("Retried 0 jobs. 1 was left alone.")));
+    assert_eq!((&nothing["ok"], &nothing["message"]), (&json!(false), &json!("Retried 0 jobs. 1 was skipped.")));
     let refused = bench.refused(json!({ "type": "bulkJobs", "action": "pause", "jobs": all }));
     assert_eq!(
         (refused.code, refused.message.as_str()),
@@ -161,7 +164,7 @@ fn a_queue_is_drained_cleaned_and_obliterated() {
     let drained = bench.ask(json!({ "type": "drainQueue", "queue": "q" }));
     assert_eq!(drained["message"], "Drained `q`: 2 jobs removed.");
     let young = bench.ask(json!({ "type": "cleanQueue", "queue": "q", "state": "failed", "olderThanMs": 60_000 }));
-    assert_eq!(young["message"], "Nothing was that old; nothing was removed.");
+    assert_eq!(young["message"], "No jobs are that old. Nothing was removed.");
     let cleaned = bench.ask(json!({ "type": "cleanQueue", "queue": "q", "state": "failed", "olderThanMs": 0 }));
     assert_eq!(cleaned["message"], "Cleaned `q`: 1 job removed.");
     let never = bench.refused(json!({ "type": "cleanQueue", "queue": "q", "state": "active", "olderThanMs": 0 }));

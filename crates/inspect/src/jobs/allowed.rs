@@ -26,23 +26,24 @@ pub fn all(core: &CoreView<'_>, job: &Job) -> Vec<Can> {
 /// Why a job cannot come back to waiting now.
 pub fn retry_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     if job.is_live() {
-        return Some(format!("It is {}; only completed and failed jobs can be retried.", state(core, job)));
+        return Some(format!("The job is {}. Only completed and failed jobs can be retried.", state(core, job)));
     }
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now))?;
     let lives = core.engine.job_by_key(holder.owner).is_some_and(Job::is_live);
-    (lives && holder.owner != job.key)
-        .then(|| format!("Its key {} belongs to {} now.", words::code(&holder.key), short_id(&holder.owner_id)))
+    (lives && holder.owner != job.key).then(|| {
+        format!("The job's key {} is now held by job {}.", words::code(&holder.key), short_id(&holder.owner_id))
+    })
 }
 
 /// Why a job cannot be removed now.
 pub fn remove_refusal(job: &Job) -> Option<String> {
     let active = job.delivery.is_some();
-    active.then(|| "It is active: a worker has it. Wait until it ends, or fail it first.".to_owned())
+    active.then(|| "The job is active. Wait for it to finish, or fail it first.".to_owned())
 }
 
 /// Why a job cannot run at once.
 pub fn promote_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    let reason = || format!("It is {}; only delayed jobs can be run now.", state(core, job));
+    let reason = || format!("The job is {}. Only delayed jobs can be run now.", state(core, job));
     (job.state_name(core.now) != JobState::Delayed).then(reason)
 }
 
@@ -51,7 +52,7 @@ pub fn edit_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match job.state {
         StoredState::Queued | StoredState::Blocked => None,
         StoredState::Active | StoredState::Completed | StoredState::Failed => {
-            Some(format!("It is {}; only the data of jobs that have not started can be edited.", state(core, job)))
+            Some(format!("The job is {}. A payload can be edited only before the job starts.", state(core, job)))
         }
     }
 }
@@ -61,7 +62,7 @@ pub fn fail_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match job.state {
         StoredState::Queued | StoredState::Active => None,
         StoredState::Blocked | StoredState::Completed | StoredState::Failed => {
-            Some(format!("It is {}; only waiting and active jobs can be failed.", state(core, job)))
+            Some(format!("The job is {}. Only waiting and active jobs can be failed.", state(core, job)))
         }
     }
 }
@@ -69,16 +70,16 @@ pub fn fail_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
 /// Why a job cannot be taken from its worker.
 pub fn return_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     if job.delivery.is_none() {
-        return Some(format!("It is {}; only active jobs can go back to waiting.", state(core, job)));
+        return Some(format!("The job is {}. Only active jobs can be moved back to waiting.", state(core, job)));
     }
     let here = KeyInspector::new(core).worker_left_at(job).is_none();
-    here.then(|| "Its worker is still there.".to_owned())
+    here.then(|| "The job's worker is still connected.".to_owned())
 }
 
 fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match made_by(core, job) {
         Some(entry) => can_replay(entry, whole_data(core, entry).is_some()).reason,
-        None => Some("Its add is not in the log any more.".to_owned()),
+        None => Some("The job's add is no longer in the add log.".to_owned()),
     }
 }
 

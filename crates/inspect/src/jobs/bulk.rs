@@ -75,7 +75,7 @@ impl BulkAction {
         match self {
             BulkAction::Retry => format!("Retried {jobs}."),
             BulkAction::Remove => format!("Removed {jobs}."),
-            BulkAction::Promote => format!("{jobs} may run now."),
+            BulkAction::Promote => format!("Promoted {jobs}."),
         }
     }
 }
@@ -87,7 +87,7 @@ impl BulkAction {
 pub fn chosen(jobs: JobsChosen) -> Result<Chosen, Failure> {
     match jobs {
         JobsChosen::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
-            Err(bad(&format!("jobs: at most {} at once", count(BULK_JOBS_MAX as u64))))
+            Err(bad(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))))
         }
         JobsChosen::Ids { ids } => Ok(Chosen::Ids(ids)),
         JobsChosen::Matching { queue, state, filter, exactly } => {
@@ -142,7 +142,7 @@ fn seen(core: &CoreView<'_>, action: BulkAction, ids: &[JobId], more: bool) -> J
         keys: known.iter().filter(|job| core.engine.holds_key(job)).count() as u64,
         sample: known.iter().take(SAMPLE_ROWS).map(|job| row::row(core, &inspector, job)).collect(),
         note: more
-            .then(|| format!("More match than one action takes: these are the first {}.", count(BULK_JOBS_MAX as u64))),
+            .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64))),
     }
 }
 
@@ -186,7 +186,7 @@ async fn run(broker: &BrokerHandle, action: BulkAction, chosen: Chosen) -> Outco
     let left_alone = read_core(broker, move |core| left_alone(core, action, &refused_ids)).await?;
     let message = match left {
         0 => action.sentence(changed),
-        left => format!("{} {} left alone.", action.sentence(changed), were(left)),
+        left => format!("{} {} skipped.", action.sentence(changed), were(left)),
     };
     let result = if changed == 0 && left > 0 { refused(RefusalCode::NotPossible, message) } else { done(message) };
     Ok(ActionResult { left_alone, ..result })
@@ -200,13 +200,13 @@ pub fn were(number: u64) -> String {
 fn left_alone(core: &CoreView<'_>, action: BulkAction, ids: &[JobId]) -> Vec<LeftAlone> {
     let why = |id: &JobId| match core.engine.job_by_id(id) {
         None => gone(id).message,
-        Some(job) => action.refusal(core, job).unwrap_or_else(|| "It changed meanwhile.".to_owned()),
+        Some(job) => action.refusal(core, job).unwrap_or_else(|| "The job changed before the action ran.".to_owned()),
     };
     let first = ids.iter().take(LEFT_ALONE_MAX);
     first.map(|id| LeftAlone { id: id.to_string(), queue: String::new(), reason: why(id) }).collect()
 }
 
 fn partly(action: BulkAction, changed: u64, error: &str) -> ActionResult {
-    let message = format!("{} Then it ended: {error}", action.sentence(changed));
+    let message = format!("{} The action then stopped with an error: {error}", action.sentence(changed));
     refused(RefusalCode::NotPossible, message)
 }

@@ -41,7 +41,7 @@ pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool)
 }
 
 pub fn no_job(id: &str) -> Failure {
-    not_found(format!("There is no job {} any more.", words::code(id)))
+    not_found(format!("Job {} no longer exists.", words::code(id)))
 }
 
 fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
@@ -125,8 +125,8 @@ fn times(core: &CoreView<'_>, job: &Job) -> Vec<TimeEntry> {
         ("created", Some(job.created_at)),
         ("runs", Some(job.run_at).filter(|_| delayed)),
         ("started", job.started_at),
-        ("last sign of life", Some(job.last_heartbeat).filter(|_| beats)),
-        ("ended", (!job.is_live()).then(|| ended_at(job))),
+        ("last heartbeat", Some(job.last_heartbeat).filter(|_| beats)),
+        ("finished", (!job.is_live()).then(|| ended_at(job))),
     ];
     let known = times.into_iter().filter_map(|(label, at)| Some((label, at?)));
     known.map(|(label, at)| TimeEntry { label: label.to_owned(), at: at.0 }).collect()
@@ -135,8 +135,8 @@ fn times(core: &CoreView<'_>, job: &Job) -> Vec<TimeEntry> {
 fn progress(job: &Job) -> Option<String> {
     let message = job.rare().and_then(|rare| rare.progress_message.as_deref());
     match message {
-        Some(message) => Some(format!("{} %: {message}", job.progress)),
-        None => (job.progress > 0.0).then(|| format!("{} %", job.progress)),
+        Some(message) => Some(format!("{}%: {message}", job.progress)),
+        None => (job.progress > 0.0).then(|| format!("{}%", job.progress)),
     }
 }
 
@@ -149,7 +149,7 @@ fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
     });
     let adds = of_job.take(JOB_ADDS_MAX).map(|(seq, record)| TimelineEntry {
         at: record.at.0,
-        label: words::chip_word(words::chip(record.decision.code)).to_owned(),
+        label: words::chip_label(words::chip(record.decision.code)).to_owned(),
         text: crate::text::explain::sentence(record),
         add_seq: Some(seq),
     });

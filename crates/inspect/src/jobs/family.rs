@@ -32,26 +32,25 @@ fn relative(core: &CoreView<'_>, id: &JobId) -> Relative {
 /// What keeps it from running, or what it still lacks.
 fn note(core: &CoreView<'_>, job: &Job, open: &[&JobId]) -> Option<String> {
     if job.state == StoredState::Blocked && open.is_empty() {
-        return Some("Its worker parked it. It waits for a child to be linked to it.".to_owned());
+        return Some("The worker moved this job to waiting for children, but no child has been linked yet.".to_owned());
     }
     if open.is_empty() {
-        return job.is_parent_pending().then(|| "Its parent is still to be named.".to_owned());
+        return job.is_parent_pending().then(|| "This job has not been linked to its parent yet.".to_owned());
     }
     let states: Vec<JobState> = open.iter().map(|id| relative(core, id).state).collect();
     let count = |wanted: JobState| states.iter().filter(|state| **state == wanted).count();
     let jobs = if open.len() == 1 { "1 job".to_owned() } else { format!("{} jobs", open.len()) };
-    let mut text = format!("Waits for {jobs} to complete.");
+    let mut text = format!("Waiting for {jobs} to complete.");
     match count(JobState::Failed) {
         0 => {}
-        1 => text += " 1 of them failed: it waits until that is retried.",
-        failed => text += &format!(" {failed} of them failed: it waits until these are retried."),
+        1 => text += " 1 failed and must be retried first.",
+        failed => text += &format!(" {failed} failed and must be retried first."),
     }
     match count(JobState::Gone) {
         0 => {}
-        1 => text += " 1 is gone and will not complete: a client can detach it with RemoveChildDependency.",
+        1 => text += " 1 no longer exists and will never complete. Detach it with RemoveChildDependency.",
         gone => {
-            text +=
-                &format!(" {gone} are gone and will not complete: a client can detach them with RemoveChildDependency.")
+            text += &format!(" {gone} no longer exist and will never complete. Detach them with RemoveChildDependency.")
         }
     }
     Some(text)

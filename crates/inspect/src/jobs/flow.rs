@@ -81,10 +81,12 @@ pub fn node(id: String, name: &str, queue: &str, state: JobState, error: Option<
 }
 
 fn waits(open: usize, all: usize, culprit: Option<&FlowJob>) -> String {
-    let waits = format!("Waits for {} of {}.", count(open as u64), plural(all as u64, "job"));
+    let waits = format!("Waiting for {} of {}.", count(open as u64), plural(all as u64, "job"));
     match culprit {
-        Some(job) if job.state == JobState::Gone => format!("{waits} It will not run: {} is gone.", code(&job.id)),
-        Some(job) => format!("{waits} It will not run until the failed {} is retried.", code(&job.name)),
+        Some(job) if job.state == JobState::Gone => {
+            format!("{waits} This job will never run because job {} no longer exists.", code(&job.id))
+        }
+        Some(job) => format!("{waits} This job will not run until the failed job {} is retried.", code(&job.name)),
         None => waits,
     }
 }

@@ -27,13 +27,11 @@ pub fn life(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
             }
             (State::Active, _) => spans.push(attempt(core, job, step, next)),
             (State::Completed | State::Failed, _) if to.is_none_or(|to| to == from) => {}
-            (State::Completed | State::Failed, _) => {
-                spans.push(span(JobState::Waiting, "Had ended, until it was retried"))
-            }
+            (State::Completed | State::Failed, _) => spans.push(span(JobState::Waiting, "Finished, later retried")),
             (State::WaitingChildren, _) => spans.push(span(JobState::WaitingChildren, "Waited for other jobs")),
-            (State::Delayed, _) => spans.extend(held_back(span(JobState::Delayed, "Was delayed"), due.0, core.now.0)),
+            (State::Delayed, _) => spans.extend(held_back(span(JobState::Delayed, "Delayed"), due.0, core.now.0)),
             (_, Some(attempt)) if due > step.at => {
-                let pause = span(JobState::Delayed, &format!("Paused before attempt {attempt}"));
+                let pause = span(JobState::Delayed, &format!("Backoff before attempt {attempt}"));
                 spans.extend(held_back(pause, due.0, core.now.0));
             }
             (State::Waiting | State::Prioritized, _) => spans.push(waited(from, to)),
@@ -58,11 +56,11 @@ pub fn held_back(span: LifeSpan, due: i64, now: i64) -> Vec<LifeSpan> {
 /// What to say of an attempt, by the state that it led to.
 pub fn outcome(state: JobState, error: Option<&str>) -> (JobState, String) {
     match (state, error) {
-        (JobState::Active, _) => (state, "Runs".to_owned()),
+        (JobState::Active, _) => (state, "Running".to_owned()),
         (JobState::Completed, _) => (state, "Ran and completed".to_owned()),
         (_, Some(error)) => (JobState::Failed, format!("Ran and failed: {}", first_line(error))),
         (JobState::Failed, None) => (state, "Ran and failed".to_owned()),
-        (_, None) => (JobState::Active, "Ran and was put back".to_owned()),
+        (_, None) => (JobState::Active, "Ran and returned to the queue".to_owned()),
     }
 }
 

@@ -83,14 +83,14 @@ pub struct Question {
 pub fn question(query: &JobsQuery) -> Result<Question, Failure> {
     let bad = |message: &str| Failure { code: FailureCode::BadRequest, message: message.to_owned() };
     if query.state == Some(JobState::Gone) {
-        return Err(bad("state: no job is gone, only owners of keys are"));
+        return Err(bad("state: gone applies only to key owners, not to jobs"));
     }
     // A cursor says how far the pages before it have looked, then where they ended.
     let after = query.after.as_deref().map(|after| {
         let (looked, after) = after.split_once(':')?;
         Some((looked.parse::<u64>().ok()?, after.to_owned()))
     });
-    let after = after.map(|after| after.ok_or_else(|| bad("after: not a cursor of this list"))).transpose()?;
+    let after = after.map(|after| after.ok_or_else(|| bad("after: invalid cursor for this list"))).transpose()?;
     let (looked, after) = after.map_or((0, None), |(looked, after)| (looked, Some(after)));
     let page = EngineQuery {
         queue: query.queue.as_deref().map(Arc::from),

@@ -40,7 +40,7 @@ fn a_search_in_many_jobs_goes_on_in_steps_and_says_how_far_it_looked() {
     assert_eq!((&page["total"], page["rows"].as_array().unwrap().len()), (&json!(25_000), 5));
     assert_eq!(
         bench.refused(json!({ "type": "jobs", "after": "nonsense", "limit": 5 })).message,
-        "after: not a cursor of this list"
+        "after: invalid cursor for this list"
     );
 }
 

@@ -61,15 +61,16 @@ pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
 /// Says what the key is now, for whoever saw something older.
 pub fn not_as_seen(core: &CoreView<'_>, key: &KeyRef, text: String) -> ActionResult {
     let Some(entry) = core.engine.key(&key.queue, &key.key, core.now) else {
-        return refused(RefusalCode::Gone, format!("{} is free already; nothing was done.", code(&key.key)));
+        return refused(RefusalCode::Gone, format!("Key {} is already free. Nothing was changed.", code(&key.key)));
     };
     if entry.owner == Generation(key.generation) {
         return refused(RefusalCode::NotPossible, format!("{text}."));
     }
     let since = ago(core.now.since(entry.registered_at));
     let owner = short_id(&entry.owner_id);
-    let message =
-        format!("This key changed while you looked: it belongs to {owner}, which took it {since}. Nothing was done.");
+    let message = format!(
+        "The key has changed since it was loaded: it is now held by job {owner}, which took it {since}. Nothing was changed."
+    );
     ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::Changed, message) }
 }
 
@@ -79,7 +80,10 @@ pub async fn restore(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     let result = match act(broker, key.restore()).await? {
         Done::Yes => {
             let owner = short_id(&JobId::parse(&key.owner_id));
-            ActionResult { job_id: Some(key.owner_id), ..done(format!("{} belongs to {owner} again.", code(&key.key))) }
+            ActionResult {
+                job_id: Some(key.owner_id),
+                ..done(format!("Key {} is held by job {owner} again.", code(&key.key)))
+            }
         }
         Done::No(text) => read_core(broker, move |core| restore_refused(core, &key, &text)).await?,
     };
@@ -91,10 +95,10 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
     match core.engine.key(&key.queue, &key.key, core.now) {
         Some(entry) => {
             let owner = short_id(&entry.owner_id);
-            let message = format!("{} cannot be put back: it belongs to {owner} now.", code(&key.key));
+            let message = format!("Cannot restore key {}: it is now held by job {owner}.", code(&key.key));
             ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::KeyTaken, message) }
         }
-        None => refused(RefusalCode::NotPossible, format!("{} cannot be put back. {text}.", code(&key.key))),
+        None => refused(RefusalCode::NotPossible, format!("Cannot restore key {}. {text}.", code(&key.key))),
     }
 }
 
@@ -102,7 +106,7 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
 pub async fn set_window(broker: &BrokerHandle, wanted: KeyWindow) -> Outcome {
     let out_of_range = |field: &str| Failure {
         code: FailureCode::BadRequest,
-        message: format!("{field}: must be 1 ms to 365 days from now"),
+        message: format!("{field}: must be between 1ms and 365 days from now"),
     };
     if wanted.ttl_ms.is_some_and(|ttl| !(1..=WINDOW_MS_MAX).contains(&ttl)) {
         return Err(out_of_range("ttlMs"));
@@ -155,10 +159,10 @@ impl KeyRef {
 fn window_sentence(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {
     match (ttl, until) {
         (Some(ttl), Some(until)) if until == now.plus(ttl) => {
-            format!("{} is held for {} from now.", code(key), span(ttl))
+            format!("Key {} now expires in {}.", code(key), span(ttl))
         }
-        (_, Some(until)) => format!("{} is held for another {}.", code(key), left(until.since(now))),
-        (_, None) => format!("{} has no TTL now: it is held until its owner ends.", code(key)),
+        (_, Some(until)) => format!("Key {} is held for another {}.", code(key), left(until.since(now))),
+        (_, None) => format!("Key {} no longer has a TTL. It is held until its job finishes.", code(key)),
     }
 }
 

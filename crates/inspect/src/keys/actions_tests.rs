@@ -29,15 +29,15 @@ fn a_thousand_keys_of_which_ten_changed() {
     }
     let preview = bench.ask(json!({ "type": "keysPreview", "keys": { "by": "refs", "keys": seen } }));
     assert_eq!((&preview["changed"], &preview["groups"][0]["keys"]), (&json!(10), &json!(990)));
-    assert_eq!(preview["groups"][0]["owners"], "990 owners wait");
+    assert_eq!(preview["groups"][0]["owners"], "990 owners are waiting");
     assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
 
     let released = bench.ask(json!({ "type": "releaseKeys", "keys": seen, "leaveOutActive": false }));
-    assert_eq!(released["message"], "Released 990 keys. 10 had changed and were left alone.");
+    assert_eq!(released["message"], "Released 990 keys. 10 had changed and were skipped.");
     let left = released["leftAlone"].as_array().unwrap();
     assert_eq!(left.len(), 10);
     assert_eq!((&left[1]["id"], &left[1]["queue"]), (&json!("k7"), &json!("q")));
-    assert!(left[1]["reason"].as_str().unwrap().contains("it belongs to …"));
+    assert!(left[1]["reason"].as_str().unwrap().contains("it is now held by job …"));
     assert_eq!(held(&bench), 10);
 
     let restored = bench.ask(released["undo"].clone());
@@ -60,7 +60,7 @@ fn keys_with_an_active_owner_can_be_left_out() {
         preview["groups"].as_array().unwrap().iter().map(|g| g["state"].as_str().unwrap()).collect();
     assert_eq!((states, &preview["active"]), (vec!["waiting", "delayed", "active"], &json!(1)));
     let released = bench.ask(json!({ "type": "releaseKeys", "keys": preview["keys"], "leaveOutActive": true }));
-    assert_eq!(released["message"], "Released 2 keys. 1 with an active owner was left out.");
+    assert_eq!(released["message"], "Released 2 keys. 1 with an active owner was skipped.");
     assert_eq!(bench.ask(json!({ "type": "key", "queue": "q", "key": "k0" }))["row"]["ownerState"], "active");
 }
 
@@ -72,7 +72,7 @@ fn a_window_is_extended_and_put_back() {
     let mut change = bench.key("setKeyWindow");
     change["ttlMs"] = json!(3_600_000);
     let changed = bench.ask(change.clone());
-    assert_eq!(changed["message"], "`k` is held for 1 h from now.");
+    assert_eq!(changed["message"], "Key `k` now expires in 1h.");
     let after = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
     assert_eq!(after["ttlMs"], 3_600_000);
     bench.ask(changed["undo"].clone());
@@ -81,7 +81,7 @@ fn a_window_is_extended_and_put_back() {
 
     let mut lifted = change.clone();
     lifted["ttlMs"] = Value::Null;
-    assert_eq!(bench.ask(lifted)["message"], "`k` has no TTL now: it is held until its owner ends.");
+    assert_eq!(bench.ask(lifted)["message"], "Key `k` no longer has a TTL. It is held until its job finishes.");
     let mut stale = change.clone();
     stale["generation"] = json!(99);
     assert_eq!(bench.ask(stale)["code"], "changed");
@@ -112,8 +112,8 @@ fn what_deserves_a_look_is_listed_worst_first() {
             .collect()
     };
     let lost = |title: &str, keys| ("lost".to_owned(), keys, title.to_owned());
-    let twin = ("twin".to_owned(), 1, "2 live jobs carry `twin`".to_owned());
-    assert_eq!(causes(&view), [twin.clone(), lost("1 add with other data was absorbed", 1)]);
+    let twin = ("twin".to_owned(), 1, "2 unfinished jobs have key `twin`".to_owned());
+    assert_eq!(causes(&view), [twin.clone(), lost("1 duplicate had a different payload", 1)]);
     assert_eq!(view["total"], 2);
 
     for key in ["more", "more", "yet more", "yet more", "yet more"] {
@@ -121,6 +121,6 @@ fn what_deserves_a_look_is_listed_worst_first() {
         bench.add(json!({ "dedupId": key, "dataText": "2" }));
     }
     let view = bench.ask(json!({ "type": "attention" }));
-    assert_eq!(causes(&view), [twin, lost("In `q` 6 adds were absorbed that had other data", 3)]);
+    assert_eq!(causes(&view), [twin, lost("`q`: 6 duplicates had a different payload", 3)]);
     assert_eq!(bench.ask(json!({ "type": "overview" }))["counts"]["attention"], 2, "causes are counted, not keys");
 }

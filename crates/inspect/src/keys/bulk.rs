@@ -46,7 +46,7 @@ pub fn bounded(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, Failure> {
         0..=BULK_KEYS_MAX => Ok(keys),
         _ => Err(Failure {
             code: FailureCode::BadRequest,
-            message: format!("keys: at most {} at once", count(BULK_KEYS_MAX as u64)),
+            message: format!("keys: at most {} per request", count(BULK_KEYS_MAX as u64)),
         }),
     }
 }
@@ -106,7 +106,7 @@ fn found(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, more: bo
         sample: entries.iter().take(SAMPLE_ROWS).map(row).collect(),
         keys,
         note: more
-            .then(|| format!("More match than one action takes: these are the first {}.", count(BULK_KEYS_MAX as u64))),
+            .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64))),
         outlook: None,
         undoable: true,
     }
@@ -140,21 +140,20 @@ pub fn group(state: Option<JobState>, keys: u64) -> KeyGroup {
     let owners = plural(keys, "owner");
     let are = if keys == 1 { "is" } else { "are" };
     let have = if keys == 1 { "has" } else { "have" };
-    let waits = if keys == 1 { "waits" } else { "wait" };
     let (owners, next) = match state {
-        None => (format!("{owners} {are} gone"), "the next add creates a job at once"),
+        None => (format!("{owners} {have} been removed"), "the next add creates a job immediately"),
         Some(JobState::Completed | JobState::Failed) => {
-            (format!("{owners} {have} {}", state_word(state)), "the next add creates a job at once")
+            (format!("{owners} {have} {}", state_word(state)), "the next add creates a job immediately")
         }
-        Some(JobState::Waiting) => (format!("{owners} {waits}"), "the next add makes a second pending job"),
+        Some(JobState::Waiting) => (format!("{owners} {are} waiting"), "the next add creates a second waiting job"),
         Some(JobState::Prioritized) => {
-            (format!("{owners} {are} prioritized"), "the next add makes a second pending job")
+            (format!("{owners} {are} prioritized"), "the next add creates a second waiting job")
         }
         Some(JobState::WaitingChildren) => {
-            (format!("{owners} {waits} for children"), "the next add may run before them")
+            (format!("{owners} {are} waiting for children"), "the next add creates a job that may run first")
         }
-        Some(JobState::Delayed) => (format!("{owners} {are} delayed"), "the next add may run before them"),
-        Some(JobState::Active) => (format!("{owners} {are} active"), "two jobs can run at once"),
+        Some(JobState::Delayed) => (format!("{owners} {are} delayed"), "the next add creates a job that may run first"),
+        Some(JobState::Active) => (format!("{owners} {are} active"), "two jobs can run at the same time"),
     };
     KeyGroup { state: state_view(state), keys, owners, next: next.to_owned() }
 }
@@ -198,13 +197,13 @@ impl Released<'_> {
         let Released { keys, active, changed, error } = *self;
         let mut message = format!("Released {}.", plural(keys, "key"));
         if active > 0 {
-            message.push_str(&format!(" {} with an active owner {} left out.", count(active), were(active)));
+            message.push_str(&format!(" {} with an active owner {} skipped.", count(active), were(active)));
         }
         if changed > 0 {
-            message.push_str(&format!(" {} had changed and {} left alone.", count(changed), were(changed)));
+            message.push_str(&format!(" {} had changed and {} skipped.", count(changed), were(changed)));
         }
         if let Some(error) = error {
-            message.push_str(&format!(" Then it ended: {error}"));
+            message.push_str(&format!(" The action then stopped with an error: {error}"));
         }
         message
     }
@@ -214,10 +213,10 @@ impl Released<'_> {
 pub fn restored(keys: u64, not: u64, error: Option<&str>) -> String {
     let mut message = format!("{} {} held again.", plural(keys, "key"), if keys == 1 { "is" } else { "are" });
     if not > 0 {
-        message.push_str(&format!(" {} could not be put back.", count(not)));
+        message.push_str(&format!(" {} could not be restored.", count(not)));
     }
     if let Some(error) = error {
-        message.push_str(&format!(" Then it ended: {error}"));
+        message.push_str(&format!(" The action then stopped with an error: {error}"));
     }
     message
 }

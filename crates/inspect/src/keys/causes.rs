@@ -90,40 +90,40 @@ fn shown(
 fn of_many(cause: Cause, queue: &str) -> Attention {
     let (keys, adds) = (plural(cause.keys, "key"), adds_were(cause.adds));
     let (title, text) = match cause.code {
-        AttentionCode::NoWorker => (format!("Nobody takes jobs from {queue}"), format!("{keys} wait, {adds} absorbed.")),
-        AttentionCode::Paused => (format!("{queue} is paused"), format!("{keys} wait, {adds} absorbed.")),
+        AttentionCode::NoWorker => (format!("No workers on {queue}"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
+        AttentionCode::Paused => (format!("{queue} is paused"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
         AttentionCode::DataLost => (
-            format!("In {queue} {adds} absorbed that had other data"),
-            format!("By {keys}. That data is gone; only the adds in the log have it."),
+            format!("{queue}: {} had a different payload", plural(cause.adds, "duplicate")),
+            format!("This affects {keys}. Discarded payloads are available only in the add log."),
         ),
         AttentionCode::OwnerMissing => (
-            format!("{keys} of {queue} are held by jobs that are gone"),
-            "Adds with `extend` are refused although nothing is queued. This is a fault of the broker; releasing the keys helps."
+            format!("{queue}: {keys} are held by jobs that no longer exist"),
+            "Adds with `extend` are rejected even though no job is queued. This is a broker bug. Release the keys to fix it."
                 .to_owned(),
         ),
         AttentionCode::OwnerEnded => (
-            format!("{keys} of {queue} stayed after their owners had ended"),
-            "Releasing them lets the next adds through.".to_owned(),
+            format!("{queue}: {keys} are still held by finished jobs"),
+            "Release the keys so that new adds create jobs.".to_owned(),
         ),
         AttentionCode::WorkerGone => (
-            format!("The workers of {keys} of {queue} left"),
-            "Their owners are active and wait for another worker.".to_owned(),
+            format!("{queue}: {keys} are held by jobs whose workers are gone"),
+            "The jobs are still active and need another worker.".to_owned(),
         ),
         AttentionCode::LeaseLost => (
-            format!("The owners of {keys} of {queue} lost their workers several times"),
-            "Each fails for good when its attempts are used up.".to_owned(),
+            format!("{queue}: {keys} are held by jobs that repeatedly lost their workers"),
+            "Each job fails permanently when it reaches its max attempts.".to_owned(),
         ),
         AttentionCode::Twin => (
-            format!("{keys} of {queue} are carried by several live jobs"),
-            "One of them holds the key; the others can run beside it.".to_owned(),
+            format!("{queue}: {keys} are each shared by multiple unfinished jobs"),
+            "Only one job holds each key, so the others can run at the same time.".to_owned(),
         ),
         AttentionCode::Starving => (
-            format!("The owners of {keys} of {queue} never ran"),
-            "Each add pushes them back.".to_owned(),
+            format!("{queue}: {keys} are held by jobs that have never run"),
+            "Each new add postpones the job.".to_owned(),
         ),
         AttentionCode::LongHold => (
-            format!("{keys} of {queue} have no TTL and are held for long"),
-            "Each is held until its owner ends, and that runs much later.".to_owned(),
+            format!("{queue}: {keys} have no TTL and will be held for a long time"),
+            "Each key is held until its job finishes, and those jobs are not due for more than an hour.".to_owned(),
         ),
     };
     let since = Some(cause.first.0.0);

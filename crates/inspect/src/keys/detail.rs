@@ -26,7 +26,7 @@ pub async fn open(broker: &BrokerHandle, queue: String, key: String) -> Result<K
 }
 
 pub fn no_key(key: &str) -> Failure {
-    not_found(format!("{} is free: no job holds it any more.", code(key)))
+    not_found(format!("Key {} is no longer held by any job.", code(key)))
 }
 
 fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
@@ -82,7 +82,7 @@ fn find_job_id(core: &CoreView<'_>, queue: &str, id: &str) -> Option<KeyDetail> 
         now: core.now.0,
         row: job_ids::row(job, core.now),
         worker: worker(core, &KeyInspector::new(core), job),
-        window_note: Some("A job ID is broker-wide and ends with its job.".to_owned()),
+        window_note: Some("Job IDs are shared by all queues. An ID is in use until its job finishes.".to_owned()),
         hashed_text: None,
         last_adds: adds.iter().map(|entry| adds::row::short_row(entry)).collect(),
         can: can(core, release.reason.as_deref(), Some(job), adds.first().copied()),
@@ -91,21 +91,21 @@ fn find_job_id(core: &CoreView<'_>, queue: &str, id: &str) -> Option<KeyDetail> 
 }
 
 fn no_replay() -> Can {
-    let reason = Some("The log has no add of this key any more.".to_owned());
+    let reason = Some("The add log no longer has an add with this key.".to_owned());
     Can { action: Action::Replay, allowed: false, reason }
 }
 
 /// What the setting of the broker means for this window, where that is not plain.
 fn window_note(core: &CoreView<'_>, entry: &KeyEntry, owner: Option<&Job>) -> Option<String> {
     let text = match (core.engine.config().dedup_window, entry.expires_at(), owner) {
-        (_, None, _) => "No TTL: the key ends with its owner.",
+        (_, None, _) => "The key has no TTL. It is released when its job finishes.",
         (DedupWindow::UntilDone, Some(_), _) => {
-            "`dedupWindow` is `until-done`: the key ends with its owner at the latest."
+            "`dedupWindow` is `until-done`, so the key is released when its job finishes or its TTL expires, whichever comes first."
         }
         (DedupWindow::Ttl, Some(_), Some(job)) if job.is_live() => {
-            "The window stays to its end, also when its owner completes or fails before."
+            "The key is held until its TTL expires, even if the job finishes first."
         }
-        (DedupWindow::Ttl, Some(_), _) => "Its owner has ended; the window stays open to its end.",
+        (DedupWindow::Ttl, Some(_), _) => "The job has finished. The key is held until its TTL expires.",
     };
     Some(text.to_owned())
 }

@@ -61,36 +61,36 @@ pub fn of_owner(
     worker: Option<&str>,
     time_left: Option<Millis>,
 ) -> String {
-    let second = format!("The next add of {key} creates a second job");
+    let second = format!("The next add with key {key} creates a second job");
     let ended = |what: &str| {
         let window = time_left.map_or_else(String::new, |time| format!(" instead of after {}", left(time)));
-        format!("Owner {owner} {what}. The next add of {key} creates a new job at once{window}.")
+        format!("Job {owner} {what}. The next add with key {key} creates a new job immediately{window}.")
     };
     match state {
         Some(JobState::Active) => {
             let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
-            format!("Owner {owner} stays active{on}. {second}, and both may run at the same time.")
+            format!("Job {owner} keeps running{on}. {second}, and both may run at the same time.")
         }
-        Some(JobState::Delayed) => format!("Owner {owner} stays delayed. {second}, which may run before it."),
+        Some(JobState::Delayed) => format!("Job {owner} remains delayed. {second}, which may run first."),
         Some(JobState::WaitingChildren) => {
-            format!("Owner {owner} stays and waits for its children. {second}, which may run before it.")
+            format!("Job {owner} keeps waiting for its children. {second}, which may run first.")
         }
         Some(state @ (JobState::Waiting | JobState::Prioritized)) => {
-            format!("Owner {owner} stays {}. {second}, and both will run.", state.as_str())
+            format!("Job {owner} remains {}. {second}, and both will run.", state.as_str())
         }
         Some(JobState::Completed) => ended("has completed"),
-        Some(JobState::Failed) => ended("has failed for good"),
-        None => ended("is gone"),
+        Some(JobState::Failed) => ended("has failed permanently"),
+        None => ended("no longer exists"),
     }
 }
 
 /// A custom job id has no window of its own, so there is nothing to release.
 pub fn of_job_id(core: &CoreView<'_>, job: &Job) -> ReleasePreview {
     let id = job.id.to_string();
-    let reason = "A job ID cannot be released without its job. Remove the job instead.";
+    let reason = "A job ID cannot be released. Remove the job instead.";
     ReleasePreview {
         queue: job.spec.queue.to_string(),
-        text: format!("{} is in use until its job ends. {reason}", code(&id)),
+        text: format!("The ID {} is in use until its job finishes. {reason}", code(&id)),
         key: id.clone(),
         owner_id: id,
         owner_state: state_view(Some(job.state_name(core.now))),

@@ -95,7 +95,10 @@ pub fn ended(core: &CoreView<'_>) -> Vec<EndedKey> {
         key: freed.entry.key.to_string(),
         generation: freed.owner.0,
         reason: match freed.by {
-            FreedBy::WindowEnded => "TTL ended".to_owned(),
+            FreedBy::WindowEnded => "TTL expired".to_owned(),
+            FreedBy::ReleasedByClient => "released by a client".to_owned(),
+            FreedBy::ReleasedByHand => "released manually".to_owned(),
+            FreedBy::RuleStopped => "rule stopped".to_owned(),
             by => words::freed(by).to_owned(),
         },
     };

@@ -144,10 +144,10 @@ fn a_changed_member_leaves_the_others_as_they_were() {
 fn mistakes_are_named_with_their_place() {
     let table = [
         ("{\"a\": }", "The data is not valid JSON: expected value at line 1 column 7"),
-        ("{\"$bytes\": \"?\"}", "The data is not valid JSON: `$bytes` must be a text in base64 at line 1 column 15"),
+        ("{\"$bytes\": \"?\"}", "The data is not valid JSON: `$bytes` must be a base64 string at line 1 column 15"),
         (
             "{\"$ext\": [200, \"\"]}",
-            "The data is not valid JSON: `$ext` must be a list of a type from -128 to 127 and a text in base64 at line 1 column 19",
+            "The data is not valid JSON: `$ext` must be an array of a type (-128 to 127) and a base64 string at line 1 column 19",
         ),
     ];
     for (text, error) in table {

@@ -139,16 +139,16 @@ fn untagged(mut pairs: Vec<(Node, Node)>) -> Result<Node, String> {
     };
     let value = &pairs[0].1;
     match tag.as_str() {
-        "$bytes" => bytes(value).map(Node::Bin).ok_or_else(|| "`$bytes` must be a text in base64".to_owned()),
-        "$text" => bytes(value).map(Node::Str).ok_or_else(|| "`$text` must be a text in base64".to_owned()),
+        "$bytes" => bytes(value).map(Node::Bin).ok_or_else(|| "`$bytes` must be a base64 string".to_owned()),
+        "$text" => bytes(value).map(Node::Str).ok_or_else(|| "`$text` must be a base64 string".to_owned()),
         "$ext" => extension(value, bytes)
-            .ok_or_else(|| "`$ext` must be a list of a type from -128 to 127 and a text in base64".to_owned()),
+            .ok_or_else(|| "`$ext` must be an array of a type (-128 to 127) and a base64 string".to_owned()),
         "$number" => number(value).ok_or_else(|| "`$number` must be \"NaN\", \"Infinity\" or \"-Infinity\"".to_owned()),
         "$map" => match std::mem::replace(&mut pairs[0].1, Node::Nil) {
             Node::Array(items) => items.into_iter().map(pair).collect::<Option<Vec<_>>>().map(Node::Map),
             _ => None,
         }
-        .ok_or_else(|| "`$map` must be a list of lists of a key, which is a text or a number, and a value".to_owned()),
+        .ok_or_else(|| "`$map` must be an array of [key, value] pairs whose keys are strings or numbers".to_owned()),
         _ => Ok(Node::Map(pairs)),
     }
 }

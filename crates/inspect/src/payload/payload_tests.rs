@@ -65,11 +65,11 @@ fn maps_keep_their_order_and_keys_that_are_not_text() {
 #[test]
 fn cut_deep_and_long_payloads_are_shown_as_far_as_they_go() {
     let cut = text(&[0x92, 1, 0xcd, 1], 1000);
-    assert_eq!((cut.text.as_str(), cut.complete), ("[\n  1,\n  <the payload ends here>", false));
+    assert_eq!((cut.text.as_str(), cut.complete), ("[\n  1,\n  <unexpected end of payload>", false));
     let mut deep = vec![0x91; 100_000];
     deep.push(0xc0);
     let shown = text(&deep, 1_000_000);
-    assert!(shown.text.contains("<nested too deep to be shown>") && !shown.complete);
+    assert!(shown.text.contains("<nested too deeply to show>") && !shown.complete);
     let mut long = vec![0xdb, 0, 1, 0, 0];
     long.extend(vec![b'x'; 65_536]);
     let shown = text(&long, 100);

@@ -44,7 +44,7 @@ fn show(payload: &[u8], bytes_max: usize, pretty: bool) -> Shown {
         Ok(()) => {}
         Err(Stop::Full) => printer.complete = false,
         Err(Stop::Broken) => {
-            printer.out.push_str("<the payload ends here>");
+            printer.out.push_str("<unexpected end of payload>");
             printer.complete = false;
         }
     }
@@ -97,7 +97,7 @@ impl Printer {
         keyed: bool,
     ) -> Result<(), Stop> {
         if depth == DEPTH_MAX {
-            self.out.push_str("<nested too deep to be shown>");
+            self.out.push_str("<nested too deeply to show>");
             self.complete = false;
             return skip(reader, u64::from(length) * if keyed { 2 } else { 1 });
         }

@@ -21,14 +21,11 @@ fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
     let texts = [
         (add(Decision::ExistingKey), "Returned job `7`: it held `order-42`."),
         (held(JobState::Waiting, None), "Returned job `7` (waiting): it holds `order-42` until it has ended."),
-        (
-            held(JobState::Completed, Some(41_000)),
-            "Returned job `7` (completed): it holds `order-42` for another 41 s.",
-        ),
+        (held(JobState::Completed, Some(41_000)), "Returned job `7` (completed): it holds `order-42` for another 41s."),
         (held(JobState::Gone, None), "Returned job `7` (gone): it holds `order-42` for ever: the key is stuck."),
         (
             Add { put_off_until: Some(61_000), ..add(Decision::ExistingKey) },
-            "Returned job `7`, which holds `order-42`, and put it off by 1 m 00 s.",
+            "Returned job `7`, which holds `order-42`, and put it off by 1m.",
         ),
     ];
     for (add, text) in texts {

@@ -13,8 +13,8 @@ fn key(state: JobState, ttl_ms: Option<u64>) -> Key {
 fn a_row_says_what_ends_the_key() {
     let rows = [
         (key(JobState::Delayed, None), "Held by job 7 (delayed) until that has ended.", "no limit"),
-        (key(JobState::Waiting, Some(41_000)), "Held by job 7 (waiting).", "41 s"),
-        (key(JobState::Gone, Some(41_000)), "Job 7 is gone. The key ends by itself.", "41 s"),
+        (key(JobState::Waiting, Some(41_000)), "Held by job 7 (waiting).", "41s"),
+        (key(JobState::Gone, Some(41_000)), "Job 7 is gone. The key ends by itself.", "41s"),
         (key(JobState::Gone, None), "Stuck: job 7 is gone.", "for ever"),
         (key(JobState::Completed, None), "Stuck: job 7 has completed.", "for ever"),
         (key(JobState::OtherJob, None), "Stuck: job 7 does not carry this key.", "for ever"),
@@ -40,9 +40,13 @@ fn remarks_are_added() {
 #[test]
 fn a_release_is_told_as_for_the_own_broker() {
     let told = release(&key(JobState::Waiting, None), false);
-    assert_eq!(told, "Owner `7` stays waiting. The next add of `order-42` creates a second job, and both will run.");
+    assert_eq!(
+        told,
+        "Job `7` remains waiting. The next add with key `order-42` creates a second job, and both will run."
+    );
     let told = release(&key(JobState::Completed, Some(41_000)), false);
-    let text = "Owner `7` has completed. The next add of `order-42` creates a new job at once instead of after 41 s.";
+    let text =
+        "Job `7` has completed. The next add with key `order-42` creates a new job immediately instead of after 41s.";
     assert_eq!(told, text);
     let mut kept = key(JobState::Active, None);
     kept.next = true;

@@ -50,7 +50,7 @@ fn webhook_storm_is_absorbed_by_a_window_only() {
     let wanted = [
         ("no deduplication", [8, 8, 0, 0, 0], Some(1)),
         ("plain key", [6, 6, 2, 0, 0], Some(1)),
-        ("key, TTL 8 s", [1, 1, 7, 0, 0], Some(1)),
+        ("key, TTL 8s", [1, 1, 7, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), wanted);
     let key = &run.lanes[2].keys[0];
@@ -61,9 +61,9 @@ fn webhook_storm_is_absorbed_by_a_window_only() {
 fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace() {
     let run = played("search-as-you-type");
     let wanted = [
-        ("no deduplication, delay 1 s", [6, 6, 0, 0, 0], Some(6)),
-        ("extend, TTL 1.5 s, delay 1 s", [1, 1, 5, 0, 0], Some(1)),
-        ("replace, TTL 1.5 s, delay 1 s", [6, 1, 0, 5, 0], Some(6)),
+        ("no deduplication, delay 1s", [6, 6, 0, 0, 0], Some(6)),
+        ("extend, TTL 1.5s, delay 1s", [1, 1, 5, 0, 0], Some(1)),
+        ("replace, TTL 1.5s, delay 1s", [6, 1, 0, 5, 0], Some(6)),
     ];
     assert_eq!(outcome(&run), wanted);
     assert_eq!(ran(&run)[1], "v1 ran last: the oldest payload. v2 to v6 did not run.");
@@ -96,7 +96,7 @@ fn a_dead_worker_is_waited_for_and_a_short_window_lets_a_twin_in() {
     let run = played("worker-dies");
     let wanted = [
         ("plain key", [1, 2, 2, 0, 0], Some(1)),
-        ("key, TTL 3 s", [2, 3, 1, 0, 0], Some(1)),
+        ("key, TTL 3s", [2, 3, 1, 0, 0], Some(1)),
         ("replace", [3, 4, 0, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), wanted);
@@ -105,7 +105,7 @@ fn a_dead_worker_is_waited_for_and_a_short_window_lets_a_twin_in() {
     assert_eq!((spans[0].worker_gone, spans[0].to), (Some(1_000), Some(5_000)));
     assert_eq!((spans[1].state, spans[1].from, spans[1].to), (JobState::Active, 5_000, Some(6_500)));
     assert_eq!(run.lanes[1].adds[2].decision, DecisionCode::CreatedTwin);
-    assert!(run.lines.iter().any(|line| line.text.contains("crashed. Its lock expires in 3.3 s.")));
+    assert!(run.lines.iter().any(|line| line.text.contains("crashed. Its lock expires in 3.3s.")));
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_retry_after_a_lost_reply_runs_once_with_a_window() {
     let wanted = [
         ("no deduplication", [3, 3, 0, 0, 0], Some(1)),
         ("job ID", [2, 2, 1, 0, 0], Some(1)),
-        ("key, TTL 10 s", [1, 1, 2, 0, 0], Some(1)),
+        ("key, TTL 10s", [1, 1, 2, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), wanted);
     assert_eq!(ran(&run), ["v1 ran 3 times.", "v1 ran twice.", "v1 ran once."]);

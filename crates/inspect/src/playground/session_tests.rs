@@ -266,7 +266,7 @@ fn a_run_is_bounded() {
     }
     let view = window.act(PlaygroundAct::Look { since: None });
     assert_eq!((view.t_ms, view.clock), (600_000, PlayClock::Done));
-    assert!(view.note.as_deref().unwrap().starts_with("This run has reached the time limit of 10 min."));
+    assert!(view.note.as_deref().unwrap().starts_with("This run has reached the time limit of 10m."));
     assert!(run(&view).lines.len() <= LINES_MAX && run(&view).lines_dropped > 0);
 }
 

@@ -218,56 +218,55 @@ impl<'a> KeyInspector<'a> {
     fn word(&self, attention: AttentionCode, entry: &KeyEntry, owner: Option<&Job>) -> Attention {
         let (key, queue) = (code(&entry.key), code(&self.queue(entry.queue).name));
         let holder = short_id(&entry.owner_id);
-        let absorbed = format!("{} absorbed meanwhile.", adds_were(entry.stats().collapsed));
+        let absorbed = format!("{} deduplicated while the job waited.", adds_were(entry.stats().collapsed));
         let run_at = owner.map_or(entry.registered_at, |job| job.run_at);
         let last_add = entry.stats().last.map_or(entry.registered_at, |last| last.at);
         let (title, text, since) = match attention {
             AttentionCode::OwnerMissing => (
-                "Held by a job that is gone".to_owned(),
-                "Adds with `extend` are refused although nothing is queued. This is a fault of the broker; releasing the key helps."
+                "Key is held by a job that no longer exists".to_owned(),
+                "Adds with `extend` are rejected even though no job is queued. This is a broker bug. Release the key to fix it."
                     .to_owned(),
                 entry.registered_at,
             ),
             AttentionCode::OwnerEnded => (
-                "Its owner ended, the key stayed".to_owned(),
-                format!("{holder} has ended. Releasing the key lets the next add through."),
+                "Key is still held by a finished job".to_owned(),
+                format!("Job {holder} has finished. Release the key so that the next add creates a job."),
                 owner.map_or(entry.registered_at, ended_at),
             ),
             AttentionCode::WorkerGone => {
                 let since = owner.and_then(|job| self.worker_left_at(job)).unwrap_or(entry.registered_at);
-                ("Owner is active but its worker left".to_owned(), self.healing(owner), since)
+                ("Job is active, but its worker is gone".to_owned(), self.healing(owner), since)
             }
             AttentionCode::LeaseLost => {
                 let (lost, more) = owner.map_or((0, 0), |job| (job.stall_count, job.spec.max_attempts.saturating_sub(job.attempts)));
-                let text = format!("{more} more and it fails for good.");
-                (format!("This job lost its worker {}", plural(u64::from(lost), "time")), text, last_sign(owner, entry))
+                let text = format!("Attempts left before the job fails permanently: {more}.");
+                (format!("Job lost its worker {}", plural(u64::from(lost), "time")), text, last_sign(owner, entry))
             }
             AttentionCode::Twin => {
                 let others = self.core.engine.twins(entry);
                 let ids = others.iter().filter_map(|key| self.core.engine.job_by_key(*key)).map(|job| short_id(&job.id));
                 let ids: Vec<String> = ids.take(3).collect();
-                let text = format!("Only {holder} holds it; {} can run beside it.", ids.join(", "));
-                (format!("{} live jobs carry {key}", others.len() + 1), text, entry.registered_at)
+                let text = format!("Only job {holder} holds the key, so {} can run at the same time.", ids.join(", "));
+                (format!("{} unfinished jobs have key {key}", others.len() + 1), text, entry.registered_at)
             }
-            AttentionCode::NoWorker => (format!("Nobody takes jobs from {queue}"), absorbed, run_at),
+            AttentionCode::NoWorker => (format!("No workers on {queue}"), absorbed, run_at),
             AttentionCode::Paused => (format!("{queue} is paused"), absorbed, run_at),
             AttentionCode::Starving => {
                 let (word, times) = match entry.stats().replaced >= entry.stats().extended {
                     true => ("Replaced", entry.stats().replaced),
                     false => ("Extended", entry.stats().extended),
                 };
-                let title = format!("{word} {} and never ran", plural(times, "time"));
-                (title, "Each add pushes it back.".to_owned(), entry.registered_at)
+                let title = format!("{word} {} without running", plural(times, "time"));
+                (title, "Each new add postpones the job.".to_owned(), entry.registered_at)
             }
             AttentionCode::LongHold => {
-                let text = format!("Its owner runs in {}.", duration(run_at.since(self.now)));
-                ("No TTL: holds until its owner ends".to_owned(), text, entry.registered_at)
+                let text = format!("The job is scheduled to run in {}.", duration(run_at.since(self.now)));
+                ("No TTL: key is held until its job finishes".to_owned(), text, entry.registered_at)
             }
             AttentionCode::DataLost => {
                 let number = entry.stats().data_differs;
-                let were = if number == 1 { "was" } else { "were" };
-                let title = format!("{} with other data {were} absorbed", plural(number, "add"));
-                (title, "That data is gone; only its add in the log has it.".to_owned(), last_add)
+                let title = format!("{} had a different payload", plural(number, "duplicate"));
+                (title, "Discarded payloads are available only in the add log.".to_owned(), last_add)
             }
         };
         let heals_at = match attention {
@@ -286,8 +285,8 @@ impl<'a> KeyInspector<'a> {
     /// Whether and when a job without a worker comes back by itself.
     fn healing(&self, owner: Option<&Job>) -> String {
         match self.heals_at(owner) {
-            Some(at) => format!("Heals by itself in about {}.", duration(at.since(self.now))),
-            None => "It does not heal by itself: the queue looks for no stalled jobs.".to_owned(),
+            Some(at) => format!("The job recovers automatically in about {}.", duration(at.since(self.now))),
+            None => "The job will not recover automatically because stall detection is off for this queue.".to_owned(),
         }
     }
 }

@@ -82,7 +82,7 @@ pub fn not_found(message: String) -> Failure {
 
 /// The failure for an add that has left the log to make room for newer ones.
 pub fn no_add(seq: u64) -> Failure {
-    not_found(format!("Add #{seq} is not in the log any more."))
+    not_found(format!("Add #{seq} is no longer in the add log."))
 }
 
 /// The result of an action that was carried out.

@@ -46,9 +46,9 @@ pub fn shown(data: &[u8], bytes: usize) -> Text {
 /// Whether the add can be sent again, and why not.
 pub fn can_replay(entry: &AddEntry, data_is_there: bool) -> Can {
     let reason = match &entry.add {
-        LoggedAdd::Refused(_) => Some("It was not valid, so there is nothing to send again."),
+        LoggedAdd::Refused(_) => Some("This add was invalid and cannot be replayed."),
         LoggedAdd::Decided(_) if entry.data_is_cut() && !data_is_there => {
-            Some("Payload kept in part, replay not possible.")
+            Some("This add cannot be replayed because only part of its payload was kept.")
         }
         LoggedAdd::Decided(_) => None,
     };

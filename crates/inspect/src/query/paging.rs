@@ -40,7 +40,7 @@ impl Place {
     /// # Errors
     /// It is none of ours.
     pub fn parse(cursor: &str) -> Result<Place, Failure> {
-        let message = "after: not a cursor of this list".to_owned();
+        let message = "after: invalid cursor for this list".to_owned();
         serde_json::from_str(cursor).map_err(|_| Failure { code: FailureCode::BadRequest, message })
     }
 

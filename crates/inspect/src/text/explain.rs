@@ -23,14 +23,14 @@ const REPEAT_WITHIN: Millis = Millis(60_000);
 pub fn sentence(record: &AddRecord) -> String {
     let key = key_text(record);
     let owner = owner_id(record);
-    let new = record.decision.job.as_ref().map_or_else(|| "a job".to_owned(), short_id);
+    let new = record.decision.job.as_ref().map_or_else(|| "(unknown)".to_owned(), short_id);
     match record.decision.code {
         DecisionCode::Created => created(record),
         DecisionCode::CreatedFreed => created_freed(record, &key),
         DecisionCode::CreatedTwin => {
-            let freed = record.decision.freed.as_ref().map_or("was freed", |freed| words::freed(freed.by));
+            let freed = record.decision.freed.as_ref().map_or("lost the key", |freed| words::freed(freed.by));
             format!(
-                "Created, but {owner} is still live and carries {key} too: it lost the key when it {freed}. Both can run."
+                "Created, but job {owner} is unfinished and also has key {key}. Earlier, that job {freed}. Both jobs can run."
             )
         }
         DecisionCode::CreatedAgain => created_again(record),
@@ -39,56 +39,64 @@ pub fn sentence(record: &AddRecord) -> String {
             by_rule(record, &owner)
         }
         DecisionCode::ExistingKey => {
-            format!("Returned {owner} ({}). It holds {key} {}.", owner_word(record), hold(record))
+            format!("Deduplicated: job {owner} ({}) holds key {key} {}.", owner_word(record), hold(record))
         }
         DecisionCode::ExistingJobId => {
-            format!("Returned {owner} ({}): the job ID is in use by an unfinished job.", owner_word(record))
+            format!("Deduplicated: job {owner} ({}) has the same job ID and has not finished.", owner_word(record))
         }
-        DecisionCode::ExistingElsewhere => {
-            let home = record.decision.elsewhere.as_deref().unwrap_or("another");
-            let asked = code(&record.add.spec.queue);
-            format!(
-                "Returned {owner}, which lives in queue {}. Job IDs are broker-wide; nothing was added to {asked}.",
-                code(home)
-            )
-        }
-        DecisionCode::ExistingHash => format!("Returned {owner}: the payload has the same hash {key}."),
+        DecisionCode::ExistingElsewhere => elsewhere(record, &owner),
+        DecisionCode::ExistingHash => format!("Deduplicated: job {owner} has the same payload hash, {key}."),
         DecisionCode::Extended => {
             format!(
-                "Kept {owner} ({}). TTL set to {} again ({}).",
+                "Extended: job {owner} ({}) keeps the key. The TTL was reset to {} ({}).",
                 owner_word(record),
                 ttl_text(record),
                 had_left(record)
             )
         }
         DecisionCode::ExtendedNoTtl => {
-            format!("Returned {owner}. `extend` had no effect: the add carried no `ttl`.")
+            format!("Deduplicated: job {owner} holds the key. `extend` had no effect because the add has no `ttl`.")
         }
         DecisionCode::Replaced => format!(
-            "Removed {owner} ({}, {} made) and created {new} with the new data.",
+            "Replaced: job {owner} ({}, {} made) was removed, and job {new} was created with the new payload.",
             owner_word(record),
             plural(u64::from(record.decision.owner.as_ref().map_or(0, |owner| owner.attempts)), "attempt"),
         ),
         DecisionCode::Moved => {
             let state = state_after_admission(&record.add.spec).as_str();
-            format!("{owner} is running and keeps running. {key} now belongs to {new} ({state}).")
+            format!(
+                "Key transferred: key {key} now belongs to job {new} ({state}). Job {owner} is active and keeps running."
+            )
         }
         DecisionCode::NextHeld => {
-            format!("{owner} is running. This data is kept and becomes a job when it ends.")
+            format!("Deferred: job {owner} is active. This add becomes a job when the active job finishes.")
         }
-        DecisionCode::NextUpdated => format!("{owner} is running. The kept data was overwritten."),
+        DecisionCode::NextUpdated => format!(
+            "Deferred: job {owner} is active. This add replaced an earlier deferred add, whose payload was discarded."
+        ),
         DecisionCode::RejectedExtend => format!(
-            "Owner {owner} is {}, so it cannot be kept by `extend`. The TTL was set to {} again all the same.",
+            "Rejected: job {owner} is {}, and `extend` requires a job that is waiting to run. The TTL was still reset to {}.",
             owner_word(record),
             ttl_text(record),
         ),
         DecisionCode::RejectedDependents => {
-            format!("Live jobs depend on {owner}, so it cannot be replaced. Nothing changed.")
+            format!(
+                "Rejected: job {owner} cannot be replaced because unfinished jobs depend on it. Nothing was changed."
+            )
         }
         DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage => {
-            record.decision.refusal.as_deref().map_or_else(|| "Refused.".to_owned(), visible)
+            record.decision.refusal.as_deref().map_or_else(|| "Rejected.".to_owned(), visible)
         }
     }
+}
+
+fn elsewhere(record: &AddRecord, owner: &str) -> String {
+    let home = record.decision.elsewhere.as_deref().unwrap_or("another");
+    let asked = code(&record.add.spec.queue);
+    format!(
+        "Deduplicated: job {owner} already exists in queue {}. Job IDs are shared by all queues, so nothing was added to {asked}.",
+        code(home)
+    )
 }
 
 /// What a queue's rule did, or would have done, with an add that named no key.
@@ -96,12 +104,16 @@ fn by_rule(record: &AddRecord, owner: &str) -> String {
     let (rule, state) = (rule_of(record), owner_word(record));
     match record.decision.code {
         DecisionCode::CreatedMarked => {
-            format!("Created. For {rule}, which only marks, it is a repeat of {owner} ({state}).")
+            format!("Created (dry run): {rule} would treat this add as a duplicate of job {owner} ({state}).")
         }
         DecisionCode::Extended => {
-            format!("Kept {owner} ({state}): {rule} holds for {} again ({}).", ttl_text(record), had_left(record))
+            format!(
+                "Extended: this add is a duplicate of job {owner} ({state}) under {rule}. The TTL was reset to {} ({}).",
+                ttl_text(record),
+                had_left(record)
+            )
         }
-        _ => format!("Returned {owner} ({state}): {rule} holds {}.", hold(record)),
+        _ => format!("Deduplicated by {rule}: job {owner} ({state}) holds the key {}.", hold(record)),
     }
 }
 
@@ -112,24 +124,24 @@ fn created(record: &AddRecord) -> String {
         let held = short_id(&before.owner_id);
         return match &record.decision.owner {
             Some(owner) => format!(
-                "Created. {held} ({}) still held {key} {}; `replace` took the key over.",
+                "Created: `replace` took key {key} from job {held} ({}), which still held it {}.",
                 state_word(owner.state),
                 window_of(before, record.at),
             ),
-            None => format!("Created. It is the next run of {held} and took {key} over from it."),
+            None => format!("Created: this job is the next run of job {held} and took over key {key}."),
         };
     }
     match (&record.add.dedup_key, &record.add.custom_id) {
         (Some(_), _) if record.add.spec.dedup.ttl == Some(Millis(0)) => {
             format!(
-                "Created. No live job held {key} in {queue}. A `ttl` of 0 registers no key: the next add makes a job too."
+                "Created: no job held key {key} in {queue}. With a `ttl` of 0 the key is not held, so the next add also creates a job."
             )
         }
-        (Some(_), _) => format!("Created. No live job held {key} in {queue}."),
-        (None, Some(id)) => format!("Created. No unfinished job had the ID {}.", code(&id.to_string())),
+        (Some(_), _) => format!("Created: no job held key {key} in {queue}."),
+        (None, Some(id)) => format!("Created: no unfinished job had the ID {}.", code(&id.to_string())),
         (None, None) => match notes::rule_skipped(&record.add) {
             Some(why) => format!("Created. {why}"),
-            None => "Created. The add carried neither key nor job ID.".to_owned(),
+            None => "Created: the add has no deduplication key or job ID.".to_owned(),
         },
     }
 }
@@ -137,7 +149,7 @@ fn created(record: &AddRecord) -> String {
 fn created_freed(record: &AddRecord, key: &str) -> String {
     let Some(freed) = &record.decision.freed else { return created(record) };
     format!(
-        "Created. {key} was free: its last owner {} {} {}{}.",
+        "Created: key {key} was free. Its previous owner, job {}, {} {}{}.",
         short_id(&freed.owner_id),
         words::freed(freed.by),
         ago(record.at.since(freed.at)),
@@ -155,14 +167,14 @@ fn created_again(record: &AddRecord) -> String {
     let ended_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
     let when = ended_at.map_or_else(|| "earlier".to_owned(), |at| just_ago(record.at.since(at)));
     let ended = owner_word(record);
-    format!("Created again: the job with {id} {ended} {when}, and an ID protects only until its job ends.")
+    format!("Created again: the job with {id} {ended} {when}. A job ID deduplicates only until its job finishes.")
 }
 
 /// How much of its window a freed key gave up.
 fn before_its_end(freed: &FreedSeen) -> String {
     match freed.would_end_at {
         Some(end) if end > freed.at && freed.by != FreedBy::WindowEnded => {
-            format!(", {} before its TTL would have ended", left(end.since(freed.at)))
+            format!(", {} before the key would have expired", left(end.since(freed.at)))
         }
         Some(_) | None => String::new(),
     }
@@ -174,15 +186,16 @@ pub fn steps(record: &AddRecord) -> Vec<String> {
     let mut steps = Vec::new();
     if let Some(id) = &record.add.custom_id {
         let hit = matches!(decision.code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere);
-        let found = if hit { format!("in use by a job that is {}", owner_word(record)) } else { "free".to_owned() };
-        steps.push(format!("Job ID look-up: {} is {found}.", code(&id.to_string())));
+        let found =
+            if hit { format!("in use by an unfinished job ({})", owner_word(record)) } else { "not in use".to_owned() };
+        steps.push(format!("Job ID lookup: {} is {found}.", code(&id.to_string())));
         if hit {
-            steps.push("The job ID is looked up first and wins; the key was not looked at.".to_owned());
+            steps.push("The job ID takes precedence, so the key was not checked.".to_owned());
         }
     }
     if let (Some(key), false) = (&record.add.dedup_key, is_id_hit(decision.code)) {
         if is_under_rule(record) {
-            steps.push(format!("The add named no key; {} gave it {}.", rule_of(record), code(key)));
+            steps.push(format!("The add has no key, so {} assigned the key {}.", rule_of(record), code(key)));
         } else if record.add.spec.dedup.from_hash {
             steps.push(format!("The key is the hash of the payload: {}.", code(key)));
         }
@@ -191,7 +204,9 @@ pub fn steps(record: &AddRecord) -> Vec<String> {
     }
     if decision.code == DecisionCode::CreatedMarked {
         let (rule, owner) = (rule_of(record), owner_id(record));
-        steps.push(format!("The add named no key. For {rule} it is a repeat of {owner}, but that rule only marks."));
+        steps.push(format!(
+            "The add has no key. It is a duplicate of job {owner} under {rule}, but the rule is in dry-run mode."
+        ));
     }
     steps.extend(notes::rule_skipped(&record.add));
     steps.push(outcome(record));
@@ -206,18 +221,18 @@ fn key_look_up(record: &AddRecord) -> String {
     let key = key_text(record);
     match (&record.key_before, &record.decision.freed) {
         (Some(before), _) => format!(
-            "Key look-up: {key} is held by {} ({}), {}.",
+            "Key lookup: {key} is held by job {} ({}), {}.",
             short_id(&before.owner_id),
             owner_word(record),
             window_of(before, record.at)
         ),
         (None, Some(freed)) => format!(
-            "Key look-up: {key} is free. Its last owner {} {} {}.",
+            "Key lookup: {key} is free. Its previous owner, job {}, {} {}.",
             short_id(&freed.owner_id),
             words::freed(freed.by),
             ago(record.at.since(freed.at))
         ),
-        (None, None) => format!("Key look-up: {key} is free."),
+        (None, None) => format!("Key lookup: {key} is free."),
     }
 }
 
@@ -231,28 +246,32 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
     let extends = dedup.extend && dedup.ttl.is_some_and(|ttl| ttl.0 > 0);
     match (dedup.keep_last, dedup.replace, dedup.extend) {
         (true, _, _) => steps.push("`keepLastIfActive` is set.".to_owned()),
-        (false, true, true) => steps.push("`replace` and `extend` are set: `replace` wins.".to_owned()),
+        (false, true, true) => {
+            steps.push("Both `replace` and `extend` are set. `replace` takes precedence.".to_owned())
+        }
         (false, true, false) => steps.push("`replace` is set.".to_owned()),
         (false, false, true) if extends => {
             steps.push(format!("`extend` is set, with a `ttl` of {}.", ttl_text(record)))
         }
-        (false, false, true) => steps.push("`extend` is set, but without a `ttl` it has no effect.".to_owned()),
-        (false, false, false) => steps.push("Neither `extend` nor `replace` is set: the owner is returned.".to_owned()),
+        (false, false, true) => steps.push("`extend` is set, but has no effect without a `ttl`.".to_owned()),
+        (false, false, false) => {
+            steps.push("Neither `extend` nor `replace` is set, so the add is deduplicated.".to_owned())
+        }
     }
     let standing = match record.decision.owner.as_ref().and_then(|owner| owner.state) {
         Some(JobState::Active) => "The owner is active",
         Some(state) if state.is_live() => "The owner has not started",
-        Some(_) => "The owner has ended, its window is still open",
-        None => "The owner is gone",
+        Some(_) => "The owner has finished, but the key has not expired",
+        None => "The owner no longer exists",
     };
     let then = match record.decision.code {
         DecisionCode::Replaced => "it is removed",
-        DecisionCode::Moved => "the key moves, the owner runs on",
-        DecisionCode::Created => "the key changes hands",
-        DecisionCode::Extended => "its window starts anew",
-        DecisionCode::NextHeld | DecisionCode::NextUpdated => "the data is kept with it",
-        DecisionCode::RejectedExtend => "it cannot be kept, but its window starts anew",
-        DecisionCode::RejectedDependents => "live jobs depend on it, so it cannot be removed",
+        DecisionCode::Moved => "it keeps running, and the key is transferred to the new job",
+        DecisionCode::Created => "the key is transferred to the new job",
+        DecisionCode::Extended => "the key's TTL is reset",
+        DecisionCode::NextHeld | DecisionCode::NextUpdated => "the add is deferred until the owner finishes",
+        DecisionCode::RejectedExtend => "the add is rejected, but the key's TTL is still reset",
+        DecisionCode::RejectedDependents => "unfinished jobs depend on it, so it cannot be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash
         | DecisionCode::ExtendedNoTtl
@@ -273,12 +292,12 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
 fn outcome(record: &AddRecord) -> String {
     let decision = &record.decision;
     match (&decision.job, &decision.refusal) {
-        (_, Some(refusal)) => format!("Refused: {}", visible(refusal)),
+        (_, Some(refusal)) => format!("Rejected: {}", visible(refusal)),
         (Some(job), None) if words::is_deduplicated(decision.code) => {
-            format!("{} was returned, no job was made.", short_id(job))
+            format!("No job was created. The response contains the ID of job {}.", short_id(job))
         }
-        (Some(job), None) => format!("{} was created.", short_id(job)),
-        (None, None) => "No job was made.".to_owned(),
+        (Some(job), None) => format!("Job {} was created.", short_id(job)),
+        (None, None) => "No job was created.".to_owned(),
     }
 }
 
@@ -288,8 +307,8 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let noted = record.decision.facts;
     if noted.data_differs {
-        let text = format!("Its payload is not that of {} and is lost.", owner_id(record));
-        fact("data lost".to_owned(), text, true);
+        let text = format!("The payload differs from job {} and was discarded.", owner_id(record));
+        fact("payload discarded".to_owned(), text, true);
     }
     if noted.options_dropped {
         let asked: Vec<String> = crate::text::options::options(&record.add.spec, None)
@@ -297,39 +316,36 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
             .map(|option| format!("`{}` {}", option.name, visible(&option.value)))
             .collect();
         let named = if asked.is_empty() { String::new() } else { format!(" ({})", asked.join(", ")) };
-        let text = format!("Its options{named} are not those of {} and are lost.", owner_id(record));
-        fact("options dropped".to_owned(), text, true);
+        let text = format!("The options{named} differ from job {} and were discarded.", owner_id(record));
+        fact("options discarded".to_owned(), text, true);
     }
     if noted.key_not_taken {
-        let text = format!("The job ID was found, so {} was not registered.", key_text(record));
+        let text = format!("The add matched an existing job ID, so it did not take key {}.", key_text(record));
         fact("key not taken".to_owned(), text, true);
     }
     if noted.job_id_not_used
         && let Some(id) = &record.add.custom_id
     {
-        let text = format!("The key was found, so no job has the ID {} because of this add.", code(&id.to_string()));
-        fact("job id not used".to_owned(), text, true);
+        let text =
+            format!("The add matched an existing key, so no job was created with the ID {}.", code(&id.to_string()));
+        fact("job ID not used".to_owned(), text, true);
     }
     if let Some(text) = twice(record) {
         fact("may run twice".to_owned(), text.to_owned(), true);
     }
     if let Some(home) = &record.decision.elsewhere {
-        let text = format!("The job lives in {}, not in {}.", code(home), code(&record.add.spec.queue));
+        let text = format!("The existing job is in queue {}, not in {}.", code(home), code(&record.add.spec.queue));
         fact("other queue".to_owned(), text, true);
     }
     if let Some((index, of)) = record.bulk {
-        fact(format!("bulk {index}/{of}"), format!("Entry {index} of {of} of one bulk add."), false);
+        fact(format!("bulk {index}/{of}"), format!("Entry {index} of {of} in a bulk add."), false);
     }
     if let Some(seq) = record.replay_of {
-        fact(
-            format!("replay of #{seq}"),
-            format!("Sent again from the window, with the options of add #{seq}."),
-            false,
-        );
+        fact(format!("replay of #{seq}"), format!("Replayed manually with the options of add #{seq}."), false);
     }
     if took_us >= SLOW_US {
-        let ms = took_us / 1_000;
-        fact(format!("slow {ms} ms"), format!("{ms} ms from its arrival to its answer."), false);
+        let took = words::duration(Millis(i64::try_from(took_us / 1_000).unwrap_or(i64::MAX)));
+        fact(format!("slow {took}"), format!("The broker took {took} to respond to this add."), false);
     }
     facts
 }
@@ -337,9 +353,9 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
 /// Why what the add asks for may be done twice.
 fn twice(record: &AddRecord) -> Option<&'static str> {
     match record.decision.code {
-        DecisionCode::CreatedTwin => Some("Two live jobs have this key, and one does not wait for the other."),
+        DecisionCode::CreatedTwin => Some("Two unfinished jobs have this key and can run at the same time."),
         DecisionCode::CreatedAgain if ran_lately(record) => Some(
-            "If both are one request, it is done twice. A deduplication key with a `ttl` holds for longer than its job.",
+            "If this add repeats the same request, the work runs twice. To deduplicate after a job finishes, use a deduplication key with a `ttl`.",
         ),
         _ => None,
     }
@@ -414,7 +430,7 @@ pub fn state_after_admission(spec: &JobSpec) -> JobState {
 }
 
 fn key_text(record: &AddRecord) -> String {
-    record.add.dedup_key.as_ref().map_or_else(|| "the key".to_owned(), |key| code(key))
+    record.add.dedup_key.as_ref().map_or_else(|| "(unknown)".to_owned(), |key| code(key))
 }
 
 /// Whether the key is that of its queue's rule: the program named none.
@@ -423,11 +439,11 @@ pub fn is_under_rule(record: &AddRecord) -> bool {
 }
 
 fn rule_of(record: &AddRecord) -> String {
-    format!("the rule of {}", code(&record.add.spec.queue))
+    format!("the {} rule", code(&record.add.spec.queue))
 }
 
 fn owner_id(record: &AddRecord) -> String {
-    record.decision.owner.as_ref().map_or_else(|| "the owner".to_owned(), |owner| short_id(&owner.id))
+    record.decision.owner.as_ref().map_or_else(|| "(unknown)".to_owned(), |owner| short_id(&owner.id))
 }
 
 /// The state of the other job involved.
@@ -436,16 +452,16 @@ pub fn owner_word(record: &AddRecord) -> &'static str {
     state_word(owner.and_then(|owner| owner.state))
 }
 
-/// `for another 41 s`, `until it ends`.
+/// `for another 41s`, `until it finishes`.
 pub fn hold(record: &AddRecord) -> String {
     match record.key_before.as_ref().and_then(|key| key.window.end()) {
         Some(end) => format!("for another {}", left(end.since(record.at))),
-        None => "until it ends".to_owned(),
+        None => "until it finishes".to_owned(),
     }
 }
 
 fn window_of(key: &KeySeen, at: Timestamp) -> String {
-    key.window.end().map_or_else(|| "without a TTL".to_owned(), |end| format!("with {} left", left(end.since(at))))
+    key.window.end().map_or_else(|| "without a TTL".to_owned(), |end| format!("with {} remaining", left(end.since(at))))
 }
 
 /// The window that the add asked for.
@@ -454,7 +470,7 @@ pub fn ttl_text(record: &AddRecord) -> String {
 }
 
 fn had_left(record: &AddRecord) -> String {
-    has_left(record).map_or_else(|| "had no TTL".to_owned(), |left| format!("had {left} left"))
+    has_left(record).map_or_else(|| "previously no TTL".to_owned(), |left| format!("{left} remained"))
 }
 
 /// What was left of the key's window; none without a TTL.

@@ -18,12 +18,18 @@ fn created() {
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
     let table = [
-        (plain, "Created. No live job held `k` in `q`."),
-        (named(keyless.clone(), "order-1"), "Created. No unfinished job had the ID `order-1`."),
-        (keyless, "Created. The add carried neither key nor job ID."),
-        (zero, "Created. No live job held `k` in `q`. A `ttl` of 0 registers no key: the next add makes a job too."),
-        (taken_over, "Created. …a1b2c3 (completed) still held `k` with 30 s left; `replace` took the key over."),
-        (next_run, "Created. It is the next run of …a1b2c3 and took `k` over from it."),
+        (plain, "Created: no job held key `k` in `q`."),
+        (named(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
+        (keyless, "Created: the add has no deduplication key or job ID."),
+        (
+            zero,
+            "Created: no job held key `k` in `q`. With a `ttl` of 0 the key is not held, so the next add also creates a job.",
+        ),
+        (
+            taken_over,
+            "Created: `replace` took key `k` from job …a1b2c3 (completed), which still held it with 30s remaining.",
+        ),
+        (next_run, "Created: this job is the next run of job …a1b2c3 and took over key `k`."),
     ];
     for (record, text) in table {
         assert_eq!(sentence(&record), text);
@@ -40,16 +46,16 @@ fn created_again_with_the_id_of_a_job_that_ended() {
         record
     };
     let table = [
-        (EngineJobState::Completed, Some(22), "completed 22 ms ago", true),
-        (EngineJobState::Completed, Some(59_000), "completed 59 s ago", true),
-        (EngineJobState::Completed, Some(60_000), "completed 1 m 00 s ago", false),
+        (EngineJobState::Completed, Some(22), "completed 22ms ago", true),
+        (EngineJobState::Completed, Some(59_000), "completed 59s ago", true),
+        (EngineJobState::Completed, Some(60_000), "completed 1m ago", false),
         (EngineJobState::Completed, None, "completed earlier", false),
-        (EngineJobState::Failed, Some(2_000), "failed 2 s ago", false),
+        (EngineJobState::Failed, Some(2_000), "failed 2s ago", false),
     ];
     for (state, ago, ended, warned) in table {
         let record = again(state, ago);
         let text = format!(
-            "Created again: the job with the ID `order-1` {ended}, and an ID protects only until its job ends."
+            "Created again: the job with the ID `order-1` {ended}. A job ID deduplicates only until its job finishes."
         );
         assert_eq!(sentence(&record), text);
         assert_eq!((warns(&record), facts(&record, 0).len()), (warned, usize::from(warned)), "{text}");
@@ -60,32 +66,35 @@ fn created_again_with_the_id_of_a_job_that_ended() {
 #[test]
 fn created_with_a_key_that_became_free() {
     let table = [
-        (FreedBy::Completed, 2_400, Some(48_000), "completed 2 s ago, 48 s before its TTL would have ended"),
-        (FreedBy::FailedForGood, 0, None, "failed for good just now"),
-        (FreedBy::TimedOut, 90_000, None, "timed out 1 m 30 s ago"),
-        (FreedBy::Stalled, 1_000, None, "stalled 1 s ago"),
-        (FreedBy::Cancelled, 1_000, None, "was cancelled 1 s ago"),
-        (FreedBy::Discarded, 1_000, None, "was discarded 1 s ago"),
-        (FreedBy::Drained, 1_000, None, "was drained 1 s ago"),
-        (FreedBy::Cleaned, 1_000, None, "was cleaned 1 s ago"),
-        (FreedBy::Obliterated, 1_000, None, "was obliterated with its queue 1 s ago"),
-        (FreedBy::JobExpired, 1_000, None, "ran out of its own ttl before it was taken 1 s ago"),
-        (FreedBy::WindowEnded, 1_000, Some(0), "reached its TTL 1 s ago"),
+        (FreedBy::Completed, 2_400, Some(48_000), "completed 2s ago, 48s before the key would have expired"),
+        (FreedBy::FailedForGood, 0, None, "failed permanently just now"),
+        (FreedBy::TimedOut, 90_000, None, "timed out 1m 30s ago"),
+        (FreedBy::Stalled, 1_000, None, "stalled 1s ago"),
+        (FreedBy::Cancelled, 1_000, None, "was canceled 1s ago"),
+        (FreedBy::Discarded, 1_000, None, "was discarded 1s ago"),
+        (FreedBy::Drained, 1_000, None, "was drained 1s ago"),
+        (FreedBy::Cleaned, 1_000, None, "was removed by a clean 1s ago"),
+        (FreedBy::Obliterated, 1_000, None, "was obliterated with its queue 1s ago"),
+        (FreedBy::JobExpired, 1_000, None, "expired before it started 1s ago"),
+        (FreedBy::WindowEnded, 1_000, Some(0), "lost the key when the TTL expired 1s ago"),
         (
             FreedBy::ReleasedByClient,
             1_000,
             Some(500),
-            "was released by a client command 1 s ago, 1 s before its TTL would have ended",
+            "had its key released by a client 1s ago, 1s before the key would have expired",
         ),
-        (FreedBy::ReleasedByHand, 1_000, None, "was released by hand 1 s ago"),
+        (FreedBy::ReleasedByHand, 1_000, None, "had its key released manually 1s ago"),
     ];
     for (by, ago, unused, text) in table {
-        assert_eq!(sentence(&free(by, ago, unused)), format!("Created. `k` was free: its last owner …a1b2c3 {text}."));
+        assert_eq!(
+            sentence(&free(by, ago, unused)),
+            format!("Created: key `k` was free. Its previous owner, job …a1b2c3, {text}.")
+        );
     }
     let mut twin = free(FreedBy::ReleasedByHand, 1_000, None);
     twin.decision.code = DecisionCode::CreatedTwin;
     twin.decision.owner = Some(owner(Some(EngineJobState::Waiting)));
-    let text = "Created, but …a1b2c3 is still live and carries `k` too: it lost the key when it was released by hand. Both can run.";
+    let text = "Created, but job …a1b2c3 is unfinished and also has key `k`. Earlier, that job had its key released manually. Both jobs can run.";
     assert_eq!(sentence(&twin), text);
 }
 
@@ -101,21 +110,27 @@ fn returned() {
     let mut hash = with_spec(held(Code::ExistingHash, waiting, None), |spec| spec.dedup.from_hash = true);
     hash.add.dedup_key = Some(Arc::from("9f2c"));
     let table = [
-        (held(Code::ExistingKey, waiting, Some(40_100)), "Returned …a1b2c3 (waiting). It holds `k` for another 41 s."),
+        (
+            held(Code::ExistingKey, waiting, Some(40_100)),
+            "Deduplicated: job …a1b2c3 (waiting) holds key `k` for another 41s.",
+        ),
         (
             held(Code::ExistingKey, Some(EngineJobState::Active), None),
-            "Returned …a1b2c3 (active). It holds `k` until it ends.",
+            "Deduplicated: job …a1b2c3 (active) holds key `k` until it finishes.",
         ),
-        (held(Code::ExistingKey, None, Some(600_000)), "Returned …a1b2c3 (gone). It holds `k` for another 10 m 00 s."),
-        (by_id, "Returned `order-1` (waiting): the job ID is in use by an unfinished job."),
+        (
+            held(Code::ExistingKey, None, Some(600_000)),
+            "Deduplicated: job …a1b2c3 (gone) holds key `k` for another 10m.",
+        ),
+        (by_id, "Deduplicated: job `order-1` (waiting) has the same job ID and has not finished."),
         (
             elsewhere,
-            "Returned `order-1`, which lives in queue `notifications`. Job IDs are broker-wide; nothing was added to `q`.",
+            "Deduplicated: job `order-1` already exists in queue `notifications`. Job IDs are shared by all queues, so nothing was added to `q`.",
         ),
-        (hash, "Returned …a1b2c3: the payload has the same hash `9f2c`."),
+        (hash, "Deduplicated: job …a1b2c3 has the same payload hash, `9f2c`."),
         (
             held(Code::ExtendedNoTtl, waiting, None),
-            "Returned …a1b2c3. `extend` had no effect: the add carried no `ttl`.",
+            "Deduplicated: job …a1b2c3 holds the key. `extend` had no effect because the add has no `ttl`.",
         ),
     ];
     for (record, text) in table {
@@ -131,12 +146,30 @@ fn extended_replaced_moved_and_held() {
     replaced.decision.owner.as_mut().unwrap().attempts = 1;
     let moved = with_spec(held(Code::Moved, active, None), |spec| spec.delay = Millis(5));
     let table = [
-        (held(Code::Extended, waiting, Some(12_400)), "Kept …a1b2c3 (waiting). TTL set to 60 s again (had 13 s left)."),
-        (held(Code::Extended, waiting, None), "Kept …a1b2c3 (waiting). TTL set to 60 s again (had no TTL)."),
-        (replaced, "Removed …a1b2c3 (delayed, 1 attempt made) and created …d4e5f6 with the new data."),
-        (moved, "…a1b2c3 is running and keeps running. `k` now belongs to …d4e5f6 (delayed)."),
-        (held(Code::NextHeld, active, None), "…a1b2c3 is running. This data is kept and becomes a job when it ends."),
-        (held(Code::NextUpdated, active, None), "…a1b2c3 is running. The kept data was overwritten."),
+        (
+            held(Code::Extended, waiting, Some(12_400)),
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m (13s remained).",
+        ),
+        (
+            held(Code::Extended, waiting, None),
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m (previously no TTL).",
+        ),
+        (
+            replaced,
+            "Replaced: job …a1b2c3 (delayed, 1 attempt made) was removed, and job …d4e5f6 was created with the new payload.",
+        ),
+        (
+            moved,
+            "Key transferred: key `k` now belongs to job …d4e5f6 (delayed). Job …a1b2c3 is active and keeps running.",
+        ),
+        (
+            held(Code::NextHeld, active, None),
+            "Deferred: job …a1b2c3 is active. This add becomes a job when the active job finishes.",
+        ),
+        (
+            held(Code::NextUpdated, active, None),
+            "Deferred: job …a1b2c3 is active. This add replaced an earlier deferred add, whose payload was discarded.",
+        ),
     ];
     for (record, text) in table {
         assert_eq!(sentence(&record), text);
@@ -154,11 +187,11 @@ fn rejected() {
     let table = [
         (
             held(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Owner …a1b2c3 is active, so it cannot be kept by `extend`. The TTL was set to 60 s again all the same.",
+            "Rejected: job …a1b2c3 is active, and `extend` requires a job that is waiting to run. The TTL was still reset to 1m.",
         ),
         (
             held(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
-            "Live jobs depend on …a1b2c3, so it cannot be replaced. Nothing changed.",
+            "Rejected: job …a1b2c3 cannot be replaced because unfinished jobs depend on it. Nothing was changed.",
         ),
         (refused(Code::RejectedInvalid), "exactly this"),
         (refused(Code::RejectedLimit), "exactly this"),
@@ -178,22 +211,25 @@ fn steps_tell_how_it_was_decided() {
     assert_eq!(
         steps(&both),
         [
-            "Key look-up: `k` is held by …a1b2c3 (active), with 41 s left.",
-            "`replace` and `extend` are set: `replace` wins.",
-            "The owner is active: the key moves, the owner runs on.",
-            "…d4e5f6 was created.",
+            "Key lookup: `k` is held by job …a1b2c3 (active), with 41s remaining.",
+            "Both `replace` and `extend` are set. `replace` takes precedence.",
+            "The owner is active: it keeps running, and the key is transferred to the new job.",
+            "Job …d4e5f6 was created.",
         ]
     );
     let by_id = named(held(DecisionCode::ExistingJobId, Some(EngineJobState::Waiting), None), "order-1");
     assert_eq!(
         steps(&by_id),
         [
-            "Job ID look-up: `order-1` is in use by a job that is waiting.",
-            "The job ID is looked up first and wins; the key was not looked at.",
-            "…d4e5f6 was returned, no job was made.",
+            "Job ID lookup: `order-1` is in use by an unfinished job (waiting).",
+            "The job ID takes precedence, so the key was not checked.",
+            "No job was created. The response contains the ID of job …d4e5f6.",
         ]
     );
-    assert_eq!(steps(&record(decision(DecisionCode::Created))), ["Key look-up: `k` is free.", "…d4e5f6 was created."]);
+    assert_eq!(
+        steps(&record(decision(DecisionCode::Created))),
+        ["Key lookup: `k` is free.", "Job …d4e5f6 was created."]
+    );
 }
 
 #[test]
@@ -205,13 +241,13 @@ fn facts_name_what_was_dropped() {
     record.replay_of = Some(812);
     let labels: Vec<(String, bool)> = facts(&record, 38_400).into_iter().map(|fact| (fact.label, fact.warn)).collect();
     let expected = [
-        ("data lost", true),
-        ("options dropped", true),
+        ("payload discarded", true),
+        ("options discarded", true),
         ("key not taken", true),
-        ("job id not used", true),
+        ("job ID not used", true),
         ("bulk 3/50", false),
         ("replay of #812", false),
-        ("slow 38 ms", false),
+        ("slow 38ms", false),
     ];
     assert_eq!(labels, expected.map(|(label, warn)| (label.to_owned(), warn)));
     assert!(warns(&record));

@@ -15,7 +15,10 @@ pub fn literal(text: &str) -> String {
 /// # Errors
 /// It is too long to be searched for.
 pub fn compiled(pattern: &str) -> Result<Regex, Failure> {
-    let bad = |_| Failure { code: FailureCode::BadFilter, message: "This filter is too long.".to_owned() };
+    let bad = |_| Failure {
+        code: FailureCode::BadFilter,
+        message: "The filter is too long. Shorten it and try again.".to_owned(),
+    };
     RegexBuilder::new(pattern).case_insensitive(true).build().map_err(bad)
 }
 

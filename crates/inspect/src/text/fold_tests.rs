@@ -24,5 +24,8 @@ fn upper_and_lower_case_are_one_in_every_alphabet() {
     for (word, text) in [("a.b", "aXb"), ("munchen", "München"), ("ab", "a")] {
         assert!(!finds(word, text), "{word} {text}");
     }
-    assert_eq!(compiled(&literal(&"ä".repeat(1_000_000))).unwrap_err().message, "This filter is too long.");
+    assert_eq!(
+        compiled(&literal(&"ä".repeat(1_000_000))).unwrap_err().message,
+        "The filter is too long. Shorten it and try again."
+    );
 }

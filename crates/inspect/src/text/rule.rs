@@ -7,22 +7,25 @@ pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 #[must_use]
 pub fn sentence(rule: &DeduplicationRule) -> String {
     let equal = match rule.same.as_deref() {
-        None => "all their data is equal".to_owned(),
-        Some([part]) => format!("{} is equal", code(part)),
+        None => "their entire payloads match".to_owned(),
+        Some([part]) => format!("{} matches", code(part)),
         Some(parts) => {
             let named: Vec<String> = parts.iter().map(|part| code(part)).collect();
             let (last, others) = named.split_last().map_or(("", &named[..]), |(last, others)| (last.as_str(), others));
-            format!("{} and {last} are equal", others.join(", "))
+            format!("{} and {last} match", others.join(", "))
         }
     };
-    let within = rule.ttl.map_or_else(|| "until the job ends".to_owned(), |ttl| format!("within {}", span(ttl)));
+    let within = rule.ttl.map_or_else(
+        || "and the first job has not finished".to_owned(),
+        |ttl| format!("within a {} window", span(ttl)),
+    );
     let repeat = match (rule.replace, rule.extend) {
-        (true, _) => "A repeat replaces the job while it waits",
-        (false, true) => "A repeat is ignored, and the time starts anew",
-        (false, false) => "A repeat is ignored",
+        (true, _) => "A duplicate replaces the waiting job",
+        (false, true) => "A duplicate is discarded and resets the TTL",
+        (false, false) => "A duplicate is discarded",
     };
-    let mark = if rule.mark { " It only marks for now: every add makes a job." } else { "" };
-    format!("Two adds to {} are the same when {equal}, {within}. {repeat}.{mark}", code(&rule.queue))
+    let mark = if rule.mark { " The rule is in dry-run mode, so every add still creates a job." } else { "" };
+    format!("Adds to {} are duplicates when {equal} {within}. {repeat}.{mark}", code(&rule.queue))
 }
 
 #[cfg(test)]
@@ -41,14 +44,12 @@ mod rule_tests {
             replace: true,
             mark: false,
         };
-        let text = "Two adds to `invoices` are the same when all their data is equal, until the job ends. \
-                    A repeat replaces the job while it waits.";
+        let text = "Adds to `invoices` are duplicates when their entire payloads match and the first job has not finished. A duplicate replaces the waiting job.";
         assert_eq!(sentence(&all), text);
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let parts =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "Two adds to `invoices` are the same when `a`, `b.c` and `d` are equal, within 10 min. \
-                    A repeat is ignored, and the time starts anew. It only marks for now: every add makes a job.";
+        let text = "Adds to `invoices` are duplicates when `a`, `b.c` and `d` match within a 10m window. A duplicate is discarded and resets the TTL. The rule is in dry-run mode, so every add still creates a job.";
         assert_eq!(sentence(&parts), text);
     }
 }

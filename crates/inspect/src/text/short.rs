@@ -28,52 +28,64 @@ pub fn sentence(record: &AddRecord) -> String {
         DecisionCode::CreatedAgain => {
             let ended_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
             let when = ended_at.map_or_else(|| "earlier".to_owned(), |at| just_ago(record.at.since(at)));
-            format!("Created again: the job with this ID {state} {when}, and an ID protects only until its job ends.")
+            format!("Created again: the job with this ID {state} {when}. Only unfinished jobs deduplicate by ID.")
         }
         DecisionCode::CreatedMarked => {
             let rule = rule_of(record);
-            format!("{}: a repeat of {owner} ({state}) for {rule}, which only marks.", created_one(record))
+            format!(
+                "{} (dry run): {rule} would treat this as a duplicate of job {owner} ({state}).",
+                created_one(record)
+            )
         }
         DecisionCode::ExistingKey | DecisionCode::ExistingHash if is_under_rule(record) => {
-            format!("Returned {owner} ({state}): {} holds {}.", rule_of(record), hold(record))
+            format!("Deduplicated by {}: job {owner} ({state}) holds this key {}.", rule_of(record), hold(record))
         }
-        DecisionCode::ExistingKey => format!("Returned {owner} ({state}): it holds this key {}.", hold(record)),
-        DecisionCode::ExistingJobId => format!("Returned the job with this ID: it is {state} and has not ended."),
+        DecisionCode::ExistingKey => format!("Deduplicated: job {owner} ({state}) holds this key {}.", hold(record)),
+        DecisionCode::ExistingJobId => format!("Deduplicated: a job with this ID already exists ({state})."),
         DecisionCode::ExistingElsewhere => elsewhere(record),
-        DecisionCode::ExistingHash => format!("Returned {owner} ({state}): its data has the same hash."),
+        DecisionCode::ExistingHash => format!("Deduplicated: job {owner} ({state}) has the same payload hash."),
         DecisionCode::Extended if is_under_rule(record) => {
-            format!("Extended: {owner} ({state}) stays, {} holds for {} again.", rule_of(record), ttl_text(record))
+            format!(
+                "Extended by {}: job {owner} ({state}) keeps this key. The TTL was reset to {}.",
+                rule_of(record),
+                ttl_text(record)
+            )
         }
         DecisionCode::Extended => {
             let before =
-                has_left(record).map_or_else(|| "it had no TTL".to_owned(), |left| format!("{left} were left"));
-            format!("Extended: {owner} ({state}) stays, its {} start anew ({before}).", ttl_text(record))
+                has_left(record).map_or_else(|| "previously no TTL".to_owned(), |left| format!("{left} remained"));
+            format!(
+                "Extended: job {owner} ({state}) keeps this key. The TTL was reset to {} ({before}).",
+                ttl_text(record)
+            )
         }
         DecisionCode::ExtendedNoTtl => {
-            format!("Returned {owner} ({state}): `extend` did nothing, because the add has no `ttl`.")
+            format!("Deduplicated: job {owner} ({state}) holds this key. `extend` has no effect without a `ttl`.")
         }
-        DecisionCode::Replaced => {
-            let made = record.decision.owner.as_ref().map_or(0, |owner| owner.attempts);
-            let begun = if made == 0 { "never started".to_owned() } else { plural(u64::from(made), "attempt") };
-            format!("Replaced {owner} ({state}, {begun}) by {}, which has the new data.", new(record))
-        }
+        DecisionCode::Replaced => replaced(record, &owner, state),
         DecisionCode::Moved => {
             let state = state_after_admission(&record.add.spec).as_str();
-            format!("Moved: {owner} is running and runs on, this key now belongs to {} ({state}).", new(record))
+            format!("Key transferred to job {} ({state}). Job {owner} is active and keeps running.", new(record))
         }
         DecisionCode::NextHeld => {
-            format!("Held: {owner} is running. This data becomes a job when it ends, unless newer data comes.")
+            format!(
+                "Deferred: this add becomes a job when job {owner} (active) finishes, unless a newer add replaces it."
+            )
         }
-        DecisionCode::NextUpdated => format!("Held: {owner} is running. This data took the place of what was held."),
+        DecisionCode::NextUpdated => {
+            format!("Deferred: job {owner} is active. This add replaced an earlier deferred add.")
+        }
         DecisionCode::RejectedExtend => {
             let ttl = ttl_text(record);
-            format!("Rejected: {owner} is {state}, so `extend` cannot keep it. The {ttl} start anew all the same.")
+            format!(
+                "Rejected: job {owner} is {state}, but `extend` requires a waiting job. The TTL was still reset to {ttl}."
+            )
         }
         DecisionCode::RejectedDependents => {
-            format!("Rejected: live jobs depend on {owner}, so `replace` cannot remove it.")
+            format!("Rejected: job {owner} cannot be replaced because unfinished jobs depend on it.")
         }
         DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage => {
-            rejected(record.decision.refusal.as_deref().unwrap_or("the client got an error."))
+            rejected(record.decision.refusal.as_deref().unwrap_or("the client received an error."))
         }
     }
 }
@@ -86,13 +98,13 @@ pub fn rejected(text: &str) -> String {
 /// An id that the add brought stands in the row, or its key does.
 fn created_one(record: &AddRecord) -> String {
     match &record.decision.job {
-        Some(id @ JobId::Uuid(_)) => format!("Created {}", short_id(id)),
+        Some(id @ JobId::Uuid(_)) => format!("Created job {}", short_id(id)),
         Some(JobId::Text(_)) | None => "Created".to_owned(),
     }
 }
 
 fn rule_of(record: &AddRecord) -> String {
-    format!("the rule of {}", name(&record.add.spec.queue))
+    format!("the {} rule", name(&record.add.spec.queue))
 }
 
 fn created(record: &AddRecord) -> String {
@@ -100,22 +112,22 @@ fn created(record: &AddRecord) -> String {
     if let Some(before) = &record.key_before {
         let held = end_of(&before.owner_id);
         return match &record.decision.owner {
-            Some(_) => format!("{new}: `replace` took this key from {held} ({}).", owner_word(record)),
-            None => format!("{new}: it is the next run of {held} and took over this key."),
+            Some(_) => format!("{new}: `replace` took this key from job {held} ({}).", owner_word(record)),
+            None => format!("{new}: this is the next run of job {held}, and it took over the key."),
         };
     }
     match (&record.add.dedup_key, &record.add.custom_id) {
         (Some(_), _) if record.add.spec.dedup.ttl == Some(Millis(0)) => {
-            format!("{new}: no job held this key, and with a `ttl` of 0 this one does not either.")
+            format!("{new}: no job held this key. With a `ttl` of 0, the key stays free.")
         }
         (Some(_), _) => format!("{new}: no job held this key."),
         (None, Some(_)) => "Created: no job had this ID.".to_owned(),
         (None, None) => match record.add.rule_skipped() {
             Some(skipped) => first_that_fits(
                 format!("{new} without the rule: {}.", skip_cause(&skipped.cause)),
-                format!("{new}: the rule could not be applied to its data."),
+                format!("{new}: the rule could not be applied to the payload."),
             ),
-            None => format!("{new}: the add carried neither key nor job ID."),
+            None => format!("{new}: the add has no deduplication key or job ID."),
         },
     }
 }
@@ -123,15 +135,11 @@ fn created(record: &AddRecord) -> String {
 fn created_freed(record: &AddRecord) -> String {
     let Some(freed) = &record.decision.freed else { return created(record) };
     let when = ago(record.at.since(freed.at));
-    let text = format!(
-        "Created: this key was free, its last owner {} {} {when}",
-        end_of(&freed.owner_id),
-        words::freed(freed.by)
-    );
+    let text = format!("Created: this key was free. Job {} {} {when}", end_of(&freed.owner_id), words::freed(freed.by));
     match freed.would_end_at {
         Some(end) if end > freed.at && freed.by != FreedBy::WindowEnded => {
             let unused = left(end.since(freed.at));
-            first_that_fits(format!("{text}, {unused} before its TTL would have ended."), format!("{text}."))
+            first_that_fits(format!("{text}, {unused} before the key would have expired."), format!("{text}."))
         }
         Some(_) | None => format!("{text}."),
     }
@@ -139,12 +147,18 @@ fn created_freed(record: &AddRecord) -> String {
 
 fn created_twin(record: &AddRecord) -> String {
     let verb = match record.decision.owner.as_ref().and_then(|owner| owner.state) {
-        Some(JobState::Active) => "runs",
-        _ => "waits",
+        Some(JobState::Active) => "running",
+        _ => "waiting",
     };
-    let text = format!("Created, but {} still {verb} with this key too", owner(record));
-    let lost = record.decision.freed.as_ref().map_or("was freed", |freed| words::freed(freed.by));
-    first_that_fits(format!("{text}: it lost the key when it {lost}. Both can run."), format!("{text}. Both can run."))
+    let text = format!("Created, but job {} is still {verb} with this key", owner(record));
+    let lost = record.decision.freed.as_ref().map_or("lost the key", |freed| words::freed(freed.by));
+    first_that_fits(format!("{text}: it {lost}. Both can run."), format!("{text}. Both can run."))
+}
+
+fn replaced(record: &AddRecord, owner: &str, state: &str) -> String {
+    let made = record.decision.owner.as_ref().map_or(0, |owner| owner.attempts);
+    let begun = if made == 0 { "never started".to_owned() } else { plural(u64::from(made), "attempt") };
+    format!("Replaced job {owner} ({state}, {begun}) with job {}, which has the new payload.", new(record))
 }
 
 fn elsewhere(record: &AddRecord) -> String {
@@ -152,9 +166,9 @@ fn elsewhere(record: &AddRecord) -> String {
     let asked = name(&record.add.spec.queue);
     first_that_fits(
         format!(
-            "Returned the job with this ID, which lives in {home}. Job IDs are broker-wide: nothing was added to {asked}."
+            "Deduplicated: this job ID is in use in {home}. IDs are shared by all queues, so nothing was added to {asked}."
         ),
-        format!("Returned the job with this ID from {home}: job IDs are broker-wide, so nothing was added here."),
+        format!("Deduplicated: this job ID is in use in {home}. IDs are shared by all queues."),
     )
 }
 
@@ -165,11 +179,11 @@ fn first_that_fits(long: String, short: String) -> String {
 }
 
 fn owner(record: &AddRecord) -> String {
-    record.decision.owner.as_ref().map_or_else(|| "the owner".to_owned(), |owner| end_of(&owner.id))
+    record.decision.owner.as_ref().map_or_else(|| "(unknown)".to_owned(), |owner| end_of(&owner.id))
 }
 
 fn new(record: &AddRecord) -> String {
-    record.decision.job.as_ref().map_or_else(|| "a new job".to_owned(), end_of)
+    record.decision.job.as_ref().map_or_else(|| "(unknown)".to_owned(), end_of)
 }
 
 fn end_of(id: &JobId) -> String {

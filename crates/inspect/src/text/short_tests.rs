@@ -3,7 +3,7 @@
 use super::*;
 use crate::testing::{owner, *};
 use crate::text::explain;
-use crate::text::words::chip_word;
+use crate::text::words::chip_label;
 use onceover_engine::api::effects::Decision;
 use onceover_engine::model::job_spec::JobSpec;
 use onceover_engine::model::key::OwnerSeen;
@@ -14,7 +14,7 @@ use std::sync::Arc;
 fn check(table: impl IntoIterator<Item = (AddRecord, &'static str)>) {
     for (record, text) in table {
         assert_eq!(sentence(&record), text);
-        let word = chip_word(words::chip(record.decision.code));
+        let word = chip_label(words::chip(record.decision.code));
         assert!(text.to_lowercase().starts_with(word), "{text} begins with {word}");
     }
 }
@@ -43,14 +43,14 @@ fn created() {
     let mut with_id = named(plain.clone(), "order-1");
     with_id.decision.job = Some(JobId::parse("order-1"));
     check([
-        (plain, "Created …d4e5f6: no job held this key."),
+        (plain, "Created job …d4e5f6: no job held this key."),
         (with_id, "Created: no job held this key."),
         (named(keyless.clone(), "order-1"), "Created: no job had this ID."),
-        (keyless, "Created …d4e5f6: the add carried neither key nor job ID."),
-        (zero, "Created …d4e5f6: no job held this key, and with a `ttl` of 0 this one does not either."),
-        (taken_over, "Created …d4e5f6: `replace` took this key from …a1b2c3 (completed)."),
-        (next_run, "Created …d4e5f6: it is the next run of …a1b2c3 and took over this key."),
-        (again, "Created again: the job with this ID completed 22 ms ago, and an ID protects only until its job ends."),
+        (keyless, "Created job …d4e5f6: the add has no deduplication key or job ID."),
+        (zero, "Created job …d4e5f6: no job held this key. With a `ttl` of 0, the key stays free."),
+        (taken_over, "Created job …d4e5f6: `replace` took this key from job …a1b2c3 (completed)."),
+        (next_run, "Created job …d4e5f6: this is the next run of job …a1b2c3, and it took over the key."),
+        (again, "Created again: the job with this ID completed 22ms ago. Only unfinished jobs deduplicate by ID."),
     ]);
 }
 
@@ -65,21 +65,21 @@ fn created_with_a_key_that_became_free() {
     check([
         (
             free(FreedBy::Completed, 12_400, Some(41_000)),
-            "Created: this key was free, its last owner …a1b2c3 completed 12 s ago, 41 s before its TTL would have ended.",
+            "Created: this key was free. Job …a1b2c3 completed 12s ago, 41s before the key would have expired.",
         ),
         (
             free(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
-            "Created: this key was free, its last owner …a1b2c3 was released by a client command 12 m 34 s ago.",
+            "Created: this key was free. Job …a1b2c3 had its key released by a client 12m 34s ago.",
         ),
         (
             free(FreedBy::WindowEnded, 1_000, Some(0)),
-            "Created: this key was free, its last owner …a1b2c3 reached its TTL 1 s ago.",
+            "Created: this key was free. Job …a1b2c3 lost the key when the TTL expired 1s ago.",
         ),
         (
             twin(FreedBy::WindowEnded),
-            "Created, but …a1b2c3 still waits with this key too: it lost the key when it reached its TTL. Both can run.",
+            "Created, but job …a1b2c3 is still waiting with this key: it lost the key when the TTL expired. Both can run.",
         ),
-        (twin(FreedBy::ReleasedByClient), "Created, but …a1b2c3 still waits with this key too. Both can run."),
+        (twin(FreedBy::RuleStopped), "Created, but job …a1b2c3 is still waiting with this key. Both can run."),
     ]);
 }
 
@@ -95,28 +95,28 @@ fn returned() {
     check([
         (
             held(Code::ExistingKey, waiting, Some(3_565_000)),
-            "Returned …a1b2c3 (waiting): it holds this key for another 59 m 25 s.",
+            "Deduplicated: job …a1b2c3 (waiting) holds this key for another 59m 25s.",
         ),
         (
             held(Code::ExistingKey, Some(JobState::Active), None),
-            "Returned …a1b2c3 (active): it holds this key until it ends.",
+            "Deduplicated: job …a1b2c3 (active) holds this key until it finishes.",
         ),
         (
             by_id(Code::ExistingJobId, JobState::Active, "order-1"),
-            "Returned the job with this ID: it is active and has not ended.",
+            "Deduplicated: a job with this ID already exists (active).",
         ),
-        (held(Code::ExistingHash, waiting, None), "Returned …a1b2c3 (waiting): its data has the same hash."),
+        (held(Code::ExistingHash, waiting, None), "Deduplicated: job …a1b2c3 (waiting) has the same payload hash."),
         (
             held(Code::ExtendedNoTtl, waiting, None),
-            "Returned …a1b2c3 (waiting): `extend` did nothing, because the add has no `ttl`.",
+            "Deduplicated: job …a1b2c3 (waiting) holds this key. `extend` has no effect without a `ttl`.",
         ),
         (
             elsewhere("orders", "mails"),
-            "Returned the job with this ID, which lives in `orders`. Job IDs are broker-wide: nothing was added to `mails`.",
+            "Deduplicated: this job ID is in use in `orders`. IDs are shared by all queues, so nothing was added to `mails`.",
         ),
         (
             elsewhere("notifications", "a-queue-with-a-very-long-name"),
-            "Returned the job with this ID from `notifications`: job IDs are broker-wide, so nothing was added here.",
+            "Deduplicated: this job ID is in use in `notifications`. IDs are shared by all queues.",
         ),
     ]);
 }
@@ -132,33 +132,36 @@ fn extended_replaced_moved_held_and_rejected() {
     check([
         (
             held(Code::Extended, waiting, Some(12_000)),
-            "Extended: …a1b2c3 (waiting) stays, its 60 s start anew (12 s were left).",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset to 1m (12s remained).",
         ),
         (
             held(Code::Extended, waiting, None),
-            "Extended: …a1b2c3 (waiting) stays, its 60 s start anew (it had no TTL).",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset to 1m (previously no TTL).",
         ),
         (
             held(Code::Replaced, Some(JobState::Delayed), None),
-            "Replaced …a1b2c3 (delayed, never started) by …d4e5f6, which has the new data.",
+            "Replaced job …a1b2c3 (delayed, never started) with job …d4e5f6, which has the new payload.",
         ),
-        (tried, "Replaced …a1b2c3 (delayed, 2 attempts) by …d4e5f6, which has the new data."),
+        (tried, "Replaced job …a1b2c3 (delayed, 2 attempts) with job …d4e5f6, which has the new payload."),
         (
             held(Code::Moved, active, None),
-            "Moved: …a1b2c3 is running and runs on, this key now belongs to …d4e5f6 (waiting).",
+            "Key transferred to job …d4e5f6 (waiting). Job …a1b2c3 is active and keeps running.",
         ),
         (
             held(Code::NextHeld, active, None),
-            "Held: …a1b2c3 is running. This data becomes a job when it ends, unless newer data comes.",
+            "Deferred: this add becomes a job when job …a1b2c3 (active) finishes, unless a newer add replaces it.",
         ),
-        (held(Code::NextUpdated, active, None), "Held: …a1b2c3 is running. This data took the place of what was held."),
+        (
+            held(Code::NextUpdated, active, None),
+            "Deferred: job …a1b2c3 is active. This add replaced an earlier deferred add.",
+        ),
         (
             held(Code::RejectedExtend, active, None),
-            "Rejected: …a1b2c3 is active, so `extend` cannot keep it. The 60 s start anew all the same.",
+            "Rejected: job …a1b2c3 is active, but `extend` requires a waiting job. The TTL was still reset to 1m.",
         ),
         (
             held(Code::RejectedDependents, waiting, None),
-            "Rejected: live jobs depend on …a1b2c3, so `replace` cannot remove it.",
+            "Rejected: job …a1b2c3 cannot be replaced because unfinished jobs depend on it.",
         ),
         (refused, "Rejected: exactly ˋthisˋ"),
     ]);
@@ -169,13 +172,13 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     use DecisionCode as Code;
     let mut returned = held(Code::ExistingKey, Some(JobState::Active), Some(600_000));
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
-    assert_eq!(sentence(&returned), "Returned `…2-00010559` (active): it holds this key for another 10 m 00 s.");
+    assert_eq!(sentence(&returned), "Deduplicated: job `…2-00010559` (active) holds this key for another 10m.");
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-10559");
-    assert!(sentence(&returned).starts_with("Returned `order-10559` (active)"));
+    assert!(sentence(&returned).starts_with("Deduplicated: job `order-10559` (active)"));
 
     let mut elsewhere =
         record(Decision { elsewhere: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });
     elsewhere.add.spec = Arc::new(JobSpec::new("通知", "job"));
-    assert!(sentence(&elsewhere).ends_with("…`: job IDs are broker-wide, so nothing was added here."));
+    assert!(sentence(&elsewhere).ends_with("…`. IDs are shared by all queues."));
     assert!(explain::sentence(&elsewhere).chars().count() > sentence(&elsewhere).chars().count());
 }

@@ -57,55 +57,58 @@ pub fn visible(text: &str) -> String {
     marked(text).map(shown).collect()
 }
 
-/// `0.4 s`, `41 s`, `3 m 08 s`, `2 h 05 m`, `5 d 4 h`; nothing negative.
+/// Formats a duration with at most two units, rounded down: `850ms`, `2.4s`, `45s`, `10m`, `1h 5m`, `3d`. Never negative.
 pub fn duration(millis: Millis) -> String {
     let ms = millis.0.max(0);
-    if ms < 10 * SECOND {
-        format!("{}.{} s", ms / SECOND, ms % SECOND / 100)
+    let two_units = |large: i64, large_name: &str, small: i64, small_name: &str| match ms % large / small {
+        0 => format!("{}{large_name}", ms / large),
+        rest => format!("{}{large_name} {rest}{small_name}", ms / large),
+    };
+    if (1..SECOND).contains(&ms) {
+        format!("{ms}ms")
+    } else if ms < 10 * SECOND && ms % SECOND >= 100 {
+        format!("{}.{}s", ms / SECOND, ms % SECOND / 100)
     } else if ms < MINUTE {
-        format!("{} s", ms / SECOND)
+        format!("{}s", ms / SECOND)
     } else if ms < HOUR {
-        format!("{} m {:02} s", ms / MINUTE, ms % MINUTE / SECOND)
+        two_units(MINUTE, "m", SECOND, "s")
     } else if ms < DAY {
-        format!("{} h {:02} m", ms / HOUR, ms % HOUR / MINUTE)
+        two_units(HOUR, "h", MINUTE, "m")
     } else {
-        format!("{} d {} h", ms / DAY, ms % DAY / HOUR)
+        two_units(DAY, "d", HOUR, "h")
     }
 }
 
 /// Time left, rounded up to whole seconds: it never reads 0 while it runs.
 pub fn left(millis: Millis) -> String {
     let seconds = millis.0.max(1).saturating_add(SECOND - 1) / SECOND;
-    if seconds < 60 { format!("{seconds} s") } else { duration(Millis(seconds.saturating_mul(SECOND))) }
+    duration(Millis(seconds.saturating_mul(SECOND)))
 }
 
-/// As [`ago`], but exact below a second, for what may be the cause of something: `22 ms ago`.
+/// As [`ago`], but exact below a second, for what may be the cause of something: `22ms ago`.
 pub fn just_ago(millis: Millis) -> String {
-    if (0..SECOND).contains(&millis.0) { format!("{} ms ago", millis.0) } else { ago(millis) }
+    if (0..SECOND).contains(&millis.0) { format!("{}ms ago", millis.0) } else { ago(millis) }
 }
 
-/// `just now`, `2 s ago`.
+/// `just now`, `2s ago`.
 pub fn ago(millis: Millis) -> String {
     match millis.0 {
         ..SECOND => "just now".to_owned(),
-        ms if ms < MINUTE => format!("{} s ago", ms / SECOND),
-        _ => format!("{} ago", duration(millis)),
+        ms => format!("{} ago", duration(Millis(ms - ms % SECOND))),
     }
 }
 
-/// A setting as people write it: `500 ms`, `60 s`, `10 min`, `1 h`.
+/// Formats a setting like [`duration`], but never rounds it: `500ms`, `1.5s`, `1,550ms`, `10m`, `3,601s`.
 pub fn span(millis: Millis) -> String {
     let ms = millis.0;
     if (SECOND..MINUTE).contains(&ms) && ms % 100 == 0 && ms % SECOND != 0 {
-        format!("{}.{} s", ms / SECOND, ms % SECOND / 100)
+        format!("{}.{}s", ms / SECOND, ms % SECOND / 100)
     } else if ms % SECOND != 0 {
-        format!("{} ms", count(ms.unsigned_abs()))
-    } else if ms <= MINUTE {
-        format!("{} s", ms / SECOND)
-    } else if ms % HOUR == 0 {
-        format!("{} h", ms / HOUR)
-    } else if ms % MINUTE == 0 {
-        format!("{} min", ms / MINUTE)
+        format!("{}ms", count(ms.unsigned_abs()))
+    } else if ms > HOUR && ms % MINUTE != 0 {
+        format!("{}s", count((ms / SECOND).unsigned_abs()))
+    } else if ms > DAY && ms % HOUR != 0 {
+        format!("{}m", count((ms / MINUTE).unsigned_abs()))
     } else {
         duration(millis)
     }
@@ -166,19 +169,19 @@ pub fn state_name(state: JobState) -> Option<EngineJobState> {
 pub fn freed(by: FreedBy) -> &'static str {
     match by {
         FreedBy::Completed => "completed",
-        FreedBy::FailedForGood => "failed for good",
+        FreedBy::FailedForGood => "failed permanently",
         FreedBy::TimedOut => "timed out",
         FreedBy::Stalled => "stalled",
-        FreedBy::Cancelled => "was cancelled",
+        FreedBy::Cancelled => "was canceled",
         FreedBy::Discarded => "was discarded",
         FreedBy::Drained => "was drained",
-        FreedBy::Cleaned => "was cleaned",
+        FreedBy::Cleaned => "was removed by a clean",
         FreedBy::Obliterated => "was obliterated with its queue",
-        FreedBy::JobExpired => "ran out of its own ttl before it was taken",
-        FreedBy::WindowEnded => "reached its TTL",
-        FreedBy::ReleasedByClient => "was released by a client command",
-        FreedBy::ReleasedByHand => "was released by hand",
-        FreedBy::RuleStopped => "was released when its rule was stopped",
+        FreedBy::JobExpired => "expired before it started",
+        FreedBy::WindowEnded => "lost the key when the TTL expired",
+        FreedBy::ReleasedByClient => "had its key released by a client",
+        FreedBy::ReleasedByHand => "had its key released manually",
+        FreedBy::RuleStopped => "lost the key when its rule was stopped",
     }
 }
 
@@ -217,6 +220,16 @@ pub fn chip_word(chip: Chip) -> &'static str {
         Chip::Moved => "moved",
         Chip::Held => "held",
         Chip::Rejected => "rejected",
+    }
+}
+
+/// Names a decision for display.
+pub fn chip_label(chip: Chip) -> &'static str {
+    match chip {
+        Chip::Returned => "deduplicated",
+        Chip::Moved => "key transferred",
+        Chip::Held => "deferred",
+        Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected => chip_word(chip),
     }
 }
 

@@ -5,23 +5,25 @@ use super::*;
 #[test]
 fn durations_have_at_most_two_parts_and_always_a_unit() {
     let table = [
-        (0, "0.0 s"),
-        (2_449, "2.4 s"),
-        (41_900, "41 s"),
-        (188_000, "3 m 08 s"),
-        (7_500_000, "2 h 05 m"),
-        (446_400_000, "5 d 4 h"),
+        (0, "0s"),
+        (850, "850ms"),
+        (2_049, "2s"),
+        (2_449, "2.4s"),
+        (41_900, "41s"),
+        (188_000, "3m 8s"),
+        (7_500_000, "2h 5m"),
+        (259_200_000, "3d"),
+        (446_400_000, "5d 4h"),
     ];
     for (ms, text) in table {
         assert_eq!(duration(Millis(ms)), text);
     }
-    assert_eq!(duration(Millis(-5)), "0.0 s");
+    assert_eq!(duration(Millis(-5)), "0s");
 }
 
 #[test]
 fn time_left_is_rounded_up() {
-    let table =
-        [(0, "1 s"), (1, "1 s"), (1_000, "1 s"), (40_001, "41 s"), (59_999, "1 m 00 s"), (600_000, "10 m 00 s")];
+    let table = [(0, "1s"), (1, "1s"), (1_000, "1s"), (40_001, "41s"), (59_999, "1m"), (600_000, "10m")];
     for (ms, text) in table {
         assert_eq!(left(Millis(ms)), text);
     }
@@ -30,13 +32,15 @@ fn time_left_is_rounded_up() {
 #[test]
 fn settings_read_as_people_write_them() {
     let table = [
-        (500, "500 ms"),
-        (1_500, "1.5 s"),
-        (1_550, "1,550 ms"),
-        (60_000, "60 s"),
-        (600_000, "10 min"),
-        (3_600_000, "1 h"),
-        (90_000, "1 m 30 s"),
+        (500, "500ms"),
+        (1_500, "1.5s"),
+        (1_550, "1,550ms"),
+        (60_000, "1m"),
+        (600_000, "10m"),
+        (3_600_000, "1h"),
+        (90_000, "1m 30s"),
+        (3_601_000, "3,601s"),
+        (86_460_000, "1,441m"),
     ];
     for (ms, text) in table {
         assert_eq!(span(Millis(ms)), text);
@@ -45,7 +49,7 @@ fn settings_read_as_people_write_them() {
 
 #[test]
 fn ages() {
-    let table = [(-3, "just now"), (999, "just now"), (2_400, "2 s ago"), (61_000, "1 m 01 s ago")];
+    let table = [(-3, "just now"), (999, "just now"), (2_400, "2s ago"), (61_000, "1m 1s ago")];
     for (ms, text) in table {
         assert_eq!(ago(Millis(ms)), text);
     }

@@ -42,7 +42,7 @@ pub async fn view(broker: &BrokerHandle, query: WhatIfQuery) -> Result<WhatIfVie
 /// As of [`view`], or there is nothing to play.
 pub async fn scenario(broker: &BrokerHandle, query: WhatIfQuery) -> Result<Scenario, Failure> {
     let played = judge(broker, query, |judged, _| scenario::of(judged)).await?;
-    played.ok_or_else(|| not_found("The log has no adds that this rule is for.".to_owned()))
+    played.ok_or_else(|| not_found("The add log has no adds that this rule applies to.".to_owned()))
 }
 
 /// Judges the adds of a queue on a thread of its own, and makes something of that.

@@ -74,7 +74,7 @@ impl Judgement {
 
     /// What would have become of the data: the first that is lost tells how.
     fn becomes(&self, group: &Group) -> String {
-        let [_, _, ..] = group.adds[..] else { return "came once".to_owned() };
+        let [_, _, ..] = group.adds[..] else { return "no duplicates".to_owned() };
         let replaces = self.rule.replace;
         let lost = group.adds.iter().find_map(|add| {
             let owner = self.told[*add].owner().filter(|owner| self.parts.differ(*add, *owner))?;
@@ -83,9 +83,9 @@ impl Judgement {
             difference(self.data(lost), self.data(runs), "runs", &counts)
         });
         match lost {
-            Some(lost) => format!("{}: {lost}", if replaces { "replaced" } else { "lost" }),
-            None if group.other_data > 0 => "other data is lost".to_owned(),
-            None => "all carried the same".to_owned(),
+            Some(lost) => format!("{}: {lost}", if replaces { "replaced" } else { "discarded" }),
+            None if group.other_data > 0 => "different payload discarded".to_owned(),
+            None => "identical payloads".to_owned(),
         }
     }
 

@@ -12,25 +12,30 @@ pub fn answer(judged: &Judgement, spoiled_by: &[String]) -> String {
     let queue = code(judged.copied.queue());
     if adds < 2 {
         return match (adds, judged.copied.with_own) {
-            (0, 0) => format!("No adds of {queue} are in the log. Come back when there are some."),
-            (0, _) => format!("All adds of {queue} in the log bring a key or job ID of their own."),
-            _ => format!("Only one add of {queue} is in the log. Come back when there are more."),
+            (0, 0) => format!("The add log has no adds for {queue}. Try again after some jobs have been added."),
+            (0, _) => format!(
+                "Every logged add for {queue} already has a deduplication key or job ID, so a rule would not apply."
+            ),
+            _ => format!("The add log has only one add for {queue}. Try again after more jobs have been added."),
         };
     }
     if absorbed > 0 {
         let (absorbed, all) = (count(absorbed), count(adds));
         let (jobs, made) = (judged.groups.len() as u64, judged.copied.jobs);
-        let than =
-            if jobs == made { ", as many as there were".to_owned() } else { format!(" instead of {}", count(made)) };
+        let than = if jobs == made {
+            ", the same as without this rule".to_owned()
+        } else {
+            format!(" instead of {}", count(made))
+        };
         let jobs = plural(jobs, "job");
-        return format!("{absorbed} of the last {all} adds would have been absorbed: {jobs}{than}.");
+        return format!("{absorbed} of the last {all} adds would have been deduplicated: {jobs}{than}.");
     }
     let cause = match (judged.nearest(), judged.rule.ttl) {
         _ if !spoiled_by.is_empty() => another(spoiled_by),
-        (None, _) => format!("no two of the last {} adds are the same this way.", count(adds)),
-        (Some(_), None) => "each job had ended before its repeat came. Choose a time.".to_owned(),
+        (None, _) => format!("none of the last {} adds are duplicates under this rule.", count(adds)),
+        (Some(_), None) => "each job finished before its duplicate arrived. Set a TTL.".to_owned(),
         (Some(nearest), Some(ttl)) => {
-            format!("no repeat came within {}, the nearest after {}.", span(ttl), duration(nearest))
+            format!("no duplicate arrived within {}. The closest arrived after {}.", span(ttl), duration(nearest))
         }
     };
     format!("Nothing would change: {cause}")
@@ -38,8 +43,8 @@ pub fn answer(judged: &Judgement, spoiled_by: &[String]) -> String {
 
 fn another(parts: &[String]) -> String {
     match parts {
-        [one] => format!("{} is another one in every add.", code(one)),
-        many => format!("{} are others in every add.", listed(many.iter().map(|part| code(part)), "and")),
+        [one] => format!("{} is different in every add.", code(one)),
+        many => format!("{} are different in every add.", listed(many.iter().map(|part| code(part)), "and")),
     }
 }
 
@@ -47,9 +52,9 @@ fn another(parts: &[String]) -> String {
 pub fn data(judged: &Judgement) -> String {
     match (judged.absorbed(), judged.other_data, judged.rule.replace) {
         (0, _, _) => String::new(),
-        (_, 0, _) => "No data would be lost.".to_owned(),
-        (_, other, true) => format!("{} replaced other data before it ran.", count(other)),
-        (_, other, false) => format!("{} carried other data, which would be lost.", count(other)),
+        (_, 0, _) => "No payloads would be discarded.".to_owned(),
+        (_, other, true) => format!("{} would have replaced a different payload before it ran.", count(other)),
+        (_, other, false) => format!("{} had a different payload, which would be discarded.", count(other)),
     }
 }
 
@@ -61,15 +66,14 @@ pub fn notes(judged: &Judgement) -> Vec<String> {
     let stamps = judged.parts.named().filter(|(_, part)| part.tells_time()).map(|(name, _)| code(name));
     let stamps: Vec<String> = stamps.collect();
     if !stamps.is_empty() {
-        let (tell, are) = if stamps.len() == 1 { ("tells", "is") } else { ("tell", "are") };
-        notes
-            .push(format!("{} {tell} when an add was made and {are} not compared.", listed(stamps.into_iter(), "and")));
+        let (tell, are) = if stamps.len() == 1 { ("records", "is") } else { ("record", "are") };
+        notes.push(format!("{} {tell} the time of the add and {are} not compared.", listed(stamps.into_iter(), "and")));
     }
     if copied.cut > 0 {
-        notes.push(format!("{} left out: the log has only a part of the data.", is_are(copied.cut, "add")));
+        notes.push(format!("{} excluded because the add log has only part of the payload.", is_are(copied.cut, "add")));
     }
     if !copied.is_whole() {
-        notes.push(format!("Only the last {} were looked at.", plural(judged.told.len() as u64, "add")));
+        notes.push(format!("Only the last {} were analyzed.", plural(judged.told.len() as u64, "add")));
     }
     notes.extend(guess(judged));
     notes
@@ -113,10 +117,13 @@ fn guess(judged: &Judgement) -> Option<String> {
         return None;
     }
     let lasted = match guessed.lasted {
-        Some(lasted) => format!("after {}, as most others did", duration(lasted)),
-        None => "at once".to_owned(),
+        Some(lasted) => format!("after {}, which is typical for this queue", duration(lasted)),
+        None => "immediately".to_owned(),
     };
-    Some(format!("{} without a job by now: it is taken to have ended {lasted}.", is_are(guessed.adds, "add")))
+    Some(format!(
+        "{} not linked to a retained job. The simulation assumes that each such job finished {lasted}.",
+        is_are(guessed.adds, "add")
+    ))
 }
 
 /// `1 add is`, `2 adds are`.

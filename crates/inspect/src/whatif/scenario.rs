@@ -49,7 +49,7 @@ pub fn of(judged: &Judgement) -> Option<Scenario> {
     let queue = judged.copied.queue();
     Some(Scenario {
         id: "from-the-log".to_owned(),
-        title: "From the log".to_owned(),
+        title: "From the add log".to_owned(),
         text: text(judged, adds.len(), counts > most),
         queue: queue.to_owned(),
         key: judged.keys[first].clone()?,
@@ -83,11 +83,11 @@ fn lane(judged: &Judgement, shorter: impl Fn(i64) -> i64) -> LaneSpec {
 
 fn text(judged: &Judgement, adds: usize, is_shorter: bool) -> Vec<String> {
     let queue = code(judged.copied.queue());
-    let mut happens = format!("{} of {queue}, as they came.", plural(adds as u64, "add"));
+    let mut happens = format!("{} to {queue}, in the order received.", plural(adds as u64, "add"));
     if let Some(ttl) = judged.rule.ttl.filter(|_| is_shorter) {
-        happens.push_str(&format!(" {} take {} here.", span(ttl), duration(Millis(WINDOW_MS_MAX))));
+        happens.push_str(&format!(" The {} TTL is scaled down to {}.", span(ttl), duration(Millis(WINDOW_MS_MAX))));
     }
-    vec![happens, "Below, the rule decides: which data runs, and which does not.".to_owned()]
+    vec![happens, "The timeline shows which payloads run under the rule and which are discarded.".to_owned()]
 }
 
 fn milliseconds(time: i64) -> u32 {

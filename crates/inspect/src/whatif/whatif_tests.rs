@@ -39,9 +39,9 @@ fn it_proposes_all_but_the_time_of_the_add() {
         view["parts"],
         json!([part("amount.net", 3, false), part("invoice", 2, false), part("sentAt", 5, true)])
     );
-    assert_eq!(view["answer"], "2 of the last 5 adds would have been absorbed: 3 jobs instead of 5.");
-    assert_eq!((&view["data"], &view["programs"]), (&json!("No data would be lost."), &json!(["UI"])));
-    assert_eq!(view["notes"], json!(["`sentAt` tells when an add was made and is not compared."]));
+    assert_eq!(view["answer"], "2 of the last 5 adds would have been deduplicated: 3 jobs instead of 5.");
+    assert_eq!((&view["data"], &view["programs"]), (&json!("No payloads would be discarded."), &json!(["UI"])));
+    assert_eq!(view["notes"], json!(["`sentAt` records the time of the add and is not compared."]));
 }
 
 #[test]
@@ -49,17 +49,20 @@ fn groups_that_lose_data_come_first_and_say_which() {
     let bench = Bench::new("whatif-lost");
     invoices(&bench);
     let view = ask(&bench, rule(json!(["invoice"]), json!(600_000)));
-    assert_eq!(view["answer"], "3 of the last 5 adds would have been absorbed: 2 jobs instead of 5.");
-    assert_eq!(view["data"], "2 carried other data, which would be lost.");
+    assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
+    assert_eq!(view["data"], "2 had a different payload, which would be discarded.");
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
     assert_eq!((&first["title"], &first["adds"], &first["loses"]), (&json!("A-1"), &json!(4), &json!(true)));
-    assert_eq!((&first["data"], &second["data"]), (&json!("lost: amount.net 12 (10 runs)"), &json!("came once")));
+    assert_eq!(
+        (&first["data"], &second["data"]),
+        (&json!("discarded: amount.net 12 (10 runs)"), &json!("no duplicates"))
+    );
     assert_eq!(first["first"][2]["values"], json!([{ "part": "amount.net", "text": "12", "differs": true }]));
     assert_eq!((&first["first"][0]["chip"], &first["first"][2]["chip"]), (&json!("created"), &json!("returned")));
 
     let replacing = json!({ "same": ["invoice"], "ttlMs": null, "extend": false, "replace": true });
     let view = ask(&bench, replacing);
-    assert_eq!(view["data"], "1 replaced other data before it ran.");
+    assert_eq!(view["data"], "1 would have replaced a different payload before it ran.");
     assert_eq!(view["groups"][0]["data"], "replaced: amount.net 10 (12 runs)");
 }
 
@@ -67,14 +70,17 @@ fn groups_that_lose_data_come_first_and_say_which() {
 fn it_says_why_nothing_would_change() {
     let bench = Bench::new("whatif-nothing");
     let answer = |rule| ask(&bench, rule)["answer"].clone();
-    assert_eq!(answer(Value::Null), "No adds of `invoices` are in the log. Come back when there are some.");
+    assert_eq!(
+        answer(Value::Null),
+        "The add log has no adds for `invoices`. Try again after some jobs have been added."
+    );
     invoices(&bench);
     let view = ask(&bench, rule(Value::Null, json!(600_000)));
-    assert_eq!(view["answer"], "Nothing would change: `sentAt` is another one in every add.");
+    assert_eq!(view["answer"], "Nothing would change: `sentAt` is different in every add.");
     assert_eq!(view["spoiledBy"], json!(["sentAt"]));
     add(&bench, &json!({ "invoice": "A-3" }));
     let view = ask(&bench, rule(json!(["amount.net"]), json!(600_000)));
-    assert_eq!(view["notes"][0], "1 add has no `amount.net`: each would stay a job of its own.");
+    assert_eq!(view["notes"][0], "1 add has no `amount.net` and would not be deduplicated.");
     let refused = bench.refused(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
     assert_eq!(
         refused.message,
@@ -88,8 +94,14 @@ fn adds_with_a_key_of_their_own_count_when_they_are_wanted() {
     bench.add(json!({}));
     bench.add(json!({}));
     let ask = |own: bool| bench.ask(json!({ "type": "whatIf", "queue": "q", "withOwn": own }));
-    assert_eq!(ask(false)["answer"], "All adds of `q` in the log bring a key or job ID of their own.");
-    assert_eq!(ask(true)["answer"], "1 of the last 2 adds would have been absorbed: 1 job, as many as there were.");
+    assert_eq!(
+        ask(false)["answer"],
+        "Every logged add for `q` already has a deduplication key or job ID, so a rule would not apply."
+    );
+    assert_eq!(
+        ask(true)["answer"],
+        "1 of the last 2 adds would have been deduplicated: 1 job, the same as without this rule."
+    );
 }
 
 #[test]
