@@ -20,7 +20,7 @@
   <p class="line closely" role="status" data-testid="adds.closely">
     <Icon name="eye" />
     <span>
-      <b>Watching closely:</b> who adds, and all data. The server works harder meanwhile, for everybody.
+      <b>Live capture is on:</b> showing clients and payloads. This slows the server for all clients.
       <span class="num">{duration(left)} left</span>
     </span>
     <button class="btn" type="button" data-testid="adds.closely.stop" onclick={() => void watchClosely(null)}
@@ -36,10 +36,10 @@
         type="button"
         aria-disabled={isProduction(at)}
         title={isProduction(at)
-          ? 'Not on production: it slows the server for everybody'
-          : 'Shows who adds, and the data of absorbed adds'}
+          ? 'Not available in production, because it slows the server for all clients'
+          : 'Show the client of each add and the payloads of duplicates'}
         data-testid="adds.closely.ask"
-        onclick={() => (asks = !isProduction(at))}>Watch closely…</button
+        onclick={() => (asks = !isProduction(at))}>Live capture…</button
       >
     {/if}
   </p>
@@ -47,21 +47,22 @@
 {#if at}
   <ConfirmDialog
     bind:open={asks}
-    title="Watch adds at {nameOf(at)} closely?"
-    verb="Watch for {minutes} min"
+    title="Start live capture on {nameOf(at)}?"
+    verb="Capture for {minutes}m"
     danger={false}
     permission
     testid="adds.closely.dialog"
     run={() => watchClosely(minutes * MINUTE_MS)}
   >
-    <p>You then see which program adds, and the name and data of each add, absorbed ones too.</p>
+    <p>Live capture shows the client, job name and payload of each add, including duplicates.</p>
     <p class="gap">
-      An add costs the server two to three times as much while you watch, for everybody who uses it. Everything it does
-      passes through this window, other programs' data too. It ends when the time is over or the window is hidden.
+      During the capture, every client's adds cost the server two to three times as much. Onceover receives every
+      command that the server runs, including other applications' data. The capture stops when the time is up or this
+      window is hidden.
     </p>
     <p class="gap choices">
       {#each CHOICES as choice (choice)}
-        <label><input type="radio" name="minutes" value={choice} bind:group={minutes} /> {choice} min</label>
+        <label><input type="radio" name="minutes" value={choice} bind:group={minutes} /> {choice}m</label>
       {/each}
     </p>
   </ConfirmDialog>

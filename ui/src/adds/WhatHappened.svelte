@@ -10,9 +10,9 @@
 
   const chip = $derived(CHIPS[row.chip]);
   /** The decision, with which the sentence begins. */
-  const word = $derived(/^\w+( again)?/.exec(row.short)?.[0] ?? '');
+  const word = $derived(/^(Key transferred|\w+( again)?)/.exec(row.short)?.[0] ?? '');
   const warning = $derived.by(() => {
-    if (row.lost !== null) return `lost: ${row.lost}`;
+    if (row.lost !== null) return `discarded: ${row.lost}`;
     return row.facts
       .filter((fact) => fact.warn)
       .map((fact) => fact.label)

@@ -11,7 +11,7 @@
   let { process, grab, onclose }: { process: ClientProcess | null; grab: boolean; onclose: () => void } = $props();
 </script>
 
-<Drawer label={process ? `Program ${visible(process.label)}` : 'Program'} testid="clients" {grab} {onclose}>
+<Drawer label={process ? `Client ${visible(process.label)}` : 'Client'} testid="clients" {grab} {onclose}>
   {#snippet title()}
     <h2 class="cut">{visible(process?.label ?? 'Not connected')}</h2>
     {#if process}<div class="t2 num">
@@ -20,17 +20,17 @@
   {/snippet}
 
   {#if !process}
-    <p class="note t2" role="status">This program is not connected any more.</p>
+    <p class="note t2" role="status">This client has disconnected.</p>
   {:else}
-    <h3>Program</h3>
+    <h3>Process</h3>
     <dl class="facts-list">
       <dt>Role</dt>
-      <dd>{process.roles.join(', ') || 'nothing yet'}</dd>
-      <dt>Since</dt>
+      <dd>{process.roles.join(', ') || 'none yet'}</dd>
+      <dt>Connected</dt>
       <dd><Moment at={process.since} log /></dd>
       <dt>Commands</dt>
-      <dd>{count(process.commands)}, {rate(process.commandsPerS)} a second now</dd>
-      <dt>Last</dt>
+      <dd>{count(process.commands)} total, currently {rate(process.commandsPerS)}/s</dd>
+      <dt>Last command</dt>
       <dd>
         {#if process.lastCommand}<code>{visible(process.lastCommand)}</code>{#if process.lastCommandAt !== null}<span
               class="t2 gap-left"><Moment at={process.lastCommandAt} ago /></span
@@ -48,12 +48,12 @@
       <dt></dt>
       <dd>
         <button class="link" type="button" onclick={() => go('adds', { q: term('client', process.label) })}
-          >Show its adds</button
+          >Show adds</button
         >
       </dd>
     </dl>
-    <h3>{plural(process.leases, 'job')} in its hands</h3>
-    {#if process.leased.length === 0}<p class="t2">It has no job now.</p>{/if}
+    <h3>{plural(process.leases, 'active job')}</h3>
+    {#if process.leased.length === 0}<p class="t2">This client is not processing any jobs.</p>{/if}
     <ul data-testid="clients.leases">
       {#each process.leased as lease (lease.id)}
         <li>
@@ -63,10 +63,10 @@
           <span class="t2 cut">{lease.queue}</span>
           <span class="num"
             >{lease.endsAt === null
-              ? 'no lease'
+              ? 'no lock'
               : lease.endsAt > second()
-                ? `lease ${timeLeft(lease.endsAt - second())}`
-                : 'lease ran out'}</span
+                ? `lock ${timeLeft(lease.endsAt - second())}`
+                : 'lock expired'}</span
           >
           <span class="t3 num">#{lease.connection}</span>
         </li>
@@ -79,14 +79,14 @@
       <h3>Worker {visible(worker.name)}</h3>
       <dl class="facts-list" data-testid="clients.worker">
         <dt>Host</dt>
-        <dd>{visible(worker.host || 'not said')}</dd>
+        <dd>{visible(worker.host || 'not reported')}</dd>
         <dt>Queues</dt>
         <dd>{worker.queues.join(', ')}</dd>
-        <dt>At once</dt>
-        <dd>{worker.active} of {worker.concurrency} by its own account</dd>
-        <dt>Done</dt>
+        <dt>Concurrency</dt>
+        <dd>{worker.active} of {worker.concurrency} in use (self-reported)</dd>
+        <dt>Jobs</dt>
         <dd>{count(worker.processed)} completed, {count(worker.failed)} failed</dd>
-        <dt>Seen</dt>
+        <dt>Last seen</dt>
         <dd>{age(timeSince(worker.lastSeenAt) - worker.lastSeenAt)} ago</dd>
       </dl>
     {/each}

@@ -20,15 +20,15 @@
   }
 </script>
 
-<section class="problems" aria-label="Protocol problems" data-testid="clients.problems">
-  <h2><span class="warn"><Icon name="warn" /></span> {plural(problems.length, 'protocol problem')}</h2>
+<section class="problems" aria-label="Protocol errors" data-testid="clients.problems">
+  <h2><span class="warn"><Icon name="warn" /></span> {plural(problems.length, 'protocol error')}</h2>
   <ul>
     {#each shown as problem, i (`${problem.at} ${problem.client} ${i}`)}
       <li data-testid="clients.problem">
         <div class="line">
           <span class="t3"><Moment at={problem.at} log /></span> <b>{problem.label}</b>
           <span class="t2 cut">{visible(problem.client)}</span>
-          <span class="end"><CopyButton text={report(problem)} what="the problem with its bytes" /></span>
+          <span class="end"><CopyButton text={report(problem)} what="the error and raw bytes" /></span>
         </div>
         <div class="t2">{visible(problem.text)}</div>
         {#if problem.bytesHex}
@@ -44,7 +44,7 @@
   </ul>
   {#if problems.length > SHORT}
     <button class="link more" type="button" data-testid="clients.problems.all" onclick={() => (all = !all)}>
-      {all ? 'Show the newest only' : `Show all ${problems.length}`}
+      {all ? 'Show latest only' : `Show all ${problems.length}`}
     </button>
   {/if}
 </section>

@@ -21,7 +21,7 @@
   let busy = $state(false);
   const reason = $derived.by(() => {
     if (!live.canAct) return 'Not connected to the broker.';
-    return can && !can.allowed ? (can.reason ?? 'Not possible now.') : null;
+    return can && !can.allowed ? (can.reason ?? 'This action is not available right now.') : null;
   });
 
   async function press() {

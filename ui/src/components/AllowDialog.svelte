@@ -16,7 +16,9 @@
     testid="allow"
     run={() => Promise.resolve(leave.answer?.(true))}
   >
-    You can then release keys and retry, run or remove jobs at <code>{serverOf(place.address)}</code>. Each of them
-    still asks first.{isProduction(place) ? ' It ends after 15 minutes, or when you leave.' : ''}
+    You will be able to release keys and to retry, run or remove jobs on <code>{serverOf(place.address)}</code>. Each
+    action still requires confirmation.{isProduction(place)
+      ? ' The connection returns to read-only after 15 minutes, or when you leave it.'
+      : ''}
   </ConfirmDialog>
 {/if}

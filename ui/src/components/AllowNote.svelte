@@ -10,7 +10,7 @@
   <p class="allow" data-testid="allow.note">
     <Icon name="lock" />
     <span>
-      This window only looks so far. This allows changes on {nameOf(place)}{isProduction(place)
+      This connection is read-only. Confirming allows changes on {nameOf(place)}{isProduction(place)
         ? ' for 15 minutes'
         : ''}.
     </span>

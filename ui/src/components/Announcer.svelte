@@ -26,10 +26,7 @@
     const adds = counts.adds - told.adds;
     const attention = counts.attention - told.attention;
     told = { adds: counts.adds, attention: counts.attention };
-    const parts = [
-      adds > 0 ? plural(adds, 'new add') : '',
-      attention > 0 ? `${plural(attention, 'more thing')} to look at` : '',
-    ];
+    const parts = [adds > 0 ? plural(adds, 'new add') : '', attention > 0 ? plural(attention, 'new alert') : ''];
     text = parts.filter((part) => part !== '').join(', ');
   }
 </script>

@@ -20,11 +20,12 @@
 <footer class:elsewhere={place} style:--place={place ? `var(--${colorOf(place)})` : undefined}>
   {#if place}
     <span class="state cut place" data-testid="footer.place">
-      <Icon name="eye" size={13} /> <span class="cut">Looking at {overview?.place?.title ?? place.address}</span>
+      <Icon name="eye" size={13} /> <span class="cut">Connected to {overview?.place?.title ?? place.address}</span>
     </span>
     <span class="cut home">
-      <span class="long">Your own broker goes on at {address(live.home)} ·</span>
-      <button class="link" type="button" data-testid="footer.home" onclick={() => goHome()}>Back to your broker</button>
+      <span class="long">Local broker running on {address(live.home)} ·</span>
+      <button class="link" type="button" data-testid="footer.home" onclick={() => goHome()}>Back to local broker</button
+      >
     </span>
   {:else}
     <span class="state" style:color="var(--{word.color})" data-testid="footer.state"><i></i>{word.text}</span>
@@ -37,7 +38,7 @@
       {overview.dataFile ? `SQLite ${bytes(overview.dataBytes)}` : 'In memory only'}
     </button>
     {#if overview.dedupWindow === 'untilDone'}
-      <button class="link quiet" type="button" onclick={() => go('settings')}>Keys end with their job</button>
+      <button class="link quiet" type="button" onclick={() => go('settings')}>Keys released on job finish</button>
     {/if}
   {/if}
   <label class="times">

@@ -27,13 +27,13 @@
     <button
       class="pill closely"
       type="button"
-      title="Adds are watched closely, which slows the server. Press to see them or to stop"
+      title="Live capture is on and slows the server. Click to view adds or stop the capture"
       data-testid="header.closely"
-      onclick={() => go('adds')}><Icon name="eye" size={13} /> <span class="long">Watching closely</span></button
+      onclick={() => go('adds')}><Icon name="eye" size={13} /> <span class="long">Live capture</span></button
     >
   {/if}
   {#if live.overview?.readOnly}
-    <span class="t2 lock" title="This window may only look"><Icon name="lock" /> read-only</span>
+    <span class="t2 lock" title="Changes are disabled in read-only mode"><Icon name="lock" /> read-only</span>
   {/if}
   <button class="search" type="button" data-testid="header.search" onclick={onpalette}>
     <Icon name="search" /> <span class="cut">Search or run a command</span> <kbd>Ctrl K</kbd>
@@ -44,7 +44,7 @@
     disabled={!live.connected}
     type="button"
     aria-pressed={live.paused}
-    title={live.paused ? 'Paused: no row changes. Press to go on (L)' : 'Live. Press to pause (L)'}
+    title={live.paused ? 'Resume live updates (L)' : 'Pause live updates (L)'}
     data-testid="header.live"
     onclick={() => live.setPaused(!live.paused)}
   >
@@ -63,7 +63,7 @@
     <button
       class="pill bad"
       type="button"
-      title="Show the stuck keys"
+      title="Show stuck keys"
       data-testid="header.stuck"
       onclick={() => go('keys', { chip: 'attention' })}
     >
@@ -74,15 +74,15 @@
     <button
       class="pill warn"
       type="button"
-      title="What needs attention (!)"
+      title="Show key alerts (!)"
       data-testid="header.attention"
       aria-haspopup="dialog"
       aria-expanded={attentionPanel.open}
       onclick={() => (attentionPanel.open = true)}
     >
       <Icon name="warn" size={13} /> <span class="num">{count(attention)}</span>
-      <span class="long">{attention === 1 ? 'needs' : 'need'} attention</span>
-      <span class="sr">in the list of keys</span>
+      <span class="long">key {attention === 1 ? 'alert' : 'alerts'}</span>
+      <span class="sr">on the Keys screen</span>
     </button>
   {/if}
 </header>

@@ -66,8 +66,8 @@
   <button
     class="btn bare fold"
     type="button"
-    aria-label={settings.navCollapsed ? 'Show names' : 'Icons only'}
-    title={settings.navCollapsed ? 'Show names' : 'Icons only'}
+    aria-label={settings.navCollapsed ? 'Expand sidebar' : 'Collapse sidebar'}
+    title={settings.navCollapsed ? 'Expand sidebar' : 'Collapse sidebar'}
     data-testid="nav.fold"
     onclick={() => setSetting('navCollapsed', !settings.navCollapsed)}
   >

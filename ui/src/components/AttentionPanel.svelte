@@ -39,8 +39,8 @@
     <Dialog.Overlay class="panel-overlay" />
     <Dialog.Content class="popup attention-panel" data-testid="attention.panel" aria-describedby={undefined}>
       <header>
-        <Dialog.Title level={2}>Attention</Dialog.Title>
-        {#if list && list.total > 0}<span class="t2 num">{plural(list.total, 'thing')} to look at</span>{/if}
+        <Dialog.Title level={2}>Key alerts</Dialog.Title>
+        {#if list && list.total > 0}<span class="t2 num">{plural(list.total, 'alert')}</span>{/if}
         <button
           class="btn"
           type="button"
@@ -72,12 +72,12 @@
               <AttentionCard item={what} row={key} many={keys > 1} testid="attention" onrun={close} />
             </section>
           {:else}
-            <p class="t2 none">Nothing needs attention.</p>
+            <p class="t2 none">No key alerts.</p>
           {/each}
           {#if list.total > list.causes.length}
-            <p class="t2 none">These are the first {list.causes.length} of {count(list.total)}.</p>
+            <p class="t2 none">Showing the first {list.causes.length} of {count(list.total)}.</p>
           {/if}
-        {:else if detail.error}<p class="bad none" role="alert">The list could not be loaded. {detail.error}</p>{/if}
+        {:else if detail.error}<p class="bad none" role="alert">Could not load alerts. {detail.error}</p>{/if}
       </div>
     </Dialog.Content>
   </Dialog.Portal>

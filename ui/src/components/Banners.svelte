@@ -34,20 +34,19 @@
   <Banner kind="bad" testid="banner.lost">
     <span class="num">
       Not connected to the broker since {clock(live.link.since, live.link.since, settings.times === 'utc', false)}.
-      Showing the last state. Reconnecting{live.link.attempts > 0 ? ` (${live.link.attempts})` : ''}…
+      Showing the last known state. Reconnecting{live.link.attempts > 0 ? ` (${live.link.attempts})` : ''}…
     </span>
   </Banner>
 {:else if live.link.state === 'unauthorized'}
   <Banner kind="bad" testid="banner.unauthorized">
     <span>
-      This page may not ask the broker. Open the link that onceoverd printed when it started: its end, after
-      <code>#token=</code>, is the permission.
+      Not authorized. Open the link that onceoverd printed at startup, including the part after <code>#token=</code>.
     </span>
   </Banner>
 {:else if place && away}
   <Banner kind="bad" testid="banner.away">
     <span class="num">
-      {#if away.away}Not connected to {placeName(place)} since {at(away.since)}. Showing the last state.{/if}
+      {#if away.away}Not connected to {placeName(place)} since {at(away.since)}. Showing the last known state.{/if}
       <Sentence text={away.text} />
     </span>
     {#if away.password}
@@ -58,7 +57,7 @@
         onclick={() => {
           void visit(place.address);
           goAt('', 'connect');
-        }}>Enter the password…</button
+        }}>Enter password…</button
       >
     {/if}
   </Banner>
@@ -74,8 +73,8 @@
 {:else if trouble}
   <Banner kind="bad" testid="banner.storage">
     <span>
-      The data file cannot be written: {trouble} Adds and answers of workers get this error until it can be written again;
-      looking works.
+      The database is not writable: {trouble} Adds and worker acknowledgments will fail until this is fixed. You can still
+      view data.
     </span>
     {#if shell}
       <button
@@ -96,7 +95,7 @@
 {/if}
 {#if place?.production === null && known && live.overview?.place && route.place.screen !== 'connect'}
   <Banner kind="warn" testid="banner.production">
-    <span><b>Is this production?</b> Until you answer, it is treated as production.</span>
+    <span><b>Is this production?</b> This connection is treated as production until you answer.</span>
     <button class="btn" type="button" data-testid="production.yes" onclick={() => setProduction(true)}>Yes</button>
     <button class="btn" type="button" data-testid="production.no" onclick={() => setProduction(false)}>No</button>
   </Banner>

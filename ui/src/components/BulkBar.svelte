@@ -22,12 +22,13 @@
 
 <div class="strip" role="region" aria-label="Selection" data-testid="{testid}.bulk">
   <span class="num" role="status">
-    <b>{selection.all ? (selection.counted ? `All ${n} that match` : 'All that match') : `${n} selected`}</b
-    >{#if split}<span class="t2">: {split}</span>{/if}
+    <b>{selection.all ? (selection.counted ? `All ${n} matches` : 'All matches') : `${n} selected`}</b>{#if split}<span
+        class="t2">: {split}</span
+      >{/if}
   </span>
   {#if !selection.all && (total > selection.rows.length || !selection.counted)}
     <button class="link num" type="button" data-testid="{testid}.bulk.all" onclick={() => (selection.all = true)}>
-      Select all{selection.counted ? ` ${count(total)}` : ''} that match
+      Select all{selection.counted ? ` ${count(total)}` : ''} matches
     </button>
   {/if}
   {#each forMany(actions) as action (action.id)}
@@ -45,13 +46,13 @@
   <button
     class="btn bare"
     type="button"
-    title="Clear the selection (Esc)"
+    title="Clear selection (Esc)"
     data-testid="{testid}.bulk.clear"
     onclick={() => selection.clear()}
   >
     Clear
   </button>
-  <span class="t2">Rows are held while you choose.</span>
+  <span class="t2">Live updates paused</span>
 </div>
 
 <style>

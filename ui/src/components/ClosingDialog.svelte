@@ -57,13 +57,13 @@
       >
       <Dialog.Description class="t2 closing-text">
         {#if clients > 0}{plural(clients, 'client')}
-          {clients === 1 ? 'is' : 'are'} connected. Without the broker their calls fail until it runs again; what was acknowledged
-          stays in the data file.
-        {:else}No client is connected now.{/if}
-        {#if canKeep}Kept running, it goes on without a window; start Onceover again to bring the window back.{/if}
+          {clients === 1 ? 'is' : 'are'} connected. If you stop the broker, client requests will fail until it restarts.
+          Acknowledged changes are saved in the database.
+        {:else}No clients are connected.{/if}
+        {#if canKeep}The broker can keep running in the background. Start Onceover again to reopen the window.{/if}
       </Dialog.Description>
       {#if canKeep}
-        <label><input type="checkbox" bind:checked={remember} /> remember this; Settings can change it</label>
+        <label><input type="checkbox" bind:checked={remember} /> Remember my choice (change it in Settings)</label>
       {/if}
       <div class="row-buttons end">
         <button class="btn" type="button" data-testid="closing.cancel" bind:this={cancel} onclick={() => (open = false)}

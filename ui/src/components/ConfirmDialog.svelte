@@ -55,7 +55,7 @@
   const blocked = $derived(
     !live.canAct
       ? 'Not connected to the broker.'
-      : (off ?? (typed !== undefined && text !== typed ? `Type ${typed} first.` : null)),
+      : (off ?? (typed !== undefined && text !== typed ? `Type ${typed} to confirm.` : null)),
   );
 
   async function go() {
@@ -96,7 +96,7 @@
       >
         {#if typed !== undefined}
           <label>
-            <span>Type <code>{typed}</code> to go on</span>
+            <span>Type <code>{typed}</code> to confirm</span>
             <input
               class="field mono"
               autocomplete="off"

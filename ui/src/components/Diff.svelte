@@ -11,7 +11,7 @@
 
 {#if lines}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
-  <div class="diff mono" tabindex="0" role="group" aria-label="Difference" data-testid="adds.diff">
+  <div class="diff mono" tabindex="0" role="group" aria-label="Payload diff" data-testid="adds.diff">
     {#each lines as line, i (i)}
       <div class={line.kind}>
         <span aria-hidden="true">{SIGN[line.kind]}</span>
@@ -22,7 +22,7 @@
   </div>
   <p class="t3">− {leftName} &nbsp; + {rightName}</p>
 {:else}
-  <p class="t2">The payloads have more than {DIFF_LINES_MAX} lines and are not compared here.</p>
+  <p class="t2">The payloads are too long to compare (more than {DIFF_LINES_MAX} lines).</p>
 {/if}
 
 <style>

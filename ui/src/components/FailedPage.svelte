@@ -18,7 +18,7 @@
   const report = $derived(
     [
       `Onceover ${overview?.version ?? ''}, ${isoLocal(Date.now())}`,
-      `data: ${overview?.dataFile ?? 'none'}, ran for ${overview ? age(overview.now - overview.startedAt) : 'an unknown time'}`,
+      `data: ${overview?.dataFile ?? 'none'}, uptime: ${overview ? age(overview.now - overview.startedAt) : 'unknown'}`,
       message,
       '',
       ...log,
@@ -57,7 +57,7 @@
     <span class="pair"><CopyButton text={report} what="the report" testid="failed.copy" /> Copy report</span>
   </div>
   {#if log.length > 0}
-    <h2>Last lines of its log</h2>
+    <h2>Recent log output</h2>
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
     <pre class="mono" tabindex="0" data-testid="failed.log">{log.join('\n')}</pre>
   {/if}

@@ -17,7 +17,7 @@
       return live.connected ? `for ${age(timeSince(row.startedAt) - row.startedAt)}` : '?';
     if (row.finishedAt !== null && row.startedAt !== null) {
       const took = row.finishedAt - row.startedAt;
-      return `took ${took < 1000 ? `${Math.max(0, took)} ms` : duration(took)}`;
+      return `took ${duration(took)}`;
     }
     return '';
   });

@@ -20,7 +20,7 @@
   <Dialog.Portal>
     <Dialog.Overlay class="overlay" />
     <Dialog.Content class="popup confirm-dialog" data-testid="leftAlone">
-      <Dialog.Title level={2} class="dialog-title">Left alone</Dialog.Title>
+      <Dialog.Title level={2} class="dialog-title">Skipped</Dialog.Title>
       <Dialog.Description class="t2">{leftAlone.title}</Dialog.Description>
       <ul>
         {#each leftAlone.items as item (`${item.queue}/${item.id}`)}

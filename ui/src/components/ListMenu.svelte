@@ -45,12 +45,7 @@
 </script>
 
 <DropdownMenu.Root>
-  <DropdownMenu.Trigger
-    class="btn bare"
-    aria-label="Columns and more"
-    title="Columns and more"
-    data-testid="{testid}.more"
-  >
+  <DropdownMenu.Trigger class="btn bare" aria-label="Table options" title="Table options" data-testid="{testid}.more">
     <Icon name="dots" />
   </DropdownMenu.Trigger>
   <DropdownMenu.Portal>
@@ -104,10 +99,10 @@
           </DropdownMenu.CheckboxItem>
         {/each}
       </DropdownMenu.Group>
-      <div class="menu-note t3">← → narrower, wider</div>
+      <div class="menu-note t3">← → resize column</div>
       {#if choice.changed}
         <DropdownMenu.Item class="menu-item" data-testid="{testid}.columns.reset" onSelect={() => choice.reset()}>
-          <span class="tick"></span><span>Columns as they were</span>
+          <span class="tick"></span><span>Reset columns</span>
         </DropdownMenu.Item>
       {/if}
     </DropdownMenu.Content>

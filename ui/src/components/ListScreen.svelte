@@ -293,7 +293,7 @@
   </div>
   {#if p.pager.error && p.pager.error.code !== 'badFilter' && live.connected}
     <Banner kind="bad" testid="{screen}.error">
-      <span>The {p.what} could not be loaded. {p.pager.error.message}</span>
+      <span>Could not load {p.what}. {p.pager.error.message}</span>
       <button class="btn" type="button" onclick={() => p.pager.refresh(view.first, view.last)}>Retry</button>
     </Banner>
   {/if}
@@ -357,7 +357,7 @@
     {#if newer > 0 && !live.paused}
       <button class="newer" type="button" data-testid="{screen}.newer" onclick={toTop}>
         <Icon name="up" size={12} /> <span class="num">{count(newer)}</span> newer{held && view.first === 0
-          ? ' · held while you choose'
+          ? ' · live updates paused'
           : ''}
       </button>
     {/if}

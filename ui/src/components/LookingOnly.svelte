@@ -18,7 +18,7 @@
     <button
       class="state warn"
       type="button"
-      title="Press to only look again"
+      title="Switch back to read-only"
       data-testid="header.changes"
       data-allowed="yes"
       onclick={() => void lookOnly()}
@@ -29,12 +29,12 @@
     <button
       class="state"
       type="button"
-      title="Nothing can be changed there. Press to allow changes"
+      title="This connection is read-only. Click to allow changes"
       data-testid="header.changes"
       data-allowed="no"
       onclick={() => void mayChange()}
     >
-      <Icon name="lock" size={13} /> looking only
+      <Icon name="lock" size={13} /> read-only
     </button>
   {/if}
 {/if}

@@ -38,16 +38,16 @@
     { id: 'queues', label: 'Queues', hint: 'G Q', run: () => go('queues') },
     { id: 'schedules', label: 'Schedules', hint: 'G S', run: () => go('schedules') },
     { id: 'clients', label: 'Clients', hint: 'G C', run: () => go('clients') },
-    { id: 'history', label: 'History and alarms', hint: 'G H', run: () => go('history') },
+    { id: 'history', label: 'History and alerts', hint: 'G H', run: () => go('history') },
     { id: 'whatif', label: 'What if: try a deduplication rule', hint: 'G W', run: () => go('whatif') },
     { id: 'playground', label: 'Playground', hint: 'G P', run: () => go('playground') },
     { id: 'start', label: 'Start: connect an SDK', hint: '', run: () => go('start') },
     { id: 'settings', label: 'Settings', hint: 'Ctrl ,', run: () => go('settings') },
-    { id: 'attention', label: 'Keys that need attention', hint: '!', run: () => (attention.open = true) },
+    { id: 'attention', label: 'Key alerts', hint: '!', run: () => (attention.open = true) },
     { id: 'failed', label: 'Failed jobs', hint: '', run: () => go('jobs', { state: 'failed' }) },
     { id: 'add', label: 'New add', hint: 'N', run: () => openComposer() },
     { id: 'copy', label: 'Copy address', hint: '', run: () => void copyText(address(live.overview), 'the address') },
-    { id: 'pause', label: 'Live or paused', hint: 'L', run: () => live.setPaused(!live.paused) },
+    { id: 'pause', label: 'Pause or resume live updates', hint: 'L', run: () => live.setPaused(!live.paused) },
     ...themes.map((theme) => ({
       id: `theme-${theme}`,
       label: `Theme: ${theme}`,
@@ -68,12 +68,12 @@
     })),
     {
       id: 'singleKeys',
-      label: 'Single keys on or off',
+      label: 'Toggle single-key shortcuts',
       hint: '',
       run: () => setSetting('singleKeys', !settings.singleKeys),
     },
-    { id: 'elsewhere', label: 'Look at queues elsewhere…', hint: 'Ctrl O', run: () => goAt('', 'connect') },
-    { id: 'home', label: 'Back to your own broker', hint: '', run: () => goHome() },
+    { id: 'elsewhere', label: 'Connect to a server…', hint: 'Ctrl O', run: () => goAt('', 'connect') },
+    { id: 'home', label: 'Back to local broker', hint: '', run: () => goHome() },
     { id: 'shortcuts', label: 'Keyboard shortcuts', hint: '?', run: () => onshortcuts() },
   ];
   /** What only the own broker has. */
@@ -235,7 +235,7 @@
       <Command.Root label="Commands" loop>
         <Command.Input
           class="palette-input"
-          placeholder="Command, job id, key…"
+          placeholder="Command, job ID, key…"
           data-testid="palette.input"
           bind:value={text}
         />
@@ -261,8 +261,8 @@
                 data-testid="palette.visit"
                 onSelect={() => runWith((link) => void visit(link))}
               >
-                <span class="cut">Open the Onceover at <code>{visible(placeOf(text))}</code></span>
-                <span class="t3">as its link allows</span>
+                <span class="cut">Open the Onceover server at <code>{visible(placeOf(text))}</code></span>
+                <span class="t3">with the link's permissions</span>
               </Command.Item>
             {/if}
             {#each found as item (item.id)}

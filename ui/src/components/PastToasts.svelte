@@ -1,4 +1,4 @@
-<!-- @component What happened lately: every toast, also those that have gone, behind a bell in the footer. -->
+<!-- @component Recent notifications: every toast, also those that have gone, behind a bell in the footer. -->
 <script lang="ts">
   import { Popover } from 'bits-ui';
   import { clock } from '../lib/format';
@@ -13,8 +13,8 @@
 <Popover.Root>
   <Popover.Trigger
     class="btn bare"
-    aria-label="What happened lately"
-    title="What happened lately"
+    aria-label="Recent notifications"
+    title="Recent notifications"
     data-testid="footer.bell"
   >
     <Icon name="bell" />
@@ -28,8 +28,8 @@
       collisionPadding={8}
       data-testid="past"
     >
-      <h2>What happened lately</h2>
-      {#if toasts.past.length === 0}<p class="t2">Nothing yet.</p>{/if}
+      <h2>Recent notifications</h2>
+      {#if toasts.past.length === 0}<p class="t2">No notifications yet.</p>{/if}
       <ul>
         {#each toasts.past as one (one.id)}
           <li data-testid="past.item" data-kind={one.kind}>

@@ -69,7 +69,7 @@
   <div class="meta t3">
     <span class="num">{size}</span>
     {#if !text.complete && all === null}
-      <span class="warn">{notLoaded ? 'not loaded' : 'shown in part'}</span>
+      <span class="warn">{notLoaded ? 'not loaded' : 'truncated'}</span>
       {#if whole}
         <button class="link" type="button" disabled={busy} data-testid="{testid}.all" onclick={() => void load()}>
           {busy ? 'Loading…' : notLoaded ? `Load ${what}` : `Load all ${bytes(text.bytes)}`}

@@ -25,14 +25,14 @@
 
 {#if places.allowed}
   <DropdownMenu.Root>
-    <DropdownMenu.Trigger class="place-button" title="Look elsewhere, or come back" data-testid="header.places">
+    <DropdownMenu.Trigger class="place-button" title="Switch connection" data-testid="header.places">
       {@render where()}<Icon name="down" size={13} />
     </DropdownMenu.Trigger>
     <DropdownMenu.Portal>
       <DropdownMenu.Content class="popup menu place-menu" align="start" sideOffset={4} loop data-testid="places">
         <DropdownMenu.Item class="menu-item" data-testid="places.home" onSelect={() => place && goHome()}>
           <span class="dot" style:background="var(--{brokerWord(live.home).color})"></span>
-          <b>Your own broker</b><code class="t2 right">{address(live.home)}</code>
+          <b>Local broker</b><code class="t2 right">{address(live.home)}</code>
         </DropdownMenu.Item>
         <div class="menu-line"></div>
         {#each others as other (other.address)}
@@ -47,7 +47,7 @@
         {/each}
         {#if others.length > 0}<div class="menu-line"></div>{/if}
         <DropdownMenu.Item class="menu-item" data-testid="places.other" onSelect={() => goAt('', 'connect')}>
-          <Icon name="place" /> Look elsewhere… <kbd class="t3">Ctrl O</kbd>
+          <Icon name="place" /> Connect to a server… <kbd class="t3">Ctrl O</kbd>
         </DropdownMenu.Item>
       </DropdownMenu.Content>
     </DropdownMenu.Portal>

@@ -49,7 +49,7 @@
       <button class="btn" disabled={!valid || busy} data-testid="port.choose">Use this port</button>
     </form>
   {:else}
-    <button class="btn" type="button" onclick={() => (choosing = true)}>Choose…</button>
+    <button class="btn" type="button" onclick={() => (choosing = true)}>Choose port…</button>
   {/if}
 </span>
 

@@ -105,7 +105,7 @@
     <Popover.Trigger
       class="btn danger"
       disabled={!allowed}
-      title={allowed ? 'Release this key (X)' : (preview.reason ?? 'Not possible now.')}
+      title={allowed ? 'Release this key (X)' : (preview.reason ?? 'This action is not available right now.')}
       data-testid="keys.release"
     >
       Release key…
@@ -132,14 +132,14 @@
             >
           </p>
           {#if gone}
-            <p class="t2" role="status">This key is not held any more. There is nothing to release.</p>
+            <p class="t2" role="status">This key is no longer held, so there is nothing to release.</p>
           {:else if refusal !== null || changed}
             <p class="warn" role="alert" data-testid="keys.release.changed">
-              <Sentence text={refusal ?? 'This key changed while you looked.'} />
+              <Sentence text={refusal ?? 'This key changed after you opened this dialog.'} />
             </p>
             {#if current}
               <p class="t2">
-                It now belongs to <Ident text={current.ownerId} id max={20} />
+                The owner is now <Ident text={current.ownerId} id max={20} />
                 <WordMark word={STATES[current.ownerState]} />. Nothing was released.
               </p>
             {/if}
@@ -148,14 +148,14 @@
             {#if canReturn}
               <label class="also">
                 <input type="checkbox" data-testid="keys.release.return" bind:checked={alsoReturn} />
-                also return the job to waiting
+                Also move the job back to waiting
               </label>
             {/if}
             <AllowNote />
             <p class="t3">
               {seen.undoable
-                ? 'Undo is possible for 10 s.'
-                : 'There is no undo: put back, the key would be stuck again.'}
+                ? 'You can undo this for 10s.'
+                : 'This cannot be undone, because the restored key would be stuck again.'}
             </p>
           {/if}
           <div class="row-buttons end">
@@ -170,7 +170,7 @@
             </button>
             {#if !gone && (refusal !== null || changed)}
               <button class="btn primary" type="button" data-testid="keys.release.again" onclick={lookAgain}
-                >Look again</button
+                >Refresh</button
               >
             {:else if !gone}
               <button

@@ -49,9 +49,7 @@
               <Icon name={action.icon ?? 'dots'} size={14} /><span>{action.bulk?.label(n)}</span>
             </DropdownMenu.Item>
           {/each}
-          {#if forMany(actions).length === 0}<div class="menu-note t2">
-              Nothing can be done with many rows here.
-            </div>{/if}
+          {#if forMany(actions).length === 0}<div class="menu-note t2">No bulk actions available.</div>{/if}
         {:else}
           {#each forRow(actions, row) as action (action.id)}
             {@const off = offBecause(action, row)}

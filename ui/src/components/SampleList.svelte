@@ -14,7 +14,7 @@
   let { rows, total, rowKey, columns, row }: Props = $props();
 </script>
 
-<ul aria-label="The first of them">
+<ul aria-label="Preview">
   {#each rows as one (rowKey(one))}<li style:grid-template-columns={columns}>{@render row(one)}</li>{/each}
 </ul>
 {#if total > rows.length}<p class="t3">and {count(total - rows.length)} more</p>{/if}

@@ -11,9 +11,10 @@
   <Dialog.Portal>
     <Dialog.Overlay class="overlay" />
     <Dialog.Content class="popup shortcuts-dialog" data-testid="shortcuts">
-      <Dialog.Title level={2} class="dialog-title">Keyboard</Dialog.Title>
+      <Dialog.Title level={2} class="dialog-title">Keyboard shortcuts</Dialog.Title>
       <Dialog.Description class="t2">
-        Single keys are {settings.singleKeys ? 'on' : 'off'}; they never act while you type. Settings can switch them.
+        Single-key shortcuts are {settings.singleKeys ? 'on' : 'off'}. You can change this in Settings. They are ignored
+        while you type in a field.
       </Dialog.Description>
       <div class="groups">
         {#each SHORTCUTS as group (group.where)}

@@ -21,8 +21,8 @@
   const most = $derived(Math.max(...made, ...done));
   const text = $derived(
     most > 0
-      ? `Last ${made.length} s: ${count(sum(made))} added, ${count(sum(done))} ended, at most ${count(most)} in one second.`
-      : 'No job was added or ended in the last minute.',
+      ? `Last ${made.length}s: ${count(sum(made))} added, ${count(sum(done))} finished, peak ${count(most)}/s.`
+      : 'No jobs were added or finished in the last minute.',
   );
 </script>
 

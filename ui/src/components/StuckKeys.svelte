@@ -25,7 +25,7 @@
     </div>
     {#if !shown && stuck.keys > 1}
       <button class="btn" type="button" data-testid="keys.stuck.show" onclick={() => setParams({ chip: 'attention' })}
-        >Show {stuck.keys === 1 ? 'it' : 'them'}</button
+        >Show {stuck.keys === 1 ? 'key' : 'keys'}</button
       >
     {/if}
     <button
@@ -49,7 +49,7 @@
 {#if place && !place.pass.done}
   <div class="line" data-testid="keys.pass">
     {#if place.pass.percent !== null}
-      <span class="progress" role="progressbar" aria-label="Keys looked at" aria-valuenow={place.pass.percent}>
+      <span class="progress" role="progressbar" aria-label="Keys checked" aria-valuenow={place.pass.percent}>
         <i style:width="{place.pass.percent}%"></i>
       </span>
     {/if}
@@ -58,7 +58,7 @@
 {:else if place && !stuck && place.pass.done && live.overview && live.overview.counts.keys > 0}
   <div class="line" data-testid="keys.pass">
     <span class="good"><Icon name="check" /></span>
-    <span class="num">No key is stuck. {count(live.overview.counts.keys)} looked at.</span>
+    <span class="num">No stuck keys ({count(live.overview.counts.keys)} checked)</span>
   </div>
 {/if}
 

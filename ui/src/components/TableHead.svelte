@@ -42,8 +42,8 @@
         type="button"
         role="checkbox"
         aria-checked={checked === 'some' ? 'mixed' : checked === 'all'}
-        aria-label="Select the loaded rows"
-        title="Select the loaded rows (Ctrl A)"
+        aria-label="Select loaded rows"
+        title="Select loaded rows (Ctrl A)"
         onclick={() => oncheck?.()}
       >
         <span class="check" class:on={checked !== 'none'}>

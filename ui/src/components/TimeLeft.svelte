@@ -26,7 +26,7 @@
   const ring = $derived(ringState(left, ttlMs));
   const text = $derived.by(() => {
     if (!held) return 'not held';
-    if (left === null) return stuck ? 'for ever' : 'no TTL';
+    if (left === null) return stuck ? 'never expires' : 'no TTL';
     if (!live.connected) return '?';
     return left <= 0 ? 'expiring…' : timeLeft(left);
   });

@@ -97,7 +97,7 @@ export async function copyText(text: string, what: string): Promise<void> {
   } catch {
     // The clipboard needs a permission this host may refuse; selecting and copying works everywhere.
     if (!copyBySelection(text)) {
-      toasts.error(`Could not copy ${what}: the system refused access to the clipboard.`);
+      toasts.error(`Could not copy ${what}: clipboard access was denied.`);
       return;
     }
   }

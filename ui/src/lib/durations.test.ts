@@ -9,7 +9,7 @@ it.each(Object.entries(cases))('parses "%s" as flags and filters do', (text, exp
 
 it('reads a bare number as milliseconds and shows the result', () => {
   const texts = ['600,000', '1m 30s', '1,500', '1.500', '1,5'];
-  expect(texts.map(parsedDuration)).toEqual(['= 10 min', '= 90,000 ms', '= 1,500 ms', '', '']);
+  expect(texts.map(parsedDuration)).toEqual(['= 10m', '= 90,000ms', '= 1,500ms', '', '']);
 });
 
 it('parses integers without guessing', () => {
@@ -34,11 +34,10 @@ it.each(['', 'soon', '-5', '5 years', '1 2', '1h 30', '99999999999 d', 's'])('re
   expect(parseDuration(text)).toBeNull(),
 );
 
-it.each([0, 1, 500, 1000, 1500, 60_000, 90_000, 120_000, 3_600_000, 7_200_000, 86_400_000, 172_800_000])(
-  'writes %s so that it reads the same',
-  (ms) => expect(parseDuration(formatDuration(ms))).toBe(ms),
-);
+it.each([
+  0, 1, 500, 1000, 1500, 60_000, 90_000, 120_000, 3_600_000, 7_200_000, 3_601_000, 86_400_000, 90_060_000, 172_800_000,
+])('writes %s so that it reads the same', (ms) => expect(parseDuration(formatDuration(ms))).toBe(ms));
 
 it('writes what people write', () => {
-  expect([60_000, 120_000, 3_600_000, 1500].map(formatDuration)).toEqual(['60 s', '2 min', '1 h', '1500 ms']);
+  expect([60_000, 120_000, 3_600_000, 1500].map(formatDuration)).toEqual(['1m', '2m', '1h', '1.5s']);
 });

@@ -1,6 +1,6 @@
 // Parses durations in fields: `500`, `60 s`, `1h 30m`, `600,000`. A bare number is milliseconds. Flags and filters use the same
 // grammar (crates/inspect/src/text/duration.rs), and both run tests/durations.json.
-import { count } from './format';
+import { count, span } from './format';
 import { ungrouped } from './numbers';
 
 const UNITS: [RegExp, number][] = [
@@ -13,8 +13,8 @@ const UNITS: [RegExp, number][] = [
 
 /** What a field must contain instead, for each reason that a text is rejected. */
 const EXPECTED = {
-  Syntax: 'a duration such as 500 ms, 60 s or 1 h 30 min',
-  Ambiguous: 'a separator before three digits can mean thousands or decimals; use a form such as 1500 s or 1.5 s',
+  Syntax: 'a duration such as 500ms, 45s or 1h 30m',
+  Ambiguous: 'a separator before three digits can mean thousands or decimals; use a form such as 1500s or 1.5s',
   Fraction: 'a whole number of milliseconds; add a unit such as s if you meant seconds',
 };
 type DurationError = keyof typeof EXPECTED;
@@ -59,25 +59,15 @@ export function expectedDuration(text: string): string {
   return EXPECTED[typeof read === 'number' ? 'Syntax' : read];
 }
 
-/** Shows how a text was understood: `= 10 min` for `600,000`, `= 90,000 ms` for `1m 30s`. Empty if it is rejected. */
+/** Shows how a text was understood: `= 10m` for `600,000`, `= 90,000ms` for `1m 30s`. Empty if it is rejected. */
 export function parsedDuration(text: string): string {
   const ms = parseDuration(text);
   if (ms === null) return '';
   const isInMs = /^[^a-z]*(ms)?$/i.test(text.trim());
-  return `= ${isInMs && ms % 1000 === 0 ? formatDuration(ms) : `${count(ms)} ms`}`;
+  return `= ${isInMs && ms % 1000 === 0 ? formatDuration(ms) : `${count(ms)}ms`}`;
 }
 
-/** A duration as it is typed, exact to the millisecond. */
+/** Formats a duration for a field, exactly. Omits thousands separators, because the parser rejects `3,601s` as ambiguous. */
 export function formatDuration(ms: number): string {
-  for (const [unit, factor] of [
-    ['d', 86_400_000],
-    ['h', 3_600_000],
-    ['min', 60_000],
-    ['s', 1000],
-  ] as const) {
-    // 60 s and 24 h are read more easily than 1 min and 1 d, and are what people write.
-    if (ms >= factor && ms % factor === 0 && (ms > factor || unit === 's' || unit === 'h'))
-      return `${ms / factor} ${unit}`;
-  }
-  return `${ms} ms`;
+  return span(ms).replace(/,/g, '');
 }

@@ -2,7 +2,7 @@
 import type { AddsQuery } from '../bindings/AddsQuery';
 import type { ExportFormat } from '../bindings/ExportFormat';
 import type { ExportPart } from '../bindings/ExportPart';
-import { count, plural } from './format';
+import { plural } from './format';
 import { ask } from './live.svelte';
 import { theHost } from '../platform';
 import { toasts } from './toasts.svelte';
@@ -27,7 +27,7 @@ export async function exportAdds(
     } while (after !== null);
   } catch (reason) {
     const text = reason instanceof Error ? reason.message : String(reason);
-    toasts.error(`The adds were not exported: after ${count(rows)} of them the broker gave no more. ${text}`);
+    toasts.error(`Export failed after ${plural(rows, 'add')}. ${text}`);
     return;
   }
   const name = `adds-${new Date().toISOString().slice(0, 19).replace(/[:T]/g, '-')}.${format}`;

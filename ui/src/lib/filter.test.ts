@@ -11,6 +11,7 @@ it('offers fields, then the values of the one that is named', () => {
   expect(texts('state:active,del')).toEqual(['state:active,delayed']);
   expect(texts('state:active')).toEqual([]);
   expect(texts('decision:rej', ADDS_FIELDS)).toEqual(['decision:rejected*']);
+  expect(texts('decision:de', ADDS_FIELDS)).toEqual(['decision:deduplicated', 'decision:deferred']);
   expect(texts('hello')).toEqual([]);
 });
 

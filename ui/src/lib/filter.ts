@@ -84,6 +84,12 @@ const REASONS = ['max_attempts_exceeded', 'timeout', 'stalled', 'unknown'];
 const STATES = ['waiting', 'prioritized', 'delayed', 'active', 'waiting-children', 'completed', 'failed'];
 const DECISIONS = [
   'created',
+  'deduplicated',
+  'extended',
+  'replaced',
+  'transferred',
+  'deferred',
+  'rejected*',
   'created.freed',
   'created.twin',
   'created.again',
@@ -92,11 +98,7 @@ const DECISIONS = [
   'existing.job_id',
   'existing.elsewhere',
   'existing.hash',
-  'extended',
-  'replaced',
-  'moved',
   'next.held',
-  'rejected*',
 ];
 const ATTENTION = [
   'worker_gone',
@@ -110,31 +112,31 @@ const ATTENTION = [
   'owner_ended',
   'owner_missing',
 ];
-const QUEUE: FilterField = { name: 'queue', hint: 'name, * for any text' };
+const QUEUE: FilterField = { name: 'queue', hint: 'queue name, * as wildcard' };
 
 export const ADDS_FIELDS: FilterField[] = [
   QUEUE,
   { name: 'key', hint: 'deduplication key' },
-  { name: 'id', hint: 'job id, or its end' },
+  { name: 'id', hint: 'job ID or its suffix' },
   { name: 'name', hint: 'job name' },
-  { name: 'decision', hint: 'what was decided', values: DECISIONS },
-  { name: 'client', hint: 'program' },
+  { name: 'decision', hint: 'result of the add', values: DECISIONS },
+  { name: 'client', hint: 'client name' },
   { name: 'age', hint: '>5m' },
   { name: 'added', hint: '>=2026-12-24T03:00:00Z' },
   { name: 'size', hint: '>1000 bytes' },
   { name: 'took', hint: '>10ms' },
-  { name: 'replay', hint: 'number of the add' },
+  { name: 'replay', hint: 'original add number' },
 ];
 
 export const KEYS_FIELDS: FilterField[] = [
   QUEUE,
   { name: 'key', hint: 'deduplication key' },
-  { name: 'state', hint: 'of the owner', values: STATES },
-  { name: 'owner', hint: 'job id, or its end' },
+  { name: 'state', hint: 'owner state', values: STATES },
+  { name: 'owner', hint: 'job ID or its suffix' },
   { name: 'left', hint: '<10s' },
-  { name: 'absorbed', hint: '>100' },
-  { name: 'strategy', hint: 'of the owner', values: ['plain', 'extend', 'replace', 'keepLast'] },
-  { name: 'attention', hint: 'what deserves a look', values: ATTENTION },
+  { name: 'deduplicated', hint: '>100' },
+  { name: 'strategy', hint: 'owner strategy', values: ['plain', 'extend', 'replace', 'keepLast'] },
+  { name: 'attention', hint: 'alert type', values: ATTENTION },
   { name: 'age', hint: '>5m' },
   { name: 'extended', hint: '>10' },
   { name: 'replaced', hint: '>10' },
@@ -142,16 +144,16 @@ export const KEYS_FIELDS: FilterField[] = [
 
 export const JOBS_FIELDS: FilterField[] = [
   QUEUE,
-  { name: 'state', hint: 'state of the job', values: STATES },
-  { name: 'id', hint: 'job id, or its end' },
+  { name: 'state', hint: 'job state', values: STATES },
+  { name: 'id', hint: 'job ID or its suffix' },
   { name: 'name', hint: 'job name' },
   { name: 'key', hint: 'deduplication key' },
   { name: 'error', hint: 'timeout*' },
   { name: 'attempts', hint: '>1' },
   { name: 'priority', hint: '>0' },
   { name: 'age', hint: '>5m' },
-  { name: 'reason', hint: 'why it is a dead letter', values: REASONS },
-  { name: 'failed', hint: 'time since it failed: >1h' },
+  { name: 'reason', hint: 'failure reason', values: REASONS },
+  { name: 'failed', hint: 'time since failure: >1h' },
   { name: 'added', hint: '>=2026-12-24T03:00:00Z' },
   { name: 'ended', hint: '>=2026-12-24T03:00:00Z' },
 ];

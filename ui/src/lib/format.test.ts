@@ -18,40 +18,41 @@ import {
 
 describe('durations', () => {
   it.each([
-    [400, '0.4 s'],
-    [2449, '2.4 s'],
-    [41_000, '41 s'],
-    [59_999, '59 s'],
-    [188_000, '3 m 08 s'],
-    [7_500_000, '2 h 05 m'],
-    [446_400_000, '5 d 4 h'],
-    [-5, '0.0 s'],
+    [400, '400ms'],
+    [2449, '2.4s'],
+    [41_000, '41s'],
+    [59_999, '59s'],
+    [188_000, '3m 8s'],
+    [7_500_000, '2h 5m'],
+    [446_400_000, '5d 4h'],
+    [-5, '0s'],
   ])('%i ms reads %s', (ms, text) => expect(duration(ms)).toBe(text));
 
   it.each([
-    [1, '1 s'],
-    [9_999, '10 s'],
-    [40_001, '41 s'],
-    [59_001, '1 m 00 s'],
-    [3_580_000, '59 m 40 s'],
+    [1, '1s'],
+    [9_999, '10s'],
+    [40_001, '41s'],
+    [59_001, '1m'],
+    [3_580_000, '59m 40s'],
   ])('%i ms left reads %s', (ms, text) => expect(timeLeft(ms)).toBe(text));
 
   it.each([
     [0, 'now'],
     [999, 'now'],
-    [1000, '1 s'],
-    [61_000, '1 m'],
-    [7_500_000, '2 h 05 m'],
+    [1000, '1s'],
+    [61_000, '1m'],
+    [7_500_000, '2h 5m'],
   ])('%i ms ago reads %s', (ms, text) => expect(age(ms)).toBe(text));
 
   it.each([
-    [500, '500 ms'],
-    [1_500, '1.5 s'],
-    [1_550, '1,550 ms'],
-    [60_000, '60 s'],
-    [300_000, '5 min'],
-    [3_600_000, '1 h'],
-    [90_000, '1 m 30 s'],
+    [500, '500ms'],
+    [1_500, '1.5s'],
+    [1_550, '1,550ms'],
+    [60_000, '1m'],
+    [300_000, '5m'],
+    [3_600_000, '1h'],
+    [90_000, '1m 30s'],
+    [3_601_000, '3,601s'],
   ])('a setting of %i ms reads %s', (ms, text) => expect(span(ms)).toBe(text));
 });
 
@@ -66,8 +67,8 @@ describe('moments', () => {
   });
 
   it('follows the mode everywhere', () => {
-    expect(moment(at, at + 5000, 'relative', true)).toBe('5 s');
-    expect(moment(at, at + 5000, 'mixed', false)).toBe('5 s');
+    expect(moment(at, at + 5000, 'relative', true)).toBe('5s');
+    expect(moment(at, at + 5000, 'mixed', false)).toBe('5s');
     expect(moment(at, at + 5000, 'utc', false)).toBe('14:31:29');
     expect(moment(at, at + 5000, 'utc', true)).toBe('14:31:29.104');
   });

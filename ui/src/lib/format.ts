@@ -9,40 +9,44 @@ const DAY = 24 * HOUR;
 
 const pad = (n: number, digits = 2) => String(n).padStart(digits, '0');
 
-/** A duration in ms: `0.4 s`, `41 s`, `3 m 08 s`, `2 h 05 m`, `5 d 4 h`. Two parts at most, always with unit. */
-export function duration(ms: number): string {
-  const abs = Math.max(0, ms);
-  if (abs < 10 * SECOND) return `${(Math.floor(abs / 100) / 10).toFixed(1)} s`;
-  if (abs < MINUTE) return `${Math.floor(abs / SECOND)} s`;
-  if (abs < HOUR) return `${Math.floor(abs / MINUTE)} m ${pad(Math.floor((abs % MINUTE) / SECOND))} s`;
-  if (abs < DAY) return `${Math.floor(abs / HOUR)} h ${pad(Math.floor((abs % HOUR) / MINUTE))} m`;
-  return `${Math.floor(abs / DAY)} d ${Math.floor((abs % DAY) / HOUR)} h`;
+/**
+ * Formats milliseconds with at most two units, rounded down: `850ms`, `2.4s`, `45s`, `10m`, `1h 5m`, `3d`. Never negative.
+ * Must match `duration` in crates/inspect/src/text/words.rs.
+ */
+export function duration(millis: number): string {
+  const ms = Math.max(0, Math.floor(millis));
+  const twoUnits = (large: number, largeName: string, small: number, smallName: string) => {
+    const rest = Math.floor((ms % large) / small);
+    return `${Math.floor(ms / large)}${largeName}${rest === 0 ? '' : ` ${rest}${smallName}`}`;
+  };
+  if (ms > 0 && ms < SECOND) return `${ms}ms`;
+  if (ms < 10 * SECOND) return `${Math.floor(ms / 100) / 10}s`;
+  if (ms < MINUTE) return `${Math.floor(ms / SECOND)}s`;
+  if (ms < HOUR) return twoUnits(MINUTE, 'm', SECOND, 's');
+  if (ms < DAY) return twoUnits(HOUR, 'h', MINUTE, 'm');
+  return twoUnits(DAY, 'd', HOUR, 'h');
 }
 
-/** How long something took: as `duration`, but in ms below a second. */
-export const took = (ms: number) => (ms < SECOND ? `${Math.max(0, Math.round(ms))} ms` : duration(ms));
+/** Formats a measured time like `duration`, but rounded to the nearest millisecond and with zero as `0ms`. */
+export const took = (ms: number) => (ms < 0.5 ? '0ms' : duration(Math.round(ms)));
 
-/** Time left, rounded up to whole seconds so that a fresh 60 s window reads `1 m 00 s` and never `0 s` while it runs. */
+/** Formats the time left, rounded up to whole seconds so that a new 1m TTL reads `1m` and a running one never reads `0s`. */
 export function timeLeft(ms: number): string {
-  const seconds = Math.max(1, Math.ceil(ms / SECOND));
-  return seconds < 60 ? `${seconds} s` : duration(seconds * SECOND);
+  return duration(Math.max(1, Math.ceil(ms / SECOND)) * SECOND);
 }
 
 /** How long ago: `now` below a second, seconds in the first minute, then minutes and coarser. */
 export function age(ms: number): string {
   if (ms < SECOND) return 'now';
-  if (ms < MINUTE) return `${Math.floor(ms / SECOND)} s`;
-  if (ms < HOUR) return `${Math.floor(ms / MINUTE)} m`;
-  return duration(ms);
+  return duration(ms - (ms % (ms < MINUTE ? SECOND : MINUTE)));
 }
 
-/** A setting in ms as people write it: `60 s`, `1 h`, `1 m 30 s`, `500 ms`. */
+/** Formats a setting like `duration`, but never rounds it: `500ms`, `1.5s`, `1,550ms`, `10m`, `3,601s`. */
 export function span(ms: number): string {
-  if (ms > SECOND && ms < MINUTE && ms % 100 === 0) return `${ms / SECOND} s`;
-  if (ms % SECOND !== 0) return `${count(ms)} ms`;
-  if (ms <= MINUTE) return `${ms / SECOND} s`;
-  if (ms % HOUR === 0) return `${ms / HOUR} h`;
-  if (ms % MINUTE === 0) return `${ms / MINUTE} min`;
+  if (ms >= SECOND && ms < MINUTE && ms % 100 === 0) return `${ms / SECOND}s`;
+  if (ms % SECOND !== 0) return `${count(ms)}ms`;
+  if (ms > HOUR && ms % MINUTE !== 0) return `${count(ms / SECOND)}s`;
+  if (ms > DAY && ms % HOUR !== 0) return `${count(ms / MINUTE)}m`;
   return duration(ms);
 }
 
@@ -71,7 +75,7 @@ export function moment(at: number, now: number, mode: TimesMode, log: boolean): 
 
 /** Everything about a moment, for hover: local with offset, UTC, epoch. */
 export function momentTitle(at: number): string {
-  return `${isoLocal(at)}\n${new Date(at).toISOString()}\n${at} ms`;
+  return `${isoLocal(at)}\n${new Date(at).toISOString()}\n${at}ms`;
 }
 
 /** ISO 8601 with the local offset. */
@@ -175,7 +179,7 @@ export function daysOf(rows: { seq: number; at: number }[], utc: boolean): Map<n
   const zone = utc ? { timeZone: 'UTC' } : {};
   const dayOf = (at: number) => Math.floor((at - (utc ? 0 : new Date(at).getTimezoneOffset()) * MINUTE) / DAY);
   const name = (at: number) =>
-    new Date(at).toLocaleDateString('en-GB', { day: 'numeric', month: 'long', year: 'numeric', ...zone });
+    new Date(at).toLocaleDateString('en-US', { day: 'numeric', month: 'long', year: 'numeric', ...zone });
   rows.forEach((row, i) => {
     const older = rows[i + 1];
     if (older && dayOf(older.at) !== dayOf(row.at)) days.set(row.seq, name(row.at));

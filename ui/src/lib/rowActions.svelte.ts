@@ -31,7 +31,7 @@ export interface RowAction<Row> {
 export function offBecause<Row>(action: RowAction<Row>, row: Row, can?: Can[]): string | null {
   if (action.changes && !live.canAct) return 'Not connected to the broker.';
   const said = (can ?? live.overview?.place?.can)?.find((one) => one.action === action.can);
-  if (said && !said.allowed) return said.reason ?? 'Not possible now.';
+  if (said && !said.allowed) return said.reason ?? 'This action is not available right now.';
   return action.blocked?.(row) ?? null;
 }
 

@@ -8,19 +8,19 @@ export interface ShortcutGroup {
 
 export const SHORTCUTS: ShortcutGroup[] = [
   {
-    where: 'Everywhere',
+    where: 'Global',
     keys: [
       ['Ctrl K', 'search or run a command'],
       ['G then A K J Q C H W P', 'Adds, Keys, Jobs, Queues, Clients, History, What if, Playground'],
       ['/', 'filter'],
-      ['L', 'live or paused'],
-      ['!', 'keys that need attention'],
+      ['L', 'pause or resume live updates'],
+      ['!', 'key alerts'],
       ['N', 'new add'],
       ['Z', 'undo'],
       ['Esc', 'close, then clear the selection'],
-      ['Ctrl O', 'look at queues elsewhere'],
+      ['Ctrl O', 'connect to a server'],
       ['Ctrl ,', 'settings'],
-      ['?', 'this list'],
+      ['?', 'show shortcuts'],
     ],
   },
   {
@@ -28,12 +28,12 @@ export const SHORTCUTS: ShortcutGroup[] = [
     keys: [
       ['↑ ↓ or K J', 'move'],
       ['Enter', 'open'],
-      ['Home End PgUp PgDn', 'move far'],
-      ['Ctrl C', 'copy the id'],
+      ['Home End PgUp PgDn', 'jump to start or end, move by page'],
+      ['Ctrl C', 'copy ID'],
       ['Space', 'select'],
       ['Shift ↑ ↓', 'select a range'],
-      ['Ctrl A', 'select the loaded rows, again all that match'],
-      ['Shift F10', 'menu'],
+      ['Ctrl A', 'select loaded rows; press again for all matches'],
+      ['Shift F10', 'context menu'],
     ],
   },
   {
@@ -41,7 +41,7 @@ export const SHORTCUTS: ShortcutGroup[] = [
     keys: [
       ['E', 'edit and replay'],
       ['R Enter', 'replay'],
-      ['Shift R', 'replay many times'],
+      ['Shift R', 'replay multiple times'],
       ['C', 'copy as code'],
       ['O', 'show key'],
     ],
@@ -60,7 +60,7 @@ export const SHORTCUTS: ShortcutGroup[] = [
     keys: [
       ['R Enter', 'retry'],
       ['P Enter', 'run now'],
-      ['E', 'edit data'],
+      ['E', 'edit payload'],
       ['O', 'show key'],
       ['Del Enter', 'remove'],
     ],
@@ -69,8 +69,8 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Playground',
     keys: [
       ['Space', 'add'],
-      ['1 2 3', 'lane of the worker'],
-      ['W', 'pick up'],
+      ['1 2 3', 'select the worker lane'],
+      ['W', 'pull a job'],
       ['C', 'complete'],
       ['F', 'fail'],
       ['S', 'step'],

@@ -62,7 +62,7 @@ function curl(httpUrl: string): Snippet {
     id: 'http',
     label: 'HTTP',
     install: null,
-    code: `# Run it twice: one job
+    code: `# Run this twice: only one job is created
 curl ${httpUrl}/queues/emails/jobs \\
   -H 'Content-Type: application/json' \\
   -d '{"name": "welcome", "data": {"user": 42}, "deduplication": {"id": "user-42", "ttl": 60000}}'`,

@@ -16,11 +16,11 @@ export interface Word {
 
 export const CHIPS: Record<Chip, Word> = {
   created: { text: 'created', icon: 'plus', color: 'created' },
-  returned: { text: 'returned', icon: 'return', color: 'returned' },
+  returned: { text: 'deduplicated', icon: 'return', color: 'returned' },
   extended: { text: 'extended', icon: 'extend', color: 'extended' },
   replaced: { text: 'replaced', icon: 'swap', color: 'replaced' },
-  moved: { text: 'moved', icon: 'move', color: 'moved' },
-  held: { text: 'held', icon: 'dots', color: 'moved' },
+  moved: { text: 'key transferred', icon: 'move', color: 'moved' },
+  held: { text: 'deferred', icon: 'dots', color: 'moved' },
   rejected: { text: 'rejected', icon: 'cross', color: 'rejected' },
 };
 
@@ -46,8 +46,8 @@ export const STRATEGIES: Record<Strategy, string> = {
 
 /** Why a job is a dead letter: the protocol's word, and what it means. */
 export const REASONS: Record<string, string> = {
-  max_attempts_exceeded: 'attempts used up',
-  timeout: 'ran too long',
+  max_attempts_exceeded: 'max attempts reached',
+  timeout: 'timed out',
   stalled: 'stalled',
   unknown: 'discarded',
   explicit_fail: 'failed',

@@ -44,7 +44,7 @@ function download(name: string, parts: string[], media: string): string {
   link.click();
   link.remove();
   setTimeout(() => URL.revokeObjectURL(link.href), FORGET_AFTER_MS);
-  return `${name}, among your downloads`;
+  return `${name} in your downloads folder`;
 }
 
 function tokenInAddress(): string | undefined {
@@ -73,18 +73,16 @@ async function post(path: string, body: unknown): Promise<Response> {
       body: JSON.stringify(body),
     });
   } catch {
-    throw new HostError(
-      'unreachable',
-      'The broker does not answer. Nothing is known about what became of the request.',
-    );
+    throw new HostError('unreachable', 'The broker did not respond. The request may or may not have been processed.');
   }
 }
 
 async function failureOf(response: Response): Promise<HostError> {
   const failure = (await response.json().catch(() => null)) as Failure | null;
   if (failure?.code) return new HostError(failure.code, failure.message);
-  if (response.status === 401) return new HostError('unauthorized', 'This page has no session with the broker.');
-  return new HostError('internal', `The broker answered with HTTP status ${response.status}.`);
+  if (response.status === 401)
+    return new HostError('unauthorized', 'Not authorized. Open the link that onceoverd printed.');
+  return new HostError('internal', `The broker returned HTTP status ${response.status}.`);
 }
 
 /** The stream of change hints, opened anew whenever it breaks. Not an event source: that would put the session into the address,

@@ -63,11 +63,11 @@
       <div class="t2 num">
         {#if key.expiresAt !== null}
           until {clock(key.expiresAt, brokerNow(), settings.times === 'utc', true)}{key.ttlMs !== null
-            ? `, ttl ${span(key.ttlMs)}`
+            ? `, TTL ${span(key.ttlMs)}`
             : ''}
         {:else}no TTL{/if}
       </div>
-    {:else}<div class="t2">free</div>{/if}
+    {:else}<div class="t2">not held</div>{/if}
   </div>
 {/snippet}
 
@@ -86,7 +86,7 @@
   {/snippet}
 
   {#if detail.gone}
-    <p class="note t2" data-testid="adds.gone">This add is not in the log any more.</p>
+    <p class="note t2" data-testid="adds.gone">This add is no longer in the add log.</p>
   {:else if detail.error}
     <p class="note bad">{detail.error}</p>
   {/if}
@@ -95,12 +95,12 @@
     {#if elsewhere && add.data && add.ownerData && !(add.data.complete && add.ownerData.complete)}
       <p class="t2" data-testid="adds.notCompared">The payloads are too large to compare.</p>
     {:else if add.data && add.ownerData}
-      <h3>What was lost</h3>
-      <Diff left={add.data.text} right={add.ownerData.text} leftName="lost" rightName="the owner's, which counts" />
+      <h3>Discarded payload</h3>
+      <Diff left={add.data.text} right={add.ownerData.text} leftName="discarded" rightName="kept (existing job)" />
       <p class="t2 remedy">
-        To let the newest data run, add with <code>replace: true</code>.
+        To run the newest payload instead, add with <code>replace: true</code>.
         <button class="link" type="button" onclick={() => go('playground', { s: 'search-as-you-type' })}
-          >See the difference</button
+          >Compare in Playground</button
         >
       </p>
     {/if}
@@ -129,7 +129,7 @@
     </div>
 
     {#if add.steps.length > 0}
-      <h3>Decided</h3>
+      <h3>Decision</h3>
       <ol data-testid="adds.steps">
         {#each add.steps as step, i (i)}<li><Sentence text={step} /></li>{/each}
       </ol>
@@ -144,7 +144,7 @@
           <button class="link" type="button" onclick={() => go('jobs', { open: id })}
             ><Ident text={id} id max={30} /></button
           >
-        {:else}Free when the add came.{/if}
+        {:else}Not in use at the time of the add.{/if}
       </p>
     {:else if row.idKind !== 'none' && !elsewhere}
       <h3>Key <code class="t2">{visible(row.idText)}</code></h3>
@@ -154,12 +154,12 @@
       </div>
     {/if}
 
-    <h3>Data</h3>
+    <h3>Payload</h3>
     {#key row.seq}
       {#if add.data}
         <Payload
           text={add.data}
-          what="the data"
+          what="the payload"
           testid="adds.data"
           file="add-{seq}.json"
           whole={add.can.some((can) => can.action === 'replay' && can.allowed)
@@ -169,32 +169,32 @@
               : undefined}
         />
       {:else if elsewhere}
-        <p class="t2">{elsewhere.unknown ?? 'Its data is not kept.'}</p>
+        <p class="t2">{elsewhere.unknown ?? 'The payload was not stored.'}</p>
         {#if add.ownerData}
-          <p class="t2 gap">The job that stands for it has:</p>
+          <p class="t2 gap">Payload of the existing job:</p>
           <Payload
             text={add.ownerData}
-            what="the data"
+            what="the payload"
             testid="adds.ownerData"
             whole={add.ownerData.complete ? undefined : jobData(row.jobId)}
           />
         {/if}
       {:else}
         <p class="t2">
-          The log did not keep this payload. {row.dataPreview ? 'Its start:' : ''} <code>{row.dataPreview}</code>
+          The add log did not store this payload. {row.dataPreview ? 'Preview:' : ''} <code>{row.dataPreview}</code>
         </p>
       {/if}
     {/key}
 
     {#if !elsewhere}
-      <h3>Asked</h3>
+      <h3>Request</h3>
       <dl class="facts-list" data-testid="adds.asked">
         {#each add.asked as option (option.name)}<dt><code>{option.name}</code></dt>
           <dd><code>{visible(option.value)}</code></dd>{/each}
       </dl>
 
-      <h3>Answered</h3>
-      <p class="t2 num" data-testid="adds.answered"><code>{add.answered}</code> in {count(row.tookUs)} µs</p>
+      <h3>Response</h3>
+      <p class="t2 num" data-testid="adds.answered"><code>{add.answered}</code> in {count(row.tookUs)}µs</p>
     {/if}
   {/if}
 </Drawer>

@@ -31,17 +31,17 @@
 
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
-    { id: 'when', label: 'TIME, BY', width: 126 },
+    { id: 'when', label: 'TIME, CLIENT', width: 126 },
     { id: 'key', label: 'KEY OR JOB ID, QUEUE', width: 180, grow: 0.36 },
-    { id: 'what', label: 'WHAT HAPPENED, AND WHY', width: 200, grow: 1 },
+    { id: 'what', label: 'DECISION AND REASON', width: 200, grow: 1 },
     { id: 'client', label: 'CLIENT', width: 104, drop: 3, off: true },
     { id: 'queue', label: 'QUEUE', width: 110, drop: 4, off: true },
     { id: 'name', label: 'NAME', width: 110, drop: 5, off: true },
-    { id: 'decision', label: 'DECISION', width: 102, drop: 1, off: true },
+    { id: 'decision', label: 'DECISION', width: 140, drop: 1, off: true },
     { id: 'job', label: 'JOB', width: 84, drop: 2, off: true },
-    { id: 'data', label: 'DATA', width: 150, grow: 0.4, drop: 6, off: true },
+    { id: 'data', label: 'PAYLOAD', width: 150, grow: 0.4, drop: 6, off: true },
     { id: 'size', label: 'SIZE', width: 76, align: 'right', drop: 7, off: true },
-    { id: 'took', label: 'TOOK', width: 84, align: 'right', drop: 8, off: true },
+    { id: 'took', label: 'LATENCY', width: 84, align: 'right', drop: 8, off: true },
   ];
   const ACTIONS: RowAction<AddRow>[] = [
     {
@@ -64,7 +64,7 @@
     },
     {
       id: 'replayMany',
-      label: 'Replay many times…',
+      label: 'Replay multiple times…',
       icon: 'return',
       key: 'Shift R',
       changes: true,
@@ -81,7 +81,7 @@
     },
     {
       id: 'whatif',
-      label: 'What if its queue had a rule?',
+      label: 'Try a rule on this queue',
       icon: 'whatif',
       hidden: (row) => row.queue === '',
       run: (row) => go('whatif', { queue: row.queue }),
@@ -109,7 +109,7 @@
 
   /** The row with its ids in full; the list cuts long ones. */
   const whole = async (row: AddRow) => (row.cut ? (await ask({ type: 'add', seq: row.seq })).row : row);
-  const took = (us: number) => (us < 1000 ? `${us} µs` : `${(us / 1000).toFixed(1)} ms`);
+  const took = (us: number) => (us < 1000 ? `${us}µs` : `${(us / 1000).toFixed(1)}ms`);
   const hasKey = (row: AddRow) => row.idKind === 'key' || row.idKind === 'hash';
   let clearing = $state(false);
   /** A place elsewhere, which keeps less of an add than the own broker. */
@@ -173,12 +173,12 @@
   fields={ADDS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
-    { id: 'collapsed', label: `Absorbed ${share}%` },
+    { id: 'collapsed', label: `Deduplicated ${share}%` },
     ...(elsewhere
       ? []
       : [
           { id: 'rejected', label: 'Rejected', n: counts?.rejected },
-          { id: 'dataDiffers', label: 'Data lost', n: counts?.dataDiffers },
+          { id: 'dataDiffers', label: 'Payload discarded', n: counts?.dataDiffers },
           { id: 'replays', label: 'Replays', n: counts?.replays },
         ]),
     ...(counts?.mayRunTwice || params.chip === 'mayRunTwice'
@@ -200,7 +200,7 @@
   nameOf={(row) => `add #${row.seq}`}
   copies={async (row) => {
     const { idText, jobId, seq } = await whole(row);
-    return [idText || jobId || String(seq), 'the id'];
+    return [idText || jobId || String(seq), 'the ID'];
   }}
   actions={ACTIONS}
   entries={elsewhere
@@ -208,7 +208,7 @@
     : [
         {
           id: 'whatif',
-          label: 'What if adds followed a rule?',
+          label: 'Try a deduplication rule',
           icon: 'whatif',
           run: () => go('whatif', { queue: queueOf(params.q ?? '') }),
         },
@@ -222,8 +222,8 @@
     ? undefined
     : {
         id: 'group',
-        label: 'Group repeats',
-        title: 'Adds of the same queue, key and decision within 10 s are one row',
+        label: 'Group similar',
+        title: 'Combine adds with the same queue, key and decision within 10s into one row',
         on: grouped,
         set: (on) => setParams({ group: on ? '1' : '0' }),
       }}
@@ -241,7 +241,7 @@
         data-testid="adds.within"
         onclick={() => setParams({ within: '' })}
       >
-        repeats of one add <Icon name="close" size={12} />
+        one group of adds <Icon name="close" size={12} />
       </button>
     {/if}
   {/snippet}
@@ -257,7 +257,7 @@
         {#if row.idKind === 'none'}<span class="t3">no key</span>
         {:else}<Ident text={row.idText} strong />{/if}
         {#if row.group && row.group.count > 1}
-          <b class="num times" title="{count(row.group.count)} adds within 10 s">×{brief(row.group.count)}</b>
+          <b class="num times" title="{count(row.group.count)} adds within 10s">×{brief(row.group.count)}</b>
         {/if}
       </div>
       {#if !compact}
@@ -279,20 +279,20 @@
   {#snippet nothing()}
     {@const overview = live.overview}
     {#if elsewhere}
-      <p>No add is known here yet. They show up as programs add.</p>
+      <p>No adds yet. New adds appear here as they happen.</p>
     {:else if overview && overview.counts.adds > 0}
-      <p>The log was cleared. The next adds show up here; jobs and keys stayed as they were.</p>
+      <p>The add log was cleared. Jobs and keys were not changed. New adds will appear here.</p>
     {:else if overview && overview.counts.jobs + overview.counts.keys > 0}
       <p>
-        Nothing was added since the start at {clock(overview.startedAt, overview.now, settings.times === 'utc', false)}.
-        The log is kept when the broker ends, but not when it is killed; jobs and keys always are.
+        No adds since the broker started at {clock(overview.startedAt, overview.now, settings.times === 'utc', false)}.
+        The add log is saved only on a clean shutdown. Jobs and keys are always saved.
       </p>
     {:else}
-      <p>No adds yet. Point an SDK at <code>{address(overview)}</code> and this list fills as you call add.</p>
+      <p>No adds yet. Connect an SDK to <code>{address(overview)}</code> and add a job to see it here.</p>
     {/if}
     {#if !elsewhere}
       <div class="gap row-buttons center">
-        <button class="btn primary" type="button" onclick={() => go('start')}>Show me how</button>
+        <button class="btn primary" type="button" onclick={() => go('start')}>Get started</button>
         <button
           class="btn"
           type="button"
@@ -314,13 +314,12 @@
 </ListScreen>
 <ConfirmDialog
   bind:open={clearing}
-  title="Clear the log of adds"
+  title="Clear the add log"
   verb="Clear log"
   testid="adds.clear"
   run={(send) => send({ type: 'clearLog' })}
 >
-  The log is forgotten: what was decided, and the payloads that a replay would send. Jobs, keys and queues stay as they
-  are.
+  Deletes all logged decisions and the payloads stored for replay. Jobs, keys and queues are not changed.
 </ConfirmDialog>
 
 <style>

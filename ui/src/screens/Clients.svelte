@@ -28,7 +28,7 @@
     { id: 'since', label: 'SINCE', width: 84 },
     { id: 'rate', label: 'COMMANDS/S', width: 110, align: 'right', drop: 2 },
     { id: 'last', label: 'LAST COMMAND', width: 150, grow: 0.6, drop: 1 },
-    { id: 'leases', label: 'HAS JOBS', width: 86, align: 'right' },
+    { id: 'leases', label: 'ACTIVE', width: 86, align: 'right' },
     { id: 'errors', label: 'ERRORS', width: 72, align: 'right' },
   ];
   const ROLE: Record<ClientRole, string> = { producer: 'producer', worker: 'worker', observer: 'observer' };
@@ -71,7 +71,7 @@
   {#if problems.length > 0}<ProblemList {problems} />{/if}
   {#if clients.error && live.connected}
     <Banner kind="bad" testid="clients.error">
-      <span>The clients could not be loaded. {clients.error}</span>
+      <span>Could not load clients. {clients.error}</span>
       <button class="btn" type="button" onclick={() => void clients.load(fetchClients, false)}>Retry</button>
     </Banner>
   {/if}
@@ -96,7 +96,7 @@
         setParams({ open: row.key }, true);
       }}
       oncopy={(row) => void copyText(row.kind === 'process' ? row.process.label : row.worker.name, 'the name')}
-      nameOf={(row) => (row.kind === 'process' ? `program ${row.process.label}` : `worker ${row.worker.name}`)}
+      nameOf={(row) => (row.kind === 'process' ? `client ${row.process.label}` : `worker ${row.worker.name}`)}
     >
       {#snippet cell(row, column)}
         {#if row.kind === 'process'}
@@ -109,7 +109,7 @@
           {:else if column === 'connections'}
             <span title={p.connections.map((n) => `#${n}`).join(' ')}>{p.connections.length}</span>
           {:else if column === 'since'}<span class="t2"><Moment at={p.since} /></span>
-          {:else if column === 'rate'}<span class="t2" title="{count(p.commands)} in all">{rate(p.commandsPerS)}</span>
+          {:else if column === 'rate'}<span class="t2" title="{count(p.commands)} total">{rate(p.commandsPerS)}</span>
           {:else if column === 'last'}
             {#if p.lastCommand}<code>{visible(p.lastCommand)}</code>
               <span class="t3"
@@ -129,11 +129,11 @@
             >
           {:else if column === 'role'}<span class="t2" title={w.queues.join(', ')}>{w.queues.join(', ')}</span>
           {:else if column === 'connections'}<span class="t2">{w.active} of {w.concurrency}</span>
-          {:else if column === 'since'}<span class="t2" title="Last sign of life"
+          {:else if column === 'since'}<span class="t2" title="Last seen"
               >seen {age(timeSince(w.lastSeenAt) - w.lastSeenAt)}</span
             >
           {:else if column === 'last'}<span class="t2"
-              >{count(w.processed)} done{w.failed > 0 ? `, ${count(w.failed)} failed` : ''}</span
+              >{count(w.processed)} completed{w.failed > 0 ? `, ${count(w.failed)} failed` : ''}</span
             >
           {:else if column === 'leases'}<span class:t3={w.active === 0}>{w.active}</span>
           {:else if column === 'errors'}<span class:t3={w.failed === 0} class:bad={w.failed > 0}>{count(w.failed)}</span
@@ -142,7 +142,7 @@
         {/if}
       {/snippet}
       {#snippet empty()}
-        <p>Nobody is connected. Point an SDK at <code>{address(live.overview)}</code>.</p>
+        <p>No clients are connected. Connect an SDK to <code>{address(live.overview)}</code>.</p>
       {/snippet}
     </DataTable>
   </div>

@@ -61,13 +61,15 @@
 </script>
 
 <div class="page">
-  <h1>Look at queues elsewhere</h1>
+  <h1>Connect to a server</h1>
   <p class="t2">
-    BullMQ in Redis, a bunqueue server, another Onceover. Nothing is changed there until you allow it, and your own
-    broker runs on meanwhile.
+    Connect to Redis (BullMQ), a bunqueue server or another Onceover broker. The connection is read-only until you allow
+    changes. The local broker keeps running.
   </p>
   {#if !places.allowed}
-    <Banner kind="warn" testid="connect.refused"><span>This window may only look at its own broker.</span></Banner>
+    <Banner kind="warn" testid="connect.refused"
+      ><span>Connecting to other servers is not allowed in this session.</span></Banner
+    >
   {:else}
     <form
       onsubmit={(event) => {
@@ -89,7 +91,7 @@
           oninput={edited}
         />
         <button class="btn primary" disabled={attempt.busy} data-testid="connect.look"
-          >{attempt.busy ? 'Looking…' : failed ? 'Try again' : 'Look'}</button
+          >{attempt.busy ? 'Connecting…' : failed ? 'Try again' : 'Connect'}</button
         >
       </div>
       {#if failed}
@@ -102,9 +104,9 @@
         </p>
       {:else}
         <p class="hint t2">
-          Paste what your program uses, such as its <code>REDIS_URL</code>, <code>bunqueue://HOST:PORT</code>, or the
-          link that
-          <code>onceoverd</code> printed. Left empty, it is <code>localhost:6379</code>.
+          Paste the address that your application uses, such as its <code>REDIS_URL</code>,
+          <code>bunqueue://HOST:PORT</code>, or the link that
+          <code>onceoverd</code> printed. The default is <code>localhost:6379</code>.
         </p>
       {/if}
       {#if more}
@@ -124,7 +126,7 @@
       {/if}
     </form>
     {#if places.recent.length > 0}
-      <h2>Places you looked at</h2>
+      <h2>Saved connections</h2>
       <ul>
         {#each places.recent as place (place.address)}
           <li data-testid="connect.recent" data-address={place.address}>
@@ -136,18 +138,18 @@
             <button
               class="btn bare"
               type="button"
-              aria-label="Forget {serverOf(place.address)}"
-              title="Forget"
+              aria-label="Remove {serverOf(place.address)}"
+              title="Remove saved connection"
               onclick={() => forget(place.address)}><Icon name="close" /></button
             >
             <button class="btn" type="button" disabled={attempt.busy} onclick={() => void visit(place.address)}
-              >Look</button
+              >Connect</button
             >
           </li>
         {/each}
       </ul>
     {/if}
-    <p class="t3 end">Passwords are never kept: you are asked again after a restart.</p>
+    <p class="t3 end">Passwords are never saved. You will need to enter them again after a restart.</p>
   {/if}
 </div>
 

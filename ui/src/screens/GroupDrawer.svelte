@@ -42,7 +42,7 @@
   followPulse(500, () => pager.refresh(0, rows.length - 1));
 </script>
 
-<Drawer label="Repeats" testid="adds" {grab} {onclose}>
+<Drawer label="Grouped adds" testid="adds" {grab} {onclose}>
   {#snippet title()}
     <h2 class="head">
       {#if newest}<WordMark word={CHIPS[newest.chip]} warn={newest.warn} />{/if}
@@ -59,7 +59,7 @@
     {@const oldest = rows.at(-1) ?? newest}
     <p class="t2 note">
       {plural(total, 'add')} with the same decision{rows.length === total && newest.at > oldest.at
-        ? `, ${span(newest.at - oldest.at)} from the first to the last`
+        ? ` within ${span(newest.at - oldest.at)}`
         : ''}.
     </p>
     <div class="row-buttons">
@@ -67,10 +67,10 @@
         class="btn"
         type="button"
         data-testid="adds.group.list"
-        onclick={() => setParams({ within: String(group), open: '' }, true)}>Show them as a list</button
+        onclick={() => setParams({ within: String(group), open: '' }, true)}>Show as list</button
       >
     </div>
-    <h3>Single adds</h3>
+    <h3>Individual adds</h3>
     <AddList {rows} />
     {#if pager.more}
       <div class="row-buttons note">
@@ -78,7 +78,7 @@
       </div>
     {/if}
   {:else if pager.ready}
-    <p class="t2 note">These adds are not in the log any more.</p>
+    <p class="t2 note">These adds are no longer in the add log.</p>
   {:else if pager.error && live.connected}
     <p class="bad note">{pager.error.message}</p>
   {/if}

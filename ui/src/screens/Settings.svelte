@@ -23,20 +23,24 @@
   import TokensSetting from '../settings/TokensSetting.svelte';
   import WebhooksSetting from '../settings/WebhooksSetting.svelte';
 
-  const THEMES: Record<Theme, string> = { system: 'like the system', dark: 'dark', light: 'light' };
+  const THEMES: Record<Theme, string> = { system: 'system', dark: 'dark', light: 'light' };
   const DENSITIES: Record<Density, string> = { normal: 'normal rows', compact: 'compact rows' };
-  const CLOSINGS: Record<Closing, string> = { ask: 'ask', keep: 'keep the broker running', quit: 'stop the broker' };
+  const CLOSINGS: Record<Closing, string> = {
+    ask: 'always ask',
+    keep: 'keep the broker running',
+    quit: 'stop the broker',
+  };
   const WINDOWS: Record<DedupWindow, string> = {
-    ttl: 'with their TTL, whatever becomes of their job',
-    untilDone: 'with their job, or with their TTL if that comes first',
+    ttl: 'when the TTL expires',
+    untilDone: 'when the job finishes or the TTL expires',
   };
   const PINNED: Record<string, string> = {
     host: 'address',
     port: 'port',
-    http: 'HTTP interface',
+    http: 'HTTP API',
     authTokens: 'tokens',
-    dataFile: 'data file',
-    dedupWindow: 'end of keys with TTL',
+    dataFile: 'database',
+    dedupWindow: 'key release',
   };
   const shell = theHost().shell;
   /** Broker settings belong to the local broker, so a remote connection only links to them. */
@@ -101,7 +105,7 @@
 
   <h2>Broker</h2>
   {#if detail.error && live.connected}
-    <Banner kind="bad" testid="settings.error"><span>The settings could not be loaded. {detail.error}</span></Banner>
+    <Banner kind="bad" testid="settings.error"><span>Could not load settings. {detail.error}</span></Banner>
   {/if}
   {#if isRemote}
     <p class="t2">
@@ -118,7 +122,7 @@
     </p>
   {:else if overview}
     <dl class="facts-list">
-      <dt>State</dt>
+      <dt>Status</dt>
       <dd class="line">
         <code data-testid="settings.address">{address(overview)}</code><CopyButton
           text={address(overview)}
@@ -136,23 +140,23 @@
         <dd class="line"><PortChoice port={overview.broker.port} suggestion={overview.broker.suggestion} /></dd>
       {/if}
       {#if view}
-        <dt>Clients connect</dt>
+        <dt>Listen address</dt>
         <dd><AddressSetting {view} /></dd>
-        <dt>HTTP</dt>
+        <dt>HTTP API</dt>
         <dd><HttpSetting {view} changed={() => void detail.load(fetchSettings, false)} /></dd>
         <dt>Tokens</dt>
         <dd><TokensSetting {view} /></dd>
         <dt>TLS</dt>
         <dd data-testid="settings.tls">
-          {view.tls ? 'on' : 'off'}<span class="t3 gap-left">set at the start, with --tls-cert and --tls-key</span>
+          {view.tls ? 'on' : 'off'}<span class="t3 gap-left">set at startup with --tls-cert and --tls-key</span>
         </dd>
-        <dt>Data</dt>
+        <dt>Database</dt>
         <dd><DataSetting {view} /></dd>
         <dt>Backup</dt>
         <dd><BackupSetting {view} /></dd>
         <dt>Webhooks</dt>
         <dd><WebhooksSetting /></dd>
-        <dt>Keys with TTL end</dt>
+        <dt>Release TTL keys</dt>
         <dd data-testid="settings.dedupWindow">
           {#if view.kept && !live.readOnly}
             {@render choice('', 'dedupWindowNext', WINDOWS, view.dedupWindowNext, (window) => {
@@ -163,14 +167,14 @@
             })}
             {#if view.dedupWindowNext !== view.dedupWindow}
               <p class="warn line" data-testid="settings.needsRestart">
-                This needs a restart.
+                Restart the broker to apply this change.
                 {#if shell}<button class="btn" type="button" onclick={() => (restarting = true)}>Restart broker…</button
                   >{/if}
               </p>
             {/if}
-          {:else}{WINDOWS[view.dedupWindow]}<span class="t3 gap-left">set at the start, with --dedup-window</span>{/if}
+          {:else}{WINDOWS[view.dedupWindow]}<span class="t3 gap-left">set at startup with --dedup-window</span>{/if}
         </dd>
-        <dt>This window</dt>
+        <dt>Access</dt>
         <dd>
           <label>
             <input
@@ -179,17 +183,17 @@
               disabled={view.readOnlyLocked || !live.connected}
               data-testid="settings.readOnly"
               onchange={(event) => void setReadOnly(event.currentTarget.checked)}
-            />
-            may only look
+            /> read-only
           </label>
-          {#if view.readOnlyLocked}<span class="t3">set at the start, with --read-only</span>{/if}
+          {#if view.readOnlyLocked}<span class="t3">set at startup with --read-only</span>{/if}
         </dd>
         <dt></dt>
         <dd class="t3" data-testid="settings.kept">
-          {#if view.kept}Changes are kept for the next start.{#if view.pinned.length > 0}
-              This start was given its {view.pinned.map((name) => PINNED[name] ?? name).join(', ')} by flag or environment,
-              which win the next time too.{/if}
-          {:else}Changes hold until this program ends: it is set by its flags and environment.{/if}
+          {#if view.kept}Changes are saved across restarts.{#if view.pinned.length > 0}
+              Flags or environment variables override these saved settings: {view.pinned
+                .map((name) => PINNED[name] ?? name)
+                .join(', ')}.{/if}
+          {:else}Changes last until the broker exits. Use flags or environment variables to make them permanent.{/if}
         </dd>
       {/if}
       <dt>Version</dt>
@@ -201,15 +205,15 @@
       </dd>
     </dl>
   {:else}
-    <p class="t2">Not known while there is no connection to the broker.</p>
+    <p class="t2">Settings are unavailable while the broker is disconnected.</p>
   {/if}
 
-  <h2>Window</h2>
+  <h2>Interface</h2>
   {@render choice('Theme', 'theme', THEMES, settings.theme, (v) => setSetting('theme', v as Theme))}
   {@render choice('Density', 'density', DENSITIES, settings.density, (v) => setSetting('density', v as Density))}
   {@render choice('Times', 'times', TIMES_LABEL, settings.times, (v) => setSetting('times', v as TimesMode))}
   {#if shell}
-    {@render choice('Closing it', 'closing', CLOSINGS, settings.closing, (v) => setSetting('closing', v as Closing))}
+    {@render choice('On close', 'closing', CLOSINGS, settings.closing, (v) => setSetting('closing', v as Closing))}
   {/if}
   <fieldset>
     <legend>Keyboard</legend>
@@ -220,7 +224,7 @@
         data-testid="settings.singleKeys"
         onchange={(event) => setSetting('singleKeys', event.currentTarget.checked)}
       />
-      single keys act (L, R, X, G then A …); press <kbd>?</kbd> for the list
+      enable single-key shortcuts (L, R, X, G then A …); press <kbd>?</kbd> for the list
     </label>
   </fieldset>
 </div>
@@ -233,8 +237,8 @@
   run={restart}
 >
   <p>
-    {plural(overview?.counts.clients ?? 0, 'connected client')} will be closed and connect anew. Every add that was acknowledged
-    is in the file; the log of adds begins anew.
+    {plural(overview?.counts.clients ?? 0, 'connected client')} will have to reconnect. All acknowledged adds are in the
+    database. The add log will be cleared.
   </p>
 </ConfirmDialog>
 

@@ -27,17 +27,17 @@
 </script>
 
 <div class="page">
-  <h1>See what became of each add, and why</h1>
-  <p class="t2 say">Point an SDK here:</p>
+  <h1>See which adds were deduplicated, and why</h1>
+  <p class="t2 say">Connect your SDK to:</p>
   <p class="address">
     <code data-testid="start.address">{address(overview)}</code>
     <CopyButton text={address(overview)} what="the address" testid="start.copy" />
   </p>
   {#if overview?.httpUrl}
     <p class="t2 address-http">
-      Or HTTP, from any language:
+      Or use the HTTP API from any language:
       <code data-testid="start.http">{overview.httpUrl}</code>
-      <CopyButton text={overview.httpUrl} what="the address for HTTP" testid="start.http.copy" />
+      <CopyButton text={overview.httpUrl} what="the HTTP API address" testid="start.http.copy" />
     </p>
   {/if}
   <p
@@ -49,9 +49,9 @@
     {#if overview?.everConnected && overview.lastClient}
       <span class="good"><Icon name="check" /></span> {overview.lastClient} connected.
     {:else if overview?.everConnected}
-      <span class="t3"><Icon name="dots" /></span> Waiting for a connection. The jobs of earlier runs are there.
+      <span class="t3"><Icon name="dots" /></span> Waiting for a connection. Jobs from previous runs have been loaded.
     {:else}
-      <span class="t3"><Icon name="dots" /></span> Waiting for a first connection…
+      <span class="t3"><Icon name="dots" /></span> Waiting for the first connection…
     {/if}
     {#if overview?.firstAddSeq != null}
       {@const seq = overview.firstAddSeq}
@@ -77,31 +77,30 @@
           {/if}
           <div class="line top">
             <pre data-testid="start.snippet">{snippet.code}</pre>
-            <CopyButton text={snippet.code} what="the program" />
+            <CopyButton text={snippet.code} what="the code" />
           </div>
         </div>
       </Tabs.Content>
     {/each}
   </Tabs.Root>
   <p class="t2 say">
-    Both adds carry the same key, so the second returns the first job. <b>Adds</b> shows what was decided about each,
-    and why; <b>Keys</b>
-    shows who holds which key, and for how long.
+    Both adds use the same key, so the second is deduplicated and returns the first job. <b>Adds</b> explains each
+    decision. <b>Keys</b> shows which job holds each key, and for how long.
   </p>
 
   {#if places.allowed}
-    <h2 class="test">You run BullMQ already?</h2>
-    <p class="t2">See who holds each deduplication key in its Redis, and release those that are stuck.</p>
+    <h2 class="test">Already using BullMQ?</h2>
+    <p class="t2">Connect to Redis to see which job holds each deduplication key, and release stuck keys.</p>
     <div class="row-buttons gap">
       <button class="btn" type="button" data-testid="start.elsewhere" onclick={() => goAt('', 'connect')}
-        >Look at queues elsewhere…</button
+        >Connect to a server…</button
       >
     </div>
   {/if}
 
-  <h2 class="test">No program at hand?</h2>
+  <h2 class="test">Try it without code</h2>
   <p class="t2">
-    Send the same add twice from here: queue <code>test</code>, key <code>hello</code>, 60 s.
+    Send the same add twice, with queue <code>test</code>, key <code>hello</code> and a TTL of 1m.
   </p>
   <div class="row-buttons gap">
     <ActionButton kind="primary" testid="start.test" run={test}>Send the same add twice</ActionButton>

@@ -23,7 +23,7 @@
     if (!hostOk) return 'The address must be an IP address or localhost.';
     if (!portOk) return 'The port must be a number from 1 to 65535.';
     if (!loopback && view.authTokenCount === 0)
-      return 'Add a token first: other machines could do anything without one.';
+      return 'Add a token first. Without one, other machines would have full access.';
     return null;
   });
 
@@ -80,28 +80,30 @@
 {#if changed && problem}<p class="bad" role="status" data-testid="settings.address.problem">{problem}</p>
 {:else if !loopback}
   <p class="warn">
-    {everywhere ? 'Every machine that can reach this one' : `Every machine that can reach ${shownHost}`} can connect, and
-    needs a token.
+    {everywhere ? 'Any machine that can reach this one' : `Any machine that can reach ${shownHost}`} can connect with a token.
   </p>
-{:else}<p class="t3">Only programs on this machine can connect. Changing it leaves connected clients alone.</p>{/if}
+{:else}<p class="t3">
+    Only programs on this machine can connect. Changing the address does not disconnect clients.
+  </p>{/if}
 
 <ConfirmDialog
   bind:open={asking}
-  title="Let other machines connect"
+  title="Allow remote connections"
   verb="Listen on {shownHost}:{shownPort}"
   testid="settings.address.dialog"
   run={use}
 >
   <p>
-    {everywhere
-      ? 'Every machine that can reach this one, on any of its networks,'
-      : `Every machine that can reach ${shownHost}`} will be able to connect to port {shownPort}.
+    {everywhere ? 'Any machine that can reach this one on any network' : `Any machine that can reach ${shownHost}`} will
+    be able to connect to port {shownPort}.
   </p>
   <p>
-    Clients must know {view.authTokenCount === 1 ? 'the token' : `one of the ${view.authTokenCount} tokens`}.
-    {view.tls ? 'They speak TLS.' : 'Without TLS, tokens and data can be read on the way.'}
+    Clients must authenticate with {view.authTokenCount === 1
+      ? 'the token'
+      : `one of the ${view.authTokenCount} tokens`}.
+    {view.tls ? 'Connections use TLS.' : 'TLS is off, so tokens and payloads are sent unencrypted.'}
   </p>
-  <p>This window stays on this machine.</p>
+  <p>The UI remains accessible only from this machine.</p>
 </ConfirmDialog>
 
 <style>

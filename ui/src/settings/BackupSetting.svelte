@@ -52,7 +52,7 @@
 </script>
 
 {#if live.readOnly}
-  <p class="t3">This window may only look.</p>
+  <p class="t3">Not available in read-only mode.</p>
 {:else}
   <div class="row-buttons">
     <button
@@ -67,14 +67,14 @@
       type="button"
       disabled={!live.canAct}
       data-testid="settings.restore"
-      onclick={() => ((backup ||= folder), (asking = 'restore'))}>Open a backup…</button
+      onclick={() => ((backup ||= folder), (asking = 'restore'))}>Restore…</button
     >
     <button
       class="btn"
       type="button"
       disabled={!live.canAct}
       data-testid="settings.startAfresh"
-      onclick={() => (asking = 'startAfresh')}>Start afresh…</button
+      onclick={() => (asking = 'startAfresh')}>Reset…</button
     >
     <button
       class="btn"
@@ -98,16 +98,15 @@
 
 <ConfirmDialog
   bind:open={is('backUp'), close}
-  title="Back up the data"
+  title="Back up the database"
   verb="Back up"
   danger={false}
-  off={target.trim() === '' ? 'Name a file first.' : null}
+  off={target.trim() === '' ? 'Enter a file path.' : null}
   testid="settings.backUp.dialog"
   run={() => run({ setting: 'backUp', path: target.trim() })}
 >
   <label>
-    New file
-    <input
+    Backup file <input
       class="field mono path"
       autocomplete="off"
       spellcheck="false"
@@ -115,15 +114,15 @@
       bind:value={target}
     />
   </label>
-  <p>A whole copy of the jobs, keys and schedules as they are now. The broker goes on meanwhile.</p>
+  <p>Saves a full copy of all jobs, keys and schedules. The broker keeps running during the backup.</p>
 </ConfirmDialog>
 
 <ConfirmDialog
   bind:open={is('restore'), close}
-  title="Open a backup"
-  verb="Open backup"
+  title="Restore a backup"
+  verb="Restore"
   danger={false}
-  off={backup.trim() === '' || backup === folder ? 'Name the backup first.' : null}
+  off={backup.trim() === '' || backup === folder ? 'Enter the path of the backup.' : null}
   testid="settings.restore.dialog"
   run={() => run({ setting: 'restore', path: backup.trim() })}
 >
@@ -138,21 +137,22 @@
     />
   </label>
   <p>
-    The broker goes on with a copy of it; the backup stays as it is. The present data is kept, and you are told where.
+    Replaces the database with a copy of the backup. The backup file is not changed. The current database is kept, and
+    its location is shown afterward.
   </p>
-  <p>{clients} will be closed and connect anew; the log of adds begins anew.</p>
+  <p>{clients} will have to reconnect. The add log will be cleared.</p>
 </ConfirmDialog>
 
 <ConfirmDialog
   bind:open={is('startAfresh'), close}
-  title="Start afresh"
-  verb="Start afresh"
+  title="Reset the database"
+  verb="Reset"
   danger={false}
   testid="settings.startAfresh.dialog"
   run={() => run({ setting: 'startAfresh' })}
 >
-  <p>The broker goes on with empty queues. The present data is kept, and you are told where.</p>
-  <p>{clients} will be closed and connect anew; the log of adds begins anew.</p>
+  <p>Switches the broker to an empty database. The current database is kept, and its location is shown afterward.</p>
+  <p>{clients} will have to reconnect. The add log will be cleared.</p>
 </ConfirmDialog>
 
 <ConfirmDialog
@@ -160,7 +160,7 @@
   title="Import from bunqueue"
   verb="Import"
   danger={false}
-  off={source.trim() === '' ? 'Enter the path of the database.' : null}
+  off={source.trim() === '' ? 'Enter the path of the bunqueue database.' : null}
   testid="settings.import.dialog"
   run={runImport}
 >

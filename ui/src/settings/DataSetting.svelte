@@ -35,7 +35,7 @@
   <span class="t2 num">{bytes(view.dataBytes)}</span>
 </div>
 {#if view.data === 'temporary'}
-  <p class="warn">A temporary workspace: its jobs go away when other data is opened or the program ends.</p>
+  <p class="warn">This workspace is temporary. Its jobs are deleted when you open another database or quit Onceover.</p>
 {/if}
 <div class="row-buttons buttons">
   {#if shell}
@@ -47,7 +47,7 @@
       type="button"
       disabled={!live.canAct}
       data-testid="settings.data.open"
-      onclick={() => (asking = 'open')}>Open other data…</button
+      onclick={() => (asking = 'open')}>Open database…</button
     >
     <button
       class="btn"
@@ -68,18 +68,18 @@
 
 <ConfirmDialog
   bind:open={is('open'), close}
-  title="Open other data"
-  verb="Open data"
+  title="Open another database"
+  verb="Open database"
   danger={false}
-  off={path.trim() === '' ? 'Name a file or a folder first.' : null}
+  off={path.trim() === '' ? 'Enter the path of a file or folder.' : null}
   testid="settings.data.dialog"
   run={() => data({ kind: 'file', path: path.trim() })}
 >
   <label>
-    Data file, or its folder
+    Database file or data folder
     <input
       class="field mono path"
-      placeholder="the whole path"
+      placeholder="absolute path"
       autocomplete="off"
       spellcheck="false"
       data-testid="settings.data.path"
@@ -87,8 +87,8 @@
     />
   </label>
   <p>
-    The broker goes on with it at once. {plural(counts?.clients ?? 0, 'connected client')} will be closed and connect anew;
-    the log of adds begins anew. A file that is not there is made; one that is not ours is left alone.
+    The broker switches to this database immediately. {plural(counts?.clients ?? 0, 'connected client')} will have to reconnect,
+    and the add log will be cleared. A missing file is created. A file that is not a Onceover database is not changed.
   </p>
 </ConfirmDialog>
 
@@ -101,10 +101,9 @@
   run={() => data({ kind: 'temporary' })}
 >
   <p>
-    An empty place for trying things out. What is in <code>{view.dataFile}</code> stays there and is open again after the
-    next start.
+    Opens an empty workspace for experiments. The database <code>{view.dataFile}</code> is kept and reopens at the next startup.
   </p>
-  <p>{plural(counts?.clients ?? 0, 'connected client')} will be closed and connect anew.</p>
+  <p>{plural(counts?.clients ?? 0, 'connected client')} will have to reconnect.</p>
 </ConfirmDialog>
 
 <ConfirmDialog
@@ -115,15 +114,15 @@
   testid="settings.empty.dialog"
   run={(send) => send({ type: 'changeSetting', change: { setting: 'empty' } })}
 >
-  <h3>Goes</h3>
+  <h3>Will be deleted</h3>
   <p>
-    {plural(counts?.queues ?? 0, 'queue')} with {plural(counts?.jobs ?? 0, 'job')}, their data and results, and {plural(
+    {plural(counts?.queues ?? 0, 'queue')} with {plural(counts?.jobs ?? 0, 'job')}, their payloads and results, and {plural(
       counts?.keys ?? 0,
       'key',
-    )}. Active jobs go too: their workers are refused when they answer.
+    )}. Active jobs are also deleted, and their workers' acknowledgments will be rejected.
   </p>
-  <h3>Stays</h3>
-  <p>The file itself, the settings, connected clients, and the log of adds until the program ends.</p>
+  <h3>Will be kept</h3>
+  <p>The database file, settings, client connections, and the add log (until Onceover exits).</p>
 </ConfirmDialog>
 
 <style>

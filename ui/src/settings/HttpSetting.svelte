@@ -26,21 +26,17 @@
         disabled={!live.canAct}
         data-testid="settings.http.on"
         onchange={(event) => void set(event.currentTarget.checked)}
-      />
-      open
+      /> enabled
     </label>
   {/if}
   {#if view.httpUrl !== null}
     <code data-testid="settings.http">{view.httpUrl}</code><CopyButton text={view.httpUrl} what="the address" />
-  {:else}<span class="t2" data-testid="settings.http.closed">closed</span>{/if}
+  {:else}<span class="t2" data-testid="settings.http.closed">off</span>{/if}
   {#if view.pageLink !== null}
-    <span class="t2">This app in a browser:</span><CopyButton
-      text={view.pageLink}
-      what="the link, which holds a secret"
-    />
+    <span class="t2">Web UI link:</span><CopyButton text={view.pageLink} what="the link (contains a secret token)" />
   {/if}
 </div>
-<p class="t3">For programs without an SDK, dashboards and metrics. Only this machine can reach it.</p>
+<p class="t3">For dashboards, metrics and programs without an SDK. Accessible only from this machine.</p>
 
 <style>
   .line {

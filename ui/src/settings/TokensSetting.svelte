@@ -29,10 +29,10 @@
 </script>
 
 {#if view.authTokenCount === 0}
-  <p class="t2" data-testid="settings.tokens.none">None: whoever can reach the address may do anything.</p>
+  <p class="t2" data-testid="settings.tokens.none">No tokens. Anyone who can reach the address has full access.</p>
 {:else if view.authTokens.length === 0}
   <p data-testid="settings.tokens.hidden">
-    {plural(view.authTokenCount, 'token')}. A window that may only look does not show them.
+    {plural(view.authTokenCount, 'token')}. Tokens are hidden in read-only mode.
   </p>
 {:else}
   <ul data-testid="settings.tokens">
@@ -68,13 +68,13 @@
       data-testid="settings.token"
       bind:value={token}
     />
-    <button class="btn" type="button" onclick={invent}>Make one up</button>
+    <button class="btn" type="button" onclick={invent}>Generate</button>
     <button class="btn" disabled={token.trim() === '' || !live.canAct} data-testid="settings.token.add"
       >Add token</button
     >
   </form>
   {#if view.authTokenCount === 0 && clients > 0}
-    <p class="warn">With the first token, {plural(clients, 'connected client')} without it will be closed.</p>
+    <p class="warn">Adding the first token will disconnect {plural(clients, 'unauthenticated client')}.</p>
   {/if}
 {/if}
 
@@ -85,9 +85,9 @@
   testid="settings.token.dialog"
   run={() => set(view.authTokens.filter((one) => one !== removing))}
 >
-  <p>Clients that came in by it are closed at once and cannot come back with it.</p>
+  <p>Clients that use this token are disconnected immediately and cannot reconnect with it.</p>
   {#if view.authTokens.length === 1}<p class="warn">
-      It is the last one: then everybody on this machine may connect.
+      This is the last token. Without it, any program on this machine can connect.
     </p>{/if}
 </ConfirmDialog>
 

@@ -60,19 +60,19 @@
 </script>
 
 {#if hooks.error && live.connected}
-  <p class="bad" data-testid="webhooks.error">The webhooks could not be loaded. {hooks.error}</p>
+  <p class="bad" data-testid="webhooks.error">Could not load webhooks. {hooks.error}</p>
 {:else if hooks.value && rows.length === 0}
-  <p class="t2" data-testid="webhooks.none">None: nobody is called when something happens to a job.</p>
+  <p class="t2" data-testid="webhooks.none">No webhooks. Add one to send job events to a URL.</p>
 {/if}
 {#if rows.length > 0}
   <ul data-testid="webhooks">
     {#each rows as row (row.id)}
       <li data-webhook={row.url} data-enabled={String(row.enabled)}>
         <div class="line whole">
-          <label title={row.enabled ? 'It is called' : 'It is not called'}>
+          <label title={row.enabled ? 'Enabled' : 'Disabled'}>
             <input
               type="checkbox"
-              aria-label="Call {visible(row.url)}"
+              aria-label="Enable webhook {visible(row.url)}"
               checked={row.enabled}
               disabled={!live.canAct}
               data-testid="webhooks.enabled"
@@ -95,17 +95,17 @@
         <div class="line t2 below">
           <span
             >{row.events.length === 0
-              ? 'for nothing'
+              ? 'no events'
               : row.events.map((name) => name.replace('job.', '')).join(', ')}{row.queue === null
               ? ''
               : ` in ${row.queue}`}</span
           >
           {#if row.signed}<span class="t3">signed</span>{/if}
           <span class="num" class:t3={row.successes === 0} data-testid="webhooks.taken"
-            >{count(row.successes)} taken</span
+            >{count(row.successes)} delivered</span
           >
           <span class="num" class:t3={row.failures === 0} class:bad={row.failures > 0} data-testid="webhooks.failed"
-            >{count(row.failures)} given up</span
+            >{count(row.failures)} failed</span
           >
           {#if row.lastTriggered !== null}<span class="t3">last <Moment at={row.lastTriggered} ago /></span>{/if}
         </div>
@@ -140,7 +140,7 @@
           class="field mono"
           type="text"
           spellcheck="false"
-          placeholder="queue, or all"
+          placeholder="queue (optional)"
           aria-label="Queue"
           data-testid="webhooks.queue"
           bind:value={queue}
@@ -149,7 +149,7 @@
           class="field mono"
           type="password"
           autocomplete="off"
-          placeholder="secret, or none"
+          placeholder="secret (optional)"
           aria-label="Secret"
           data-testid="webhooks.secret"
           bind:value={secret}
@@ -172,7 +172,7 @@
       type="button"
       disabled={!live.canAct || rows.length >= (hooks.value?.most ?? 0)}
       title={hooks.value && rows.length >= hooks.value.most
-        ? `There may be ${plural(hooks.value.most, 'webhook')}`
+        ? `The limit is ${plural(hooks.value.most, 'webhook')}`
         : undefined}
       data-testid="webhooks.add"
       onclick={() => (adding = true)}>Add webhook…</button
@@ -189,7 +189,10 @@
     if (removing) await change(removing, 'remove');
   }}
 >
-  <p><code class="cut">{visible(removing?.url ?? '')}</code> is not called any more, and its counters are forgotten.</p>
+  <p>
+    <code class="cut">{visible(removing?.url ?? '')}</code> will no longer receive events, and its delivery counts will be
+    deleted.
+  </p>
 </ConfirmDialog>
 
 <style>

@@ -83,7 +83,7 @@ it('an empty log after a restart says what is still there', async () => {
   render(App);
   await waitFor(() =>
     expect(screen.getByTestId('adds.empty').textContent).toMatch(
-      /Nothing was added since the start at \d\d:\d\d:\d\d\.[^]* jobs and keys always are/,
+      /No adds since the broker started at \d\d:\d\d:\d\d\.[^]* Jobs and keys are always saved/,
     ),
   );
 });
@@ -131,7 +131,9 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
   host.handlers.overview = () =>
     overview({ counts: { adds: 0, logged: 0, keys: 0, jobs: 0, queues: 0, schedules: 0, clients: 0, attention: 0 } });
   render(App);
-  await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('Point an SDK at 127.0.0.1:6789'));
+  await waitFor(() =>
+    expect(screen.getByTestId('adds.empty').textContent).toContain('Connect an SDK to 127.0.0.1:6789'),
+  );
   host.handlers.adds = () => addsPage([], { total: 0, hidden: 12_400 });
   await userEvent.setup().type(screen.getByTestId('adds.filter'), 'nothing');
   await waitFor(() =>

@@ -20,7 +20,7 @@ it('shows why nothing can be stored until it is over', async () => {
   render(App);
   const banner = await screen.findByTestId('banner.storage');
   expect(banner.getAttribute('role')).toBe('alert');
-  expect(within(banner).getByText(/The data file cannot be written: .*the disk is full/)).toBeTruthy();
+  expect(within(banner).getByText(/The database is not writable: .*the disk is full/)).toBeTruthy();
   storageTrouble = null;
   host.hint();
   await waitFor(() => expect(screen.queryByTestId('banner.storage')).toBeNull());

@@ -42,7 +42,7 @@ it('selects with the keyboard as a list of files does', async () => {
   await user.keyboard('{Control>}a{/Control}');
   expect(selected()).toBe('abcd');
   await user.keyboard('{Control>}a{/Control}');
-  expect(screen.getByTestId('keys.bulk').textContent).toContain('All 187 that match');
+  expect(screen.getByTestId('keys.bulk').textContent).toContain('All 187 matches');
   await user.keyboard('{Escape}');
   expect(selected()).toBe('');
   expect(screen.queryByTestId('keys.bulk')).toBeNull();

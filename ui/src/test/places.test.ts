@@ -89,7 +89,7 @@ it('asks before the first change, in the same question, and leads back', async (
   const user = await connect();
   await user.click((await screen.findAllByTestId('keys.row'))[0]!);
   await user.click(await screen.findByTestId('keys.release'));
-  expect((await screen.findByTestId('allow.note')).textContent).toContain('only looks so far');
+  expect((await screen.findByTestId('allow.note')).textContent).toContain('This connection is read-only');
   await user.click(screen.getByTestId('keys.release.confirm'));
   await waitFor(() => expect(host.sent('releaseKey')).toHaveLength(1));
   expect(host.sent('allowChanges')[0]).toMatchObject({ at: ADDRESS, allowed: true, forMs: 900_000 });
