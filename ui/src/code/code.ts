@@ -162,7 +162,7 @@ function without(options: Options, missing: string[]): { kept: Options; said: st
     if (hash) said.push('deduplication.hash: true');
     if (keepLastIfActive) said.push('deduplication.keepLastIfActive: true');
     if (id !== undefined) kept.deduplication = { id, ...window };
-    else if (!hash) said.push(`deduplication without an id: ${JSON.stringify(window)}`);
+    else if (!hash) said.push(`deduplication without an ID: ${JSON.stringify(window)}`);
   }
   return { kept, said };
 }
@@ -173,10 +173,10 @@ function dataOf(add: NewAdd): Literal | null {
 
 /** The comment lines about what the program leaves out. */
 function remarks(comment: string, said: string[], data: Literal | null, more: string[] = []): string {
-  const lines = said.map((option) => `This client has no option for ${option}`);
+  const lines = said.map((option) => `This client does not support the option ${option}`);
   if (data)
     lines.push(
-      ...unsaid(data).map((text) => `This part of the data has no simple form here: ${remark(text).slice(0, 200)}`),
+      ...unsaid(data).map((text) => `This payload value cannot be written as a literal: ${remark(text).slice(0, 200)}`),
     );
   return [...lines, ...more].map((line) => `${comment} ${remark(line)}\n`).join('');
 }
@@ -187,11 +187,13 @@ const snake = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.to
 /** Remarks for clients of protocol 2: they put the job's name into the data, and send large integers as floats. */
 function protocol2(data: Literal | null): string[] {
   const taken = data?.kind === 'object' && data.members.some(([name]) => name === 'name');
-  const said = taken ? [`This client puts the job's name into the data, where the member "name" takes its place`] : [];
+  const said = taken
+    ? [`This client stores the job name in the payload, so the payload's "name" field overrides it`]
+    : [];
   const rounded = data ? greatIntegers(data) : [];
   return [
     ...said,
-    ...rounded.map((text) => `This client sends great integers as floating-point numbers: ${text} is rounded`),
+    ...rounded.map((text) => `This client sends large integers as floating-point numbers: ${text} is rounded`),
   ];
 }
 

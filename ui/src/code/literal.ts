@@ -110,7 +110,7 @@ class Reader {
   }
 
   private fail(): never {
-    throw new SyntaxError(`Not JSON at character ${this.at + 1}`);
+    throw new SyntaxError(`Invalid JSON at character ${this.at + 1}`);
   }
 }
 
@@ -126,7 +126,7 @@ function tagged(members: [string, Literal][], text: () => string): Literal {
 /** Programs have this text in them as it is, so it is what the broker takes and nothing else. */
 function padded(value: Literal): string {
   const digits = value.kind === 'string' ? /^([A-Za-z0-9+/]*)=*$/.exec(value.value)?.[1] : undefined;
-  if (digits === undefined || digits.length % 4 === 1) throw new SyntaxError('`$bytes` must be a text in base64');
+  if (digits === undefined || digits.length % 4 === 1) throw new SyntaxError('`$bytes` must be a base64 string');
   return digits.padEnd(Math.ceil(digits.length / 4) * 4, '=');
 }
 

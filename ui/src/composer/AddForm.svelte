@@ -53,17 +53,17 @@
 
   <section class="data">
     <div class="line head">
-      <h3>Data</h3>
+      <h3>Payload</h3>
       {#if add.dataText === null}
         <span class="t2" data-testid="composer.untouched"
-          >The payload of #{add.origin}, {bytes(composer.originBytes)}, as it is.</span
+          >Original payload of #{add.origin} ({bytes(composer.originBytes)})</span
         >
         <button class="btn" type="button" disabled={loading} data-testid="composer.takeData" onclick={edit}>
-          {loading ? 'Loading…' : 'Edit it'}
+          {loading ? 'Loading…' : 'Edit'}
         </button>
       {:else}
         <span class="t3 num" class:bad={composer.wrong === 'data'} data-testid="composer.dataState">
-          {#if composer.wrong === 'data'}not valid{:else if dataBytes !== null}valid, {bytes(dataBytes)}{:else}none{/if}
+          {#if composer.wrong === 'data'}invalid{:else if dataBytes !== null}valid, {bytes(dataBytes)}{:else}none{/if}
         </span>
         <button class="btn bare" type="button" data-testid="composer.format" onclick={format}>Format</button>
       {/if}
@@ -72,7 +72,7 @@
       <div class="editor">
         <JsonEditor
           bind:value={() => add.dataText ?? '', (text) => (add.dataText = text)}
-          label="Data"
+          label="Payload"
           testid="composer.data"
           fills
         />
@@ -84,7 +84,7 @@
     <legend>Identity</legend>
     <div class="line">
       <span class="t2">Deduplication</span>
-      {#each [['none', 'none'], ['id', 'by id'], ['hash', 'by hash of the data']] as const as [key, label] (key)}
+      {#each [['none', 'none'], ['id', 'by key'], ['hash', 'by payload hash']] as const as [key, label] (key)}
         <label class="opt">
           <input
             type="radio"
@@ -101,13 +101,13 @@
     {#if keyOf !== 'none'}
       <div class="line">
         {#if keyOf === 'id'}
-          <TextField label="id" name="dedup.key" value={add.dedupId ?? ''} onchange={(text) => (add.dedupId = text)} />
+          <TextField label="Key" name="dedup.key" value={add.dedupId ?? ''} onchange={(text) => (add.dedupId = text)} />
         {/if}
         <DurationField
-          label="ttl"
+          label="TTL"
           name="dedup.ttl"
           value={add.ttlMs}
-          placeholder="until it ends"
+          placeholder="no TTL"
           width={104}
           onchange={(ms) => (add.ttlMs = ms)}
         />
@@ -116,21 +116,21 @@
         <CheckField
           label="extend"
           name="extend"
-          hint="A repeat sets the window anew"
+          hint="Each duplicate resets the TTL"
           checked={add.extend}
           onchange={(on) => (add.extend = on)}
         />
         <CheckField
           label="replace"
           name="replace"
-          hint="A repeat takes the place of a job that has not started"
+          hint="A duplicate replaces the job if it has not started"
           checked={add.replace}
           onchange={(on) => (add.replace = on)}
         />
         <CheckField
           label="keep last if active"
           name="keepLastIfActive"
-          hint="While the job runs, the newest repeat is kept and follows it"
+          hint="While the job is active, the newest duplicate is deferred and runs after it"
           checked={add.keepLastIfActive}
           onchange={(on) => (add.keepLastIfActive = on)}
         />

@@ -15,7 +15,7 @@
     try {
       return { text: codeFor(language, $state.snapshot(composer.draft), live.address), error: '' };
     } catch {
-      return { text: '', error: 'The data is not valid JSON, so there is no program yet.' };
+      return { text: '', error: 'Cannot generate code: the payload is not valid JSON.' };
     }
   });
 
@@ -44,8 +44,10 @@
 </Tabs.Root>
 {#if composer.draft.dataText === null}
   <p class="t2">
-    Without its payload of {bytes(composer.originBytes)}.
-    <button class="link" type="button" disabled={loading} onclick={take}>{loading ? 'Loading…' : 'Put it in'}</button>
+    The payload ({bytes(composer.originBytes)}) is not included.
+    <button class="link" type="button" disabled={loading} onclick={take}
+      >{loading ? 'Loading…' : 'Include payload'}</button
+    >
   </p>
 {/if}
 {#if code.error}<p class="bad">{code.error}</p>
@@ -53,9 +55,9 @@
   <div class="code">
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
     <pre tabindex="0" data-testid="composer.code">{code.text}</pre>
-    <span class="copy"><CopyButton text={code.text} what="the program" testid="composer.code.copy" /></span>
+    <span class="copy"><CopyButton text={code.text} what="the code" testid="composer.code.copy" /></span>
   </div>
-  <p class="t3">Only options that differ from the defaults. Everything is written out, secrets in the data included.</p>
+  <p class="t3">Default options are omitted. Secrets in the payload are not masked.</p>
 {/if}
 
 <style>

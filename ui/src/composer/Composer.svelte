@@ -50,9 +50,11 @@
     <Dialog.Content class="composer-sheet" data-testid="composer" onkeydown={keydown} onOpenAutoFocus={begin}>
       <header>
         <Dialog.Title level={2} class="dialog-title">{title}</Dialog.Title>
-        <Dialog.Description class="sr">An add, sent through the same admission as a client's.</Dialog.Description>
+        <Dialog.Description class="sr"
+          >Send an add. The broker handles it like an add from any client.</Dialog.Description
+        >
         <Tabs.Root value={composer.tab} onValueChange={(tab) => (composer.tab = tab as ComposerTab)}>
-          <Tabs.List class="tabs plain" aria-label="How the add is shown">
+          <Tabs.List class="tabs plain" aria-label="Editor view">
             {#each TABS as tab (tab.id)}
               <Tabs.Trigger value={tab.id} class="tab" data-testid="composer.tab.{tab.id}">{tab.label}</Tabs.Trigger>
             {/each}
@@ -61,7 +63,7 @@
         <Dialog.Close
           class="btn bare"
           aria-label="Close"
-          title="Close (Esc); the draft stays"
+          title="Close and keep the draft (Esc)"
           data-testid="composer.close"
         >
           <Icon name="close" />

@@ -16,7 +16,7 @@
 >
   {#snippet behind(wrong, text)}
     <span class="ms t3 num" class:bad={wrong}
-      >{#if wrong}not a duration{:else}{parsedDuration(text)}{/if}</span
+      >{#if wrong}invalid{:else}{parsedDuration(text)}{/if}</span
     >
   {/snippet}
 </ParsedField>

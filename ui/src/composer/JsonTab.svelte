@@ -27,7 +27,7 @@
       if (found.add) {
         composer.draft = found.add;
         delete composer.problems[NAME];
-      } else composer.problems[NAME] = found.error ?? 'This is no add.';
+      } else composer.problems[NAME] = found.error ?? 'This JSON is not a valid add.';
     } catch (reason) {
       composer.problems[NAME] = reason instanceof Error ? reason.message : String(reason);
     }
@@ -42,10 +42,10 @@
 
 {#if composer.draft.dataText === null}
   <p class="t2">
-    The payload of #{composer.draft.origin} is not shown here: it stays as it is until you edit it in the form.
+    The payload of #{composer.draft.origin} is not shown here. It is sent unchanged unless you edit it on the Form tab.
   </p>
 {/if}
-<JsonEditor bind:value={() => text, typed} label="The command as JSON" testid="composer.json" fills />
+<JsonEditor bind:value={() => text, typed} label="Command JSON" testid="composer.json" fills />
 {#if ignored.length > 0}
-  <p class="warn" data-testid="composer.ignored">No option of an add, ignored: {ignored.join(', ')}</p>
+  <p class="warn" data-testid="composer.ignored">Unknown options ignored: {ignored.join(', ')}</p>
 {/if}

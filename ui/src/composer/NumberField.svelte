@@ -18,7 +18,7 @@
   {...shared}
   {parse}
   print={String}
-  wanted={() => `a whole number from ${min} to ${max}`}
+  wanted={() => `expected an integer from ${min} to ${max}`}
   refused={composer.wrong === shared.name}
   inputmode="numeric"
 />

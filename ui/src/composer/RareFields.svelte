@@ -12,10 +12,10 @@
 
   const MAX = Number.MAX_SAFE_INTEGER;
   const FLAGS = [
-    ['lifo', 'lifo', 'Newest first'],
-    ['durable', 'durable', 'Survives a power loss, not only a killed process'],
-    ['removeOnComplete', 'remove on complete', 'Forget the job when it completes'],
-    ['removeOnFail', 'remove on fail', 'Forget the job when it fails for good'],
+    ['lifo', 'lifo', 'Run the newest job first'],
+    ['durable', 'durable', 'The job survives a power loss as well as a process crash'],
+    ['removeOnComplete', 'remove on complete', 'Delete the job when it completes'],
+    ['removeOnFail', 'remove on fail', 'Delete the job when it fails permanently'],
   ] as const;
   const STORED = [
     ['failParentOnFailure', 'fail parent on failure'],
@@ -24,9 +24,13 @@
     ['ignoreDependencyOnFailure', 'ignore dependency on failure'],
   ] as const;
   const LISTS = [
-    ['tags', 'Tags', 'Separated by commas'],
-    ['dependsOn', 'Depends on', 'Job IDs that must complete first, separated by commas'],
-    ['childrenIds', 'Children', 'Job IDs, separated by commas; it waits for those it depends on, too'],
+    ['tags', 'Tags', 'Comma-separated tags'],
+    ['dependsOn', 'Depends on', 'Comma-separated IDs of jobs that must complete first'],
+    [
+      'childrenIds',
+      'Children',
+      'Comma-separated IDs of child jobs. The job waits for a child only if it also depends on it',
+    ],
   ] as const;
 
   const hasTiming = (of: NewAdd) =>
@@ -69,7 +73,7 @@
         min={-1_000_000}
         max={2_097_151}
         placeholder="0"
-        hint="Higher runs earlier; in a group lower runs earlier"
+        hint="Higher values run first. Within a group, lower values run first"
         onchange={(n) => (add.priority = n)}
       />
       <NumberField
@@ -87,12 +91,12 @@
         label="backoff"
         name="backoff"
         value={add.backoff?.delayMs ?? null}
-        placeholder="1 s"
+        placeholder="1s"
         onchange={(ms) => (add.backoff = ms === null ? null : { kind: add.backoff?.kind ?? null, delayMs: ms })}
       />
       {#if add.backoff}
         <label class="opt"
-          >grows
+          >type
           <select
             data-testid="composer.backoff.type"
             value={add.backoff.kind ?? ''}
@@ -101,7 +105,7 @@
               if (add.backoff) add.backoff = { ...add.backoff, kind: kind || null };
             }}
           >
-            <option value="">as the default (doubles)</option>
+            <option value="">default (exponential)</option>
             <option value="exponential">exponential</option>
             <option value="fixed">fixed</option>
           </select></label
@@ -113,21 +117,21 @@
         label="timeout"
         name="timeout"
         value={add.timeoutMs}
-        hint="Longest run of one attempt"
+        hint="Maximum duration of one attempt"
         onchange={(ms) => (add.timeoutMs = ms)}
       />
       <DurationField
-        label="job ttl"
+        label="job TTL"
         name="ttl"
         value={add.jobTtlMs}
-        hint="Dropped when it was not taken within this time"
+        hint="The job is discarded if no worker pulls it within this time"
         onchange={(ms) => (add.jobTtlMs = ms)}
       />
       <DurationField
         label="stall after"
         name="stallTimeout"
         value={add.stallTimeoutMs}
-        hint="Silence after which it counts as stalled"
+        hint="Time without a heartbeat before the job is considered stalled"
         onchange={(ms) => (add.stallTimeoutMs = ms)}
       />
     </div>
@@ -140,7 +144,7 @@
 </details>
 
 <details open={moreOpen} data-testid="composer.more">
-  <summary>Everything else</summary>
+  <summary>Advanced options</summary>
   <div class="fields">
     {#each LISTS as [name, label, hint] (name)}
       <TextField
@@ -160,7 +164,7 @@
         name="groupId"
         width={150}
         value={add.groupId ?? ''}
-        hint="The lane the job waits in"
+        hint="ID of the group that the job belongs to"
         onchange={(text) => (add.groupId = text || null)}
       />
       <NumberField
@@ -169,7 +173,7 @@
         value={add.groupMaxSize}
         min={1}
         max={MAX}
-        hint="Refused while the group has so many queued jobs"
+        hint="The add is rejected if the group already has this many queued jobs"
         onchange={(n) => (add.groupMaxSize = n)}
       />
       <TextField
@@ -177,7 +181,7 @@
         name="parentId"
         width={150}
         value={add.parentId ?? ''}
-        hint="Joined if the data names it, too, and its queue"
+        hint="Parent job ID. The job is linked only if the payload also names the parent and its queue"
         onchange={(text) => (add.parentId = text || null)}
       />
     </div>
@@ -186,7 +190,7 @@
         label="repeat every"
         name="repeat"
         value={add.repeat?.everyMs ?? null}
-        hint="Makes its successor when it completes"
+        hint="Creates the next job when this one completes"
         onchange={(ms) =>
           (add.repeat =
             ms === null
@@ -227,7 +231,7 @@
         min={-8.64e15}
         max={8.64e15}
         width={130}
-        hint="Becomes the time of creation, in ms since 1970"
+        hint="Creation time of the job, in milliseconds since the Unix epoch"
         onchange={(n) => (add.timestamp = n)}
       />
       <NumberField
@@ -263,7 +267,7 @@
     </div>
     <div class="line">
       <TextField
-        label="Debounce id"
+        label="Debounce ID"
         name="debounceId"
         width={150}
         value={add.debounceId ?? ''}
@@ -271,7 +275,7 @@
         onchange={(text) => (add.debounceId = text || null)}
       />
       <DurationField
-        label="debounce ttl"
+        label="debounce TTL"
         name="debounceTtl"
         value={add.debounceTtl}
         hint="Stored with the job"

@@ -49,7 +49,7 @@
   const GAP_MAX_MS = 60_000;
 
   function setGap(ms: number | null) {
-    if ((ms ?? 0) > GAP_MAX_MS) composer.problems.gap = 'every: at most 60 s';
+    if ((ms ?? 0) > GAP_MAX_MS) composer.problems.gap = 'every: must be at most 1m';
     else composer.gapMs = ms ?? 0;
   }
 
@@ -80,7 +80,7 @@
       min={1}
       max={16}
       width={44}
-      hint="Real connections to the broker's own port, 1 to 16"
+      hint="Number of TCP connections to open to the broker (1 to 16)"
       onchange={(n) => (composer.connections = n ?? 1)}
     />
     <span class="t2">{composer.connections === 1 ? 'connection' : 'connections'}</span>
@@ -90,7 +90,7 @@
       kind="primary"
       bind:button
       testid="composer.send"
-      title={problem ?? 'Send it (Ctrl Enter)'}
+      title={problem ?? 'Send (Ctrl Enter)'}
       can={problem ? { action: 'replay', allowed: false, reason: problem } : undefined}
       run={send}
     >
@@ -107,8 +107,9 @@
   testid="composer.confirm"
   run={sendNow}
 >
-  To <code>{composer.draft.queue}</code>, over {plural(composer.connections, 'connection')}. If sent now, the first one:
-  <Sentence text={composer.dry?.why ?? '…'} /> Workers of the queue take what comes of them.
+  The adds are sent to <code>{composer.draft.queue}</code> over {plural(composer.connections, 'connection')}. Expected
+  decision for the first add:
+  <Sentence text={composer.dry?.why ?? '…'} /> The queue's workers will process any jobs that are created.
 </ConfirmDialog>
 
 <style>

@@ -60,7 +60,7 @@
   {title}
   {verb}
   danger={bulk.action === 'remove'}
-  off={seen && possible === 0 ? 'It is possible for none of them.' : null}
+  off={seen && possible === 0 ? 'This action does not apply to any of the selected jobs.' : null}
   testid="jobs.bulk.dialog"
   {run}
 >
@@ -74,17 +74,15 @@
       {/each}
     </ul>
     {#if possible < seen.total}
-      <p class="warn">{count(seen.total - possible)} of them will be left alone, and named with the reason.</p>
+      <p class="warn">{plural(seen.total - possible, 'job')} will be skipped and listed with the reason.</p>
     {/if}
     {#if seen.note ?? bulk.note}<p class="warn">{seen.note ?? bulk.note}</p>{/if}
     <p>
-      {#if bulk.action === 'retry'}Each waits again under its own id. No add is made, so nothing is decided anew.
-      {:else if bulk.action === 'promote'}They run as soon as a worker takes them.
+      {#if bulk.action === 'retry'}Jobs return to waiting with the same IDs. Deduplication is skipped.
+      {:else if bulk.action === 'promote'}The jobs run as soon as a worker is available.
       {:else}
-        Their data and results are deleted. This cannot be undone.
-        {#if seen.keys > 0}{seen.keys === 1 ? 'The key' : `${plural(seen.keys, 'key')}`} they hold {seen.keys === 1
-            ? 'becomes'
-            : 'become'} free.{/if}
+        The jobs' payloads and results will be deleted. This cannot be undone.
+        {#if seen.keys > 0}{plural(seen.keys, 'key')} will be released.{/if}
       {/if}
     </p>
     <SampleList rows={seen.sample} total={seen.total} rowKey={(row) => row.id} columns="120px 1fr 1fr">

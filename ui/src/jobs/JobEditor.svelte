@@ -36,7 +36,7 @@
   async function load() {
     try {
       const data = await ask({ type: 'jobData', id: seen.id, part: 'data', plain: false });
-      if (!data.complete) throw new Error('The payload is broken or nested too deep to be edited.');
+      if (!data.complete) throw new Error('Cannot edit the payload: it is corrupt or nested too deeply.');
       before = data.text;
       text = data.text;
     } catch (reason) {
@@ -57,13 +57,13 @@
 {:else}
   {#if can && !can.allowed}<p class="warn" role="status">{can.reason}</p>
   {:else if stale}<p class="warn" role="status">
-      The job changed while you edited: nothing will be saved. Open it again.
+      Cannot save: the job changed while you were editing. Reopen the editor.
     </p>
   {/if}
   {#if reviewing}
-    <Diff left={before} right={text} leftName="now" rightName="then" />
+    <Diff left={before} right={text} leftName="current" rightName="new" />
   {:else}
-    <JsonEditor bind:value={text} label="Data of the job" testid="jobs.editor" />
+    <JsonEditor bind:value={text} label="Job payload" testid="jobs.editor" />
     {#if problem}<p class="bad" role="status" data-testid="jobs.editor.problem">{problem}</p>{/if}
   {/if}
   <div class="row-buttons gap">
@@ -73,20 +73,20 @@
         type="button"
         disabled={busy || stale || can?.allowed === false || !live.canAct}
         data-testid="jobs.editor.save"
-        onclick={save}>Save data of 1 job</button
+        onclick={save}>Save payload</button
       >
-      <button class="btn" type="button" onclick={() => (reviewing = false)}>Go on editing</button>
+      <button class="btn" type="button" onclick={() => (reviewing = false)}>Keep editing</button>
     {:else}
       <button
         class="btn primary"
         type="button"
         disabled={!changed || problem !== null}
-        title={changed ? undefined : 'Nothing is changed yet.'}
+        title={changed ? undefined : 'No changes to review.'}
         data-testid="jobs.editor.review"
-        onclick={() => (reviewing = true)}>Review the change…</button
+        onclick={() => (reviewing = true)}>Review changes…</button
       >
     {/if}
     <button class="btn" type="button" data-testid="jobs.editor.cancel" onclick={ondone}>Cancel</button>
   </div>
-  <p class="t3 gap">The key does not change with the data, and no add is made of it.</p>
+  <p class="t3 gap">Editing the payload does not change the job's key or send a new add.</p>
 {/if}

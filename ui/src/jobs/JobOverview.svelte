@@ -19,10 +19,10 @@
   const family = $derived(job.family);
 </script>
 
-{#snippet jobs(label: string, of: Relative[], more = 0)}
+{#snippet jobs(label: string, of: Relative[], more = 0, name = label.toLowerCase())}
   {#if of.length > 0}
     <dt>{label}</dt>
-    <dd data-testid="jobs.family.{label.toLowerCase()}">
+    <dd data-testid="jobs.family.{name}">
       {#each of as { id, state } (id)}
         <div class="line">
           <button class="link" type="button" onclick={() => go('jobs', { open: id })}
@@ -38,22 +38,22 @@
 
 {#if row.holder}
   {@const holder = row.holder}
-  <h3>Who has it</h3>
+  <h3>Processing</h3>
   <dl class="facts-list" data-testid="jobs.holder">
     <dt>Worker</dt>
     <dd>
       <code>{visible(holder.name)}</code>{#if holder.goneSince !== null}<span class="warn gap-left"
-          >gone since <Moment at={holder.goneSince} log /></span
+          >disconnected since <Moment at={holder.goneSince} log /></span
         >{/if}
     </dd>
-    <dt>Program</dt>
+    <dt>Client</dt>
     <dd>
       {#if holder.client}<code>{visible(holder.client)}</code>{#if holder.pid !== null}<span class="t2 gap-left num"
             >pid {holder.pid}</span
           >{/if}
-      {:else}<span class="t2">its connection has ended</span>{/if}
+      {:else}<span class="t2">connection closed</span>{/if}
     </dd>
-    <dt>Lease</dt>
+    <dt>Lock</dt>
     <dd>
       <LeaseLeft {holder} />{#if holder.leaseMs !== null}<span class="t2 gap-left"
           >of {span(holder.leaseMs)}, renewed {plural(holder.renewals, 'time')}</span
@@ -62,10 +62,10 @@
   </dl>
 {/if}
 {#if job.life.length > 0}
-  <h3>Life</h3>
+  <h3>Lifecycle</h3>
   <LifeBar life={job.life} />
 {/if}
-<h3>Times</h3>
+<h3>Timestamps</h3>
 <dl class="facts-list">
   {#each job.times as time (time.label)}<dt>{time.label}</dt>
     <dd><Moment at={time.at} log /></dd>{/each}
@@ -73,12 +73,12 @@
     <dd class="t2"><JobWhen {row} /></dd>{/if}
 </dl>
 {#if family.note || family.parent || family.children.length > 0}
-  <h3>Family</h3>
+  <h3>Related jobs</h3>
   {#if family.note}<p class="t2 note" data-testid="jobs.family.note"><Sentence text={family.note} /></p>{/if}
   <dl class="facts-list">
     {@render jobs('Parent', family.parent ? [family.parent] : [])}
     {@render jobs('Children', family.children, family.childrenTotal - family.children.length)}
-    {@render jobs('After', family.waitsFor)}
+    {@render jobs('Depends on', family.waitsFor, 0, 'after')}
   </dl>
 {/if}
 <h3>Job</h3>
@@ -87,9 +87,9 @@
   <dd data-testid="jobs.attempts">{row.attemptsMade}{row.attemptsMax === null ? '' : ` of ${row.attemptsMax}`}</dd>
   <dt>Stalls</dt>
   <dd class:warn={row.stalls > 0} data-testid="jobs.stalls">
-    {row.stalls === 0 ? 'none' : `lost its worker or lease ${plural(row.stalls, 'time')}`}
+    {row.stalls === 0 ? 'none' : `lost its worker or lock ${plural(row.stalls, 'time')}`}
   </dd>
-  {#if row.reason}<dt>Dead because</dt>
+  {#if row.reason}<dt>Failure reason</dt>
     <dd title={row.reason}>{REASONS[row.reason] ?? row.reason}</dd>{/if}
   <dt>Priority</dt>
   <dd>{job.priority}</dd>
@@ -108,7 +108,7 @@
         <Ident text={key.key} max={34} />
       </button>
     </dd>
-    <dt>Holds it</dt>
+    <dt>Holds key</dt>
     <dd class="line">
       {#if key.held}yes, <TimeLeft expiresAt={key.expiresAt} ttlMs={key.ttlMs} />
       {:else if key.holderId}
@@ -120,8 +120,8 @@
       {:else}no, the key is free{/if}
     </dd>
     <dt>Strategy</dt>
-    <dd>{STRATEGIES[key.strategy]}{key.ttlMs !== null ? `, ttl ${span(key.ttlMs)}` : ', no TTL'}</dd>
-    <dt>Absorbed</dt>
+    <dd>{STRATEGIES[key.strategy]}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : ', no TTL'}</dd>
+    <dt>Deduplicated</dt>
     <dd>
       {plural(key.absorbed, 'add')}
       <button

@@ -34,8 +34,7 @@
     run={(send) => send({ type: 'retryJob', id })}
   >
     <p>
-      <Ident text={id} max={34} /> waits again under its own id, with the same data. No add is made, so nothing is decided
-      anew.
+      <Ident text={id} max={34} /> returns to waiting with the same ID and payload. Deduplication is skipped.
     </p>
   </ConfirmPopover>
   <ConfirmPopover
@@ -48,12 +47,12 @@
     bind:open={() => isOpen('promote'), set('promote')}
     run={(send) => send({ type: 'promoteJob', id })}
   >
-    <p><Ident text={id} max={34} /> runs as soon as a worker takes it, not at its time.</p>
+    <p><Ident text={id} max={34} /> skips its remaining delay and runs as soon as a worker is available.</p>
   </ConfirmPopover>
 {:else}
   {#if live.offers('fail')}<ConfirmPopover
       label="Fail…"
-      title="Fail 1 job for good"
+      title="Fail 1 job permanently"
       verb="Fail job"
       risky={row.state === 'active'}
       can={can('fail')}
@@ -62,11 +61,11 @@
       run={(send) => send({ type: 'failJob', id })}
     >
       <p>
-        <Ident text={id} max={34} /> becomes a dead letter with {row.attemptsMade} of {row.attemptsMax} attempts made. It
-        can be retried later.
+        <Ident text={id} max={34} /> moves to the dead-letter queue after {row.attemptsMade} of {row.attemptsMax} attempts.
+        You can retry it later.
       </p>
       {#if row.state === 'active'}
-        <p>Its worker keeps running it and will be refused when it answers.</p>
+        <p>The worker keeps running the job, but its result will be rejected.</p>
       {/if}
     </ConfirmPopover>{/if}
   <ConfirmPopover
@@ -80,9 +79,9 @@
     run={(send) => send({ type: 'removeJob', id })}
   >
     <p>
-      <Ident text={id} max={34} /> is {STATES[row.state].text}. Its data and result are deleted. This cannot be undone{#if job.addSeq !== null};
-        its add stays in the log and can be replayed{/if}.
+      <Ident text={id} max={34} /> is {STATES[row.state].text}. Its payload and result will be deleted. This cannot be
+      undone{#if job.addSeq !== null}, but you can replay its add from the add log{/if}.
     </p>
-    {#if row.key?.held}<p>It holds the key <Ident text={row.key.key} max={30} />, which becomes free.</p>{/if}
+    {#if row.key?.held}<p>The key <Ident text={row.key.key} max={30} /> will be released.</p>{/if}
   </ConfirmPopover>
 {/if}

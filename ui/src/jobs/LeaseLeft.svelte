@@ -8,11 +8,11 @@
   let { holder }: { holder: JobHolder } = $props();
 
   const text = $derived.by(() => {
-    if (holder.leaseEndsAt === null) return 'no lease';
+    if (holder.leaseEndsAt === null) return 'no lock';
     if (!live.connected) return '?';
     const left = holder.leaseEndsAt - second();
-    return left > 0 ? timeLeft(left) : 'ran out';
+    return left > 0 ? timeLeft(left) : 'expired';
   });
 </script>
 
-<span class="num" class:t3={holder.leaseEndsAt === null} class:warn={text === 'ran out'}>{text}</span>
+<span class="num" class:t3={holder.leaseEndsAt === null} class:warn={text === 'expired'}>{text}</span>

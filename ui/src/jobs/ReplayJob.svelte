@@ -42,12 +42,12 @@
 >
 <ConfirmDialog
   bind:open
-  title="Send its add again"
+  title="Replay add"
   verb="Send"
   danger={false}
   testid="jobs.replay.dialog"
   run={(send) => send({ type: 'replayJob', id, dataText: own && text === before ? null : text })}
 >
-  <p>With the options, key and name of its job. It is decided upon like any other add.</p>
-  <JsonEditor bind:value={text} label="Data" testid="jobs.replay.data" />
+  <p>The add uses this job's name, key and options. Deduplication applies as usual.</p>
+  <JsonEditor bind:value={text} label="Payload" testid="jobs.replay.data" />
 </ConfirmDialog>

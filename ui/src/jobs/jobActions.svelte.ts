@@ -30,7 +30,7 @@ const isOneOf = (row: JobRow, states: JobState[]) => states.includes(row.state);
 
 /** Why an action is not possible in the row's state; the broker says it at length. */
 function only(states: JobState[], what: string): (row: JobRow) => string | null {
-  return (row) => (isOneOf(row, states) ? null : `It is ${STATES[row.state].text}; only ${what}.`);
+  return (row) => (isOneOf(row, states) ? null : `The job is ${STATES[row.state].text}. Only ${what}.`);
 }
 
 /** Opens the drawer of a job with a question or the editor in it. */
@@ -43,7 +43,7 @@ async function replayOf(row: JobRow) {
   const job = await ask({ type: 'job', id: row.id }).catch(() => null);
   const seq = job?.addSeq;
   if (seq != null) await replay(seq);
-  else toasts.error('The add that made this job is not in the log any more, so there is nothing to replay.');
+  else toasts.error('Cannot replay: the add that created this job is no longer in the add log.');
 }
 
 function chosen(selection: Selection<JobRow>): JobsChosen {
@@ -85,7 +85,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
   },
   {
     id: 'edit',
-    label: 'Edit data…',
+    label: 'Edit payload…',
     icon: 'adds',
     key: 'E',
     changes: true,
@@ -103,7 +103,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'return',
     hidden: (row) => row.state !== 'active',
-    blocked: (row) => (row.holder?.goneSince === null ? 'Its worker is still there.' : null),
+    blocked: (row) => (row.holder?.goneSince === null ? 'The worker is still connected.' : null),
     run: (row) => void perform({ type: 'returnJob', id: row.id }),
   },
   {
@@ -124,13 +124,13 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
   },
   {
     id: 'adds',
-    label: 'Show its adds',
+    label: 'Show adds',
     icon: 'adds',
     run: (row) => go('adds', { job: row.id }),
   },
   {
     id: 'fail',
-    label: 'Fail for good…',
+    label: 'Fail permanently…',
     icon: 'cross',
     danger: true,
     changes: true,
@@ -146,7 +146,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     danger: true,
     changes: true,
     can: 'remove',
-    blocked: (row) => (row.state === 'active' ? 'It is active: a worker has it.' : null),
+    blocked: (row) => (row.state === 'active' ? 'Cannot remove an active job.' : null),
     run: (row) => openWith(row, 'remove'),
     bulk: many('remove', (n) => `Remove ${n}…`),
   },

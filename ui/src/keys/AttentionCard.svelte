@@ -57,7 +57,7 @@
   <div class="t2"><Sentence text={item.text} /></div>
   {#if left !== null}
     <div class="t2 num" data-testid="{testid}.heals">
-      {left > 0 ? `Wait: ${timeLeft(left)} left.` : 'Any moment now.'}
+      {left > 0 ? `Resolves automatically in ${timeLeft(left)}.` : 'Resolves shortly.'}
     </div>
   {/if}
   {#if offers.length > 0}

@@ -50,7 +50,7 @@
   bind:open={() => bulk.keys !== null, (open) => !open && (bulk.keys = null)}
   title={verb}
   {verb}
-  off={!seen || bulk.keys?.by !== 'refs' ? 'Still counting.' : number === 0 ? 'No key is left to release.' : null}
+  off={!seen || bulk.keys?.by !== 'refs' ? 'Still counting.' : number === 0 ? 'No keys to release.' : null}
   testid="keys.bulk.dialog"
   {run}
 >
@@ -68,7 +68,7 @@
               onclick={() => {
                 bulk.keys = null;
                 go('keys', { q: 'state:active' });
-              }}>show</button
+              }}>Show</button
             >
           {/if}
         </li>
@@ -77,12 +77,12 @@
     {#if seen.active > 0}
       <label class="leave">
         <input type="checkbox" data-testid="keys.bulk.leaveOut" bind:checked={leaveOut} />
-        leave out keys whose owner is active
+        Skip keys whose owner is active
       </label>
     {/if}
     {#if seen.changed > 0}
       <p class="warn" data-testid="keys.bulk.changed">
-        {count(seen.changed)} changed or ended since you chose {seen.changed === 1 ? 'it' : 'them'} and will be left alone.
+        {count(seen.changed)} of the selected keys changed or expired and will be skipped.
       </p>
     {/if}
     {#if seen.note}<p class="warn">{seen.note}</p>{/if}
@@ -94,10 +94,10 @@
       {/snippet}
     </SampleList>
     <p class="t3">
-      The jobs stay.
+      The jobs are not removed.
       {seen.undoable
-        ? 'Undo is possible for 10 s.'
-        : 'There is no undo for stuck keys: put back, they would be stuck again.'}
+        ? 'You can undo this for 10s.'
+        : 'Releasing stuck keys cannot be undone, because they would be stuck again.'}
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

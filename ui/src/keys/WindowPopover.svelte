@@ -29,7 +29,7 @@
   const wrong = $derived.by(() => {
     if (text.trim() === '') return '';
     if (wanted === null) return `TTL: ${expectedDuration(text)}.`;
-    return wanted < 1 || wanted > LONGEST_MS ? 'TTL: at least 1 ms and at most 365 days.' : '';
+    return wanted < 1 || wanted > LONGEST_MS ? 'TTL: must be between 1ms and 365d.' : '';
   });
   const offers = $derived([
     ...new Set([MINUTE_MS, ...(row.ttlMs !== null ? [row.ttlMs] : []), 10 * MINUTE_MS, 60 * MINUTE_MS]),
@@ -76,11 +76,11 @@
           input?.focus();
         }}
       >
-        <h2>Hold it from now for</h2>
+        <h2>Expire key in</h2>
         <div class="row-buttons">
           {#each offers as ttl (ttl)}
             <button class="btn" type="button" data-testid="keys.window.offer" onclick={() => set(ttl)}>
-              {formatDuration(ttl)}{ttl === row.ttlMs ? ', its TTL' : ''}
+              {formatDuration(ttl)}{ttl === row.ttlMs ? ' (current TTL)' : ''}
             </button>
           {/each}
         </div>
@@ -92,8 +92,8 @@
         >
           <input
             class="field num"
-            placeholder="90 s"
-            aria-label="Another time"
+            placeholder="90s"
+            aria-label="Custom TTL"
             aria-invalid={wrong !== ''}
             autocomplete="off"
             data-testid="keys.window.text"
@@ -109,7 +109,7 @@
         {#if refusal}<p class="warn" role="alert">{refusal}</p>{/if}
         {#if row.ttlMs !== null}
           <button class="link" type="button" data-testid="keys.window.none" onclick={() => set(null)}>
-            No TTL: hold it until its owner ends
+            Remove TTL: hold until the owner finishes
           </button>
         {/if}
       </Popover.Content>

@@ -46,7 +46,7 @@ async function replayLast(row: KeyRow) {
   const key = await ask({ type: 'key', queue: row.queue, key: row.key }).catch(() => null);
   const last = key?.lastAdds[0];
   if (last) await replay(last.seq, true);
-  else toasts.error('No add of this key is in the log any more, so there is nothing to replay.');
+  else toasts.error('Cannot replay: the add log no longer has any adds with this key.');
 }
 
 function chosen(selection: Selection<KeyRow>): KeysChosen {
@@ -76,7 +76,7 @@ async function jobIds(selection: Selection<KeyRow>): Promise<{ ids: string[]; mo
 async function removeMany(selection: Selection<KeyRow>) {
   try {
     const { ids, more } = await jobIds(selection);
-    const note = more ? `More match than one action takes: these are the first ${count(JOBS_MAX)}.` : null;
+    const note = more ? `Too many jobs match. Only the first ${count(JOBS_MAX)} are included.` : null;
     askForMany('remove', { by: 'ids', ids }, note);
   } catch (reason) {
     toasts.error(reason instanceof Error ? reason.message : String(reason));
@@ -106,7 +106,7 @@ const REMOVE_JOB: RowAction<KeyRow> = {
   changes: true,
   can: 'remove',
   hidden: (row) => !isJobId(row),
-  blocked: (row) => (row.ownerState === 'active' ? 'It is active: a worker has it.' : null),
+  blocked: (row) => (row.ownerState === 'active' ? 'Cannot remove an active job.' : null),
   run: (row) => openWith(row, 'remove'),
   bulk: {
     label: (n) => `Remove ${n} jobs…`,
@@ -132,7 +132,7 @@ const COMMON: RowAction<KeyRow>[] = [
     changes: true,
     can: 'return',
     hidden: (row) => row.ownerState !== 'active',
-    blocked: (row) => (isJobId(row) || has(row, 'worker_gone') ? null : 'Its worker is still there.'),
+    blocked: (row) => (isJobId(row) || has(row, 'worker_gone') ? null : 'The worker is still connected.'),
     run: (row) => void perform({ type: 'returnJob', id: row.ownerId }),
   },
   {
@@ -176,7 +176,7 @@ const COMMON: RowAction<KeyRow>[] = [
     changes: true,
     can: 'remove',
     hidden: (row) => isJobId(row) || row.ownerState === 'gone',
-    blocked: (row) => (row.ownerState === 'active' ? 'It is active: a worker has it.' : null),
+    blocked: (row) => (row.ownerState === 'active' ? 'Cannot remove an active job.' : null),
     run: (row) => openWith(row, 'remove'),
   },
 ];

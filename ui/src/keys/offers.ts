@@ -14,20 +14,20 @@ type Offer = RowAction<KeyRow>;
 
 function known(id: string, label?: string): Offer {
   const action = KEY_ACTIONS.find((one) => one.id === id);
-  if (!action) throw new Error(`no action of keys is called ${id}`);
+  if (!action) throw new Error(`unknown key action: ${id}`);
   return label ? { ...action, label } : action;
 }
 
 async function replayWithReplace(row: KeyRow) {
   const lost = await newestLost(row);
-  if (lost === null) return toasts.error('The add whose data was lost is not in the log any more.');
+  if (lost === null) return toasts.error('The add with the discarded payload is no longer in the add log.');
   const draft = await ask({ type: 'draft', seq: lost });
   openComposer({ ...draft.add, replace: true, extend: false }, lost);
 }
 
 async function showLost(row: KeyRow) {
   const lost = await newestLost(row);
-  if (lost === null) return toasts.error('The add whose data was lost is not in the log any more.');
+  if (lost === null) return toasts.error('The add with the discarded payload is no longer in the add log.');
   go('adds', { key: idOf(row), chip: 'dataDiffers', open: String(lost) });
 }
 
@@ -55,7 +55,7 @@ async function removeTwin(row: KeyRow) {
   const live = ['waiting', 'prioritized', 'delayed', 'waiting-children'];
   const jobs = (await ask(query)).rows.filter((job) => live.includes(job.state));
   const job = jobs.find((one) => !one.key?.held) ?? jobs[0];
-  if (!job) return toasts.error('None of them can be removed: workers have them.');
+  if (!job) return toasts.error('Cannot remove any of these jobs while they are active.');
   go('jobs', { key: idOf(row), open: job.id });
   Object.assign(askingOfJob, { what: 'remove', id: job.id });
 }
@@ -63,7 +63,7 @@ async function removeTwin(row: KeyRow) {
 const RELEASE = known('release');
 const SHOW_BOTH: Offer = {
   id: 'twins',
-  label: 'Show them',
+  label: 'Show jobs',
   run: (row) => go('jobs', { key: idOf(row) }),
 };
 const REMOVE_ONE: Offer = {
@@ -86,7 +86,7 @@ const RUN_NOW: Offer = {
   hidden: (row) => row.ownerState !== 'delayed',
   run: (row) => void perform({ type: 'promoteJob', id: row.ownerId }),
 };
-const COMPARE: Offer = { id: 'compare', label: 'Show what was lost', run: (row) => void showLost(row) };
+const COMPARE: Offer = { id: 'compare', label: 'Show discarded payload', run: (row) => void showLost(row) };
 const REPLAY_REPLACE: Offer = {
   id: 'replayReplace',
   label: 'Replay with replace…',

@@ -24,8 +24,8 @@
   const durationMs = $derived(parseDuration(time) ?? 0);
   const timeWrong = $derived(max !== '' && durationMs < 1);
   const wrong = $derived.by(() => {
-    if (isWrong(most) || isWrong(max)) return 'Limits must be whole numbers.';
-    return timeWrong ? `Period: ${parseDuration(time) === 0 ? 'at least 1 ms' : expectedDuration(time)}.` : null;
+    if (isWrong(most) || isWrong(max)) return 'Limits must be non-negative integers.';
+    return timeWrong ? `Period: ${parseDuration(time) === 0 ? 'must be at least 1ms' : expectedDuration(time)}.` : null;
   });
 
   $effect(() => {
@@ -71,7 +71,7 @@
       if (!open) queueAsking.what = null;
     }
   }
-  title="Limits of {queueAsking.queue}"
+  title="Limits for {queueAsking.queue}"
   verb={most + max === '' ? 'Remove limits' : 'Set limits'}
   danger={false}
   off={wrong}
@@ -80,15 +80,16 @@
 >
   <p>
     <label
-      >At most <input {...FIELD} data-testid="{TESTID}.most" aria-invalid={isWrong(most)} bind:value={most} /> jobs at once</label
+      >At most <input {...FIELD} data-testid="{TESTID}.most" aria-invalid={isWrong(most)} bind:value={most} /> concurrent
+      jobs</label
     >
   </p>
   <p>
     <label
-      >At most <input {...FIELD} data-testid="{TESTID}.max" aria-invalid={isWrong(max)} bind:value={max} /> starts</label
+      >At most <input {...FIELD} data-testid="{TESTID}.max" aria-invalid={isWrong(max)} bind:value={max} /> jobs started</label
     >
     <label
-      >in <input
+      >per <input
         {...FIELD}
         inputmode="text"
         data-testid="{TESTID}.time"
@@ -99,8 +100,8 @@
     <small class="t2 num">{parsedDuration(time)}</small>
   </p>
   <p>
-    Empty: no limit. 0: nothing is taken.
-    {#if groups.value?.limits.temporaryRate}A client has set another rate for a time; setting limits ends it.{/if}
+    Leave a field empty for no limit. A limit of 0 stops jobs from starting.
+    {#if groups.value?.limits.temporaryRate}A client has set a temporary rate limit. Setting limits clears it.{/if}
   </p>
   {#if wrong}<p class="bad" role="status">{wrong}</p>{/if}
   {#if groups.value?.rows.length}
@@ -130,7 +131,7 @@
       </tbody>
     </table>
     {#if groups.value.total > groups.value.rows.length}
-      <p>The first {groups.value.rows.length} of {plural(groups.value.total, 'group')}.</p>
+      <p>Showing the first {groups.value.rows.length} of {plural(groups.value.total, 'group')}.</p>
     {/if}
   {/if}
 </ConfirmDialog>

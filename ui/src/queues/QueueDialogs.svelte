@@ -13,10 +13,10 @@
   const CLEANABLE: Cleanable[] = ['completed', 'failed', 'waiting', 'prioritized', 'delayed'];
   const AGES: Record<string, string> = {
     '0': 'any age',
-    '60000': 'older than 1 minute',
-    '3600000': 'older than 1 hour',
-    '86400000': 'older than 1 day',
-    '604800000': 'older than 7 days',
+    '60000': 'older than 1m',
+    '3600000': 'older than 1h',
+    '86400000': 'older than 1d',
+    '604800000': 'older than 7d',
   };
 
   let cleanState = $state<Cleanable>('completed');
@@ -26,7 +26,7 @@
   const fetchQueues = () => ask({ type: 'queues' });
   const name = $derived(queueAsking.queue);
   const row = $derived(queues.value?.rows.find((one) => one.name === name) ?? null);
-  const gone = $derived(queues.value !== null && row === null ? 'This queue does not exist any more.' : null);
+  const gone = $derived(queues.value !== null && row === null ? 'This queue no longer exists.' : null);
   const all = $derived(
     row ? row.waiting + row.active + row.delayed + row.waitingChildren + row.failed + row.completed : 0,
   );
@@ -59,19 +59,19 @@
   run={(send) => send({ type: 'drainQueue', queue: name })}
 >
   {#if row}
-    <h3>Goes</h3>
+    <h3>Will be deleted</h3>
     <ul>
-      <li>{plural(row.waiting, 'waiting job')} and {plural(row.delayed, 'delayed job')}, with their data</li>
-      <li>the keys they hold: they become free</li>
+      <li>{plural(row.waiting, 'waiting job')} and {plural(row.delayed, 'delayed job')}, including their payloads</li>
+      <li>The keys that these jobs hold</li>
     </ul>
-    <h3>Stays</h3>
+    <h3>Will be kept</h3>
     <ul>
       <li>
         {count(row.active)} active, {count(row.waitingChildren)} waiting for children, {count(row.failed)} failed, {count(
           row.completed,
         )} completed
       </li>
-      <li>the queue, and its adds in the log</li>
+      <li>The queue and its entries in the add log</li>
     </ul>
   {:else}<p>{gone ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
@@ -94,10 +94,12 @@
       </select>
     </div>
     <p>
-      Removes them with their data and results.
-      {#if cleanState === 'completed'}Completed now: {count(row.completed)}. Their age counts from their end.
-      {:else if cleanState === 'failed'}Failed now: {count(row.failed)}. Their age counts from their end.
-      {:else}Keys they hold become free. Their age counts from the add.{/if}
+      Matching jobs will be deleted, including their payloads and results.
+      {#if cleanState === 'completed'}The queue has {plural(row.completed, 'completed job')}. Age is measured from when
+        a job finished.
+      {:else if cleanState === 'failed'}The queue has {plural(row.failed, 'failed job')}. Age is measured from when a
+        job finished.
+      {:else}Their keys will be released. Age is measured from when a job was added.{/if}
       This cannot be undone.
     </p>
   {:else}<p>{gone ?? 'Counting…'}</p>{/if}
@@ -113,21 +115,21 @@
   run={(send) => send({ type: 'obliterateQueue', queue: name })}
 >
   {#if row}
-    <h3>Goes</h3>
+    <h3>Will be deleted</h3>
     <ul>
-      <li>{plural(all, 'job')} of every state, with data, results and logs</li>
+      <li>{plural(all, 'job')} in any state, including payloads, results and logs</li>
       {#if row.active > 0}
         <li class="warn">
-          {plural(row.active, 'active job')}: workers keep running them and are refused when they answer
+          {plural(row.active, 'active job')}: workers keep running, but their results will be rejected
         </li>
       {/if}
-      <li>{plural(row.keys, 'key')}: adds that they held back make new jobs</li>
-      <li>the queue's settings{row.paused ? ', so it is not paused any more' : ''}</li>
+      <li>{plural(row.keys, 'key')}: later adds will create new jobs</li>
+      <li>The queue's settings{row.paused ? ', including its paused state' : ''}</li>
     </ul>
-    <h3>Stays</h3>
+    <h3>Will be kept</h3>
     <ul>
-      <li>other queues, connected clients, and the log of adds</li>
-      <li>the next add to <code>{name}</code> makes the queue anew</li>
+      <li>Other queues, connected clients and the add log</li>
+      <li>The next add to <code>{name}</code> recreates the queue</li>
     </ul>
   {:else}<p>{gone ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>

@@ -21,22 +21,22 @@
     [
       'Stalled jobs',
       'stallDetection',
-      'Look for workers that went silent',
+      'Detect stalled jobs',
       [
-        ['stallIntervalMs', 'Silent for', 'time'],
-        ['stallGraceMs', 'Not before a run has lasted', 'time'],
-        ['stallsMax', 'Fails for good at stall number', 'count'],
+        ['stallIntervalMs', 'Heartbeat timeout', 'time'],
+        ['stallGraceMs', 'Grace period after start', 'time'],
+        ['stallsMax', 'Max stalls before failing', 'count'],
       ],
     ],
     [
       'Dead letters',
       'autoRetry',
-      'Retry by themselves',
+      'Retry automatically',
       [
-        ['autoRetryIntervalMs', 'First retry after, then twice as long', 'time'],
-        ['autoRetriesMax', 'Such retries of a job', 'count'],
-        ['deadAgeMs', 'Forgotten after (empty: never)', 'age'],
-        ['deadMax', 'Kept, the oldest go', 'count'],
+        ['autoRetryIntervalMs', 'Retry delay (doubles each time)', 'time'],
+        ['autoRetriesMax', 'Max automatic retries', 'count'],
+        ['deadAgeMs', 'Delete after (empty: never)', 'age'],
+        ['deadMax', 'Max kept (oldest deleted)', 'count'],
       ],
     ],
   ];
@@ -62,7 +62,9 @@
   }
 
   const problem = $derived(
-    wrong ? `${wrong[1]}: ${wrong[2] === 'count' ? 'a whole number' : expectedDuration(texts[wrong[0]] ?? '')}.` : null,
+    wrong
+      ? `${wrong[1]}: ${wrong[2] === 'count' ? 'expected a non-negative integer' : expectedDuration(texts[wrong[0]] ?? '')}.`
+      : null,
   );
 
   function save(send: Perform) {
@@ -73,8 +75,8 @@
 
 <ConfirmDialog
   bind:open={() => true, close}
-  title="Stalls and dead letters of {name}"
-  verb="Set"
+  title="Stall and dead-letter settings for {name}"
+  verb="Save"
   danger={false}
   off={problem}
   testid="queues.settings.dialog"
@@ -101,7 +103,7 @@
     {/each}
   {/each}
   {#if problem}<p class="bad" role="status">{problem}</p>{/if}
-  <p>Dead letters that are there already keep the moments that were set when they failed.</p>
+  <p>Existing dead letters keep the retry and expiry times that were set when they failed.</p>
 </ConfirmDialog>
 
 <style>

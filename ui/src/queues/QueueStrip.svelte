@@ -28,18 +28,18 @@
       {#if row.paused}<span><Icon name="pause" size={12} /> paused</span>
       {:else if row.note}<span class="warn"><Icon name="warn" size={13} /> {row.note}</span>{/if}
       {#if row.limits.concurrency !== null}<span class="t2"
-          >{count(row.active)} of {count(row.limits.concurrency)} at once</span
+          >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}
       {#if rateOf(row)}<span class="t2">{rateOf(row)}</span>{/if}
       {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>{/if}
       <span class="t2">{plural(row.keys, 'key')} held</span>
       {#if row.oldestWaitingAt !== null}<span class="t2"
-          >oldest waits {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
+          >oldest waiting {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
         >{/if}
       <Sparkline at={queues.value?.now ?? 0} added={row.added} ended={row.ended} />
     </div>
     {#if row.can.length > 0}
-      <MoreMenu testid="queues" label="Actions on queue {row.name}" actions={ACTIONS} {row} can={row.can} />
+      <MoreMenu testid="queues" label="Actions for queue {row.name}" actions={ACTIONS} {row} can={row.can} />
     {/if}
   </div>
 {/if}

@@ -25,18 +25,18 @@ function asks(what: Asked) {
 function said(action: 'pause' | 'resume' | 'drain' | 'clean' | 'obliterate') {
   return (row: QueueRow) => {
     const can = row.can.find((one) => one.action === action);
-    return can && !can.allowed ? (can.reason ?? 'Not possible now.') : null;
+    return can && !can.allowed ? (can.reason ?? 'This action is not available right now.') : null;
   };
 }
 
 export const QUEUE_ACTIONS: RowAction<QueueRow>[] = [
-  { id: 'jobs', label: 'Show its jobs', icon: 'jobs', run: (row) => go('jobs', { queue: row.name }) },
-  { id: 'adds', label: 'Show its adds', icon: 'adds', run: (row) => go('adds', { q: term('queue', row.name, '=') }) },
-  { id: 'keys', label: 'Show its keys', icon: 'keys', run: (row) => go('keys', { q: term('queue', row.name, '=') }) },
-  { id: 'history', label: 'Show its history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
+  { id: 'jobs', label: 'Show jobs', icon: 'jobs', run: (row) => go('jobs', { queue: row.name }) },
+  { id: 'adds', label: 'Show adds', icon: 'adds', run: (row) => go('adds', { q: term('queue', row.name, '=') }) },
+  { id: 'keys', label: 'Show keys', icon: 'keys', run: (row) => go('keys', { q: term('queue', row.name, '=') }) },
+  { id: 'history', label: 'Show history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
   {
     id: 'whatif',
-    label: 'What if its adds followed a rule?',
+    label: 'Try a deduplication rule',
     icon: 'whatif',
     run: (row) => go('whatif', { queue: row.name }),
   },

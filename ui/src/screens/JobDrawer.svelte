@@ -81,7 +81,7 @@
   {#snippet title()}
     <div class="head">
       <h2 data-testid="jobs.id"><Ident text={plainId(id)} max={120} strong /></h2>
-      <CopyButton text={plainId(id)} what="the job id" />
+      <CopyButton text={plainId(id)} what="the job ID" />
     </div>
     {#if row}
       <div class="t2 cut line">
@@ -95,7 +95,7 @@
 
   {#if detail.gone}
     <p class="note t2" role="status" data-testid="jobs.gone">
-      {job ? 'This job does not exist any more. Below is its last state.' : 'There is no job with this id.'}
+      {job ? 'This job no longer exists. Its last known state is shown below.' : 'No job has this ID.'}
     </p>
   {:else if detail.error}
     <p class="note bad">{detail.error}</p>
@@ -114,7 +114,7 @@
     <div class:past={detail.gone || !live.connected}>
       {#key row.id}
         <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>
-          <Tabs.List class={job.inFlow ? 'tabs tight' : 'tabs'} aria-label="Parts of the job">
+          <Tabs.List class={job.inFlow ? 'tabs tight' : 'tabs'} aria-label="Job details">
             {#each tabs as name (name)}
               {@const n = tabCount(name)}
               <Tabs.Trigger value={name} class="tab" data-testid="jobs.tab.{name.toLowerCase()}">
@@ -139,7 +139,7 @@
                 <JobEditor {job} ondone={() => (asking.what = null)} />
               {:else}<Payload
                   text={job.data}
-                  what="the data"
+                  what="the payload"
                   testid="jobs.data"
                   file="job-data.json"
                   whole={whole('data')}
@@ -166,12 +166,12 @@
               {#if error.stack}
                 <Payload
                   text={{ text: visibleLines(error.stack), bytes: error.stack.length, complete: true }}
-                  what="the stack"
+                  what="the stack trace"
                 />
               {/if}
             {/each}
             {@render large('errors', 'Errors', 'the errors')}
-            {#if !job.result && !hasErrors}<p class="note t2">Neither a result nor an error yet.</p>{/if}
+            {#if !job.result && !hasErrors}<p class="note t2">No result or error yet.</p>{/if}
           </Tabs.Content>
           <Tabs.Content value="Timeline">
             <ol class="timeline" data-testid="jobs.timeline">
@@ -191,17 +191,17 @@
           </Tabs.Content>
           <Tabs.Content value="Logs">
             {@render large('logs', 'Full log', 'the log')}
-            {#if job.logs.length === 0}<p class="note t2">The worker logged nothing.</p>
+            {#if job.logs.length === 0}<p class="note t2">No logs for this job.</p>
             {:else}
               <input
                 class="field find"
                 type="text"
-                placeholder="find in the logs"
-                aria-label="Find in the logs"
+                placeholder="Search logs"
+                aria-label="Search logs"
                 data-testid="jobs.logs.find"
                 bind:value={logFilter}
               />
-              {#if logs.length === 0}<p class="note t2">No line has that.</p>{/if}
+              {#if logs.length === 0}<p class="note t2">No matching lines.</p>{/if}
             {/if}
             <ol class="logs mono" data-testid="jobs.logs">
               {#each logs as line, i (i)}

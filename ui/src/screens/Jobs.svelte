@@ -31,19 +31,32 @@
     { id: 'name', label: 'NAME', width: 100, grow: 1, drop: 3 },
     { id: 'queue', label: 'QUEUE', width: 100, drop: 5 },
     { id: 'state', label: 'STATE', width: 112 },
-    { id: 'key', label: 'KEY', width: 150, grow: 1, drop: 1 },
-    { id: 'attempts', label: 'TRIES', title: 'Attempts made and allowed; stalls', width: 74, align: 'right', drop: 6 },
+    { id: 'key', label: 'KEY', width: 140, grow: 1, drop: 1 },
+    {
+      id: 'attempts',
+      label: 'ATTEMPTS',
+      title: 'Attempts made / maximum, and stalls',
+      width: 84,
+      align: 'right',
+      drop: 6,
+    },
   ];
   const CREATED: Column = { id: 'created', label: 'CREATED', width: 84, drop: 7 };
-  const WHEN: Column = { id: 'when', label: 'RUNS / TOOK', width: 112, drop: 2 };
-  const WORKER: Column = { id: 'worker', label: 'WORKER', title: 'Who has it', width: 120, grow: 0.5 };
-  const LEASE: Column = { id: 'lease', label: 'LEASE LEFT', width: 116 };
-  const REASON: Column = { id: 'reason', label: 'REASON', title: 'Why it is a dead letter', width: 136, off: true };
-  const FOUND: Column = { id: 'found', label: 'FOUND', title: 'Where the word stands', width: 150, grow: 2 };
+  const WHEN: Column = { id: 'when', label: 'TIMING', width: 112, drop: 2 };
+  const WORKER: Column = {
+    id: 'worker',
+    label: 'WORKER',
+    title: 'Worker that is processing the job',
+    width: 120,
+    grow: 0.5,
+  };
+  const LEASE: Column = { id: 'lease', label: 'LOCK EXPIRES', width: 116 };
+  const REASON: Column = { id: 'reason', label: 'REASON', title: 'Failure reason', width: 136, off: true };
+  const FOUND: Column = { id: 'found', label: 'MATCH', title: 'Where the search term was found', width: 150, grow: 2 };
   const SIZE: Column = {
     id: 'size',
-    label: 'DATA',
-    title: 'Size of large data, which is loaded on request',
+    label: 'PAYLOAD',
+    title: 'Size of a large payload, which is loaded on request',
     width: 84,
     align: 'right',
   };
@@ -64,10 +77,10 @@
     { state: 'waiting-children', count: 'waitingChildren', label: 'Children', rare: true },
   ];
   const NOTHING: Partial<Record<JobState, string>> = {
-    failed: 'Nothing has failed.',
-    completed: 'No completed jobs are kept. `removeOnComplete` may remove them at once.',
-    active: 'No worker has a job.',
-    delayed: 'No job waits for its time.',
+    failed: 'No failed jobs.',
+    completed: 'No completed jobs. Jobs added with `removeOnComplete` are deleted as soon as they complete.',
+    active: 'No active jobs.',
+    delayed: 'No delayed jobs.',
   };
 
   const params = $derived(route.place.params);
@@ -126,7 +139,7 @@
   question="{queue} {params.key} {params.job} {clearSelection}"
   everyMs={400}
   {columns}
-  placeholder="id, key, name, data, error:timeout* …"
+  placeholder="ID, key, name, payload, error:timeout* …"
   fields={JOBS_FIELDS}
   {chips}
   chipParam="state"
@@ -139,7 +152,7 @@
     'data-queue': row.queue,
   })}
   nameOf={(row) => `job ${plainId(row.id)}`}
-  copies={(row) => [plainId(row.id), 'the job id']}
+  copies={(row) => [plainId(row.id), 'the job ID']}
   actions={JOB_ACTIONS}
   counted={pager.last?.counted ?? true}
   describe={byState}
@@ -170,8 +183,9 @@
         <span class="pair">
           {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />{/if}
           <Ident text={row.key.key} />
-          {#if !row.key.held}<span class="t3" title="It carries this key, but another job holds it or it is free"
-              >not held</span
+          {#if !row.key.held}<span
+              class="t3"
+              title="The job was added with this key, but the key is now free or held by another job">not held</span
             >{/if}
         </span>
       {/if}
@@ -186,7 +200,7 @@
     {:else if column === 'size'}
       {#if row.largeBytes !== null}<span class="t2 num" data-testid="jobs.size">{bytes(row.largeBytes)}</span>{/if}
     {:else if column === 'attempts'}
-      {#if row.stalls > 0}<span class="warn" title="Lost its worker or lease {plural(row.stalls, 'time')}"
+      {#if row.stalls > 0}<span class="warn" title="Lost its worker or lock {plural(row.stalls, 'time')}"
           ><Icon name="warn" size={12} /><span class="num">{row.stalls}</span></span
         >{/if}
       <span class="t2 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span>
@@ -196,10 +210,8 @@
     {:else if column === 'when'}<span class="t2"><JobWhen {row} /></span>
     {:else if column === 'worker'}
       {#if row.holder}
-        <span
-          class:warn={row.holder.goneSince !== null}
-          title={visible(row.holder.client ?? 'Its connection has ended')}
-          >{visible(row.holder.name)}{row.holder.goneSince !== null ? ' (gone)' : ''}</span
+        <span class:warn={row.holder.goneSince !== null} title={visible(row.holder.client ?? 'Connection closed')}
+          >{visible(row.holder.name)}{row.holder.goneSince !== null ? ' (offline)' : ''}</span
         >
       {/if}
     {:else if column === 'lease'}{#if row.holder}<LeaseLeft holder={row.holder} />{/if}
@@ -213,8 +225,8 @@
   {/snippet}
   {#snippet nothing()}
     <p>
-      {#if jobState !== ''}{NOTHING[jobState] ?? `No job is ${STATES[jobState].text}.`}
-      {:else}No jobs. They appear here as clients add them.{/if}
+      {#if jobState !== ''}{NOTHING[jobState] ?? `No jobs are ${STATES[jobState].text}.`}
+      {:else}No jobs yet. Jobs appear here when clients add them.{/if}
     </p>
   {/snippet}
   {#snippet drawer(open, grab, close)}

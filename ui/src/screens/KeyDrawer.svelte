@@ -87,9 +87,9 @@
     <div class="t2 cut">
       queue <code>{name.queue}</code>
       {#if row}
-        {#if row.kind === 'jobId'}· custom job id{:else if row.kind === 'hash'}· hash of the data{/if}
+        {#if row.kind === 'jobId'}· custom job ID{:else if row.kind === 'hash'}· payload hash{/if}
         {#if row.kind !== 'jobId'}· {STRATEGIES[row.strategy]} · {row.ttlMs !== null
-            ? `ttl ${span(row.ttlMs)}`
+            ? `TTL ${span(row.ttlMs)}`
             : 'no TTL'}{/if}
       {/if}
     </div>
@@ -97,7 +97,9 @@
 
   {#if detail.gone}
     <p class="gone t2" data-testid="keys.gone" role="status">
-      This key is not held any more: the next add with it creates a job.{key ? ' Below is its last state.' : ''}
+      This key is no longer held. The next add with it creates a job.{key
+        ? ' Its last known state is shown below.'
+        : ''}
     </p>
   {:else if detail.error}
     <p class="gone bad">{detail.error}</p>
@@ -108,7 +110,7 @@
         <AttentionCard {item} {row} can={key.can} testid="keys" without={BESIDE} />
       {/each}
 
-      <h3>Holds</h3>
+      <h3>Status</h3>
       <dl class="facts-list" data-testid="keys.holds" data-owner={row.ownerId} data-generation={row.generation}>
         <dt>Owner</dt>
         <dd class="line">
@@ -145,9 +147,11 @@
         {/if}
         {#if row.registeredAt !== null}<dt>Held since</dt>
           <dd title="generation {row.generation}"><Moment at={row.registeredAt} ago /></dd>{/if}
-        <dt>Absorbed</dt>
+        <dt>Deduplicated</dt>
         <dd data-testid="keys.collapsed">
-          {plural(row.collapsed, 'add')}{row.dataDiffers > 0 ? `, ${count(row.dataDiffers)} with other data` : ''}
+          {plural(row.collapsed, 'add')}{row.dataDiffers > 0
+            ? `, ${count(row.dataDiffers)} with a different payload`
+            : ''}
         </dd>
         {#if row.extended > 0}<dt>Extended</dt>
           <dd>{plural(row.extended, 'time')}</dd>{/if}
@@ -157,12 +161,12 @@
           <dt>Worker</dt>
           <dd>
             <code>{visible(key.worker.name)}</code>
-            {#if key.worker.gone}<span class="bad">gone</span>{/if}
+            {#if key.worker.gone}<span class="bad">disconnected</span>{/if}
             {#if key.worker.leaseEndsAt !== null}
               <span class="t2"
-                >lease {key.worker.leaseEndsAt > second()
+                >lock {key.worker.leaseEndsAt > second()
                   ? `${timeLeft(key.worker.leaseEndsAt - second())} left`
-                  : 'ended'}</span
+                  : 'expired'}</span
               >
             {/if}
           </dd>
@@ -172,7 +176,7 @@
       </dl>
 
       {#if !detail.gone}
-        <h3>{row.kind === 'jobId' ? 'A job id cannot be released' : 'If you release it now'}</h3>
+        <h3>{row.kind === 'jobId' ? 'A job ID cannot be released' : 'If you release it now'}</h3>
         <p data-testid="keys.preview"><Sentence text={key.release.text} /></p>
         <div
           class="row-buttons actions"
@@ -211,17 +215,17 @@
               {#if isJobId}<p><Sentence text={key.release.text} /></p>
               {:else}
                 <p>
-                  <Ident text={row.ownerId} id max={26} /> and its data are deleted, and the key becomes free. This cannot
-                  be undone; its add can be replayed while the log has it.
+                  <Ident text={row.ownerId} id max={26} /> and its payload will be deleted, and the key will be released.
+                  This cannot be undone, but you can replay the add while it is in the add log.
                 </p>
               {/if}
             </ConfirmPopover>
           {/if}
-          <MoreMenu testid="keys" label="More about this key" actions={rest} {row} can={key.can} />
+          <MoreMenu testid="keys" label="More actions for this key" actions={rest} {row} can={key.can} />
         </div>
       {/if}
 
-      <h3>Last adds of this key</h3>
+      <h3>Recent adds</h3>
       {#if key.lastAdds.length > 0}
         <AddList rows={key.lastAdds} />
         <div class="row-buttons more">
@@ -231,11 +235,11 @@
             data-testid="keys.showAdds"
             onclick={() => go('adds', row.kind === 'jobId' ? { job: name.key } : { key: joined })}
           >
-            Show all in the log
+            Show all adds
           </button>
         </div>
       {:else}
-        <p class="t2">None of its adds is in the log any more.</p>
+        <p class="t2">The add log no longer has any adds with this key.</p>
       {/if}
     </div>
   {/if}

@@ -29,22 +29,30 @@
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
     { id: 'mark', label: '', title: 'Needs attention', width: 32, fixed: true },
-    { id: 'key', label: 'KEY', width: 150, grow: 1, sort: 'key' },
+    { id: 'key', label: 'KEY', width: 120, grow: 1, sort: 'key' },
     { id: 'queue', label: 'QUEUE', width: 88, grow: 0.35, sort: 'queue', drop: 2 },
     { id: 'left', label: 'TIME LEFT', width: 108, sort: 'timeLeft' },
     { id: 'owner', label: 'OWNER', width: 146, sort: 'owner' },
-    { id: 'collapsed', label: 'ABSORBED', width: 94, align: 'right', sort: 'collapsed' },
-    { id: 'last', label: 'LAST DECISION', width: 160, sort: 'lastDecision', drop: 1 },
+    { id: 'collapsed', label: 'DUPLICATES', width: 106, align: 'right', sort: 'collapsed' },
+    { id: 'last', label: 'LAST DECISION', width: 178, sort: 'lastDecision', drop: 1 },
     { id: 'strategy', label: 'STRATEGY', width: 92, sort: 'strategy', off: true, drop: 3 },
-    { id: 'age', label: 'AGE', title: 'Since when this owner holds it', width: 76, sort: 'age', off: true, drop: 4 },
+    {
+      id: 'age',
+      label: 'AGE',
+      title: 'How long the current owner has held the key',
+      width: 76,
+      sort: 'age',
+      off: true,
+      drop: 4,
+    },
     { id: 'generation', label: 'GENERATION', width: 92, align: 'right', off: true, drop: 7 },
     { id: 'extended', label: 'EXTENDED', width: 84, align: 'right', sort: 'extended', off: true, drop: 5 },
     { id: 'replaced', label: 'REPLACED', width: 84, align: 'right', sort: 'replaced', off: true, drop: 6 },
-    { id: 'client', label: 'CLIENT', title: 'Who sent the last add', width: 110, off: true, drop: 8 },
+    { id: 'client', label: 'CLIENT', title: 'Client that sent the last add', width: 110, off: true, drop: 8 },
   ];
   /** At a place elsewhere, where the last decision is not kept with the key, and a sentence tells what holds it. */
   const ELSEWHERE = ['mark', 'key', 'queue', 'holder', 'left', 'collapsed', 'strategy', 'age', 'extended', 'replaced'];
-  const HOLDER: Column = { id: 'holder', label: 'WHAT HOLDS IT', width: 280, grow: 1.6, sort: 'owner' };
+  const HOLDER: Column = { id: 'holder', label: 'HELD BY', width: 280, grow: 1.6, sort: 'owner' };
   const elsewhere = $derived(route.place.at !== undefined);
   const columns = $derived(
     elsewhere ? ELSEWHERE.map((id) => COLUMNS.find((column) => column.id === id) ?? HOLDER) : COLUMNS,
@@ -85,8 +93,8 @@
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
-    { id: 'attention', label: elsewhere ? 'Stuck' : 'Attention', n: counts?.attention, icon: 'warn', warn: true },
-    { id: 'expiring', label: 'Expiring <10 s', n: counts?.expiring },
+    { id: 'attention', label: elsewhere ? 'Stuck' : 'Alerts', n: counts?.attention, icon: 'warn', warn: true },
+    { id: 'expiring', label: 'Expiring <10s', n: counts?.expiring },
     { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
     ...(elsewhere
       ? []
@@ -141,7 +149,7 @@
         /></span
       >
     {:else if column === 'collapsed'}
-      <span title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with other data` : undefined}
+      <span title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
         >{count(row.collapsed)}</span
       >
     {:else if column === 'strategy'}<span class="t2">{STRATEGIES[row.strategy]}</span>
@@ -166,14 +174,15 @@
   {#snippet nothing()}
     {#if chip === 'jobIds'}
       <p>
-        No custom job ids are in use. One appears when a job is added with <code>jobId</code> and lives until the job ends.
+        No custom job IDs are in use. An ID appears here when a job is added with <code>jobId</code> and remains until the
+        job finishes.
       </p>
     {:else if elsewhere}
-      <p>{live.overview?.place?.pass.text ?? 'Looking for keys…'}</p>
+      <p>{live.overview?.place?.pass.text ?? 'Scanning for keys…'}</p>
     {:else}
       <p>
-        No keys are held. A key appears when a job is added with <code>deduplication</code> and lives until the job ends,
-        its TTL ends or you release it.
+        No keys are held. A key appears when a job is added with <code>deduplication</code> and is held until its TTL expires,
+        or until the job finishes if it has no TTL. You can also release it yourself.
       </p>
       <div class="gap row-buttons center">
         <button

@@ -23,7 +23,7 @@
   import { QUEUE_ACTIONS, rateOf } from '../queues/queueActions.svelte';
 
   const COLUMNS: Column[] = [
-    { id: 'name', label: 'QUEUE', width: 130, grow: 1, sort: 'name' },
+    { id: 'name', label: 'QUEUE', width: 124, grow: 1, sort: 'name' },
     { id: 'waiting', label: 'WAITING', width: 84, align: 'right', sort: 'waiting' },
     { id: 'active', label: 'ACTIVE', width: 76, align: 'right', sort: 'active' },
     { id: 'delayed', label: 'DELAYED', width: 84, align: 'right', sort: 'delayed' },
@@ -31,17 +31,17 @@
     { id: 'keys', label: 'KEYS', title: 'Keys held', width: 66, align: 'right', sort: 'keys', drop: 4 },
     {
       id: 'collapsed',
-      label: 'ABSORBED',
-      title: 'Share of the adds of the last minute that made no job of their own',
-      width: 90,
+      label: 'DUPLICATES',
+      title: 'Percentage of adds in the last minute that did not create a job',
+      width: 96,
       align: 'right',
       drop: 3,
     },
-    { id: 'spark', label: 'LAST 60 S', title: 'Jobs added and ended, second by second', width: 124, drop: 2 },
+    { id: 'spark', label: 'LAST MINUTE', title: 'Jobs added and finished per second', width: 124, drop: 2 },
     {
       id: 'oldest',
       label: 'OLDEST',
-      title: 'How long the oldest ready job waits',
+      title: 'Wait time of the oldest waiting job',
       width: 84,
       align: 'right',
       drop: 5,
@@ -85,7 +85,7 @@
     if (sum(row.added) + sum(row.collapsed) === 0) return '';
     const passed = secondsSince(queues.value?.now ?? 0);
     const [made, none] = [sum(row.added.slice(passed)), sum(row.collapsed.slice(passed))];
-    return made + none > 0 ? `${Math.round((100 * none) / (made + none))} %` : '';
+    return made + none > 0 ? `${Math.round((100 * none) / (made + none))}%` : '';
   }
 
   function toggleSort(next: string) {
@@ -98,7 +98,7 @@
   <div class="bar">
     <FilterBox
       value={params.q ?? ''}
-      placeholder="part of a name"
+      placeholder="Filter by name"
       testid="queues.filter"
       problem={null}
       onchange={(q) => setParams({ q })}
@@ -107,7 +107,7 @@
   </div>
   {#if queues.error && live.connected}
     <Banner kind="bad" testid="queues.error">
-      <span>The queues could not be loaded. {queues.error}</span>
+      <span>Cannot load queues. {queues.error}</span>
       <button class="btn" type="button" onclick={() => void queues.load(fetchQueues, false)}>Retry</button>
     </Banner>
   {/if}
@@ -136,7 +136,7 @@
         {#if column === 'name'}<Ident text={row.name} strong />
         {:else if column === 'waiting'}<span title={count(row.waiting)}>{brief(row.waiting)}</span>
         {:else if column === 'active'}<span class:t3={row.active === 0}
-            >{brief(row.active)}{#if row.limits.concurrency !== null}<span class="t3" title="Jobs at once, at most"
+            >{brief(row.active)}{#if row.limits.concurrency !== null}<span class="t3" title="Concurrency limit"
                 >&nbsp;/&nbsp;{brief(row.limits.concurrency)}</span
               >{/if}</span
           >
@@ -154,17 +154,17 @@
         {:else if column === 'workers'}<span class:t3={row.workers === 0}>{row.workers ?? ''}</span>
         {:else if column === 'note'}
           {#if row.paused}<span class="t2"><Icon name="pause" size={12} /> paused</span>
-          {:else if row.note}<span class="warn" title="Jobs wait and nobody takes them"
+          {:else if row.note}<span class="warn" title="Jobs are waiting, but no worker is pulling them"
               ><Icon name="warn" size={13} /> {row.note}</span
             >{/if}
           {#if row.rule}<span class="t2" title={row.rule.text.replaceAll('`', '')}
               ><Icon name="whatif" size={12} /> rule</span
             >{/if}
-          {#if rateOf(row)}<span class="t2" title="Starts, at most: {rateOf(row)}"
+          {#if rateOf(row)}<span class="t2" title="Rate limit: {rateOf(row)}"
               ><Icon name="lock" size={12} /> {rateOf(row)}</span
             >{/if}
         {:else if column === 'actions'}
-          <MoreMenu testid="queues" label="Actions on queue {row.name}" actions={QUEUE_ACTIONS} {row} can={row.can} />
+          <MoreMenu testid="queues" label="Actions for queue {row.name}" actions={QUEUE_ACTIONS} {row} can={row.can} />
         {/if}
       {/snippet}
       {#snippet empty()}
@@ -174,7 +174,7 @@
           hidden={all.length - rows.length}
           onclear={() => setParams({ q: '' })}
         >
-          <p>No queues yet. A queue exists from its first job on.</p>
+          <p>No queues yet. A queue is created when its first job is added.</p>
         </Empty>
       {/snippet}
     </DataTable>

@@ -28,11 +28,11 @@
   const COLUMNS: Column[] = [
     { id: 'name', label: 'SCHEDULE', width: 140, grow: 1, sort: 'name' },
     { id: 'queue', label: 'QUEUE', width: 100, grow: 0.5, sort: 'queue', drop: 2 },
-    { id: 'when', label: 'RUNS', width: 170, grow: 1 },
+    { id: 'when', label: 'FREQUENCY', width: 150, grow: 1 },
     { id: 'zone', label: 'TIME ZONE', width: 128, drop: 3 },
     { id: 'next', label: 'NEXT RUN', width: 104, sort: 'next' },
-    { id: 'executions', label: 'RUNS SO FAR', width: 108, align: 'right', sort: 'executions', drop: 1 },
-    { id: 'last', label: 'LAST RUN', width: 190, drop: 4 },
+    { id: 'executions', label: 'TOTAL RUNS', width: 108, align: 'right', sort: 'executions', drop: 1 },
+    { id: 'last', label: 'LAST RUN', width: 210, drop: 4 },
     { id: 'actions', label: '', title: 'Actions', width: 44, fixed: true },
   ];
   /** What a place elsewhere does not tell. */
@@ -41,14 +41,14 @@
   const ACTIONS: RowAction<ScheduleRow>[] = [
     {
       id: 'job',
-      label: 'Show its last job',
+      label: 'Show last job',
       icon: 'jobs',
       hidden: (row) => row.lastJob === null,
       run: (row) => go('jobs', { open: row.lastJob ?? '' }),
     },
     {
       id: 'queue',
-      label: 'Show the jobs of its queue',
+      label: 'Show jobs in queue',
       icon: 'queues',
       run: (row) => go('jobs', { queue: row.queue }),
     },
@@ -126,17 +126,17 @@
   <div class="bar">
     <FilterBox
       value={filter}
-      placeholder="part of a name or queue"
+      placeholder="Filter by name or queue"
       testid="schedules.filter"
       problem={null}
       onchange={(q) => setParams({ q })}
     />
-    {#if view?.zoneRules}<span class="t3" data-testid="schedules.rules">Time zones {view.zoneRules}</span>{/if}
+    {#if view?.zoneRules}<span class="t3" data-testid="schedules.rules">Time zone data: {view.zoneRules}</span>{/if}
     <ListMenu testid="schedules" {columns} {choice} />
   </div>
   {#if pager.error && live.connected}
     <Banner kind="bad" testid="schedules.error">
-      <span>The schedules could not be loaded. {pager.error.message}</span>
+      <span>Cannot load schedules. {pager.error.message}</span>
       <button class="btn" type="button" onclick={() => pager.reset()}>Retry</button>
     </Banner>
   {/if}
@@ -175,14 +175,14 @@
             >{#if row.pattern}<code>{row.pattern}</code>
               <span class="t3">{row.words}</span>{:else}{row.words}{/if}</span
           >
-        {:else if column === 'zone'}<span class="t2" title={row.ownZone ? `${row.zone}, the broker's own` : row.zone}
+        {:else if column === 'zone'}<span class="t2" title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}
             >{row.zone}</span
           >
         {:else if column === 'next'}<span
             class="num"
             class:t3={row.finished}
             title={row.finished
-              ? `It made all its runs and goes ${momentTitle(row.nextRun)}`
+              ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
               : momentTitle(row.nextRun)}>{nextRun(row)}</span
           >
         {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}
@@ -191,18 +191,18 @@
         {:else if column === 'last'}
           {#if row.lastAt !== null}
             <span class="pair"
-              ><span class:warn={row.last === 'refused'}>{row.last}</span>
+              ><span class:warn={row.last === 'rejected'}>{row.last}</span>
               {#if row.lastJob}<span class="t2"><Ident text={row.lastJob} id max={9} /></span>{/if}
               <span class="t3"><Moment at={row.lastAt} /></span></span
             >
           {/if}
         {:else if column === 'actions'}
-          <MoreMenu testid="schedules" label="Actions on schedule {visible(row.name)}" actions={ACTIONS} {row} />
+          <MoreMenu testid="schedules" label="Actions for schedule {visible(row.name)}" actions={ACTIONS} {row} />
         {/if}
       {/snippet}
       {#snippet empty()}
         <Empty what="schedules" filtered={filter !== ''} hidden={view?.all ?? 0} onclear={() => setParams({ q: '' })}>
-          <p>No schedules yet. A client makes one with <code>upsertJobScheduler</code>.</p>
+          <p>No schedules yet. Create one from a client with <code>upsertJobScheduler</code>.</p>
         </Empty>
       {/snippet}
     </DataTable>
@@ -217,7 +217,7 @@
   testid="schedules.run.dialog"
   run={(send) => send({ type: 'actOnSchedule', name: named, act: 'run' })}
 >
-  <p>It makes its job once more. Its next run comes at its time all the same.</p>
+  <p>The schedule adds a job now. Its next scheduled run is not affected.</p>
 </ConfirmDialog>
 <ConfirmDialog
   bind:open={() => asking === 'delete', () => (asking = null)}
@@ -226,5 +226,5 @@
   testid="schedules.delete.dialog"
   run={(send) => send({ type: 'actOnSchedule', name: named, act: 'delete' })}
 >
-  <p>It adds no jobs any more. Jobs that it made stay. This cannot be undone.</p>
+  <p>The schedule stops adding jobs. Existing jobs are kept. This cannot be undone.</p>
 </ConfirmDialog>

@@ -1,4 +1,4 @@
-<!-- @component "What if adds followed another rule?": a rule, what it would have done to the adds of the log, and the ways to use it.
+<!-- @component "What if adds used a different rule?": a rule, what it would have done to the adds of the log, and the ways to use it.
   Queue and rule are in the address. -->
 <script lang="ts">
   import { untrack } from 'svelte';
@@ -79,7 +79,7 @@
         {/each}
       </select>
     </label>
-    <span class="t2 cut question">followed another rule?</span>
+    <span class="t2 cut question">used a different rule?</span>
     <span class="acts">
       {#if view && view.adds > 0}
         <PlayMenu query={{ queue: view.queue, rule: view.rule, withOwn: own, after: 0, limit: 0 }} />
@@ -97,7 +97,7 @@
           type="button"
           disabled={!view?.queue}
           data-testid="whatif.use"
-          onclick={() => (using = true)}>Use this rule…</button
+          onclick={() => (using = true)}>Apply rule…</button
         >
       {/if}
     </span>
@@ -105,7 +105,7 @@
   {#if answer.error && live.connected}
     <Banner kind="bad" testid="whatif.error">
       <span>{answer.error}</span>
-      <button class="btn" type="button" onclick={() => setParams({ rule: '' })}>Begin anew</button>
+      <button class="btn" type="button" onclick={() => setParams({ rule: '' })}>Reset rule</button>
     </Banner>
   {/if}
   <RulesInForce
@@ -121,8 +121,7 @@
         {#if view.adds > 0}
           <p class="as-of t3 num">
             As of {clock(view.now, view.now, settings.times === 'utc', false)}
-            <button class="link" type="button" data-testid="whatif.again" onclick={() => void look()}>Look again</button
-            >
+            <button class="link" type="button" data-testid="whatif.again" onclick={() => void look()}>Refresh</button>
           </p>
           <Groups {view} onmore={() => (limit += GROUPS)} />
         {/if}

@@ -67,7 +67,7 @@ it('says who has an active job, and how often it lost its worker', async () => {
   expect(holder.textContent).toContain('mailer-1');
   expect(holder.textContent).toContain('node #3');
   expect(holder.textContent).toContain('pid 4123');
-  expect(holder.textContent).toMatch(/of 30 s, renewed 4 times/);
+  expect(holder.textContent).toMatch(/of 30s, renewed 4 times/);
   expect(screen.getByTestId('jobs.stalls').textContent).toContain('2 times');
 });
 
@@ -106,7 +106,7 @@ it('many matches that nobody counted are offered without a number', async () => 
   const { user, rows } = await open();
   await user.click(within(rows[0]!).getByTestId('jobs.check'));
   const all = await screen.findByTestId('jobs.bulk.all');
-  expect(all.textContent?.trim()).toBe('Select all that match');
+  expect(all.textContent?.trim()).toBe('Select all matches');
   await user.click(all);
   expect(screen.getByTestId('jobs.bulk.remove').textContent?.trim()).toBe('Remove all…');
 });
@@ -116,7 +116,7 @@ it('many jobs are removed only after a question, and those left alone are listed
   for (const row of rows) await user.click(within(row).getByTestId('jobs.check'));
   await user.click(await screen.findByTestId('jobs.bulk.remove'));
   const dialog = await screen.findByTestId('jobs.bulk.dialog');
-  await waitFor(() => expect(dialog.textContent).toContain('1 of them will be left alone'));
+  await waitFor(() => expect(dialog.textContent).toContain('1 job will be skipped'));
   expect(document.activeElement).toBe(screen.getByTestId('jobs.bulk.dialog.cancel'));
   expect(host.sent('bulkJobs')).toEqual([]);
   const verb = screen.getByTestId('jobs.bulk.dialog.confirm');

@@ -139,7 +139,7 @@ it('says that more job ids match than one removal takes', async () => {
   await user.keyboard('{Control>}aa{/Control}');
   await user.click(await screen.findByTestId('keys.bulk.removeJob'));
   const dialog = await screen.findByTestId('jobs.bulk.dialog');
-  await waitFor(() => expect(dialog.textContent).toContain('these are the first 10,000'));
+  await waitFor(() => expect(dialog.textContent).toContain('Only the first 10,000 are included'));
   expect(host.sent('jobsPreview')[0]!.jobs).toMatchObject({ by: 'ids', ids: { length: 10_000 } });
 });
 

@@ -30,7 +30,7 @@
     {/if}
     {#if view.spoiledBy.length > 0}
       <button class="btn" type="button" data-testid="whatif.leaveOut" onclick={() => onleaveout(view.spoiledBy)}>
-        Leave {view.spoiledBy.length > 1 ? 'them' : 'it'} out
+        Exclude {view.spoiledBy.length > 1 ? 'fields' : 'field'}
       </button>
     {/if}
   </p>
@@ -42,8 +42,8 @@
     </div>
     <ul class="num">
       <li><i style:background="var(--created)"></i>{plural(view.jobs, 'job')}</li>
-      <li><i style:background="var(--ctl)"></i>{plural(equal, 'repeat')} with the same data</li>
-      <li><i style:background="var(--warn)"></i>{count(view.otherData)} with other data</li>
+      <li><i style:background="var(--ctl)"></i>{plural(equal, 'duplicate')} with the same payload</li>
+      <li><i style:background="var(--warn)"></i>{count(view.otherData)} with a different payload</li>
     </ul>
   {/if}
   {#each view.notes as note (note)}<p class="note t3"><Sentence text={note} /></p>{/each}
@@ -51,8 +51,8 @@
     <label class="note t2">
       <input type="checkbox" checked={own} data-testid="whatif.own" onchange={onown} />
       <span
-        >{own ? 'With' : 'Count'}
-        {plural(view.withOwn, 'add')} that bring a key or job ID of their own. A rule leaves them alone.</span
+        >{own ? 'Including' : 'Include'}
+        {plural(view.withOwn, 'add')} with a key or job ID. Rules do not apply to such adds.</span
       >
     </label>
   {/if}

@@ -14,7 +14,7 @@
   /** The first add of the group that is open: it stays open when the rule changes. */
   let open = $state<number | null>(null);
   const seqOf = (group: WhatIfGroup) => group.first[0]?.seq ?? 0;
-  const shared = $derived(view.titledBy.map(visible).join(' · ') || 'data');
+  const shared = $derived(view.titledBy.map(visible).join(' · ') || 'payload');
 
   /** Up and down go from group to group, as in a table. */
   function keydown(event: KeyboardEvent & { currentTarget: HTMLElement }) {
@@ -31,7 +31,7 @@
 <div class="groups" onkeydown={keydown}>
   <div class="group head" aria-hidden="true">
     <span></span><span class="cut" title={shared}>{shared.toUpperCase()}</span><span>ADDS, JOBS</span><span class="cut"
-      >WHAT BECOMES OF THE DATA</span
+      >PAYLOAD OUTCOME</span
     >
   </div>
   {#each view.groups as group (seqOf(group))}

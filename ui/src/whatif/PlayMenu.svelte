@@ -40,10 +40,10 @@
   <DropdownMenu.Portal>
     <DropdownMenu.Content class="popup menu" align="end" sideOffset={4} collisionPadding={8} loop>
       <DropdownMenu.Item class="menu-item" data-testid="whatif.play.log" onSelect={() => void open()}>
-        <Icon name="adds" size={14} /><span>Adds of the log</span>
+        <Icon name="adds" size={14} /><span>Recorded adds</span>
       </DropdownMenu.Item>
       <div class="menu-line"></div>
-      <div class="menu-note t3">Made up</div>
+      <div class="menu-note t3">Sample scenarios</div>
       {#each scenarios as scenario (scenario.id)}
         <DropdownMenu.Item
           class="menu-item"

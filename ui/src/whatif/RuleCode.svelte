@@ -22,9 +22,9 @@
   <Dialog.Portal>
     <Dialog.Overlay class="overlay" />
     <Dialog.Content class="popup dialog" data-testid="whatif.code.dialog">
-      <Dialog.Title level={2} class="dialog-title">The same in a program</Dialog.Title>
+      <Dialog.Title level={2} class="dialog-title">Rule as code</Dialog.Title>
       <Dialog.Description class="t2">
-        For programs that can be changed: they say themselves which adds are the same.
+        If you can change the producer, set the deduplication key in its code instead of using a rule.
       </Dialog.Description>
       <div class="row-buttons" role="group" aria-label="Language">
         {#each RULE_LANGUAGES as one (one.id)}
@@ -39,7 +39,7 @@
             }}>{one.label}</button
           >
         {/each}
-        <CopyButton text={code} what="the program" testid="whatif.code.copy" />
+        <CopyButton text={code} what="the code" testid="whatif.code.copy" />
       </div>
       <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
       <pre tabindex="0" data-testid="whatif.code.text">{code}</pre>

@@ -17,12 +17,12 @@
   const times = $derived(
     rule.ttlMs === null || TIMES.includes(rule.ttlMs) ? TIMES : [...TIMES, rule.ttlMs].sort((a, b) => a - b),
   );
-  const values = (part: WhatIfPart) => (part.alwaysAnother ? 'always another' : plural(part.values, 'value'));
+  const values = (part: WhatIfPart) => (part.alwaysAnother ? 'always unique' : plural(part.values, 'value'));
 </script>
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
   <fieldset>
-    <legend>Two adds are the same when</legend>
+    <legend>Adds are duplicates when</legend>
     <label class="option">
       <input
         type="radio"
@@ -31,7 +31,7 @@
         data-testid="whatif.all"
         onchange={() => onchange({ ...rule, same: null })}
       />
-      all their data is equal
+      their entire payloads match
     </label>
     {#if parts.length > 0}
       <label class="option">
@@ -46,7 +46,7 @@
               same: chosen.length > 0 ? chosen : parts.slice(0, PARTS_MAX).map((part) => part.name),
             })}
         />
-        these parts of it are equal
+        these payload fields match
       </label>
       <ul class:off={rule.same === null}>
         {#each parts as part (part.name)}
@@ -65,7 +65,7 @@
                 }}
               />
               <code class="cut">{visible(part.name)}</code>
-              <span class="t3 num" title="{count(part.values)} different ones">{values(part)}</span>
+              <span class="t3 num" title="Distinct values: {count(part.values)}">{values(part)}</span>
             </label>
           </li>
         {/each}
@@ -73,7 +73,7 @@
     {/if}
   </fieldset>
   <fieldset>
-    <legend>Within</legend>
+    <legend>Deduplication window</legend>
     <div class="times">
       {#each [...times, null] as time (time)}
         <label class:on={rule.ttlMs === time}>
@@ -86,16 +86,16 @@
             data-ttl={time ?? 'end'}
             onchange={() => onchange(withTtl(rule, time))}
           />
-          {time === null ? 'until it ends' : span(time)}
+          {time === null ? 'no TTL' : span(time)}
         </label>
       {/each}
     </div>
   </fieldset>
   <fieldset>
-    <legend>A repeat</legend>
+    <legend>A duplicate</legend>
     {#each REPEATS as { id, label, data } (id)}
       {@const off = id === 'extend' && rule.ttlMs === null}
-      <label class="option" class:off title={off ? 'Choose a time first.' : undefined}>
+      <label class="option" class:off title={off ? 'Choose a TTL first.' : undefined}>
         <input
           type="radio"
           name="repeat"

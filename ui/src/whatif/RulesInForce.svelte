@@ -21,8 +21,8 @@
   function did(name: string, { mark }: RuleInForce): string {
     const queue = logged.find((one) => one.name === name);
     if (!queue || queue.byRule === 0) return '';
-    const done = mark ? 'would have absorbed' : 'absorbed';
-    return ` It ${done} ${count(queue.byRule)} of the last ${plural(queue.adds, 'add')}.`;
+    const done = mark ? 'would have deduplicated' : 'deduplicated';
+    return ` The rule ${done} ${count(queue.byRule)} of the last ${plural(queue.adds, 'add')}.`;
   }
 </script>
 
@@ -37,19 +37,18 @@
             class="link"
             type="button"
             data-testid="whatif.rule.absorb"
-            onclick={() => perform({ type: 'useRule', queue: name, rule: rule.rule, mark: false })}
-            >Absorb from now on</button
+            onclick={() => perform({ type: 'useRule', queue: name, rule: rule.rule, mark: false })}>Enforce rule</button
           >
         {/if}
         <button class="link" type="button" data-testid="whatif.rule.change" onclick={() => onchange(name, rule)}
-          >Change</button
+          >Edit</button
         >
         {#if !live.readOnly}
           <button
             class="link"
             type="button"
             data-testid="whatif.rule.stop"
-            onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Stop</button
+            onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Remove</button
           >
         {/if}
       </span>

@@ -20,13 +20,13 @@
   const CHOICES = [
     {
       mark: true,
-      label: 'Only mark for now',
-      then: 'Every add still makes a job. Adds shows which ones the rule would have absorbed.',
+      label: 'Dry run',
+      then: 'Every add still creates a job. The Adds screen shows which adds the rule would have deduplicated.',
     },
     {
       mark: false,
-      label: 'Absorb from now on',
-      then: 'Stop it at any time under What if. Jobs that exist stay.',
+      label: 'Enforce',
+      then: 'New adds are deduplicated. Existing jobs are not affected. You can remove the rule on the What if screen.',
     },
   ];
 
@@ -37,19 +37,19 @@
 
 <ConfirmDialog
   bind:open
-  title="A rule for {visible(queue)}"
-  verb={mark ? 'Mark for now' : 'Absorb from now on'}
+  title="Apply rule to {visible(queue)}"
+  verb={mark ? 'Start dry run' : 'Enforce rule'}
   danger={false}
   testid="whatif.use.dialog"
   run={(send) => send({ type: 'useRule', queue, rule, mark })}
 >
   <p class="rule"><Sentence {text} /></p>
   <p>
-    It holds for adds that bring no key and no job ID of their own{#if programs.length > 0}: now those of
+    The rule applies to adds without a key or job ID{#if programs.length > 0}, currently sent by
       {#each programs as program, i (program)}{i === 0 ? '' : i === programs.length - 1 ? ' and ' : ', '}<b
           >{visible(program)}</b
-        >{/each}{/if}. These programs stay as they are. For a repeat they get the id of the first job, as if they had
-    asked for it.
+        >{/each}{/if}. Producers need no changes. A deduplicated add returns the existing job's ID, as if the producer
+    had set a key.
   </p>
   {#each CHOICES as choice (choice.mark)}
     <label>

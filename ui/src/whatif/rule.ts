@@ -9,9 +9,9 @@ export type Repeat = 'ignored' | 'extend' | 'replace';
 export const PARTS_MAX = 16;
 
 export const REPEATS: { id: Repeat; label: string; data: string }[] = [
-  { id: 'ignored', label: 'is ignored', data: 'the first data runs' },
-  { id: 'extend', label: 'is ignored, and the time starts anew', data: 'the first data runs' },
-  { id: 'replace', label: 'replaces the job while it waits', data: 'the newest data runs' },
+  { id: 'ignored', label: 'is deduplicated', data: 'the first payload is used' },
+  { id: 'extend', label: 'is deduplicated and resets the TTL', data: 'the first payload is used' },
+  { id: 'replace', label: 'replaces the waiting job', data: 'the newest payload is used' },
 ];
 
 export const repeatOf = (rule: RuleAsked): Repeat => (rule.replace ? 'replace' : rule.extend ? 'extend' : 'ignored');
@@ -43,7 +43,7 @@ export function underRule(made: Scenario, ruled: Scenario): Scenario {
   const script = made.script.map((step) =>
     step.act.do === 'add' && step.act.key ? { ...step, act: { ...step.act, key: keyOf(step.act.key) } } : step,
   );
-  const title = `${made.title}, under the rule`;
+  const title = `${made.title}, with the rule`;
   return { ...made, id: `${made.id}-under-rule`, title, text: [], key: keyOf(made.key), lanes: ruled.lanes, script };
 }
 
