@@ -42,7 +42,7 @@ pub struct Import {
 /// Why an import did not start or did not finish.
 #[derive(Debug, thiserror::Error)]
 enum ImportError {
-    #[error("it is this broker's own data file. Pass a bunqueue database.")]
+    #[error("it is this broker's own database. Pass a bunqueue database.")]
     OwnFile,
     #[error("{0}")]
     Rename(String),

@@ -70,8 +70,8 @@ impl Room {
     pub fn check_unsized_read(self, what: &str, permission: &str) -> Result<(), Failure> {
         match self {
             Room::Free(free) if free < UNCHECKED_READ_NEEDS => Err(too_large(format!(
-                "Cannot read {what}: Redis has only {} of memory free, and this user may not check sizes before reading. \
-                 Grant {permission} or raise maxmemory.",
+                "Cannot read {what}: Redis has only {} of memory free, and this user does not have permission to \
+                 check sizes before reading. Grant {permission} or raise maxmemory.",
                 format_bytes(free)
             ))),
             _ => Ok(()),

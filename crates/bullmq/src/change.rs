@@ -34,9 +34,9 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
         let refused = |reason: &str| Outcome::Refused(reason.to_owned());
         outcomes.push(match number(&link.good(answer)?) {
             Some(1) => Outcome::Done,
-            Some(-1) => refused("It belongs to a flow or a schedule. Only BullMQ itself keeps these in order."),
-            Some(-2) => refused("A worker has it."),
-            Some(-3) => refused("It stands in the middle of a long list. To search that would hold up the server."),
+            Some(-1) => refused("The job belongs to a flow or a schedule. Use BullMQ to change it."),
+            Some(-2) => refused("The job is locked by a worker."),
+            Some(-3) => refused("The job is too deep in a long list. Searching for it would block Redis."),
             _ => Outcome::Changed,
         });
     }

@@ -14,7 +14,7 @@ use redis::Pipeline;
 const SHORT: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
 /// The fields of the hash behind each field of a job, and what errors call them.
 const LOADABLE: [(JobField, &str, &str); 6] = [
-    (JobField::Data, "data", "the job's data"),
+    (JobField::Data, "data", "the job's payload"),
     (JobField::Options, "opts", "the job's options"),
     (JobField::Progress, "progress", "the job's progress"),
     (JobField::Result, "returnvalue", "the job's result"),

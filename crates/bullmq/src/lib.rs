@@ -87,7 +87,7 @@ impl Place for BullMq {
         let policy = self.servers.about.eviction.iter();
         let text = |policy| {
             format!(
-                "This Redis throws keys away when its memory is full (`{policy}`). BullMQ needs `maxmemory-policy noeviction`."
+                "This Redis server evicts keys when its memory is full (`{policy}`). BullMQ requires `maxmemory-policy noeviction`."
             )
         };
         policy.map(text).chain(self.servers.missing_permissions()).collect()
@@ -95,10 +95,10 @@ impl Place for BullMq {
 
     fn lacks(&self, feature: Feature) -> Option<String> {
         match feature {
-            Feature::AddClient => Some("BullMQ does not keep who added.".to_owned()),
-            Feature::AbsorbedData => Some("BullMQ does not keep the data of absorbed adds.".to_owned()),
+            Feature::AddClient => Some("BullMQ does not record which client sent an add.".to_owned()),
+            Feature::AbsorbedData => Some("BullMQ does not store the payloads of duplicates.".to_owned()),
             Feature::Release | Feature::Restore | Feature::ChangeJobs | Feature::Replay => {
-                let text = "This is a replica. To change something, connect to its primary.";
+                let text = "This server is a read-only replica. To make changes, connect to its primary.";
                 self.servers.about.is_replica.then(|| text.to_owned())
             }
             Feature::PastAdds | Feature::LiveAdds | Feature::WatchClosely | Feature::Schedules => None,
@@ -121,7 +121,7 @@ impl Place for BullMq {
         Box::pin(async move {
             let (link, names) = queues::named(&self.servers, queue).await?;
             let found = queues::read(&link, &[names]).await?.pop();
-            found.ok_or_else(|| Failure::new(Cause::Name, format!("There is no queue `{queue}`.")))
+            found.ok_or_else(|| Failure::new(Cause::Name, format!("Queue `{queue}` was not found.")))
         })
     }
 

@@ -59,7 +59,8 @@ impl Monitor {
                 Ok(()) => own.with(Again::No, move |connection| watch(connection, database, &watched)).await,
                 Err(failure) => Err(failure),
             };
-            let busy = || Failure::new(Cause::Other, format!("{at} is too busy to be watched closely."));
+            let busy =
+                || Failure::new(Cause::Other, format!("Live capture stopped because {at} has too much traffic."));
             locked(&thread).end.get_or_insert(ended.and_then(|calm| if calm { Ok(()) } else { Err(busy()) }));
         });
         Monitor { link: link.clone(), shared }

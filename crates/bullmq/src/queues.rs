@@ -61,10 +61,10 @@ pub async fn named(servers: &Servers, queue: &str) -> Result<(Link, Names), Fail
     found.dedup_by(|(_, a), (_, b)| a == b);
     let fail = |text| Err(Failure::new(Cause::Name, text));
     match &found[..] {
-        [] => fail(format!("There is no BullMQ queue `{queue}` at {}.", link.address)),
+        [] => fail(format!("BullMQ queue `{queue}` was not found on {}.", link.address)),
         [one] => Ok(one.clone()),
         [(_, one), (_, other), ..] => fail(format!(
-            "Several queues are called `{queue}`, such as {} and {}. Name one of them so.",
+            "More than one queue is named `{queue}`, including {} and {}. Use the full name with its prefix.",
             one.queue(),
             other.queue()
         )),
@@ -158,19 +158,19 @@ impl Parts<Queue> for Queues {
 /// Why no key was found.
 pub async fn nothing(servers: &Servers, queue: Option<&str>) -> Result<String, Failure> {
     if let Some(queue) = queue {
-        return Ok(format!("No key is held in {}.", named(servers, queue).await?.1.queue()));
+        return Ok(format!("No keys are held in {}.", named(servers, queue).await?.1.queue()));
     }
     let (mut finder, mut queues) = (Finder::new(servers.clone(), None), 0);
     while let Some((_, found)) = finder.next().await? {
         queues += found.len();
     }
     let links = servers.all().await?;
-    let Some(link) = links.first() else { return Ok("No key is held.".to_owned()) };
+    let Some(link) = links.first() else { return Ok("No keys are held.".to_owned()) };
     let place = &link.address;
     match queues {
         0 => {}
-        1 => return Ok(format!("No key is held. {place} has one BullMQ queue.")),
-        _ => return Ok(format!("No key is held. {place} has {queues} BullMQ queues.")),
+        1 => return Ok(format!("No keys are held. {place} has 1 BullMQ queue.")),
+        _ => return Ok(format!("No keys are held. {place} has {queues} BullMQ queues.")),
     }
     let mut command = Pipeline::new();
     command.cmd("INFO").arg("keyspace");
@@ -185,8 +185,11 @@ pub async fn nothing(servers: &Servers, queue: Option<&str>) -> Result<String, F
         .collect();
     let elsewhere = match &others[..] {
         [] => String::new(),
-        [one] => format!(" Database {one} has keys as well: put /{one} behind the address."),
-        several => format!(" Databases {} have keys as well: put their number behind the address.", several.join(", ")),
+        [one] => format!(" Database {one} contains Redis keys. To use it, add /{one} to the address."),
+        several => format!(
+            " Databases {} contain Redis keys. To use one, add a slash and its number to the address.",
+            several.join(", ")
+        ),
     };
-    Ok(format!("There is no BullMQ queue in database {} of {place}.{elsewhere}", place.database()))
+    Ok(format!("No BullMQ queues were found in database {} on {place}.{elsewhere}", place.database()))
 }

@@ -77,9 +77,9 @@ pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Fa
         for key in part {
             let left = key.ends_at().map(|end| end - now);
             outcomes.push(match (key.verdict(), left) {
-                (Verdict::LeftOver, _) => Outcome::Refused("Nobody held this key.".to_owned()),
+                (Verdict::LeftOver, _) => Outcome::Refused("The key had no owner.".to_owned()),
                 (Verdict::Stray, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
-                (_, Some(..=0)) => Outcome::Refused("Its time has ended by now.".to_owned()),
+                (_, Some(..=0)) => Outcome::Refused("The key's TTL has already expired.".to_owned()),
                 (_, left) => {
                     let read = AsRead::new(key);
                     let mut command = Pipeline::new();

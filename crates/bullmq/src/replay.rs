@@ -33,13 +33,13 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
     let mut new = read(&link, &names, job, data.is_none()).await?;
     if let Some(data) = data {
         if let Err(error) = serde_json::from_str::<Json>(data) {
-            return Err(Failure::new(Cause::Name, format!("The data is no JSON: {error}.")));
+            return Err(Failure::new(Cause::Name, format!("The payload is not valid JSON: {error}.")));
         }
         data.clone_into(&mut new.data);
     }
     let version = version(&link, &names).await?;
     if version.is_some_and(|version| version < (5, 0, 0)) {
-        let text = "This queue was last used by a version of BullMQ before 5, whose workers find such jobs late.";
+        let text = "This queue was last used by a BullMQ version older than 5, whose workers would be slow to pick up a job added from here.";
         return Err(Failure::new(Cause::Forbidden, text));
     }
     let bytes = new.name.len() + new.data.len() + new.options.len() + new.key.len();
@@ -57,7 +57,7 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
             return Ok(Replayed { decision: Decision::parse(decision), job: job.clone() });
         }
     }
-    Err(Failure::new(Cause::Other, "The key goes from job to job so fast that the add found no moment for itself."))
+    Err(Failure::new(Cause::Other, "The job was not added because the key's owner kept changing. Try again."))
 }
 
 async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<New, Failure> {
@@ -67,20 +67,20 @@ async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<
     // `rjk` names the job's schedule, `deid` its deduplication key.
     let selection = Selection { short: &["parentKey", "rjk"], values, ..Selection::default() };
     let mut record = fields::read(link, std::slice::from_ref(&hash), selection).await?.pop().unwrap_or_default();
-    for (field, what) in [("name", "the job's name"), ("opts", "the job's options"), ("data", "the job's data")] {
+    for (field, what) in [("name", "the job's name"), ("opts", "the job's options"), ("data", "the job's payload")] {
         record.load(link, &hash, field, what).await?;
     }
     let [name, options, key, data, parent, schedule] =
         ["name", "opts", "deid", "data", "parentKey", "rjk"].map(|field| record.text(field));
     let (Some(name), Some(options), Some(data)) = (name, options, if with_data { data } else { Some("") }) else {
-        return Err(Failure::new(Cause::Name, format!("Job {} is gone, and its data with it.", job.id)));
+        return Err(Failure::new(Cause::Name, format!("Job {} and its payload no longer exist.", job.id)));
     };
     if parent.is_some() {
-        return refuse("The job belongs to a flow. Only BullMQ itself can add to one.");
+        return refuse("The job belongs to a flow. Use BullMQ to add jobs to a flow.");
     }
     let asked: Json = serde_json::from_str(options).unwrap_or_default();
     if schedule.is_some() || !asked["repeat"].is_null() {
-        return refuse("The job belongs to a schedule, which adds the next one by itself.");
+        return refuse("The job belongs to a schedule, which adds the next job automatically.");
     }
     let key = key.unwrap_or_default().to_owned();
     Ok(New { name: name.to_owned(), data: data.to_owned(), options: options.to_owned(), asked, key })

@@ -107,7 +107,8 @@ impl Servers {
             missing.into_iter().filter_map(|(is_missing, name)| is_missing.then_some(name)).collect();
         (!missing.is_empty()).then(|| {
             format!(
-                "This Redis user may not check the size of values. Reading is slower, and stops when Redis is low on memory. Grant {}.",
+                "This Redis user does not have permission to check the size of values. Reading is slower, and stops \
+                 when Redis is low on memory. Grant {}.",
                 missing.join(" and ")
             )
         })
@@ -169,9 +170,9 @@ async fn primary(sentinel: &Link, address: &Address) -> Result<Address, Failure>
     };
     let Some(meant) = meant else {
         let text = match &names[..] {
-            [] => format!("The Sentinel at {address} watches no server."),
+            [] => format!("The Sentinel at {address} does not monitor any masters."),
             names => format!(
-                "The Sentinel at {address} watches {}. Put the one that is meant behind the address, such as #{}.",
+                "The Sentinel at {address} monitors {}. Add the master name to the address, for example #{}.",
                 names.join(", "),
                 names[0]
             ),

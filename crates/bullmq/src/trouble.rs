@@ -16,33 +16,37 @@ pub fn told(error: &RedisError, address: &Address) -> Failure {
     let unreachable = |text: String| Failure::new(Cause::Unreachable, text);
     if text.contains("UnknownIssuer") {
         let text = format!(
-            "Nobody this system trusts vouches for the certificate of {address}. Name the file of its certificate in SSL_CERT_FILE."
+            "The TLS certificate of {address} is not signed by a trusted CA. Set SSL_CERT_FILE to the CA's certificate file."
         );
         return Failure::new(Cause::Other, text);
     }
     if text.contains("certificate") {
-        return Failure::new(Cause::Other, format!("The certificate of {address} cannot be used: {text}."));
+        return Failure::new(Cause::Other, format!("The TLS certificate of {address} was rejected: {text}."));
     }
     if error.is_connection_refusal() {
-        return unreachable(format!("Nothing listens at {address}. Is Redis running there, or a tunnel missing?"));
+        return unreachable(format!(
+            "Cannot connect to {address}: connection refused. Check that Redis is running and that any tunnel is open."
+        ));
     }
     if text.contains("lookup address") || text.contains("resolve") {
-        return unreachable(format!("There is no machine called {}.", address.host()));
+        return unreachable(format!("Cannot resolve host {}. Check the host name.", address.host()));
     }
     let is_silent = error.is_timeout();
     if is_silent && address.is_tls() {
-        return unreachable(format!("{address} does not answer to TLS. If it speaks without it, write redis://."));
+        return unreachable(format!(
+            "The TLS connection to {address} timed out. If the server does not use TLS, use redis://."
+        ));
     }
     if is_silent {
-        return unreachable(format!("{address} does not answer."));
+        return unreachable(format!("The connection to {address} timed out."));
     }
     if matches!(error.kind(), ErrorKind::Parse | ErrorKind::UnexpectedReturnType) {
-        return Failure::new(Cause::Other, format!("What answers at {address} is no Redis."));
+        return Failure::new(Cause::Other, format!("{address} is not a Redis server."));
     }
     if address.is_tls() && text.contains("InvalidContentType") {
-        return Failure::new(Cause::Other, format!("{address} does not speak TLS. Write redis://."));
+        return Failure::new(Cause::Other, format!("{address} does not support TLS. Use redis://."));
     }
-    let hint = if address.is_tls() { "" } else { " If it wants TLS, write rediss://." };
+    let hint = if address.is_tls() { "" } else { " If the server requires TLS, use rediss://." };
     unreachable(format!("The connection to {address} was closed.{hint}"))
 }
 
@@ -72,28 +76,31 @@ pub fn is_unavailable(response: &Value) -> bool {
 fn login(text: &str, address: &Address) -> Failure {
     let text = match text {
         text if text.contains("without any password configured") => {
-            format!("{address} has no password, but one was given.")
+            format!("{address} does not require a password, but one was provided. Connect without it.")
         }
-        _ => format!("User name or password is wrong at {address}."),
+        _ => format!("Authentication failed for {address}: wrong username or password."),
     };
     Failure::new(Cause::Password, text)
 }
 
 fn refused(code: &str, detail: &str, address: &Address) -> Failure {
     let (cause, text) = match code {
-        "NOAUTH" => (Cause::Password, format!("{address} wants a password: redis://:PASSWORD@HOST, or REDISCLI_AUTH.")),
+        "NOAUTH" => (
+            Cause::Password,
+            format!("{address} requires a password. Use redis://:PASSWORD@HOST or set REDISCLI_AUTH."),
+        ),
         "WRONGPASS" => return login(detail, address),
         "NOPERM" => (Cause::Forbidden, rights(detail)),
         "READONLY" => {
-            (Cause::Forbidden, format!("{address} is a replica. To change something, connect to its primary."))
+            (Cause::Forbidden, format!("{address} is a read-only replica. To make changes, connect to its primary."))
         }
         "MOVED" | "ASK" | "CLUSTERDOWN" => {
-            (Cause::Unreachable, format!("The cluster of {address} is rearranging its queues: {detail}"))
+            (Cause::Unreachable, format!("The Redis cluster at {address} is resharding or unavailable: {detail}"))
         }
         "LOADING" | "MASTERDOWN" | "BUSY" | "TRYAGAIN" => {
-            (Cause::Unreachable, format!("{address} cannot answer yet: {detail}"))
+            (Cause::Unreachable, format!("{address} is temporarily unavailable: {detail}"))
         }
-        _ => (Cause::Other, format!("{address} answered: {code} {detail}")),
+        _ => (Cause::Other, format!("{address} returned an error: {code} {detail}")),
     };
     Failure::new(cause, text)
 }
@@ -102,9 +109,11 @@ fn refused(code: &str, detail: &str, address: &Address) -> Failure {
 fn rights(detail: &str) -> String {
     let command = detail.split('\'').nth(1).unwrap_or_default();
     match command {
-        "scan" => "This user may not list keys (`+scan`).".to_owned(),
-        "eval" | "del" | "watch" => "This user may only look.".to_owned(),
-        "" => format!("This user may not read these queues: {detail}"),
-        other => format!("This user lacks the right to `{other}`. docs/attach.md lists the rights that are needed."),
+        "scan" => "This Redis user does not have permission to list keys. Grant `+scan`.".to_owned(),
+        "eval" | "del" | "watch" => "This Redis user is read-only.".to_owned(),
+        "" => format!("This Redis user does not have permission to read these queues: {detail}"),
+        other => format!(
+            "This Redis user does not have permission to run `{other}`. See docs/bullmq.md for the required permissions."
+        ),
     }
 }

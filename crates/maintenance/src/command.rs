@@ -84,7 +84,7 @@ impl Maintenance {
         match self {
             Maintenance::Backup(_) => "The backup is complete if its file exists.",
             Maintenance::Restore(_) | Maintenance::Reset => {
-                "Check whether the data was replaced before you repeat the command. Replaced data is kept in a .kept file."
+                "Check whether the database was replaced before you repeat the command. A replaced database is kept in a .kept file."
             }
             Maintenance::Import(_) | Maintenance::Move(_) => "No job is lost: repeat the command to continue.",
         }
@@ -134,5 +134,5 @@ pub(crate) fn reset_report(file: &Path, kept: Option<&Path>) -> String {
 
 fn kept_note(kept: Option<&Path>) -> String {
     let kept = kept.filter(|kept| !kept.as_os_str().is_empty());
-    kept.map(|kept| format!(" The previous data is kept in {}.", kept.display())).unwrap_or_default()
+    kept.map(|kept| format!(" The previous database was saved as {}.", kept.display())).unwrap_or_default()
 }

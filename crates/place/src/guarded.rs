@@ -47,7 +47,7 @@ impl Guarded {
     fn checked<'a, T: Send + 'a>(&'a self, change: impl FnOnce(&'a dyn Place) -> Answer<'a, T>) -> Answer<'a, T> {
         match self.allowed() {
             Allowed::No => {
-                let text = format!("{} is only looked at. Allow changes first.", self.place.title());
+                let text = format!("The connection to {} is read-only. Allow changes first.", self.place.title());
                 Box::pin(std::future::ready(Err(Failure::new(Cause::LookingOnly, text))))
             }
             Allowed::Until(_) | Allowed::Always => change(&*self.place),

@@ -22,11 +22,11 @@ const WAL_HEADER_BYTES: usize = 32;
 /// Why a bunqueue database cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum BunqueueError {
-    #[error("the file does not exist. Pass the file that bunqueue's BUNQUEUE_DATA_PATH names.")]
+    #[error("the file does not exist. Pass the file set in bunqueue's BUNQUEUE_DATA_PATH.")]
     Missing,
-    #[error("it is not a bunqueue database. Pass the file that bunqueue's BUNQUEUE_DATA_PATH names.")]
+    #[error("the file is not a bunqueue database. Pass the file set in bunqueue's BUNQUEUE_DATA_PATH.")]
     NotBunqueue,
-    #[error("an older version of bunqueue wrote it. Start bunqueue 2.9.5 with it once to upgrade it.")]
+    #[error("the database was written by an older bunqueue version. Open it once with bunqueue 2.9.5 to upgrade it.")]
     TooOld,
     #[error(
         "the database is damaged ({0}). If it is a copy, stop bunqueue and copy it again, together with its -wal file."

@@ -140,5 +140,5 @@ fn an_impossible_format_is_corrupt() {
     let conn = Connection::open(folder.file()).unwrap();
     conn.pragma_update(None, "user_version", -1).unwrap();
     let error = schema::format(&conn, &folder.file()).unwrap_err();
-    assert!(error.to_string().contains("its format has the impossible number -1"), "{error}");
+    assert!(error.to_string().contains("its schema version (-1) is invalid"), "{error}");
 }

@@ -377,7 +377,7 @@ pub(crate) fn format(conn: &Connection, file: &Path) -> Result<u32, StoreError> 
     u32::try_from(found).map_err(|_| StoreError::Corrupt {
         operation: "open",
         file: file.to_owned(),
-        what: format!("its format has the impossible number {found}"),
+        what: format!("its schema version ({found}) is invalid"),
     })
 }
 
@@ -392,13 +392,12 @@ pub(crate) fn accept(found: u32, file: &Path) -> Result<(), StoreError> {
 /// Brings the file from format `from` to the newest one, each step in a transaction of its own.
 pub(crate) fn migrate(conn: &mut Connection, from: u32, file: &Path) -> Result<(), StoreError> {
     for (done, step) in STEPS.iter().enumerate().skip(from as usize) {
-        take_step(conn, step, done as u32 + 1)
-            .map_err(|cause| StoreError::from_sqlite("bring up to date", file, cause))?;
+        take_step(conn, step, done as u32 + 1).map_err(|cause| StoreError::from_sqlite("upgrade", file, cause))?;
     }
     match from {
         0 => tracing::info!(file = %file.display(), "created"),
         NEWEST => {}
-        _ => tracing::info!(file = %file.display(), from, to = NEWEST, "the file has the tables of this version now"),
+        _ => tracing::info!(file = %file.display(), from, to = NEWEST, "upgraded the database schema"),
     }
     Ok(())
 }

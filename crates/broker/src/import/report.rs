@@ -61,8 +61,8 @@ impl Reason {
             Reason::DurationClamped => {
                 (Adjusted, "a negative or infinite duration was set to the nearest allowed value.")
             }
-            Reason::FieldDropped => (Adjusted, "an invalid field was left out."),
-            Reason::SettingDropped => (Adjusted, "an invalid setting was left out. Set it again with a valid value."),
+            Reason::FieldDropped => (Adjusted, "an invalid field was skipped."),
+            Reason::SettingDropped => (Adjusted, "an invalid setting was skipped. Set it again with a valid value."),
             Reason::WasActive => (
                 Adjusted,
                 "active when bunqueue stopped, which counts as a failed attempt. A job with no attempts left is now a dead \
@@ -101,7 +101,7 @@ impl Reason {
                 return (Skipped, text);
             }
             Reason::QueueExists => {
-                (Skipped, "the queue already exists here and keeps its own settings. Change them by hand if needed.")
+                (Skipped, "the queue already exists here and keeps its own settings. Change them manually if needed.")
             }
         };
         (heading, text.to_owned())
@@ -254,7 +254,7 @@ impl ImportReport {
             );
             if self.renames.len() > RENAMES_MAX {
                 let more = self.renames.len() - RENAMES_MAX;
-                lines.push(format!("  and {more} more, listed in the import_log table of the data file"));
+                lines.push(format!("  and {more} more, listed in the import_log table of the database"));
             }
         }
         for (heading, title) in [(Heading::Adjusted, "Adjusted:"), (Heading::Skipped, "Skipped:")] {
@@ -324,7 +324,7 @@ Already imported earlier: 1 job.
 Renamed queues (use the new names in your producers and workers):
   "a b" -> a-b
 Adjusted:
-  1 job: an invalid field was left out.
+  1 job: an invalid field was skipped.
     x\ny in queue "a b": tags; ttl
 Skipped:
   7 jobs: a different job here has the same ID. Remove that job, then repeat the import.

@@ -31,7 +31,7 @@ struct Seen<'a> {
 /// The query has a mistake.
 pub fn page(at: &Attached, query: &AddsQuery) -> Result<AddsPage, Failure> {
     let filter = filter(query)?;
-    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: not a cursor of this list".to_owned() };
+    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let known = at.known();
@@ -178,7 +178,7 @@ impl Known {
         };
         let stuck = Fact {
             label: "stuck key".to_owned(),
-            text: "Nothing will ever end this key. Adds with it do nothing until it is released.".to_owned(),
+            text: "This key never expires. It blocks new jobs until you release it.".to_owned(),
             warn: true,
         };
         AddRow {

@@ -29,9 +29,9 @@ impl Known {
 
     pub fn alarms(&self) -> Vec<Alarm> {
         let unknown = |cause| match cause {
-            AlarmCause::LongWait => Some("This place does not tell since when its jobs are ready.".to_owned()),
+            AlarmCause::LongWait => Some("This server does not report when its jobs became ready to run.".to_owned()),
             AlarmCause::FailuresRise => {
-                Some("Only seen while the number of failed jobs that are kept grows.".to_owned())
+                Some("Detected only while the number of retained failed jobs is growing.".to_owned())
             }
             AlarmCause::StuckKeys | AlarmCause::NoWorker => None,
         };

@@ -112,7 +112,7 @@ impl Attached {
             Request::Queues => Reply::Queues(queues::view(self)),
             Request::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
             _ => {
-                let message = format!("This cannot be done at {}.", self.place.title());
+                let message = format!("This action is not supported on {}.", self.place.title());
                 return Err(Failure { code: FailureCode::Refused, message });
             }
         })
@@ -144,7 +144,7 @@ impl Attached {
 
     fn allow(&self, allowed: bool, for_ms: Option<u64>) -> ActionResult {
         let (allowed, message) = match (allowed, for_ms) {
-            (false, _) => (Allowed::No, "Changes are not allowed any more.".to_owned()),
+            (false, _) => (Allowed::No, "The connection is now read-only.".to_owned()),
             (true, None) => (Allowed::Always, "Changes are allowed.".to_owned()),
             (true, Some(ms)) => {
                 let until = Instant::now() + Duration::from_millis(ms);
@@ -162,7 +162,7 @@ impl Attached {
         known.closely_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CLOSELY_MAX_MS)));
         known.closely_trouble = None;
         known.revision += 1;
-        done(if for_ms.is_some() { "Watching closely." } else { "Not watching closely any more." }.to_owned())
+        done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned())
     }
 
     fn overview(&self) -> Overview {
@@ -272,14 +272,14 @@ fn stuck(known: &Known) -> Option<StuckKeys> {
     }
     let title = match keys {
         0 => return None,
-        1 => "1 key is stuck: nothing will ever end it, and adds with it do nothing.".to_owned(),
-        _ => format!("{} keys are stuck: nothing will ever end them, and adds with them do nothing.", count(keys)),
+        1 => "1 stuck key never expires and blocks new jobs.".to_owned(),
+        _ => format!("{} stuck keys never expire and block new jobs.", count(keys)),
     };
     let text = match absorbed {
         0 => String::new(),
         _ => {
             let lately = duration(Millis(known.now().saturating_sub(since)));
-            format!("In the last {lately}, {} made no job because of them.", plural(absorbed, "add"))
+            format!("Stuck keys blocked {} in the last {lately}.", plural(absorbed, "add"))
         }
     };
     Some(StuckKeys { keys, title, text })
@@ -290,15 +290,15 @@ fn pass(known: &Known) -> KeyPass {
     let percent = pass.of.filter(|of| *of > 0).map(|of| u8::try_from((pass.seen * 100 / of).min(100)).unwrap_or(100));
     let text = match (&pass.note, pass.is_done, pass.of) {
         (Some(note), _, _) => note.clone(),
-        (None, true, _) => format!("All keys were looked at: {}.", count(keys)),
+        (None, true, _) => format!("All keys checked ({}).", count(keys)),
         (None, false, Some(of)) if pass.seen > 0 => {
             let seen = count(pass.seen.min(of));
             format!(
-                "Looking for more keys: {seen} of {} names so far. Those that absorbed adds lately are here already.",
+                "Scanning: {seen} of {} Redis keys checked. Keys with recent duplicates are already listed.",
                 count(of)
             )
         }
-        (None, false, _) => "Looking for keys…".to_owned(),
+        (None, false, _) => "Scanning for keys…".to_owned(),
     };
     KeyPass { done: pass.is_done, percent: percent.filter(|_| !pass.is_done), text }
 }

@@ -49,16 +49,16 @@ async fn stuck_keys_come_first_and_are_told() {
     ]);
     fake.change(|content| content.old = vec![absorbed(NOW - 60_000, "b"), absorbed(NOW - 120_000, "a")]);
     let at = fake.open();
-    assert_eq!(view(&at).pass.text, "Looking for keys…");
+    assert_eq!(view(&at).pass.text, "Scanning for keys…");
     at.look().await;
     let page = keys(&at, KeysChip::All).await;
     let names: Vec<&str> = page.rows.iter().map(|row| row.key.as_str()).collect();
     assert_eq!((names, page.counts.attention), (vec!["stuck", "window", "held"], 1));
-    assert_eq!(page.rows[0].holder.as_deref(), Some("Stuck: job 7 is gone."));
+    assert_eq!(page.rows[0].holder.as_deref(), Some("Stuck: job 7 no longer exists."));
     assert_eq!((page.rows[0].collapsed, page.rows[0].queue.as_str()), (2, "orders"));
     let stuck = view(&at).stuck.expect("there is one");
-    assert_eq!(stuck.title, "1 key is stuck: nothing will ever end it, and adds with it do nothing.");
-    assert_eq!(stuck.text, "In the last 2m, 2 adds made no job because of them.");
+    assert_eq!(stuck.title, "1 stuck key never expires and blocks new jobs.");
+    assert_eq!(stuck.text, "Stuck keys blocked 2 adds in the last 2m.");
     assert_eq!(keys(&at, KeysChip::Attention).await.total, 1);
 }
 
@@ -93,7 +93,7 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
         panic!("no preview");
     };
     let owners: Vec<&str> = preview.groups.iter().map(|group| group.owners.as_str()).collect();
-    assert_eq!(owners, ["1 owner has completed", "1 owner has been removed", "1 owner is in no list"]);
+    assert_eq!(owners, ["1 owner has completed", "1 owner has been removed", "1 owner is not in any state list"]);
     assert!(!preview.undoable);
     // Another job takes one of them before the button is pressed.
     fake.change(|content| {
@@ -103,7 +103,7 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
     let told = done_of(&at, Request::ReleaseKeys { keys: preview.keys, leave_out_active: false }).await;
     assert_eq!(told.message, "Released 2 keys. 1 had changed and was skipped.");
     assert_eq!((told.undo, told.left_alone.len()), (None, 1));
-    assert!(told.left_alone[0].reason.contains("belongs to `9` now"), "{}", told.left_alone[0].reason);
+    assert!(told.left_alone[0].reason.contains("now belongs to job `9`"), "{}", told.left_alone[0].reason);
     assert_eq!((keys(&at, KeysChip::All).await.total, view(&at).stuck), (1, None));
 }
 
@@ -152,6 +152,9 @@ async fn what_a_place_has_not_is_refused_by_name() {
     assert_eq!(view(&at).pass.text, "Nothing is here.");
     assert_eq!(view(&at).unknown.as_deref(), Some("Nobody keeps who added."));
     let refused = at.answer(Request::ClearLog).await.expect_err("the log is the broker's");
-    assert_eq!((refused.code, refused.message.as_str()), (FailureCode::Refused, "This cannot be done at Somewhere."));
+    assert_eq!(
+        (refused.code, refused.message.as_str()),
+        (FailureCode::Refused, "This action is not supported on Somewhere.")
+    );
     assert_eq!(at.known().names.full(&queue().name), "orders");
 }

@@ -64,7 +64,7 @@ pub async fn many(at: &Attached, action: Action, chosen: JobsChosen) -> Result<A
         for (job, outcome) in part.iter().zip(outcomes) {
             match outcome {
                 Outcome::Done => changed += 1,
-                Outcome::Changed => leave(at, job, "It changed meanwhile.".to_owned()),
+                Outcome::Changed => leave(at, job, "The job changed after it was loaded.".to_owned()),
                 Outcome::Refused(reason) => leave(at, job, reason),
             }
         }
@@ -73,13 +73,13 @@ pub async fn many(at: &Attached, action: Action, chosen: JobsChosen) -> Result<A
     locked(&at.searches).clear();
     let mut message = bulk.sentence(changed);
     if !left.is_empty() {
-        message.push_str(&format!(" {} left alone.", were(left.len() as u64)));
+        message.push_str(&format!(" {} skipped.", were(left.len() as u64)));
     }
     if let Some(note) = unsearched_note(unsearched, "job") {
         message.push_str(&format!(" {note}"));
     }
     if let Some(error) = &error {
-        message.push_str(&format!(" Then it ended: {error}"));
+        message.push_str(&format!(" Stopped after an error: {error}"));
     }
     let nothing = changed == 0 && !left.is_empty();
     let result = if nothing || error.is_some() { refused(RefusalCode::NotPossible, message) } else { done(message) };
@@ -95,7 +95,7 @@ pub async fn preview(at: &Attached, action: Action, chosen: JobsChosen) -> Resul
     BulkAction::of(action)?;
     let Matches { jobs, has_more, unsearched } = find(at, chosen).await?;
     let more = has_more
-        .then(|| format!("More match than one action takes: these are the first {}.", count(BULK_JOBS_MAX as u64)));
+        .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64)));
     let known = at.known();
     let mut counts = JobCounts { all: jobs.len() as u64, ..JobCounts::default() };
     for job in &jobs {
@@ -141,7 +141,7 @@ async fn find(at: &Attached, chosen: JobsChosen) -> Result<Matches, Failure> {
     let mut found = Matches::default();
     let query = match chosen {
         JobsChosen::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
-            return Err(bad(&format!("jobs: at most {} at once", count(BULK_JOBS_MAX as u64))));
+            return Err(bad(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))));
         }
         JobsChosen::Ids { ids } => {
             for id in ids {
@@ -189,7 +189,7 @@ fn on_screen(at: &Attached, name: &str) -> Option<Job> {
 pub async fn replay(at: &Attached, asked: ReplayJob) -> Result<ActionResult, Failure> {
     let ReplayJob { id, data_text } = asked;
     if let Some(Err(error)) = data_text.as_deref().map(serde_json::from_str::<Value>) {
-        return Ok(refused(RefusalCode::Rejected, format!("The data is not valid JSON: {error}")));
+        return Ok(refused(RefusalCode::Rejected, format!("The payload is not valid JSON: {error}")));
     }
     let job = read(at, &id).await?.job;
     let told = at.place.replay(&job, data_text.as_deref()).await?;

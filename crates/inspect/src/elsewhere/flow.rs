@@ -32,8 +32,9 @@ pub async fn view(at: &Attached, name: &str) -> Result<FlowView, Failure> {
         }
     }
     let view = tree.view();
-    let note =
-        view.note.or_else(|| (!is_whole).then(|| "Of many children only some are shown and counted.".to_owned()));
+    let note = view.note.or_else(|| {
+        (!is_whole).then(|| "This flow is large, so only some child jobs are shown and counted.".to_owned())
+    });
     Ok(FlowView { note, ..view })
 }
 

@@ -85,21 +85,19 @@ pub async fn hotspots(at: &Attached, query: HotspotsQuery) -> Result<HotspotsVie
 fn notes(known: &Known, sample: &Sample, uncounted: u64) -> Vec<String> {
     let adds = match known.log.oldest() {
         Some(add) => format!(
-            "Adds count as far as this place tells them; the oldest came {}.",
+            "Add counts include only the adds that this server reports. The oldest was {}.",
             ago(Millis(known.now() - add.at))
         ),
-        None => "This place has told of no add so far.".to_owned(),
+        None => "This server has not reported any adds yet.".to_owned(),
     };
-    let (jobs, queues) = (plural(sample.jobs.len() as u64, "ended job"), plural(sample.queues.len() as u64, "queue"));
+    let (jobs, queues) =
+        (plural(sample.jobs.len() as u64, "finished job"), plural(sample.queues.len() as u64, "queue"));
     let times = format!(
-        "Times are of the newest {jobs} in {queues}; a wait counts from the add. Rejected adds and the oldest that waited are not told."
+        "Times are based on the newest {jobs} in {queues}. Wait time is measured from the add. Rejected adds \
+         and the oldest waiting job are not reported."
     );
-    let ends = (uncounted > 0).then(|| {
-        format!(
-            "In {} without metrics by the minute, jobs that were removed are not counted.",
-            plural(uncounted, "queue")
-        )
-    });
+    let ends = (uncounted > 0)
+        .then(|| format!("Removed jobs are not counted in {} without per-minute metrics.", plural(uncounted, "queue")));
     [adds, times].into_iter().chain(ends).collect()
 }
 

@@ -15,7 +15,7 @@ use crate::place::adds::sentence;
 use crate::place::text_or_size;
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
-use crate::text::words::{chip_word, count};
+use crate::text::words::{chip_label, count};
 use onceover_place::{Add, Content, Feature, Job, JobDetail as Found, JobField, JobState, Place};
 use serde_json::{Value, json};
 
@@ -32,7 +32,8 @@ pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
     let known = at.known();
     let (job, options) = (&found.job, parsed(&found.options));
     let row = known.job_row(job, &options);
-    let times = [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("ended", job.ended_at)];
+    let times =
+        [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.ended_at)];
     let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));
     let made = known.log.before(u64::MAX).find(|(_, add)| add.job.as_ref() == Some(&job.id) && add.queue == job.queue);
     Ok(JobDetail {
@@ -71,7 +72,7 @@ pub async fn read(at: &Attached, name: &str) -> Result<Found, Failure> {
 
 /// Reads a job, with these fields even if they are large.
 async fn load(at: &Attached, name: &str, fields: &[JobField]) -> Result<Found, Failure> {
-    let gone = || not_found("There is no such job.".to_owned());
+    let gone = || not_found("Job not found.".to_owned());
     let (queue, id) = job_of(name).ok_or_else(gone)?;
     let queue = at.known().names.full(&queue);
     let found = if fields.is_empty() { at.place.job(&queue, id) } else { at.place.load_job(&queue, id, fields) };
@@ -136,12 +137,14 @@ fn raw(found: &Found) -> Text {
 pub fn refusal(action: Action, job: &Job) -> Option<String> {
     let only = |wanted: JobState, what: &str| {
         (job.state != wanted)
-            .then(|| format!("It is {}; only {} jobs can be {what}.", job.state.as_str(), wanted.as_str()))
+            .then(|| format!("The job is {}. Only {} jobs can be {what}.", job.state.as_str(), wanted.as_str()))
     };
     match action {
         Action::Retry => only(JobState::Failed, "retried"),
-        Action::Promote => only(JobState::Delayed, "run now"),
-        Action::Remove => (job.state == JobState::Active).then(|| "It is active: a worker has it.".to_owned()),
+        Action::Promote => only(JobState::Delayed, "promoted"),
+        Action::Remove => {
+            (job.state == JobState::Active).then(|| "The job is active: a worker is processing it.".to_owned())
+        }
         _ => None,
     }
 }
@@ -208,11 +211,11 @@ fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
         job.attempts - u64::from(job.state == JobState::Completed).min(job.attempts)
     };
     let mut spans = if errors > u64::from(job.state == JobState::Failed) {
-        vec![before(Drawn::Delayed, "Waited, ran and paused; this place does not keep when")]
+        vec![before(Drawn::Delayed, "Earlier waits, attempts and backoffs (this server does not record their times)")]
     } else if !found.children.is_empty() {
-        vec![before(Drawn::WaitingChildren, "Waited for other jobs")]
+        vec![before(Drawn::WaitingChildren, "Waiting for children")]
     } else if delay > 0 || job.state == JobState::Delayed {
-        held_back(before(Drawn::Delayed, "Was delayed"), from.saturating_add(delay), now)
+        held_back(before(Drawn::Delayed, "Delayed"), from.saturating_add(delay), now)
     } else {
         vec![waited(from, to)]
     };
@@ -224,9 +227,8 @@ fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
 }
 
 fn family(job: &Found) -> Family {
-    let parent = job.parent.iter().map(|parent| format!("`{parent}` waits for it."));
-    let children =
-        (!job.children.is_empty()).then(|| format!("It waits or waited for `{}`.", job.children.join("`, `")));
+    let parent = job.parent.iter().map(|parent| format!("Job `{parent}` is waiting for this job."));
+    let children = (!job.children.is_empty()).then(|| format!("This job depends on `{}`.", job.children.join("`, `")));
     let note: Vec<String> = parent.chain(children).collect();
     Family {
         parent: None,
@@ -287,7 +289,7 @@ impl Known {
             self.log.before(u64::MAX).filter(|(_, add)| add.queue == job.queue && add.job.as_ref() == Some(&job.id));
         let one = |(seq, add): (u64, &Add)| TimelineEntry {
             at: add.at,
-            label: chip_word(chip_of(add)).to_owned(),
+            label: chip_label(chip_of(add)).to_owned(),
             text: sentence(add),
             add_seq: Some(seq),
         };

@@ -42,7 +42,7 @@ pub struct Search {
 /// # Errors
 /// The query has a mistake, or the place does not answer.
 pub async fn page(at: &Attached, query: &JobsQuery) -> Result<JobsPage, Failure> {
-    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: not a cursor of this list".to_owned() };
+    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let filter = filter(query)?;

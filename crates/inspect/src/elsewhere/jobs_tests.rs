@@ -82,7 +82,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
         let page = listed(&at, filter).await;
         assert_eq!(
             (page.rows.len(), page.note.as_deref()),
-            (rows, Some("Left out 1 job with values too large to search."))
+            (rows, Some("Skipped 1 job with values too large to search."))
         );
     }
     assert_eq!(listed(&at, "köln state:failed").await.note, None);
@@ -115,8 +115,8 @@ async fn only_what_is_possible_is_done() {
     };
     assert_eq!((seen.total, seen.possible), (2, 1));
     let result = done(&at, Request::BulkJobs { action: Action::Retry, jobs: all }).await;
-    assert_eq!(result.message, "Retried 1 job. 1 was left alone.");
-    assert_eq!(result.left_alone[0].reason, "It is waiting; only failed jobs can be retried.");
+    assert_eq!(result.message, "Retried 1 job. 1 was skipped.");
+    assert_eq!(result.left_alone[0].reason, "The job is waiting. Only failed jobs can be retried.");
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(1));
 }
 
@@ -125,7 +125,7 @@ async fn an_add_is_sent_again_with_valid_data_only() {
     let (_, at) = open().await;
     let id = listed(&at, "id:1").await.rows[0].id.clone();
     let replay = |data: &str| Request::ReplayJob(ReplayJob { id: id.clone(), data_text: Some(data.to_owned()) });
-    assert!(done(&at, replay("{")).await.message.starts_with("The data is not valid JSON"));
+    assert!(done(&at, replay("{")).await.message.starts_with("The payload is not valid JSON"));
     let sent = done(&at, replay("{}")).await;
     assert_eq!((sent.ok, sent.message.as_str()), (true, "Created job `10`."));
 }

@@ -266,8 +266,8 @@ impl<'a> Seen<'a> {
             return owner.abandoned.then(|| Attention {
                 code: AttentionCode::WorkerGone,
                 severity: Severity::Warn,
-                title: "Its worker is gone".to_owned(),
-                text: "Its owner is active, and nobody works on it. A worker that runs puts it back to waiting within a minute."
+                title: "Worker lost".to_owned(),
+                text: "The key's owner is active, but no worker is processing it. Any running worker will return the job to waiting within a minute."
                     .to_owned(),
                 since: None,
                 heals_at: None,
@@ -276,13 +276,13 @@ impl<'a> Seen<'a> {
         let ended = matches!(owner.state, PlaceState::Completed | PlaceState::Failed);
         let absorbed = match self.stats.absorbed {
             0 => String::new(),
-            adds => format!(" {} made no job because of it.", plural(adds, "add")),
+            adds => format!(" It has blocked {}.", plural(adds, "add")),
         };
         Some(Attention {
             code: if ended { AttentionCode::OwnerEnded } else { AttentionCode::OwnerMissing },
             severity: Severity::Error,
-            title: "Nothing will ever end this key".to_owned(),
-            text: format!("{} The key has no time limit.{absorbed}", sentences::holder(key)),
+            title: "Stuck key".to_owned(),
+            text: format!("{} The key never expires.{absorbed}", sentences::holder(key)),
             since: owner.ended_at,
             heals_at: None,
         })

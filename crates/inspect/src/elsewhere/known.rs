@@ -5,6 +5,8 @@ use crate::api::request::KeyRef;
 use crate::elsewhere::log::Log;
 use crate::elsewhere::names::Names;
 use crate::query::limits::{BULK_KEYS_MAX, PLACE_KEYS_MAX};
+use crate::text::words::duration;
+use onceover_engine::time::Millis;
 use onceover_place::{Add, Cause, Decision, Failure, Key, Part, Queue, QueueName, Verdict};
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -143,9 +145,10 @@ impl Known {
         let silent = self.asking.filter(|asked| asked.elapsed() >= SILENT_AFTER).map(|asked| {
             let seconds = asked.elapsed().as_secs();
             let since = self.now().saturating_sub_unsigned(seconds.saturating_mul(1_000));
+            let silence = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));
             Trouble {
                 since,
-                failure: Failure::new(Cause::Unreachable, format!("It has not answered for {seconds} s.")),
+                failure: Failure::new(Cause::Unreachable, format!("The server has not responded for {silence}.")),
             }
         });
         self.trouble.clone().or(silent)

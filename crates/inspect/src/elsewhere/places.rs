@@ -66,7 +66,7 @@ impl Places {
     pub async fn open(&self, asked: OpenPlace, read_only: bool) -> Result<PlaceOpened, Failure> {
         let OpenPlace { address, password } = asked;
         let Some(opener) = self.0.opener.filter(|_| !read_only) else {
-            let message = "This window may only look at its own broker.".to_owned();
+            let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(Failure { code: FailureCode::ReadOnly, message });
         };
         let startup = locked(&self.0.logins).get(INVALID).filter(|_| address == INVALID).cloned();
@@ -96,7 +96,7 @@ impl Places {
     pub fn at(&self, address: &str) -> Result<Arc<Attached>, Failure> {
         locked(&self.0.open).get(address).cloned().ok_or_else(|| Failure {
             code: FailureCode::NotOpen,
-            message: format!("{address} was not looked at since this program started."),
+            message: format!("No connection to {address} has been opened since Onceover started."),
         })
     }
 }

@@ -62,7 +62,7 @@ fn row(known: &Known, queue: &Queue, keys: u64) -> QueueRow {
 /// # Errors
 /// The query has a mistake, or the place does not answer.
 pub async fn schedules(at: &Attached, query: SchedulesQuery) -> Result<SchedulesView, Failure> {
-    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: names no place in this list".to_owned() };
+    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let word = Needle::new(&query.filter)?;
     let mut found: Vec<Schedule> = Vec::new();

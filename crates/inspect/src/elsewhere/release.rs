@@ -54,7 +54,7 @@ pub async fn preview(at: &Attached, chosen: KeysChosen) -> Result<KeysPreview, F
         active,
         sample: keys.iter().take(SAMPLE_ROWS).filter_map(|key| known.row(&name_of(key))).collect(),
         note: more
-            .then(|| format!("More match than one action takes: these are the first {}.", count(BULK_KEYS_MAX as u64))),
+            .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64))),
         outlook: outlook(&known, &keys),
         undoable: keys.iter().all(|key| can_undo(at, key)),
         keys: refs,
@@ -85,16 +85,16 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
 }
 
 fn in_state(owner: Option<JobState>, keys: u64) -> KeyGroup {
-    let next = "the next add creates a job at once".to_owned();
+    let next = "the next add creates a job immediately".to_owned();
     let (is, does, carries) = if keys == 1 { ("is", "does", "its key") } else { ("are", "do", "their keys") };
     let owners = match owner {
-        None => format!("{} kept without an owner", plural(keys, "add")),
-        Some(JobState::OtherJob) => format!("{} {does} not carry {carries}", plural(keys, "owner")),
-        Some(JobState::InNoList) => format!("{} {is} in no list", plural(keys, "owner")),
+        None => format!("{} deferred with no owner", plural(keys, "add")),
+        Some(JobState::OtherJob) => format!("{} {does} not reference {carries}", plural(keys, "owner")),
+        Some(JobState::InNoList) => format!("{} {is} not in any state list", plural(keys, "owner")),
         Some(listed) => return group(state_name(state(listed)), keys),
     };
     let next = match owner {
-        None => "it is removed and will not become a job".to_owned(),
+        None => "it is discarded and will not become a job".to_owned(),
         Some(_) => next,
     };
     KeyGroup { state: crate::api::view::JobState::Gone, keys, owners, next }
@@ -116,11 +116,11 @@ fn outlook(known: &Known, keys: &[Key]) -> Option<String> {
         }
     }
     Some(match adds {
-        0 => "No program added with them in the last hour, so no job is to be expected at once.".to_owned(),
+        0 => "No adds used these keys in the last hour, so new jobs are unlikely right away.".to_owned(),
         _ => {
             let sent = sent.len() as u64;
             format!(
-                "Their next adds make jobs again. In the last hour programs sent {} with {}.",
+                "Adds with these keys will create jobs again. In the last hour, {} used {}.",
                 plural(adds, "add"),
                 if sent == 1 { "1 of them".to_owned() } else { format!("{} of them", count(sent)) }
             )
@@ -257,11 +257,11 @@ async fn sort(at: &Attached, part: &[(KeyRef, Key)], outcomes: Vec<Outcome>, tol
 fn changed(known: &Known, seen: &KeyRef) -> String {
     let now = known.names.find(&seen.queue).and_then(|queue| known.keys.get(&(queue.clone(), seen.key.clone())));
     match now.map(|held| held.key.owner.as_ref()) {
-        None => format!("{} is free already; nothing was done.", code(&seen.key)),
-        Some(None) => format!("{} is not held any more; nothing was done.", code(&seen.key)),
+        None => format!("Key {} is already free. Nothing was changed.", code(&seen.key)),
+        Some(None) => format!("Key {} is no longer held. Nothing was changed.", code(&seen.key)),
         Some(Some(owner)) => {
             let owner = code(&owner.id);
-            format!("This key changed while you looked: it belongs to {owner} now. Nothing was done.")
+            format!("The key changed after it was loaded and now belongs to job {owner}. It was not released.")
         }
     }
 }
@@ -276,7 +276,7 @@ pub async fn restore(at: &Attached, keys: Vec<KeyRef>) -> Result<ActionResult, F
     for seen in bounded(keys)? {
         match at.known().released(&seen).cloned() {
             Some(key) => found.push((seen, key)),
-            None => told.left.push((seen, "It was not released from here lately.".to_owned())),
+            None => told.left.push((seen, "The key was not recently released from this connection.".to_owned())),
         }
     }
     for part in found.chunks(PLACE_AT_ONCE) {
@@ -292,7 +292,10 @@ pub async fn restore(at: &Attached, keys: Vec<KeyRef>) -> Result<ActionResult, F
             match outcome {
                 Outcome::Done => told.done.push(key.clone()),
                 Outcome::Changed => {
-                    let reason = format!("{} cannot be put back: something has changed since.", code(&key.key));
+                    let reason = format!(
+                        "Cannot restore key {}: the key or its owner has changed since the release.",
+                        code(&key.key)
+                    );
                     told.left.push((seen.clone(), reason));
                 }
                 Outcome::Refused(reason) => told.left.push((seen.clone(), reason)),

@@ -19,13 +19,16 @@ fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
 #[test]
 fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
     let texts = [
-        (add(Decision::ExistingKey), "Returned job `7`: it held `order-42`."),
-        (held(JobState::Waiting, None), "Returned job `7` (waiting): it holds `order-42` until it has ended."),
-        (held(JobState::Completed, Some(41_000)), "Returned job `7` (completed): it holds `order-42` for another 41s."),
-        (held(JobState::Gone, None), "Returned job `7` (gone): it holds `order-42` for ever: the key is stuck."),
+        (add(Decision::ExistingKey), "Deduplicated: job `7` held `order-42`."),
+        (held(JobState::Waiting, None), "Deduplicated: job `7` (waiting) holds `order-42` until it finishes."),
+        (
+            held(JobState::Completed, Some(41_000)),
+            "Deduplicated: job `7` (completed) holds `order-42` for another 41s.",
+        ),
+        (held(JobState::Gone, None), "Deduplicated: job `7` (gone) holds `order-42` permanently. The key is stuck."),
         (
             Add { put_off_until: Some(61_000), ..add(Decision::ExistingKey) },
-            "Returned job `7`, which holds `order-42`, and put it off by 1m.",
+            "Deduplicated: job `7` holds `order-42`. The job was postponed by 1m.",
         ),
     ];
     for (add, text) in texts {
@@ -39,16 +42,19 @@ fn every_other_decision_has_its_sentence() {
         (add(Decision::Created), "Created job `7`."),
         (
             Add { schedule: Some("nightly".to_owned()), ..add(Decision::Created) },
-            "Created job `7` by the schedule `nightly`.",
+            "Created job `7` from schedule `nightly`.",
         ),
-        (add(Decision::ExistingJobId), "Returned job `7`: its ID is in use."),
-        (add(Decision::Extended), "Extended: job `7` stays, and the time of `order-42` began anew."),
+        (add(Decision::ExistingJobId), "Deduplicated: job `7` already has this ID."),
+        (add(Decision::Extended), "Extended: job `7` keeps `order-42`. The TTL was reset."),
         (
             Add { removed: Some("6".to_owned()), ..add(Decision::Replaced) },
-            "Replaced job `6` by job `7`, which has the new data.",
+            "Replaced job `6` with job `7`, which has the new payload.",
         ),
-        (add(Decision::NextHeld), "Held: job `7` was running. This data becomes a job when it ends."),
-        (Add { count: 3, ..add(Decision::Untold) }, "Absorbed 3 more adds here. Only how many is kept."),
+        (
+            add(Decision::NextHeld),
+            "Deferred: this add becomes a job when job `7` (active) finishes, unless a newer add replaces it.",
+        ),
+        (Add { count: 3, ..add(Decision::Untold) }, "Deduplicated 3 more adds. Only the count was recorded."),
         (add(Decision::Other("created.twin".to_owned())), "Created job `7`."),
         (add(Decision::Other("rejected.limit".to_owned())), "Rejected (rejected.limit)."),
     ];

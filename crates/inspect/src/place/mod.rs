@@ -30,27 +30,28 @@ pub fn text_or_size(value: &Content) -> Cow<'_, str> {
 
 /// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
 pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
-    (rows > 0).then(|| format!("Left out {} with values too large to search.", plural(rows, noun)))
+    (rows > 0).then(|| format!("Skipped {} with values too large to search.", plural(rows, noun)))
 }
 
 /// What holds a key, and whether that will end.
 pub fn holder(key: &Key) -> String {
     let Some(owner) = &key.owner else {
-        return "No job, but an old add is kept: it becomes a job when the next one ends.".to_owned();
+        return "No owner. A leftover deferred add will become a job when the next job with this key finishes."
+            .to_owned();
     };
     let job = format!("job {}", shown(&owner.id));
     let ended = |what: &str| match key.verdict() {
         Verdict::Stray => format!("Stuck: {job} {what}."),
-        _ => format!("{}{} {what}. The key ends by itself.", job[..1].to_uppercase(), &job[1..]),
+        _ => format!("{}{} {what}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
     };
     match owner.state {
-        JobState::Gone => ended("is gone"),
+        JobState::Gone => ended("no longer exists"),
         JobState::Completed => ended("has completed"),
-        JobState::Failed => ended("has failed for good"),
-        JobState::OtherJob => ended("does not carry this key"),
-        JobState::InNoList => ended("is in no list, so it never runs"),
+        JobState::Failed => ended("has failed permanently"),
+        JobState::OtherJob => ended("does not reference this key"),
+        JobState::InNoList => ended("is not in any state list, so it will never run"),
         state => {
-            let until = if key.ttl_ms.is_none() { " until that has ended" } else { "" };
+            let until = if key.ttl_ms.is_none() { " until it finishes" } else { "" };
             format!("Held by {job} ({}){until}.{}", state.as_str(), remarks(key, owner))
         }
     }
@@ -60,9 +61,9 @@ pub fn holder(key: &Key) -> String {
 fn remarks(key: &Key, owner: &Owner) -> String {
     let runs_later = matches!((key.ends_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
     let remarks = [
-        (owner.abandoned, " Its worker is gone."),
-        (key.next, " The newest add is kept for its end."),
-        (runs_later, " The key ends before it runs."),
+        (owner.abandoned, " No worker is processing the job."),
+        (key.next, " A deferred add becomes a job when it finishes."),
+        (runs_later, " The key expires before the job runs."),
     ];
     remarks.iter().filter(|(holds, _)| *holds).map(|(_, remark)| *remark).collect()
 }
@@ -72,8 +73,8 @@ pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {
         (Verdict::LeftOver, _) => String::new(),
         (_, Some(ttl)) => left(millis(ttl)),
-        (Verdict::Stray, None) => "for ever".to_owned(),
-        (_, None) => "no limit".to_owned(),
+        (Verdict::Stray, None) => "never expires".to_owned(),
+        (_, None) => "no TTL".to_owned(),
     }
 }
 
@@ -81,7 +82,7 @@ pub fn time_left(key: &Key) -> String {
 pub fn release(key: &Key, with_next: bool) -> String {
     let text = code(&key.key);
     let Some(owner) = &key.owner else {
-        return format!("No job holds {text}. An old add that is kept for it is removed: it will not become a job.");
+        return format!("No job holds {text}. Its leftover deferred add is discarded and will not become a job.");
     };
     let id = code(&owner.id);
     let time = key.ttl_ms.map(millis);
@@ -96,19 +97,19 @@ pub fn release(key: &Key, with_next: bool) -> String {
         JobState::Failed => told(Some(EngineState::Failed)),
         JobState::Gone => told(None),
         JobState::OtherJob => {
-            format!("Job {id} does not carry this key and stays. The next add of {text} creates a new job at once.")
+            format!(
+                "Job {id} does not reference this key and is not affected. The next add with key {text} creates a new job immediately."
+            )
         }
         JobState::InNoList => format!(
-            "Owner {id} is in no list: it stays as it is and never runs. The next add of {text} creates a new job at once."
+            "Job {id} is not in any state list and will still never run. The next add with key {text} creates a new job immediately."
         ),
     };
     match (key.next, with_next) {
         (false, _) => consequence,
-        (true, true) => format!("{consequence} The add that is kept for the end of {id} is removed."),
+        (true, true) => format!("{consequence} The add deferred until job {id} finishes is discarded."),
         (true, false) => {
-            format!(
-                "{consequence} An add is kept for the end of {id}: it then becomes a job too, and takes the key back."
-            )
+            format!("{consequence} When job {id} finishes, a deferred add also becomes a job and takes the key back.")
         }
     }
 }
@@ -118,9 +119,9 @@ pub fn summary(keys: &[Key]) -> String {
     let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stray).count() as u64;
     let all = plural(keys.len() as u64, "key");
     match stuck {
-        0 => format!("{all}, none is stuck."),
-        1 => format!("{all}. 1 is stuck: nothing will ever end it, and adds with it do nothing."),
-        _ => format!("{all}. {stuck} are stuck: nothing will ever end them, and adds with them do nothing."),
+        0 => format!("{all}, none stuck."),
+        1 => format!("{all}. 1 stuck key never expires and blocks new jobs."),
+        _ => format!("{all}. {stuck} stuck keys never expire and block new jobs."),
     }
 }
 

@@ -12,13 +12,17 @@ fn key(state: JobState, ttl_ms: Option<u64>) -> Key {
 #[test]
 fn a_row_says_what_ends_the_key() {
     let rows = [
-        (key(JobState::Delayed, None), "Held by job 7 (delayed) until that has ended.", "no limit"),
+        (key(JobState::Delayed, None), "Held by job 7 (delayed) until it finishes.", "no TTL"),
         (key(JobState::Waiting, Some(41_000)), "Held by job 7 (waiting).", "41s"),
-        (key(JobState::Gone, Some(41_000)), "Job 7 is gone. The key ends by itself.", "41s"),
-        (key(JobState::Gone, None), "Stuck: job 7 is gone.", "for ever"),
-        (key(JobState::Completed, None), "Stuck: job 7 has completed.", "for ever"),
-        (key(JobState::OtherJob, None), "Stuck: job 7 does not carry this key.", "for ever"),
-        (key(JobState::InNoList, None), "Stuck: job 7 is in no list, so it never runs.", "for ever"),
+        (key(JobState::Gone, Some(41_000)), "Job 7 no longer exists. The key is held until its TTL expires.", "41s"),
+        (key(JobState::Gone, None), "Stuck: job 7 no longer exists.", "never expires"),
+        (key(JobState::Completed, None), "Stuck: job 7 has completed.", "never expires"),
+        (key(JobState::OtherJob, None), "Stuck: job 7 does not reference this key.", "never expires"),
+        (
+            key(JobState::InNoList, None),
+            "Stuck: job 7 is not in any state list, so it will never run.",
+            "never expires",
+        ),
     ];
     for (key, text, time) in rows {
         assert_eq!((holder(&key).as_str(), time_left(&key).as_str()), (text, time));
@@ -30,11 +34,11 @@ fn remarks_are_added() {
     let mut active = key(JobState::Active, None);
     active.next = true;
     active.owner.as_mut().expect("it has one").abandoned = true;
-    let text = "Held by job 7 (active) until that has ended. Its worker is gone. The newest add is kept for its end.";
+    let text = "Held by job 7 (active) until it finishes. No worker is processing the job. A deferred add becomes a job when it finishes.";
     assert_eq!(holder(&active), text);
     let mut delayed = key(JobState::Delayed, Some(5));
     delayed.owner.as_mut().expect("it has one").runs_at = Some(6);
-    assert_eq!(holder(&delayed), "Held by job 7 (delayed). The key ends before it runs.");
+    assert_eq!(holder(&delayed), "Held by job 7 (delayed). The key expires before the job runs.");
 }
 
 #[test]
@@ -50,7 +54,7 @@ fn a_release_is_told_as_for_the_own_broker() {
     assert_eq!(told, text);
     let mut kept = key(JobState::Active, None);
     kept.next = true;
-    assert!(release(&kept, false).ends_with("it then becomes a job too, and takes the key back."));
+    assert!(release(&kept, false).ends_with("a deferred add also becomes a job and takes the key back."));
     assert!(release(&kept, true).ends_with("is removed."));
     kept.owner = None;
     assert!(release(&kept, true).starts_with("No job holds `order-42`."));
@@ -59,7 +63,7 @@ fn a_release_is_told_as_for_the_own_broker() {
 #[test]
 fn stuck_keys_are_counted() {
     let (stuck, held) = (key(JobState::Gone, None), key(JobState::Waiting, None));
-    assert_eq!(summary(std::slice::from_ref(&held)), "1 key, none is stuck.");
-    assert!(summary(&[stuck.clone(), held.clone()]).starts_with("2 keys. 1 is stuck: nothing will ever end it"));
-    assert!(summary(&[stuck.clone(), stuck, held]).starts_with("3 keys. 2 are stuck"));
+    assert_eq!(summary(std::slice::from_ref(&held)), "1 key, none stuck.");
+    assert!(summary(&[stuck.clone(), held.clone()]).starts_with("2 keys. 1 stuck key never expires"));
+    assert!(summary(&[stuck.clone(), stuck, held]).starts_with("3 keys. 2 stuck keys"));
 }

@@ -83,7 +83,7 @@ pub enum AddressError {
     CliCertificate,
     #[error("TLS is not supported for bunqueue addresses or Unix sockets, so no connection was made.")]
     TlsUnsupported,
-    #[error("the link asks for TLS but begins with http://. Use https://.")]
+    #[error("the link requires TLS but starts with http://. Use https://.")]
     PlainLink,
 }
 
