@@ -3,14 +3,14 @@
 
 use onceover_broker::common::config::{
     BrokerConfig, ConfigError, DataPlace, Environment, NamedFile, default_data_folder, parse_completed_max,
-    parse_connections_max, parse_dedup_window, parse_host, parse_path, parse_port, tls_files,
+    parse_connections_max, parse_dedup_window, parse_host, parse_path, parse_port, redact, tls_files,
 };
 use onceover_http::PORT_DEFAULT;
 use onceover_maintenance::{Maintenance, TargetFlags};
 
 /// Shown by `--help`.
 pub const HELP: &str = "\
-onceover - a desktop job-queue broker that shows what happened to every add
+onceover - A job queue broker that explains its deduplication decisions
 
 Usage: onceover [FLAGS]              Start the desktop app.
        onceover [FLAGS] ADDRESS      Start the app and connect to BullMQ queues at redis://HOST:PORT or rediss://HOST:PORT.
@@ -108,7 +108,7 @@ pub enum UsageError {
 impl std::fmt::Display for UsageError {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            UsageError::Unknown(arg) => write!(out, "unknown argument {arg:?}."),
+            UsageError::Unknown(arg) => write!(out, "unexpected argument '{}'.", redact(arg)),
             UsageError::NoValue(flag) => write!(out, "{flag} needs a value."),
             UsageError::Maintenance(message) => out.write_str(message),
             UsageError::Value(error) => error.fmt(out),

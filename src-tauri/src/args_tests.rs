@@ -92,7 +92,7 @@ fn an_address_is_where_the_window_begins() {
 fn mistakes_are_named() {
     let home = [("HOME", "/h"), ("LOCALAPPDATA", "C:\\h")];
     let table: [(&[&str], &str); 3] = [
-        (&["--prot", "1"], "unknown argument \"--prot\"."),
+        (&["--prot", "1"], "unexpected argument '--prot'."),
         (&["--data"], "--data needs a value."),
         (&["--port", "70000"], "--port must be a port number from 0 to 65535, not \"70000\"."),
     ];

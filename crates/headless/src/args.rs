@@ -4,7 +4,7 @@
 
 use onceover_broker::common::config::{
     BrokerConfig, ConfigError, DataPlace, Environment, NamedFile, data_file, default_data_folder, parse_completed_max,
-    parse_connections_max, parse_dedup_window, parse_flag, parse_host, parse_path, parse_port, tls_files,
+    parse_connections_max, parse_dedup_window, parse_flag, parse_host, parse_path, parse_port, redact, tls_files,
 };
 use onceover_broker::move_out::Move;
 use onceover_http::{Cors, OpenToAll, Opening, PORT_DEFAULT, Unsafe, Wanted};
@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 /// Shown by `--help`.
 pub const HELP: &str = "\
-onceoverd - the Onceover broker without a desktop window
+onceoverd - A job queue broker that explains its deduplication decisions
 
 Usage: onceoverd [FLAGS]             Run the broker.
        onceoverd backup FILE         Copy the database to FILE, which must not exist yet.
@@ -22,54 +22,63 @@ Usage: onceoverd [FLAGS]             Run the broker.
        onceoverd import FILE         Import a bunqueue database: jobs, keys, schedules and settings.
                                      --rename-queue OLD=NEW imports a queue under another name, and can be repeated.
        onceoverd move ADDRESS        Move waiting jobs, keys, schedules and limits to bunqueue://TOKEN@HOST:PORT.
-                                     Shows a preview and asks, unless --yes is given. --queue QUEUE moves one queue.
-       onceoverd health              Whether the broker on this machine can be used. HTTP_PORT names its port.
-       onceoverd keys [ADDRESS]      List the held deduplication keys, here or in a Redis server with queues of BullMQ.
-                                     `onceoverd keys --help` also tells of adds, jobs, release, retry and others.
-       onceoverd rule QUEUE          What the queue takes for a repeat; `onceoverd rule --help` says how to set it.
+                                     Shows a preview and prompts unless --yes is given. --queue QUEUE moves one queue.
+       onceoverd health              Check the health of the local broker, on the port set by HTTP_PORT.
+       onceoverd keys [ADDRESS]      List held deduplication keys on the local broker or a remote server.
+       onceoverd adds [ADDRESS]      List recent adds and their decisions.
+       onceoverd jobs [ADDRESS]      List jobs, or show one job.
+       onceoverd release KEY         Release a deduplication key.
+       onceoverd retry ID            Retry a failed job.
+       onceoverd promote ID          Run a delayed job now.
+       onceoverd remove ID           Remove a job and release its key.
+       onceoverd replay ID           Send a job's add again.
+       onceoverd rule [QUEUE]        Show, set or stop a queue's deduplication rule.
+       onceoverd mcp [ADDRESS]       Run a Model Context Protocol server for AI assistants.
 
 Backup, restore, reset, import and move work with or without a running broker, including the desktop app's. Select the
-database with --data, or a running broker with --port.
+database with --data, or a running broker with --port. Release, retry, promote, remove and replay require --queue. For
+the flags of the commands from keys to mcp, run `onceoverd keys --help`.
 
-  --host ADDR          Address for clients [127.0.0.1]. Any other than loopback needs AUTH_TOKENS.
-  --port PORT          Port for clients [6789]; 0 = any free one.
-  --ui-port PORT       Port of the window in a browser and of the HTTP interface [6790, else any free one]; 0 = any free
-                       one.
-  --ui-host ADDR       Their address. Any other than loopback needs AUTH_TOKENS and TLS [as --host if both are set, else
-                       127.0.0.1].
-  --behind-proxy       A proxy in front of them speaks TLS, so they need none. Needs AUTH_TOKENS.
-  --no-ui              Neither of them.
-  --read-only          Both may look, but do nothing.
-  --data FOLDER        Folder that holds the jobs, in the file onceover.db [the account's data folder].
-  --tls-cert FILE      Clients must speak TLS: the certificate, and those that vouch for it, in PEM form.
-  --tls-key FILE       Its private key in PEM form.
-  --max-connections N  Clients served at the same time [10000]; fewer when the limit of open files is lower.
+  --host ADDR          Address to listen on for clients [127.0.0.1]. A non-loopback address requires AUTH_TOKENS.
+  --port PORT          Port to listen on for clients [6789]. Use 0 for any free port.
+  --ui-port PORT       Port for the web UI and the HTTP API [6790, or a free port if that is in use]. Use 0 for any free
+                       port.
+  --ui-host ADDR       Address for the web UI and the HTTP API. A non-loopback address requires AUTH_TOKENS and TLS
+                       [same as --host if both are configured, otherwise 127.0.0.1].
+  --behind-proxy       Serve plain HTTP to a reverse proxy that terminates TLS. Requires AUTH_TOKENS.
+  --no-ui              Do not serve the web UI or the HTTP API.
+  --read-only          Make the web UI and the HTTP API read-only.
+  --data FOLDER        Data folder, which contains the database onceover.db [the current user's data folder].
+  --tls-cert FILE      Require TLS from clients, using this certificate chain in PEM format.
+  --tls-key FILE       Private key for the certificate, in PEM format.
+  --max-connections N  Maximum number of client connections [10000]. Lowered if the open file limit is too low.
   --max-completed-jobs N
-                       Completed jobs kept, of all queues together [100000]; the oldest go first.
-  --dedup-window WHEN  ttl: a deduplication window lasts until its end. until-done: it ends with its job. [ttl]
+                       Maximum number of completed jobs to keep across all queues [100000]. The oldest are removed first.
+  --dedup-window WHEN  When to release a key that has a TTL [ttl]. ttl: when the TTL expires. until-done: when the TTL
+                       expires or the job finishes, whichever comes first.
   --help, --version
 
-Environment (flags win):
-  TCP_PORT, HOST       As --port and --host.
-  HTTP_PORT            As --ui-port.
-  BEHIND_PROXY         true: as --behind-proxy.
-  BUNQUEUE_DATA_PATH   The data file itself; DATA_PATH is read when it is not set.
-  AUTH_TOKENS          Clients must know one of these; separated by commas.
+Environment variables (flags take precedence):
+  TCP_PORT, HOST       Same as --port and --host.
+  HTTP_PORT            Same as --ui-port.
+  BEHIND_PROXY         If true, same as --behind-proxy.
+  BUNQUEUE_DATA_PATH   Path of the database file. If it is not set, DATA_PATH is used.
+  AUTH_TOKENS          Comma-separated tokens. Clients must authenticate with one of them.
   TLS_CERT_FILE, TLS_KEY_FILE
-                       As --tls-cert and --tls-key.
-  MAX_CONNECTIONS      As --max-connections.
-  MAX_COMPLETED_JOBS   As --max-completed-jobs.
-  TCP_IDLE_TIMEOUT_MS  Silence in the middle of a frame that ends a connection [60000]; 0 = none does.
+                       Same as --tls-cert and --tls-key.
+  MAX_CONNECTIONS      Same as --max-connections.
+  MAX_COMPLETED_JOBS   Same as --max-completed-jobs.
+  TCP_IDLE_TIMEOUT_MS  Close a connection that stalls in the middle of a frame for this long [60000]. Use 0 to disable.
   RATE_LIMIT_MAX_REQUESTS, RATE_LIMIT_WINDOW_MS
-                       Frames a connection may send in a time [not limited; 60000].
+                       Maximum number of requests per connection in each window, and its length [unlimited; 60000].
   WEBHOOK_MAX_RETRIES, WEBHOOK_RETRY_DELAY_MS
-                       How often a webhook is called, and the pause before the second time [3; 1000].
-  WEBHOOK_STRICT       true: webhooks may not lead to this machine or its network [false].
-  CORS_ALLOW_ORIGIN    Other pages that may use the HTTP interface, separated by commas; * = all [none].
-  RUST_LOG             What is logged to stderr, such as debug; info when not set.
+                       Maximum number of webhook delivery attempts, and the delay before the first retry [3; 1000].
+  WEBHOOK_STRICT       If true, reject webhook URLs that point to this machine or a private network [false].
+  CORS_ALLOW_ORIGIN    Comma-separated origins that can use the HTTP API, or * for all [none].
+  RUST_LOG             Level of the log written to stderr, such as debug [info].
 
-The exit code is 0 after an orderly stop, 1 after a failure, 2 for wrong usage, 3 when a port is in use, 4 when the data
-folder is in use by another broker, 5 when the data cannot be used, 130 when an import or a move is interrupted.
+Exit codes: 0 after a clean shutdown, 1 after an error, 2 for invalid usage, 3 if a port is in use, 4 if the data folder
+is in use by another broker, 5 if the database cannot be used, 130 if an import or a move is interrupted.
 ";
 
 /// What to do.
@@ -117,13 +126,13 @@ pub enum Ui {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum UsageError {
     /// Not a flag of ours.
-    #[error("unknown argument {0:?}.")]
+    #[error("unexpected argument '{}'.", redact(.0))]
     Unknown(String),
     /// The arguments of a maintenance command are wrong.
     #[error("{0}")]
     Maintenance(String),
     /// None, or several. They are not repeated: there may be a token in them.
-    #[error("move needs one address, such as bunqueue://HOST:PORT.")]
+    #[error("move requires exactly one address, such as bunqueue://HOST:PORT.")]
     NoAddress,
     /// A flag without its value.
     #[error("{0} needs a value.")]
@@ -141,7 +150,7 @@ pub enum UsageError {
     #[error(transparent)]
     Value(#[from] ConfigError),
     /// No place for the jobs.
-    #[error("this account has no home folder, so there is no place for the jobs. Name one with --data FOLDER.")]
+    #[error("cannot choose a data folder because the current user has no home folder. Specify one with --data FOLDER.")]
     NoDataFolder,
 }
 

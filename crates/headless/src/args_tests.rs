@@ -110,8 +110,10 @@ fn help_and_version_come_first() {
 #[test]
 fn mistakes_are_named() {
     let cases = [
-        ("--ports 1", "unknown argument \"--ports\"."),
-        ("start", "unknown argument \"start\"."),
+        ("--ports 1", "unexpected argument '--ports'."),
+        ("start", "unexpected argument 'start'."),
+        ("redis://:secret@db", "unexpected argument '<redacted>'."),
+        ("--port secret@db", "--port must be a port number from 0 to 65535, not \"<redacted>\"."),
         ("--port", "--port needs a value."),
         ("--port x", "--port must be a port number from 0 to 65535, not \"x\"."),
         ("--no-ui=1", "--no-ui takes no value."),

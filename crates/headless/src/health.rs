@@ -18,10 +18,12 @@ pub enum Unhealthy {
     #[error(transparent)]
     Port(#[from] ConfigError),
     /// Nobody to ask.
-    #[error("nobody answers at port {port} of this machine, which HTTP_PORT names: {cause}")]
+    #[error(
+        "no response from the local broker on port {port}: {cause}. Check that it is running and that HTTP_PORT is correct."
+    )]
     Silent { port: u16, cause: io::Error },
     /// It says that it cannot be used, and why.
-    #[error("the broker cannot be used: {0}")]
+    #[error("the broker is unhealthy: {0}")]
     Said(String),
 }
 

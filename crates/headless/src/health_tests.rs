@@ -21,5 +21,5 @@ fn asked(status: &'static str) -> Result<String, Unhealthy> {
 #[test]
 fn only_a_good_answer_is_health() {
     assert_eq!(asked("200 OK").unwrap(), "{}");
-    assert_eq!(asked("503 Service Unavailable").unwrap_err().to_string(), "the broker cannot be used: {}");
+    assert_eq!(asked("503 Service Unavailable").unwrap_err().to_string(), "the broker is unhealthy: {}");
 }

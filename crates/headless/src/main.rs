@@ -80,19 +80,19 @@ fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &Broke
 enum Failure {
     #[error(transparent)]
     Start(StartError),
-    #[error("{0} Name it with --port.")]
+    #[error("{0} Set the port with --port.")]
     Port(ListenError),
-    #[error("the data is in use: {0} Name one with --data.")]
+    #[error("the database is in use: {0} Set the data folder with --data.")]
     DataInUse(StartError),
     #[error(
-        "the window's port {port} is in use by another program. Stop that program, or choose another port with --ui-port."
+        "the web UI port {port} is in use by another program. Stop that program, or choose another port with --ui-port."
     )]
     UiPort { port: u16 },
     #[error(transparent)]
     Maintenance(#[from] maintenance::Error),
     #[error("{message} {remedy}")]
     Broker { message: String, remedy: String },
-    #[error("the operating system refuses: {0}")]
+    #[error("operating system error: {0}")]
     System(#[from] io::Error),
 }
 
@@ -151,7 +151,7 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
         say(&format!("onceoverd listening on {addr}"));
     }
     if let Some(missing) = opening.closed_because {
-        tracing::info!("the HTTP interface is for this machine only. {missing}");
+        tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
     let rules = Rules { opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone()).with_alarms(|title, text| tracing::warn!("{title}. {text}"));

@@ -58,7 +58,7 @@ fn end<T, F: Future<Output = Result<u8, Failure>>>(
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            note(&format!("onceoverd: the operating system refuses: {error}"));
+            note(&format!("onceoverd: operating system error: {error}"));
             return FAILURE;
         }
     };

@@ -5,8 +5,8 @@ static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.
 
 /// Shown instead of the app when the program was built without it.
 const FALLBACK: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Onceover</title>\
-    <h1>The broker runs, but this program was built without its page.</h1>\
-    <p>Install it again where Node is, and without <code>ONCEOVER_PAGE=none</code>.</p></html>";
+    <h1>The broker is running, but this build does not include the web UI.</h1>\
+    <p>Reinstall Onceover on a machine with Node.js, without setting <code>ONCEOVER_PAGE=none</code>.</p></html>";
 
 /// A file to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

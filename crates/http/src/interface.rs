@@ -121,7 +121,7 @@ impl HttpHost for Interface {
             *self.state() = None;
         } else if self.addr().is_none() {
             let opened = Sockets::bind_or_other(self.opening.host, self.port).and_then(|sockets| self.open(sockets));
-            opened.map_err(|error| format!("The HTTP interface cannot be opened: {error}."))?;
+            opened.map_err(|error| format!("Cannot start the HTTP API: {error}."))?;
         }
         Ok(())
     }

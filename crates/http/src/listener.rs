@@ -73,7 +73,7 @@ impl Sockets {
     pub fn bind_or_other(host: IpAddr, port: u16) -> io::Result<Sockets> {
         match Sockets::bind(host, port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-                tracing::warn!("port {port} for HTTP is taken by another program; a free one is used");
+                tracing::warn!("HTTP port {port} is in use by another program; using a free port instead");
                 Sockets::bind(host, 0)
             }
             bound => bound,
@@ -175,7 +175,7 @@ async fn accept(socket: TcpListener, service: Service, mut closed: watch::Receiv
                 tokio::spawn(greet(stream, connection, service.clone()));
             }
             Err(error) => {
-                tracing::warn!(%error, "an HTTP connection could not be accepted");
+                tracing::warn!(%error, "cannot accept an HTTP connection");
                 sleep(AFTER_FAILED_ACCEPT).await;
             }
         }

@@ -36,13 +36,13 @@ pub struct Opening {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unsafe {
     #[error(
-        "The HTTP interface can be reached from elsewhere only with tokens: set AUTH_TOKENS, or leave out --ui-host and \
+        "Remote access to the HTTP API requires a token. Set AUTH_TOKENS, or remove --ui-host and \
          --behind-proxy."
     )]
     NoTokens,
     #[error(
-        "The HTTP interface can be reached from elsewhere only by TLS: set --tls-cert and --tls-key, or --behind-proxy if a \
-         proxy in front of it speaks TLS."
+        "Remote access to the HTTP API requires TLS. Set --tls-cert and --tls-key, or use --behind-proxy if a \
+         reverse proxy terminates TLS."
     )]
     NoTls,
 }

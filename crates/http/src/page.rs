@@ -69,7 +69,7 @@ async fn guarded(State(server): State<Arc<Server>>, request: Request, next: Next
         failure(
             StatusCode::FORBIDDEN,
             FailureCode::Unauthorized,
-            "This address belongs to the broker's own window only.",
+            "This origin or host is not allowed. Only the broker's web UI can use this address.",
         )
     };
     let headers = response.headers_mut();
@@ -143,7 +143,7 @@ async fn file(method: Method, uri: Uri) -> Response {
 fn json_body(headers: &HeaderMap, body: &[u8]) -> Result<Value, Box<Response>> {
     let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if !essence(media_type).eq_ignore_ascii_case("application/json") {
-        let text = "Requests are JSON, with the content type application/json.";
+        let text = "The request must have the content type application/json.";
         return Err(failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, FailureCode::BadRequest, text).into());
     }
     serde_json::from_slice(body).map_err(|error| {
@@ -166,7 +166,7 @@ fn status_of(code: FailureCode) -> StatusCode {
 }
 
 fn unauthorized() -> Response {
-    let text = "This page has no session with the broker. Open the link that onceoverd printed when it started.";
+    let text = "Not authorized. Open the link that onceoverd printed at startup.";
     failure(StatusCode::UNAUTHORIZED, FailureCode::Unauthorized, text)
 }
 
@@ -178,7 +178,7 @@ fn json_answer(status: StatusCode, answer: &impl serde::Serialize) -> Response {
     match serde_json::to_vec(answer) {
         Ok(text) => (status, [(CONTENT_TYPE, "application/json")], text).into_response(),
         Err(error) => {
-            tracing::error!(%error, "an answer could not be written as JSON");
+            tracing::error!(%error, "cannot serialize a response as JSON");
             StatusCode::INTERNAL_SERVER_ERROR.into_response()
         }
     }

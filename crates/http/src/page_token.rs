@@ -28,7 +28,7 @@ fn kept(data_file: &Path, name: &str) -> Result<String, getrandom::Error> {
     }
     let token = secret()?;
     if let Err(error) = write(&path, &token) {
-        tracing::warn!(%error, "the page's link will be another one after a restart: cannot write {}", path.display());
+        tracing::warn!(%error, "the web UI link will change after a restart: cannot write {}", path.display());
     }
     Ok(token)
 }
@@ -53,7 +53,7 @@ fn beside(data_file: &Path, ending: &str) -> PathBuf {
 fn read(path: &Path) -> Option<String> {
     let file = File::open(path).ok()?;
     if !is_private(&file) {
-        tracing::warn!("{} could be read by others; the page gets a new link", path.display());
+        tracing::warn!("{} was readable by other users; generating a new web UI link", path.display());
         return None;
     }
     let mut text = String::new();

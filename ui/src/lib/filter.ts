@@ -74,9 +74,9 @@ export function hasWords(text: string): boolean {
 
 /** The part of the filter that a complaint of the broker is about; null when it cannot be told. */
 export function wrongPart(text: string, problem: string): Part | null {
-  if (problem.includes('quote is not closed')) return { start: text.lastIndexOf('"'), end: text.length };
+  if (problem.includes('Missing closing quote')) return { start: text.lastIndexOf('"'), end: text.length };
   const nameOf = (part: Part) => /^-?([a-z._]+):/i.exec(text.slice(part.start, part.end))?.[1]?.toLowerCase();
-  const isMeant = (name: string) => problem.startsWith(`${name}: `) || problem.startsWith(`There is no field ${name} `);
+  const isMeant = (name: string) => problem.startsWith(`${name}: `) || problem.startsWith(`Unknown field ${name}. `);
   return parts(text).find((part) => isMeant(nameOf(part) ?? '')) ?? null;
 }
 
@@ -155,5 +155,5 @@ export const JOBS_FIELDS: FilterField[] = [
   { name: 'reason', hint: 'failure reason', values: REASONS },
   { name: 'failed', hint: 'time since failure: >1h' },
   { name: 'added', hint: '>=2026-12-24T03:00:00Z' },
-  { name: 'ended', hint: '>=2026-12-24T03:00:00Z' },
+  { name: 'finished', hint: '>=2026-12-24T03:00:00Z' },
 ];

@@ -321,7 +321,7 @@ pub fn parse_path(
         Some(("~", rest)) => home().map(|home| home.join(rest)),
         Some(_) | None => None,
     };
-    found.ok_or_else(|| ConfigError::Home { name, value: value.to_owned() })
+    found.ok_or_else(|| ConfigError::Home { name, value: redact(value).to_owned() })
 }
 
 /// `true` or `false`.
@@ -329,12 +329,18 @@ pub fn parse_path(
 /// # Errors
 /// Anything else.
 pub fn parse_flag(name: &'static str, value: &str) -> Result<bool, ConfigError> {
-    value.parse().map_err(|_| ConfigError::Flag { name, value: value.to_owned() })
+    value.parse().map_err(|_| ConfigError::Flag { name, value: redact(value).to_owned() })
+}
+
+/// Hides an argument that may contain a password, so that an error message can quote it.
+#[must_use]
+pub fn redact(arg: &str) -> &str {
+    if arg.contains("://") || arg.contains('@') { "<redacted>" } else { arg }
 }
 
 fn parse_number(name: &'static str, value: &str, (min, max): (u32, u32)) -> Result<u32, ConfigError> {
     let number = value.parse().ok().filter(|number| (min..=max).contains(number));
-    number.ok_or_else(|| ConfigError::Number { name, min, max, value: value.to_owned() })
+    number.ok_or_else(|| ConfigError::Number { name, min, max, value: redact(value).to_owned() })
 }
 
 /// How many connections may be served at the same time.
@@ -358,7 +364,7 @@ pub fn parse_completed_max(name: &'static str, value: &str) -> Result<usize, Con
 /// # Errors
 /// Not a number from 0 to 65535.
 pub fn parse_port(name: &'static str, value: &str) -> Result<u16, ConfigError> {
-    value.parse().map_err(|_| ConfigError::Port { name, value: value.to_owned() })
+    value.parse().map_err(|_| ConfigError::Port { name, value: redact(value).to_owned() })
 }
 
 /// An IP address, or `localhost` for 127.0.0.1.
@@ -369,7 +375,7 @@ pub fn parse_host(name: &'static str, value: &str) -> Result<IpAddr, ConfigError
     if value == "localhost" {
         return Ok(IpAddr::V4(Ipv4Addr::LOCALHOST));
     }
-    value.parse().map_err(|_| ConfigError::Host { name, value: value.to_owned() })
+    value.parse().map_err(|_| ConfigError::Host { name, value: redact(value).to_owned() })
 }
 
 /// `ttl` or `until-done`.
@@ -380,7 +386,7 @@ pub fn parse_dedup_window(name: &'static str, value: &str) -> Result<DedupWindow
     match value {
         "ttl" => Ok(DedupWindow::Ttl),
         "until-done" => Ok(DedupWindow::UntilDone),
-        _ => Err(ConfigError::DedupWindow { name, value: value.to_owned() }),
+        _ => Err(ConfigError::DedupWindow { name, value: redact(value).to_owned() }),
     }
 }
 

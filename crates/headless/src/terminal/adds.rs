@@ -66,7 +66,7 @@ pub async fn list(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure>
     }
     progress("");
     if adds.is_empty() {
-        note("No add is known.");
+        note("No adds found.");
     }
     // Each queue comes newest first. Reversed, adds of one millisecond keep their order, since the sort is stable.
     adds.reverse();
@@ -84,7 +84,7 @@ async fn follow(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure> {
         match parts.next().await {
             Ok(part) => {
                 if was_away {
-                    note("It answers again.");
+                    note("Reconnected.");
                 }
                 was_away = false;
                 if print(&part.map(|part| part.rows).unwrap_or_default(), wanted.json).is_err() {

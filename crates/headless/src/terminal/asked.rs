@@ -1,69 +1,70 @@
 //! The command line of these commands.
 
 use crate::terminal::words::Words;
-use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port};
+use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port, redact};
 use onceover_bullmq::{Address, AddressError};
 use onceover_place::{Failure, JobChange, JobState, JobsQuery, Server, ServerUrl};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// Shown by `onceoverd keys --help`.
 pub const HELP: &str = "\
-Deduplication keys, adds and jobs of the broker on this machine or elsewhere, or of BullMQ's queues in Redis
+Inspect and manage deduplication keys, adds and jobs on the local broker or a remote server
 
-Usage: onceoverd keys [ADDRESS] [--queue QUEUE] [--stray] [--json]
+Usage: onceoverd keys [ADDRESS] [--queue QUEUE] [--stuck] [--json]
        onceoverd adds [ADDRESS] [--queue QUEUE] [--follow] [--json]
        onceoverd jobs [ADDRESS] [--queue QUEUE] [--state STATE] [--find WORDS] [--limit N] [--json]
        onceoverd jobs [ADDRESS] --queue QUEUE --id ID [--json]
-       onceoverd release [ADDRESS] --queue QUEUE KEY [--owner ID] [--drop-kept] [--yes] [--json]
+       onceoverd release [ADDRESS] --queue QUEUE KEY [--owner ID] [--drop-deferred] [--yes] [--json]
        onceoverd retry|promote [ADDRESS] --queue QUEUE ID|--all [--yes] [--json]
        onceoverd remove [ADDRESS] --queue QUEUE ID [--yes] [--json]
        onceoverd replay [ADDRESS] --queue QUEUE ID [--data JSON] [--yes] [--json]
        onceoverd rule [QUEUE] [--json]
-       onceoverd rule QUEUE --same PARTS|--all [--within TIME] [--extend|--replace] [--mark] [--json]
+       onceoverd rule QUEUE --same FIELDS|--all [--within TIME] [--extend|--replace] [--dry-run] [--json]
        onceoverd rule QUEUE --stop
        onceoverd mcp [ADDRESS] [--allow-changes]
 
-keys     Which keys are held, by whom, and whether anything will ever end them. Stuck ones come first.
-adds     What became of each add, and why.
-jobs     Jobs in every state, or one with its data, errors and logs.
-release  Takes a key from the job that holds it.
-retry    Lets a failed job run again, or all of a queue.
-promote  Lets a delayed job run now, or all of a queue.
-remove   Removes a job with its key.
-replay   Sends the add of a job again.
-rule     What the broker on this machine takes for a repeat, of adds that name no key themselves.
-mcp      Answers the questions of an assistant, by the Model Context Protocol over stdin and stdout.
+keys     List held keys with their owners and expiry times. Stuck keys are listed first.
+adds     List recent adds and explain the decision for each.
+jobs     List jobs, or show one job with its payload, errors and logs.
+release  Release a key, so that the next add with it creates a job.
+retry    Retry a failed job, or all failed jobs in a queue.
+promote  Run a delayed job now, or all delayed jobs in a queue.
+remove   Remove a job and release its key.
+replay   Send a job's add again.
+rule     Show, set or stop a rule that deduplicates adds without a key on the local broker.
+mcp      Run a Model Context Protocol server for AI assistants on stdin and stdout.
 
-ADDRESS is the Redis server in which BullMQ keeps its queues: HOST, HOST:PORT, redis://USER:PASSWORD@HOST:PORT/DATABASE, or
-rediss:// for TLS. It may belong to a cluster, or be a Sentinel: then #NAME behind it says which servers are meant. Or it is a
-link that a distant onceoverd printed, or bunqueue://TOKEN@HOST:PORT for a bunqueue server. Without it the broker on this
-machine is asked.
+ADDRESS selects a remote server. For BullMQ queues, give the Redis server: HOST, HOST:PORT,
+redis://USER:PASSWORD@HOST:PORT/DATABASE, or rediss:// for TLS. The server can be a cluster node or a Sentinel. For a
+Sentinel, append #NAME to select the master. For Onceover, give a link printed by the remote onceoverd. For bunqueue,
+give bunqueue://TOKEN@HOST:PORT. Without ADDRESS, commands use the local broker.
 
-  --queue QUEUE   Only this queue. With a prefix of its own: PREFIX:QUEUE.
-  --stray         Only keys that nothing will ever end.
-  --follow        Adds as they come, until it is stopped.
-  --state STATE   waiting, prioritized, delayed, active, waiting-children, failed or completed. May be repeated.
-  --find WORDS    Only jobs that have all these words in id, name, key, error or data. May be repeated.
-  --limit N       So many jobs at most [100].
-  --owner ID      Release the key only if this job holds it.
-  --drop-kept     Also remove the add that BullMQ keeps for the end of the owner.
-  --data JSON     Send this data instead.
-  --same PARTS    Two adds are the same when these parts of their data are equal: invoice,data.object.id. May be repeated.
-  --all           ... when all their data is.
-  --within TIME   ... and no more than 30s, 10m, 1h or 1d lie between them. Without it: until the job ends.
-  --extend        A repeat starts that time anew.
-  --replace       A repeat replaces the job while it waits. Without either it is ignored.
-  --mark          Only mark repeats in the log of adds: every add still makes a job.
-  --stop          No rule any more. Its keys become free, jobs stay.
-  --yes           Do not ask.
-  --allow-changes The assistant may release keys, retry, promote and remove jobs, and replay adds.
-  --json          One JSON object a line.
-  --host, --port  Where the broker on this machine listens [127.0.0.1, 6789].
+  --queue QUEUE    Select a queue. If it has a custom prefix, use PREFIX:QUEUE.
+  --stuck          List only stuck keys, which never expire and block new jobs. Alias: --stray.
+  --follow         Print new adds as they arrive, until interrupted.
+  --state STATE    waiting, prioritized, delayed, active, waiting-children, failed or completed. Can be repeated.
+  --find WORDS     List only jobs with all of these words in their ID, name, key, error or payload. Can be repeated.
+  --limit N        Maximum number of jobs to list [100].
+  --owner ID       Release the key only if this job holds it.
+  --drop-deferred  Also remove the add that BullMQ has deferred until the owner finishes. Alias: --drop-kept.
+  --data JSON      Send this payload instead of the original.
+  --same FIELDS    Treat adds as duplicates if these payload fields match, such as invoice,data.object.id. Can be repeated.
+  --all            With rule, compare the entire payload. With retry or promote, select all eligible jobs in the queue.
+  --within TIME    TTL of the rule's keys, such as 30s, 10m, 1h or 1d. By default, a key is held until its job finishes.
+  --extend         Reset the TTL on each duplicate.
+  --replace        Let a duplicate replace the waiting job. By default, the duplicate's payload is discarded.
+  --dry-run        Mark duplicates in the add log, but still create a job for every add. Alias: --mark.
+  --stop           Stop the rule and release its keys. Jobs are kept.
+  --yes            Do not prompt for confirmation.
+  --allow-changes  Allow the assistant to release keys, retry, promote and remove jobs, and replay adds.
+  --json           Print one JSON object per line.
+  --host, --port   Address and port of the local broker [127.0.0.1, 6789].
 
-Environment: REDISCLI_AUTH is the password for an ADDRESS without one, SSL_CERT_FILE a certificate that vouches for the server.
-AUTH_TOKENS is the token for a broker. For the one on this machine TCP_PORT and HOST mean what they mean to it.
+Environment variables: REDISCLI_AUTH is the Redis password if ADDRESS has none. SSL_CERT_FILE is a CA certificate to trust.
+AUTH_TOKENS is the token for a broker. TCP_PORT and HOST are the port and address of the local broker.
 
-The exit code is 0 when it was done, 1 after a failure or a No, 2 for wrong usage, 3 when something is not as it was.
+Exit codes: 0 on success, 1 after an error or a declined prompt, 2 for invalid usage, 3 if the key, job or rule was not
+found or has changed, or if a replay was deduplicated or rejected.
 ";
 
 /// What to do, and where.
@@ -199,7 +200,7 @@ pub struct ReplayWanted {
 #[derive(Debug, thiserror::Error)]
 pub enum UsageError {
     /// Not a flag of this command.
-    #[error("it knows no {0}.")]
+    #[error("unexpected argument '{}'.", redact(.0))]
     Flag(String),
     /// A flag without its value.
     #[error("{0} needs a value.")]
@@ -214,16 +215,16 @@ pub enum UsageError {
     #[error("{0} must be {1}.")]
     BadValue(&'static str, &'static str),
     /// Flags that mean two things.
-    #[error("{0} and {1} exclude each other.")]
+    #[error("{0} cannot be used with {1}.")]
     Together(&'static str, &'static str),
     /// A flag that names another server than the address does.
-    #[error("{0} and ADDRESS name different servers. Pass only one of them.")]
+    #[error("{0} and ADDRESS refer to different servers. Pass only one of them.")]
     Contradicts(&'static str),
     /// More words than places for them. They are not repeated: one may be an address with a password.
-    #[error("these are too many words; put quotes around a text with spaces.")]
+    #[error("too many arguments. Quote any value that contains spaces.")]
     TooMany,
     /// Something has to be named.
-    #[error("name {0}.")]
+    #[error("missing {0}.")]
     Missing(&'static str),
     /// No address.
     #[error(transparent)]
@@ -248,10 +249,10 @@ impl Asked {
     ) -> Option<Result<Option<Asked>, UsageError>> {
         let (command, rest) = args.split_first()?;
         let flags: &[&str] = match command.as_str() {
-            "keys" => &["--queue", "--stray"],
+            "keys" => &["--queue", "--stuck"],
             "adds" => &["--queue", "--follow"],
             "jobs" => &["--queue", "--state", "--find", "--limit", "--id"],
-            "release" => &["--queue", "--owner", "--drop-kept", "--yes"],
+            "release" => &["--queue", "--owner", "--drop-deferred", "--yes"],
             "retry" | "promote" => &["--queue", "--all", "--yes"],
             "remove" => &["--queue", "--yes"],
             "replay" => &["--queue", "--data", "--yes"],
@@ -273,7 +274,7 @@ impl Asked {
 fn what(command: &str, words: &mut Words) -> Result<Do, UsageError> {
     let (queue, json, yes) = (words.value("--queue"), words.has("--json"), words.has("--yes"));
     Ok(match command {
-        "keys" => Do::Keys(KeysWanted { queue, stray: words.has("--stray"), json }),
+        "keys" => Do::Keys(KeysWanted { queue, stray: words.has("--stuck"), json }),
         "adds" => Do::Adds(AddsWanted { queue, follow: words.has("--follow"), json }),
         "jobs" => match words.value("--id") {
             Some(id) => Do::Job(JobWanted { queue: words.queue()?, id, json }),
@@ -285,24 +286,24 @@ fn what(command: &str, words: &mut Words) -> Result<Do, UsageError> {
                 "promote" => JobChange::Promote,
                 _ => JobChange::Remove,
             };
-            let id = if words.has("--all") { None } else { Some(words.last("the ID of a job")?) };
+            let id = if words.has("--all") { None } else { Some(words.last("the job ID")?) };
             Do::Change(ChangeWanted { change, queue: words.queue()?, id, yes, json })
         }
         "replay" => {
-            let id = words.last("the ID of a job")?;
+            let id = words.last("the job ID")?;
             Do::Replay(ReplayWanted { queue: words.queue()?, id, data: words.value("--data"), yes, json })
         }
         "mcp" => Do::Mcp { allow_changes: words.has("--allow-changes") },
         _ => {
             let key = words.last("the KEY to release")?;
-            let (owner, drop_kept) = (words.value("--owner"), words.has("--drop-kept"));
+            let (owner, drop_kept) = (words.value("--owner"), words.has("--drop-deferred"));
             Do::Release(ReleaseWanted { queue: words.queue()?, key, owner, drop_kept, yes, json })
         }
     })
 }
 
 fn jobs(words: &Words, queue: Option<String>, json: bool) -> Result<JobsWanted, UsageError> {
-    let bad_state = || UsageError::BadValue("--state", "the state of a job, such as failed");
+    let bad_state = || UsageError::BadValue("--state", "a job state, such as failed");
     let mut states = Vec::new();
     for state in words.values("--state") {
         let state = JobState::parse(state).ok_or_else(bad_state)?;

@@ -49,6 +49,18 @@ fn the_last_loose_word_of_a_release_is_the_key() {
 }
 
 #[test]
+fn flags_and_their_aliases_mean_the_same() {
+    for flag in ["--stuck", "--stray"] {
+        assert_eq!(asked(&["keys", flag], &[]).what, Do::Keys(KeysWanted { queue: None, stray: true, json: false }));
+        assert_eq!(refusal(&["adds", flag]), format!("unexpected argument '{flag}'."));
+    }
+    for flag in ["--drop-deferred", "--drop-kept"] {
+        let what = asked(&["release", "--queue=q", "k", flag], &[]).what;
+        assert!(matches!(what, Do::Release(ReleaseWanted { drop_kept: true, .. })), "{flag}");
+    }
+}
+
+#[test]
 fn the_environment_may_have_the_password() {
     let names = [("REDISCLI_AUTH", "secret")];
     assert!(
@@ -58,11 +70,11 @@ fn the_environment_may_have_the_password() {
 
 #[test]
 fn wrong_usage_is_refused_by_name() {
-    assert_eq!(refusal(&["keys", "--owner", "1"]), "it knows no --owner.");
+    assert_eq!(refusal(&["keys", "--owner", "1"]), "unexpected argument '--owner'.");
     assert_eq!(refusal(&["keys", "--json=1"]), "--json takes no value.");
     assert_eq!(refusal(&["keys", "--queue"]), "--queue needs a value.");
-    assert_eq!(refusal(&["release", "k"]), "name its queue with --queue.");
-    assert_eq!(refusal(&["release", "--queue", "q"]), "name the KEY to release.");
+    assert_eq!(refusal(&["release", "k"]), "missing --queue QUEUE.");
+    assert_eq!(refusal(&["release", "--queue", "q"]), "missing the KEY to release.");
     assert!(!refusal(&["keys", "redis://:secret@localhost", "b"]).contains("secret"));
     assert!(parse(&["backup", "keys"], &[]).is_none() && parse(&[], &[]).is_none());
     assert!(matches!(parse(&["release", "-h"], &[]), Some(Ok(None))));
@@ -84,13 +96,13 @@ fn each_command_reads_its_own_flags() {
     };
     assert_eq!(what(&["retry", "--queue=q", "42", "--yes"]), change(JobChange::Retry, Some("42")));
     assert_eq!(what(&["promote", "localhost", "--queue=q", "--all", "--yes"]), change(JobChange::Promote, None));
-    assert_eq!(refusal(&["remove", "--queue=q", "--all"]), "it knows no --all.");
+    assert_eq!(refusal(&["remove", "--queue=q", "--all"]), "unexpected argument '--all'.");
     let data = Some("{}".to_owned());
     let replay = ReplayWanted { queue: "q".to_owned(), id: "42".to_owned(), data, yes: false, json: true };
     assert_eq!(what(&["replay", "--queue=q", "42", "--data", "{}", "--json"]), Do::Replay(replay));
-    assert_eq!(refusal(&["jobs", "--state", "lost"]), "--state must be the state of a job, such as failed.");
+    assert_eq!(refusal(&["jobs", "--state", "lost"]), "--state must be a job state, such as failed.");
     assert_eq!(refusal(&["jobs", "--limit", "many"]), "--limit must be a number.");
-    assert_eq!(refusal(&["retry", "--queue=q"]), "name the ID of a job.");
+    assert_eq!(refusal(&["retry", "--queue=q"]), "missing the job ID.");
 }
 
 #[test]

@@ -13,9 +13,9 @@ const AT_ONCE: usize = 100;
 /// The state that a job must be in, what is asked, and what was done.
 fn texts(change: JobChange) -> (Option<JobState>, &'static str, &'static str) {
     match change {
-        JobChange::Retry => (Some(JobState::Failed), "Run it again?", "retried"),
-        JobChange::Promote => (Some(JobState::Delayed), "Run it now?", "promoted"),
-        JobChange::Remove => (None, "Remove it, with its key?", "removed"),
+        JobChange::Retry => (Some(JobState::Failed), "Retry?", "retried"),
+        JobChange::Promote => (Some(JobState::Delayed), "Promote?", "promoted"),
+        JobChange::Remove => (None, "Remove the job and release its key?", "removed"),
     }
 }
 
@@ -26,8 +26,8 @@ pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Fail
     let queue = shown(&wanted.queue);
     let kind = state.map_or_else(String::new, |state| format!("{} ", state.as_str()));
     match (&jobs[..], &wanted.id) {
-        ([], Some(id)) => note(&format!("There is no {kind}job {} in {queue}.", shown(id))),
-        ([], None) => note(&format!("There is no {kind}job in {queue}.")),
+        ([], Some(id)) => note(&format!("No {kind}job {} found in {queue}.", shown(id))),
+        ([], None) => note(&format!("No {kind}jobs found in {queue}.")),
         ([job], _) => {
             note(&format!("Job {} ({}) in {queue} on {}", shown(&job.id), job.state.as_str(), place.title()));
             note(&format!("{} {}", shown(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
@@ -51,8 +51,8 @@ pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Fail
             );
             match outcome {
                 Outcome::Done => {}
-                Outcome::Changed => note(&format!("Job {} is not as it was, and was left alone.", shown(&job.id))),
-                Outcome::Refused(reason) => note(&format!("Job {} was left alone: {reason}", shown(&job.id))),
+                Outcome::Changed => note(&format!("Skipped job {}: it has changed since it was read.", shown(&job.id))),
+                Outcome::Refused(reason) => note(&format!("Skipped job {}: {reason}", shown(&job.id))),
             }
         }
     }

@@ -79,14 +79,17 @@ pub async fn list(place: &dyn Place, wanted: &JobsWanted) -> Result<u8, Failure>
     too_large.iter().for_each(|reason| note(reason));
     if !rows.is_empty() {
         let mut out = BufWriter::new(io::stdout().lock());
-        let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR DATA"];
+        let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"];
         let _ = table::print(&mut out, heading, rows).and_then(|()| out.flush());
     }
     let unsearched = unsearched_note(parts.unsearched(), "job");
     if found == 0 && unsearched.is_none() {
-        note("No such job.");
+        note("No jobs found.");
     } else if found > wanted.limit {
-        note(&format!("There are more than {} jobs: --limit shows more, --find fewer.", wanted.limit));
+        note(&format!(
+            "More than {} jobs match. Raise --limit to see more, or narrow the search with --find.",
+            wanted.limit
+        ));
     }
     unsearched.iter().for_each(|text| note(text));
     Ok(0)
@@ -116,7 +119,7 @@ async fn load_row(place: &dyn Place, job: &mut Job) -> Result<Option<String>, Fa
 /// Prints one job, including those of its large values that the server has room to send.
 pub async fn show(place: &dyn Place, wanted: &JobWanted) -> Result<u8, Failure> {
     let Some(found) = load(place, wanted).await? else {
-        note(&format!("There is no job {} in {}.", shown(&wanted.id), shown(&wanted.queue)));
+        note(&format!("Job {} was not found in {}.", shown(&wanted.id), shown(&wanted.queue)));
         return Ok(CHANGED);
     };
     let mut out = BufWriter::new(io::stdout().lock());
@@ -238,13 +241,13 @@ pub fn as_text(out: &mut impl Write, found: &JobDetail) -> io::Result<()> {
         ("state", Some(job.state.as_str().to_owned())),
         ("key", job.key.clone()),
         ("added", moment(job.added_at)),
-        ("runs", moment(job.runs_at)),
+        ("run at", moment(job.runs_at)),
         ("started", moment(job.started_at)),
-        ("ended", moment(job.ended_at)),
+        ("finished", moment(job.ended_at)),
         ("attempts", Some(job.attempts.to_string())),
         ("worker", found.worker.clone()),
         ("parent", found.parent.clone()),
-        ("data", Some(text(&job.data))),
+        ("payload", Some(text(&job.data))),
         ("options", Some(text(&found.options))),
         ("progress", found.progress.as_ref().map(text)),
         ("result", found.result.as_ref().map(text)),

@@ -34,7 +34,7 @@ pub async fn list(place: &dyn Place, wanted: &KeysWanted) -> Result<u8, Failure>
         }
         keys.extend(part.rows);
         if let Some(of) = part.of {
-            progress(&format!("Looked at {} of {of}. {}", part.seen.min(of), summary(&keys)));
+            progress(&format!("Checked {} of {of}. {}", part.seen.min(of), summary(&keys)));
         }
     }
     progress("");
@@ -81,5 +81,5 @@ fn as_json(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
 
 fn as_table(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
     let cells = |key: &Key| [shown(&key.key), shown(&key.queue.to_string()), time_left(key), holder(key)];
-    table::print(out, ["KEY", "QUEUE", "TIME LEFT", "WHAT HOLDS IT"], keys.iter().map(cells).collect())
+    table::print(out, ["KEY", "QUEUE", "TIME LEFT", "STATUS"], keys.iter().map(cells).collect())
 }

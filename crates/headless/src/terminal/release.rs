@@ -10,22 +10,22 @@ use serde_json::json;
 pub async fn release(place: &dyn Place, wanted: &ReleaseWanted) -> Result<u8, Failure> {
     let text = shown(&wanted.key);
     let Some(key) = place.key(&wanted.queue, &wanted.key).await? else {
-        note(&format!("Nobody holds {text} in {}.", shown(&wanted.queue)));
+        note(&format!("Key {text} is not held in {}.", shown(&wanted.queue)));
         return Ok(CHANGED);
     };
     if let Some(asked) = &wanted.owner
         && key.owner.as_ref().map(|owner| &owner.id) != Some(asked)
     {
-        note(&format!("{text} is not held by job {}. {}", shown(asked), holder(&key)));
+        note(&format!("Key {text} is not held by job {}. {}", shown(asked), holder(&key)));
         return Ok(CHANGED);
     }
     if key.owner.is_none() && !wanted.drop_kept {
-        note(&format!("There is no key to release. {} --drop-kept removes that add.", holder(&key)));
+        note(&format!("There is no key to release. {} Use --drop-deferred to remove the deferred add.", holder(&key)));
         return Ok(CHANGED);
     }
     note(&format!("{text} in {} on {}", shown(&key.queue.to_string()), place.title()));
     note(&consequence(&key, wanted.drop_kept));
-    if !wanted.yes && !is_confirmed("Release it?") {
+    if !wanted.yes && !is_confirmed("Release the key?") {
         return Ok(FAILURE);
     }
     let outcome = place.release(std::slice::from_ref(&key), wanted.drop_kept).await?.pop();
@@ -38,7 +38,7 @@ pub async fn release(place: &dyn Place, wanted: &ReleaseWanted) -> Result<u8, Fa
     match outcome {
         Some(Outcome::Done) => note("Released."),
         Some(Outcome::Refused(reason)) => note(&format!("Nothing was changed: {reason}")),
-        _ => note("Nothing was changed: the key is not as it was a moment ago."),
+        _ => note("Nothing was changed: the key has changed since it was read."),
     }
     Ok(if is_done { 0 } else { CHANGED })
 }

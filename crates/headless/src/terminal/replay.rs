@@ -11,13 +11,17 @@ use serde_json::json;
 /// Adds what a job was made of.
 pub async fn replay(place: &dyn Place, wanted: &ReplayWanted) -> Result<u8, Failure> {
     let Some(found) = place.job(&wanted.queue, &wanted.id).await? else {
-        note(&format!("There is no job {} in {}, so its data is gone.", shown(&wanted.id), shown(&wanted.queue)));
+        note(&format!(
+            "Job {} was not found in {}, so its add cannot be replayed.",
+            shown(&wanted.id),
+            shown(&wanted.queue)
+        ));
         return Ok(CHANGED);
     };
     let (job, data) = (found.job, wanted.data.as_deref().map(Content::from));
-    note(&format!("The add of job {} in {} on {}", shown(&job.id), shown(&job.queue.to_string()), place.title()));
+    note(&format!("Add for job {} in {} on {}", shown(&job.id), shown(&job.queue.to_string()), place.title()));
     note(&format!("{} {}", shown(&job.name), excerpt(data.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
-    if !wanted.yes && !is_confirmed("Send it again?") {
+    if !wanted.yes && !is_confirmed("Replay?") {
         return Ok(FAILURE);
     }
     let done = place.replay(&job, wanted.data.as_deref()).await?;

@@ -30,7 +30,7 @@ pub struct Asked {
 
 /// Reads the words behind `rule`. Nothing when they ask for help.
 pub fn parse(args: &[String], lookup: impl Fn(&str) -> Option<String>) -> Result<Option<Asked>, UsageError> {
-    const FLAGS: [&str; 7] = ["--same", "--within", "--all", "--extend", "--replace", "--mark", "--stop"];
+    const FLAGS: [&str; 7] = ["--same", "--within", "--all", "--extend", "--replace", "--dry-run", "--stop"];
     let mut words = Words::sort(args, &FLAGS)?;
     if words.has("--help") || words.has("-h") {
         return Ok(None);
@@ -42,7 +42,7 @@ pub fn parse(args: &[String], lookup: impl Fn(&str) -> Option<String>) -> Result
 /// Lists rules, sets one, or stops it.
 pub async fn carry_out(Asked { at, wish, json }: Asked) -> Result<u8, Failure> {
     let Where::Broker(address) = at else {
-        let text = "Only Onceover has rules. Programs that use BullMQ name a key themselves.";
+        let text = "Rules are available only on Onceover. With BullMQ, set a deduplication key on each add.";
         return Err(Failure::new(Cause::Forbidden, text));
     };
     let broker = Broker::open(address).await?;
@@ -61,7 +61,7 @@ pub async fn carry_out(Asked { at, wish, json }: Asked) -> Result<u8, Failure> {
                 note(&has_none(&queue));
                 return Ok(CHANGED);
             }
-            note(&format!("The rule of {} is stopped. Its keys are free, jobs stay.", shown(&queue)));
+            note(&format!("Stopped the rule for {} and released its keys. Jobs were kept.", shown(&queue)));
         }
     }
     Ok(0)
@@ -84,7 +84,7 @@ fn print(rule: &Value, json: bool) {
 fn wish(words: &mut Words) -> Result<Wish, UsageError> {
     let queue = words.pop();
     let sets = ["--same", "--within"].iter().any(|flag| words.value(flag).is_some())
-        || ["--all", "--extend", "--replace", "--mark"].iter().any(|flag| words.has(flag));
+        || ["--all", "--extend", "--replace", "--dry-run"].iter().any(|flag| words.has(flag));
     let needed = || UsageError::Missing("the QUEUE");
     if words.has("--stop") {
         return match sets {
@@ -98,13 +98,13 @@ fn wish(words: &mut Words) -> Result<Wish, UsageError> {
     let fields: Vec<&str> = words.values("--same").flat_map(|fields| fields.split(',')).map(str::trim).collect();
     let same = match (fields.is_empty(), words.has("--all")) {
         (false, true) => return Err(UsageError::Together("--same", "--all")),
-        (true, false) => return Err(UsageError::Missing("what two adds have in common with --same or --all")),
+        (true, false) => return Err(UsageError::Missing("--same FIELDS or --all")),
         (false, false) => Some(fields),
         (true, true) => None,
     };
     let bad_time = |error: DurationError| UsageError::BadValue("--within", error.expected());
     let ttl = words.value("--within").map(|text| parse_duration(&text).map_err(bad_time)).transpose()?;
-    let [extend, replace, mark] = ["--extend", "--replace", "--mark"].map(|flag| words.has(flag));
+    let [extend, replace, mark] = ["--extend", "--replace", "--dry-run"].map(|flag| words.has(flag));
     let queue = queue.ok_or_else(needed)?;
     Ok(Wish::Set(
         json!({ "queue": queue, "same": same, "ttl": ttl, "extend": extend, "replace": replace, "mark": mark }),
@@ -128,18 +128,22 @@ mod rule_tests {
         assert_eq!(wish("mails --stop"), Ok(Wish::Stop("mails".to_owned())));
         let parts = json!({"queue": "mails", "same": ["user", "mail.kind"], "ttl": 600_000, "extend": true, "replace": false, "mark": true});
         assert_eq!(wish("mails --same user,mail.kind --within 10m --extend --mark"), Ok(Wish::Set(parts)));
+        assert_eq!(
+            wish("mails --same user,mail.kind --within 10m --extend --dry-run"),
+            wish("mails --same user,mail.kind --within 10m --extend --mark")
+        );
         assert_eq!(wish("mails --same a --same=b,c"), wish("mails --same a,b,c"));
         let all = json!({"queue": "mails", "same": null, "ttl": null, "extend": false, "replace": true, "mark": false});
         assert_eq!(wish("--all --replace mails"), Ok(Wish::Set(all)));
         for (words, text) in [
-            ("mails --within 10m", "name what two adds have in common with --same or --all."),
+            ("mails --within 10m", "missing --same FIELDS or --all."),
             ("mails --all --within soon", "--within must be a duration such as 30s, 10m, 1h30m or 1d."),
-            ("mails --all --same a", "--same and --all exclude each other."),
-            ("mails --all --stop", "--stop and another option exclude each other."),
+            ("mails --all --same a", "--same cannot be used with --all."),
+            ("mails --all --stop", "--stop cannot be used with another option."),
             ("mails --all --within 1s --within 2s", "--within cannot be used more than once."),
             ("mails --same --mark", "--same needs a value."),
-            ("--all", "name the QUEUE."),
-            ("mails --sames a", "it knows no --sames."),
+            ("--all", "missing the QUEUE."),
+            ("mails --sames a", "unexpected argument '--sames'."),
         ] {
             assert_eq!(wish(words), Err(text.to_owned()), "{words}");
         }

@@ -8,15 +8,15 @@ const VALUED: [&str; 11] =
     ["--queue", "--owner", "--host", "--port", "--state", "--find", "--limit", "--id", "--data", "--same", "--within"];
 /// Flags without one.
 const PLAIN: [&str; 13] = [
-    "--stray",
+    "--stuck",
     "--json",
-    "--drop-kept",
+    "--drop-deferred",
     "--yes",
     "--follow",
     "--all",
     "--extend",
     "--replace",
-    "--mark",
+    "--dry-run",
     "--stop",
     "--allow-changes",
     "--help",
@@ -26,6 +26,16 @@ const PLAIN: [&str; 13] = [
 const REPEATABLE: [&str; 3] = ["--same", "--state", "--find"];
 /// Flags that every command knows.
 const COMMON: [&str; 5] = ["--host", "--port", "--json", "--help", "-h"];
+
+/// Resolves an alias to the flag that it stands for.
+fn canonical(flag: &str) -> &str {
+    match flag {
+        "--stray" => "--stuck",
+        "--mark" => "--dry-run",
+        "--drop-kept" => "--drop-deferred",
+        other => other,
+    }
+}
 
 /// The words of a command line, sorted.
 #[derive(Default)]
@@ -54,11 +64,11 @@ impl Words {
             let (name, inline) = arg.split_once('=').map_or((arg.as_str(), None), |(name, value)| (name, Some(value)));
             if let Some(flag) = VALUED.into_iter().filter(known).find(|flag| *flag == name) {
                 // In `--same --mark`, the value was forgotten.
-                let value = inline.or_else(|| args.next().map(String::as_str).filter(|next| !known(next)));
+                let value = inline.or_else(|| args.next().map(String::as_str).filter(|next| !known(&canonical(next))));
                 words.set(flag, value.ok_or(UsageError::NoValue(flag))?)?;
                 continue;
             }
-            match (PLAIN.into_iter().filter(known).find(|flag| *flag == name), inline) {
+            match (PLAIN.into_iter().filter(known).find(|flag| *flag == canonical(name)), inline) {
                 (Some(flag), Some(_)) => return Err(UsageError::NeedlessValue(flag)),
                 (Some(flag), None) => words.plain.push(flag),
                 (None, _) => return Err(UsageError::Flag(name.to_owned())),
@@ -105,6 +115,6 @@ impl Words {
 
     /// The queue, which has to be named.
     pub fn queue(&self) -> Result<String, UsageError> {
-        self.value("--queue").ok_or(UsageError::Missing("its queue with --queue"))
+        self.value("--queue").ok_or(UsageError::Missing("--queue QUEUE"))
     }
 }

@@ -61,7 +61,7 @@ pub async fn read_unchecked(rest: &Rest, request: Request, parse: Parse) -> Read
     let collected = timeout(TIMEOUT, collect(rest, said, &mut pieces)).await;
     let (text, room) = match collected {
         Ok(Ok(collected)) => collected,
-        Ok(Err(NoBody::EndedEarly)) => return refuse(StatusCode::BAD_REQUEST, "The body ended early"),
+        Ok(Err(NoBody::EndedEarly)) => return refuse(StatusCode::BAD_REQUEST, "The body is incomplete"),
         Ok(Err(NoBody::TooLarge)) => {
             // A client that sent `Expect: 100-continue` has not begun to send the body.
             if !parts.headers.contains_key(EXPECT) {
@@ -73,7 +73,7 @@ pub async fn read_unchecked(rest: &Rest, request: Request, parse: Parse) -> Read
             let text = format!("The body is too large (max {} MiB)", BYTES_MAX >> 20);
             return refuse(StatusCode::PAYLOAD_TOO_LARGE, &text);
         }
-        Err(_elapsed) => return refuse(StatusCode::REQUEST_TIMEOUT, "The body did not come in time"),
+        Err(_elapsed) => return refuse(StatusCode::REQUEST_TIMEOUT, "Timed out waiting for the body"),
     };
     let parsed = if text.len() <= SMALL_BYTES {
         parse(&text)

@@ -55,7 +55,7 @@ pub async fn run(
         return answer(StatusCode::FORBIDDEN, &Answer::error(READ_ONLY));
     }
     if matches!(&*cmd, "PULL" | "PULLB") {
-        let text = "Jobs are taken by POST /queues/:queue/jobs/pull and /pull-batch";
+        let text = "To pull jobs, use POST /queues/:queue/jobs/pull or /pull-batch";
         return answer(StatusCode::BAD_REQUEST, &Answer::error(text));
     }
     let (_, body, _room) = match read(&rest, request).await {

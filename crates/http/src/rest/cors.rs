@@ -22,7 +22,7 @@ pub struct OpenToAll;
 impl std::fmt::Display for OpenToAll {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(
-            "CORS_ALLOW_ORIGIN lets every page in, by * or null, so AUTH_TOKENS must be set; or name the origins.",
+            "CORS_ALLOW_ORIGIN contains * or null, which allows any website. Set AUTH_TOKENS, or list specific origins.",
         )
     }
 }

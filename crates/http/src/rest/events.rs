@@ -146,7 +146,7 @@ impl Hub {
                         }
                         self.tell(item);
                     }
-                    Err(RecvError::Lagged(missed)) => tracing::warn!(missed, "event streams miss events"),
+                    Err(RecvError::Lagged(missed)) => tracing::warn!(missed, "event streams fell behind and dropped events"),
                     Err(RecvError::Closed) => return,
                 },
                 () = sleep_until(counts_at), if !touched.is_empty() => {

@@ -74,6 +74,6 @@ fn parser(rest: &Rest, request: &Request) -> Option<Parse> {
 fn parse_form(text: &[u8]) -> Result<Body, String> {
     Body::parse_any(text).or_else(|_| match url::form_urlencoded::parse(text).find(|(name, _)| name == "payload") {
         Some((_, payload)) => Body::parse_any(payload.as_bytes()),
-        None => Err("The body must be JSON, or a form with JSON in its field `payload`".to_owned()),
+        None => Err("The body must be JSON, or a form with JSON in its `payload` field".to_owned()),
     })
 }

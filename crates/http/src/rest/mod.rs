@@ -42,7 +42,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 /// Said to whoever may only look.
-const READ_ONLY: &str = "This broker's HTTP interface is read-only";
+const READ_ONLY: &str = "This broker's HTTP API is read-only";
 
 /// What the interface needs.
 pub struct Rest {

@@ -30,7 +30,7 @@ fn all() -> Value {
         "info": {
             "title": "Onceover",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": "The job queues of a broker. Fields with a type only are explained with the commands of docs/commands.md.",
+            "description": "The Onceover HTTP API. See docs/commands.md for a description of each command and its fields.",
         },
         "servers": [{ "url": "/" }],
         "security": [{}, { "token": [] }],
@@ -61,17 +61,17 @@ fn of_command(route: &Route) -> Value {
         With::NumbersQuery => &["start", "end"],
         _ => &[],
     };
-    let done = json!({ "description": "Done", "content": as_json(&schema("Done")) });
-    let refused = json!({ "description": "Refused", "content": as_json(&schema("Refused")) });
+    let done = json!({ "description": "Success", "content": as_json(&schema("Done")) });
+    let refused = json!({ "description": "Error", "content": as_json(&schema("Refused")) });
     let responses = match route.refused {
         200 => {
-            json!({ "200": { "description": "Done or refused", "content": as_json(&json!({ "oneOf": [schema("Done"), schema("Refused")] })) } })
+            json!({ "200": { "description": "Success or error", "content": as_json(&json!({ "oneOf": [schema("Done"), schema("Refused")] })) } })
         }
         status => json!({ "200": done, status.to_string(): refused }),
     };
     let mut operation = json!({
         "operationId": route.cmd,
-        "summary": format!("The command {}", route.cmd),
+        "summary": format!("Run the {} command", route.cmd),
         "parameters": parameters(&names, query),
         "responses": responses,
     });
@@ -96,8 +96,8 @@ fn of_view(view: &View) -> Value {
         operation["requestBody"] =
             json!({ "description": "The payload: any JSON value", "required": true, "content": content });
         operation["responses"] = json!({
-            "200": { "description": "Done", "content": as_json(&schema("Done")) },
-            "400": { "description": "Refused", "content": as_json(&schema("Refused")) },
+            "200": { "description": "Success", "content": as_json(&schema("Done")) },
+            "400": { "description": "Error", "content": as_json(&schema("Refused")) },
         });
     }
     operation
@@ -119,7 +119,7 @@ fn body(route: &Route, in_path: &[&str]) -> Value {
 fn add() -> Value {
     let fields: Vec<Field> = fields_of("PUSH").filter(|field| field.name != "queue").collect();
     let mut add = object(&fields);
-    add["properties"]["attempts"] = json!({ "type": "integer", "description": "maxAttempts" });
+    add["properties"]["attempts"] = json!({ "type": "integer", "description": "Alias of maxAttempts" });
     add["properties"]["deduplication"] = json!({
         "type": "object",
         "properties": {

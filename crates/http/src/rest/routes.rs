@@ -155,7 +155,7 @@ pub fn call(route: &Route, params: &[(&str, &str)], uri: &Uri, body: &Body) -> C
 /// # Errors
 /// The text for the response.
 pub fn check(route: &Route, body: &Body) -> Result<(), String> {
-    const ADVICE: &str = "Put the payload in `data`, or POST it as it is to /queues/:queue/ingest.";
+    const ADVICE: &str = "Put the payload in `data`, or POST it unchanged to /queues/:queue/ingest.";
     match route.with {
         Add if body.is_empty() => Err(format!("The body is empty. {ADVICE}")),
         Add if body.is_bare_payload() => Err(format!("The body is not an add: it has no `data`. {ADVICE}")),
@@ -163,7 +163,8 @@ pub fn check(route: &Route, body: &Body) -> Result<(), String> {
             .bare_payload_in_batch()
             .map_or(Ok(()), |at| Err(format!("jobs[{at}] is not an add: it has no `data`. {ADVICE}"))),
         Rule if body.is_empty() => {
-            Err(r#"The body is empty. Send a rule such as {"same": ["id"]}, or {} to compare all data."#.to_owned())
+            Err(r#"The body is empty. Send a rule such as {"same": ["id"]}, or {} to compare the entire payload."#
+                .to_owned())
         }
         _ => Ok(()),
     }

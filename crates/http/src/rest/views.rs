@@ -60,32 +60,32 @@ const PAGE: &[&str] = &["limit", "offset"];
 /// All of them.
 #[rustfmt::skip]
 pub const VIEWS: &[View] = &[
-    look("/live", &[], "`OK` while the program runs", || get(live)),
-    look("/healthz", &[], "`OK` while the program runs", || get(live)),
-    look("/ready", &[], "503 while the data file cannot be written", || get(ready)),
-    look("/health", &[], "counts of jobs and connections, memory; 503 as `/ready`", || get(health)),
-    look("/prometheus", &[], "Prometheus metrics, named as bunqueue names them", || get(prometheus)),
-    look("/metrics", &[], "totals as JSON; the same as `/prometheus` for a client that accepts `text/plain`, as Prometheus does", || get(metrics)),
-    look("/stats", &[], "counts, rates and memory", || get(stats)),
-    look("/storage", &[], "whether the data file can be written", || get(storage)),
-    look("/heapstats", &[], "memory, and how many jobs are held in it", || get(heapstats)),
-    act("/gc", "memory before and after unused memory was given back", || post(gc)),
-    look("/dashboard", &[], "the whole broker: counts, rates, workers, schedules", || get(dashboard)),
-    look("/dashboard/queues", PAGE, "a page of queues with their counts", || get(dashboard_queues)),
-    look("/dashboard/queues/{queue}", &["includeJobs"], "one queue, with `includeJobs=true` its first jobs", || get(dashboard_queue)),
-    look("/queues/summary", &[], "all queues with their counts, as a bare list", || get(summary)),
-    look("/queues/{queue}/workers", &[], "workers of a queue", || get(queue_workers)),
-    look("/queues/{queue}/dlq", PAGE, "a page of dead letters, and how many there are", || get(dead_letters)),
-    look("/queues/{queue}/dlq/stats", &[], "counts of dead letters by reason", || get(dead_letter_stats)),
-    View { query: ingest::QUERY, ..act(ingest::PATH, "an add whose whole body is the payload, for webhooks of other services", || post(ingest::add)) },
-    act("/queues/{queue}/jobs/pull", "`PULL`; `timeout` up to 60,000 ms", || post(pull)),
-    act("/queues/{queue}/jobs/pull-batch", "`PULLB`; `timeout` up to 60,000 ms", || post(pull_batch)),
-    act("/commands/{cmd}", "any command but `PULL` and `PULLB`, with its fields as members of the body", || post(commands::run)),
-    look("/events", &[], "server-sent events", || get(events::all)),
-    look("/events/queues/{queue}", &[], "server-sent events, without the jobs of other queues", || get(events::of_queue)),
-    look("/ws", &[], "a WebSocket with events and commands", || get(websocket::all)),
-    look("/ws/queues/{queue}", &[], "a WebSocket without the jobs of other queues", || get(websocket::of_queue)),
-    look("/openapi.json", &[], "these routes as an OpenAPI document", || get(openapi::document)),
+    look("/live", &[], "Returns `OK` while the process is running", || get(live)),
+    look("/healthz", &[], "Returns `OK` while the process is running", || get(live)),
+    look("/ready", &[], "Returns 503 while the database is not writable", || get(ready)),
+    look("/health", &[], "Job counts, connection counts and memory usage. Returns 503 when `/ready` does", || get(health)),
+    look("/prometheus", &[], "Prometheus metrics, with bunqueue's metric names", || get(prometheus)),
+    look("/metrics", &[], "Totals as JSON, or the same as `/prometheus` if the client accepts `text/plain`", || get(metrics)),
+    look("/stats", &[], "Counts, rates and memory usage", || get(stats)),
+    look("/storage", &[], "Whether the database is writable", || get(storage)),
+    look("/heapstats", &[], "Memory usage and the number of jobs in memory", || get(heapstats)),
+    act("/gc", "Frees unused memory and reports usage before and after", || post(gc)),
+    look("/dashboard", &[], "Broker overview: counts, rates, workers and schedules", || get(dashboard)),
+    look("/dashboard/queues", PAGE, "A page of queues with their job counts", || get(dashboard_queues)),
+    look("/dashboard/queues/{queue}", &["includeJobs"], "One queue, including its first jobs if `includeJobs=true`", || get(dashboard_queue)),
+    look("/queues/summary", &[], "All queues with their job counts, as a JSON array", || get(summary)),
+    look("/queues/{queue}/workers", &[], "A queue's workers", || get(queue_workers)),
+    look("/queues/{queue}/dlq", PAGE, "A page of dead letters and the total count", || get(dead_letters)),
+    look("/queues/{queue}/dlq/stats", &[], "Dead letter counts by failure reason", || get(dead_letter_stats)),
+    View { query: ingest::QUERY, ..act(ingest::PATH, "Adds a job with the request body as its payload, for incoming webhooks", || post(ingest::add)) },
+    act("/queues/{queue}/jobs/pull", "Runs `PULL`. The maximum `timeout` is 60,000ms", || post(pull)),
+    act("/queues/{queue}/jobs/pull-batch", "Runs `PULLB`. The maximum `timeout` is 60,000ms", || post(pull_batch)),
+    act("/commands/{cmd}", "Runs any command except `PULL` and `PULLB`, with its fields in the body", || post(commands::run)),
+    look("/events", &[], "Server-sent events", || get(events::all)),
+    look("/events/queues/{queue}", &[], "Server-sent events, excluding job events from other queues", || get(events::of_queue)),
+    look("/ws", &[], "WebSocket for events and commands", || get(websocket::all)),
+    look("/ws/queues/{queue}", &[], "WebSocket that excludes job events from other queues", || get(websocket::of_queue)),
+    look("/openapi.json", &[], "The OpenAPI document for these routes", || get(openapi::document)),
 ];
 
 async fn live() -> &'static str {
@@ -257,7 +257,7 @@ async fn pull(State(rest): Shared, params: RawPathParams, request: Request) -> R
 
 /// bunqueue takes a job here.
 pub async fn not_by_get() -> Response {
-    let text = "GET takes no job, because GET changes nothing; use POST /queues/:queue/jobs/pull";
+    let text = "GET cannot pull a job, because pulling changes its state. Use POST /queues/:queue/jobs/pull";
     ([(ALLOW, "POST")], answer(StatusCode::METHOD_NOT_ALLOWED, &Answer::error(text))).into_response()
 }
 

@@ -99,8 +99,10 @@ fn open(
     let refuse = |status, text: &str| answer(status, &Answer::error(text));
     let (upgrade, Extension(connection)) = match (upgrade, connection) {
         (Ok(upgrade), Some(connection)) => (upgrade, connection),
-        (Err(why), _) => return refuse(StatusCode::UPGRADE_REQUIRED, &format!("This is for WebSockets: {why}")),
-        (Ok(_), None) => return refuse(StatusCode::INTERNAL_SERVER_ERROR, "The request came without a connection"),
+        (Err(why), _) => {
+            return refuse(StatusCode::UPGRADE_REQUIRED, &format!("This route requires a WebSocket connection: {why}"));
+        }
+        (Ok(_), None) => return refuse(StatusCode::INTERNAL_SERVER_ERROR, "The request has no connection to upgrade"),
     };
     let Ok(place) = Arc::clone(&rest.sockets).try_acquire_owned() else {
         return refuse(StatusCode::SERVICE_UNAVAILABLE, &format!("Too many WebSockets (max {SOCKETS_MAX})"));

@@ -69,13 +69,7 @@ impl Row<Field> for Logged<'_> {
             Field::Key => entry.key().is_some_and(is),
             Field::Name => name_of(entry).is_some_and(is),
             Field::Id => any_id(entry, is),
-            Field::Decision => {
-                let decision = decision_of(entry);
-                let code = decision.as_str();
-                is(code)
-                    || is(words::chip_word(words::chip(decision)))
-                    || code.split_once('.').is_some_and(|(head, _)| is(head))
-            }
+            Field::Decision => words::decision_is(decision_of(entry), is),
             Field::Client => {
                 let label = client(&entry.source);
                 is(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| is(name))

@@ -58,7 +58,7 @@ impl Body {
             return Ok(Body::default());
         }
         if matches!(text, [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0, _, ..] | [_, 0, ..]) {
-            return Err("The body is UTF-16; JSON is sent as UTF-8".to_owned());
+            return Err("The body is UTF-16. Send JSON as UTF-8".to_owned());
         }
         from_json(text).map(|value| Body(value.into())).map_err(|cause| format!("Invalid JSON body: {cause}"))
     }
@@ -216,7 +216,7 @@ impl Call {
     pub fn command(&self) -> Result<Command, String> {
         match decode(&self.frame()).result {
             Ok(Request::Engine(command)) => Ok(command),
-            Ok(_) => Err("This is no command to the engine".to_owned()),
+            Ok(_) => Err("This is not a queue or job command".to_owned()),
             Err(error) => Err(error.text),
         }
     }
@@ -253,7 +253,7 @@ impl Call {
             Ok(Request::Ping) => encode_pong(&mut out, None, broker.now()),
             Ok(Request::Hello) => encode_hello(&mut out, None),
             Ok(Request::Auth { .. } | Request::Subscribe { .. } | Request::Unsubscribe) => {
-                encode_error(&mut out, None, "This command belongs to a connection");
+                encode_error(&mut out, None, "This command requires a TCP or WebSocket connection");
             }
             Err(error) => encode_error(&mut out, None, &error.text),
         }

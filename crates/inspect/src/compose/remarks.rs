@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 /// Maximum number of fields listed under `rounded`.
 const ROUNDED_FIELDS_MAX: usize = 100;
 const ROUNDED_WARNING: &str =
-    "Integers beyond 2^53 were rounded in the stored data. Send them as strings to keep all digits.";
+    "Integers beyond 2^53 were rounded in the stored payload or result. Send them as strings to keep all digits.";
 
 /// Returns the fields to add to the response to a command; none for most commands.
 pub fn of(command: &[u8]) -> serde_json::Map<String, Json> {

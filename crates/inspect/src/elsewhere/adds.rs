@@ -13,7 +13,7 @@ use crate::query::core_access::no_add;
 use crate::query::data::shown;
 use crate::query::filter::Row;
 use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
-use crate::text::words::{chip, chip_word, is_deduplicated, visible};
+use crate::text::words::{chip, decision_is, is_deduplicated, visible};
 use onceover_engine::model::key::DecisionCode;
 use onceover_place::{Add, Content, Decision, Feature, Place, Verdict};
 
@@ -231,11 +231,7 @@ impl Row<Field> for Seen<'_> {
             Field::Name => add.name.as_deref().is_some_and(is),
             // A button asks for the job's name in the window, a person types its id.
             Field::Id => add.job.as_ref().is_some_and(|job| is(job) || is(&job_name(self.queue, job))),
-            Field::Decision => {
-                let decision = code(&add.decision);
-                let word = decision.as_str();
-                is(word) || is(chip_word(chip(decision))) || word.split_once('.').is_some_and(|(head, _)| is(head))
-            }
+            Field::Decision => decision_is(code(&add.decision), is),
             Field::Client => add.client.as_deref().is_some_and(is),
             Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }

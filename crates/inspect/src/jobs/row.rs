@@ -57,6 +57,7 @@ const FIELDS: Fields<Field> = &[
     ("reason", Kind::Text, Field::Reason),
     ("failed", Kind::Duration, Field::Failed),
     ("added", Kind::Moment, Field::Added),
+    ("finished", Kind::Moment, Field::Ended),
     ("ended", Kind::Moment, Field::Ended),
 ];
 

@@ -52,6 +52,7 @@ const FIELDS: Fields<Field> = &[
     ("attention", Kind::Text, Field::Attention),
     ("left", Kind::Duration, Field::Left),
     ("age", Kind::Duration, Field::Age),
+    ("deduplicated", Kind::Number, Field::Collapsed),
     ("absorbed", Kind::Number, Field::Collapsed),
     ("collapsed", Kind::Number, Field::Collapsed),
     ("extended", Kind::Number, Field::Extended),

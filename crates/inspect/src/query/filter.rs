@@ -263,7 +263,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, Failure> {
         }
     }
     if quoted {
-        return Err(bad("A quote is not closed."));
+        return Err(bad("Missing closing quote."));
     }
     tokens.retain(|token| !token.characters.is_empty());
     Ok(tokens)
@@ -277,17 +277,19 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
     };
     if name.starts_with("data.") {
         return Err(bad(&format!(
-            "{name}: rows cannot be found by a path in the data yet. Type the value as a plain word."
+            "{name}: filtering by payload field is not supported. Search for the value as plain text."
         )));
     }
     let Some((_, kind, field)) = fields.iter().find(|(known, _, _)| *known == name) else {
         let known: Vec<&str> = fields.iter().map(|(known, _, _)| *known).collect();
         let known = known.join(", ");
-        return Err(bad(&format!("There is no field {name} here, only {known}. Quote a word that holds a colon.")));
+        return Err(bad(&format!(
+            "Unknown field {name}. Available fields: {known}. Quote text that contains a colon."
+        )));
     };
     let values = values.split(|character| *character == (',', false));
     if values.clone().any(|value| matches!(value, [] | [('=', false)])) {
-        return Err(bad(&format!("{name}: a value is missing.")));
+        return Err(bad(&format!("{name}: missing value.")));
     }
     let (field, ends) = (*field, *kind == Kind::Id);
     let compare = |parse| -> Result<Vec<Comparison>, Failure> {
@@ -362,7 +364,7 @@ fn duration(name: &str, text: &str) -> Result<i64, Failure> {
 
 /// In milliseconds since 1970.
 fn moment(name: &str, text: &str) -> Result<i64, Failure> {
-    let mistake = || bad(&format!("{name}: {text:?} is not a moment. Example: {name}:>=2026-12-24T03:00:00+01:00"));
+    let mistake = || bad(&format!("{name}: {text:?} is not a timestamp. Example: {name}:>=2026-12-24T03:00:00+01:00"));
     onceover_wire::moment::from_text(text.as_bytes()).ok_or_else(mistake)
 }
 

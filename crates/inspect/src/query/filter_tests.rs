@@ -99,16 +99,16 @@ fn what_passes_and_what_does_not() {
 #[test]
 fn mistakes_are_named() {
     let table = [
-        ("foo:1", "There is no field foo here, only key, id, left, collapsed. Quote a word that holds a colon."),
-        ("key:", "key: a value is missing."),
-        ("key:a,", "key: a value is missing."),
-        ("key:=", "key: a value is missing."),
-        ("\"open", "A quote is not closed."),
+        ("foo:1", "Unknown field foo. Available fields: key, id, left, collapsed. Quote text that contains a colon."),
+        ("key:", "key: missing value."),
+        ("key:a,", "key: missing value."),
+        ("key:=", "key: missing value."),
+        ("\"open", "Missing closing quote."),
         ("left:<10", "left: \"10\" is not a duration. Example: left:<10s, with ms, s, m, h or d."),
         ("collapsed:>many", "collapsed: \"many\" is not a whole number. Example: collapsed:>100"),
         (
             "data.user.id:42",
-            "data.user.id: rows cannot be found by a path in the data yet. Type the value as a plain word.",
+            "data.user.id: filtering by payload field is not supported. Search for the value as plain text.",
         ),
     ];
     for (text, message) in table {
@@ -181,4 +181,32 @@ fn a_comma_inside_a_number_does_not_start_a_list() {
     assert!(error("collapsed:1,120").ends_with("Write 1120 for one number, or 1,=120 for either of two."));
     assert!(error("collapsed:>1.000").contains("not a whole number"));
     assert!(error("left:<1,500s").contains("thousands or decimals"));
+}
+
+#[test]
+fn decisions_match_their_names_and_aliases() {
+    use onceover_engine::model::key::DecisionCode;
+
+    struct Decided(DecisionCode);
+    impl Row<()> for Decided {
+        fn text(&self, (): (), is: &mut dyn FnMut(&str) -> bool) -> bool {
+            crate::text::words::decision_is(self.0, is)
+        }
+
+        fn number(&self, (): ()) -> Option<i64> {
+            None
+        }
+
+        fn has_word(&self, _: &Needle) -> bool {
+            false
+        }
+    }
+    const DECISION: Fields<()> = &[("decision", Kind::Text, ())];
+    let passes = |text: &str, code| Filter::parse(text, DECISION).unwrap().accepts(&Decided(code));
+    for text in ["decision:deduplicated", "decision:returned", "decision:created,deduplicated", "-decision:deferred"] {
+        assert!(passes(text, DecisionCode::ExistingKey), "{text}");
+    }
+    assert!(passes("decision:deferred", DecisionCode::NextHeld) && passes("decision:held", DecisionCode::NextHeld));
+    assert!(!passes("-decision:deduplicated,transferred", DecisionCode::ExistingKey));
+    assert!(!passes("decision:deduplicated", DecisionCode::Created));
 }

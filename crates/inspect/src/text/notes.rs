@@ -12,15 +12,15 @@ pub fn rule_skipped(add: &Add) -> Option<String> {
     Some(format!("The rule was not applied: {}.{advice}", skip_cause(cause)))
 }
 
-/// Words the cause as a clause, such as "the data has no `id`".
+/// Words the cause as a clause, such as "the payload has no `id`".
 pub fn skip_cause(cause: &SkipCause) -> String {
     match cause {
-        SkipCause::Missing(field) => format!("the data has no {}", code(field)),
+        SkipCause::Missing(field) => format!("the payload has no {}", code(field)),
         SkipCause::Imprecise(field) => {
-            let holder = field.as_deref().map_or_else(|| "the data".to_owned(), code);
+            let holder = field.as_deref().map_or_else(|| "the payload".to_owned(), code);
             format!("{holder} has a float of 2^53 or more, which may have lost digits")
         }
-        SkipCause::NotText => "the data has text that is not UTF-8".to_owned(),
+        SkipCause::NotText => "the payload has text that is not UTF-8".to_owned(),
     }
 }
 

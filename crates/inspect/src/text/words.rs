@@ -223,6 +223,19 @@ pub fn chip_word(chip: Chip) -> &'static str {
     }
 }
 
+/// Calls `is` with each value that a `decision:` filter accepts for this code, until it returns true.
+pub fn decision_is(decision: DecisionCode, is: &mut dyn FnMut(&str) -> bool) -> bool {
+    let (code, group) = (decision.as_str(), chip(decision));
+    let alias = match group {
+        Chip::Returned => Some("deduplicated"),
+        Chip::Moved => Some("transferred"),
+        Chip::Held => Some("deferred"),
+        Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected => None,
+    };
+    let head = code.split_once('.').map(|(head, _)| head);
+    [Some(code), Some(chip_word(group)), alias, head].into_iter().flatten().any(is)
+}
+
 /// Names a decision for display.
 pub fn chip_label(chip: Chip) -> &'static str {
     match chip {

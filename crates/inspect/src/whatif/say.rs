@@ -97,7 +97,7 @@ fn skipped(judged: &Judgement) -> impl Iterator<Item = String> {
     ];
     kinds.into_iter().filter(|(adds, _)| *adds > 0).map(|(adds, cause)| {
         let (who, have) = (plural(adds, "add"), if adds == 1 { "has" } else { "have" });
-        format!("{who} {have} {cause}: each would stay a job of its own.")
+        format!("{who} {have} {cause}, so the rule would not apply.")
     })
 }
 

@@ -60,12 +60,10 @@ pub async fn list<T>(
         lines.push("None found.".to_owned());
     }
     match looked {
-        _ if is_too_long => {
-            lines.push(format!("Only the first {fitting} rows fit into a response. Narrow the request."))
-        }
-        _ if has_more => lines.push(format!("There are more than {limit}. Name a queue, or a higher limit.")),
+        _ if is_too_long => lines.push(format!("Only the first {fitting} rows fit in a response. Narrow the request.")),
+        _ if has_more => lines.push(format!("There are more than {limit} results. Specify a queue or a higher limit.")),
         Some((seen, Some(of))) if seen < of => {
-            lines.push(format!("Looked at {seen} of {of} so far. Name a queue to see the rest of it."));
+            lines.push(format!("Checked only {seen} of {of}. Specify a queue to narrow the search."));
         }
         Some(_) | None => {}
     }
@@ -103,7 +101,8 @@ pub fn key(key: &Key) -> String {
 /// What became of an add, and why.
 pub fn add(add: &Add) -> String {
     let data = add.data.as_ref().map(|data| excerpt(data, ROW_VALUE_BYTES_MAX));
-    let facts = [("key", &add.key), ("job", &add.job), ("name", &add.name), ("data", &data), ("from", &add.client)];
+    let facts =
+        [("key", &add.key), ("job", &add.job), ("name", &add.name), ("payload", &data), ("client", &add.client)];
     let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", shown(text.as_deref()?))));
     let facts: Vec<String> = facts.collect();
     format!("{} {}: {}{}", time(add.at), shown(&add.queue.to_string()), sentence(add), facts.join(","))
@@ -114,7 +113,7 @@ pub fn job(job: &Job) -> String {
     let error = job.error.as_ref().map(|error| excerpt(error, ROW_VALUE_BYTES_MAX)).filter(|error| !error.is_empty());
     let error = error.map(|error| format!(", error: {error}")).unwrap_or_default();
     let large = job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64);
-    let size = large.map(|bytes| format!(", data: {}", format_bytes(bytes))).unwrap_or_default();
+    let size = large.map(|bytes| format!(", payload: {}", format_bytes(bytes))).unwrap_or_default();
     let (queue, added) = (shown(&job.queue.to_string()), job.added_at.map(time).unwrap_or_default());
     format!("{} {} ({}) in {queue}, added {added}{size}{error}", shown(&job.id), shown(&job.name), job.state.as_str())
 }
@@ -130,7 +129,7 @@ pub fn queue(queue: &Queue) -> String {
     let counts = if counts.is_empty() { "no jobs".to_owned() } else { counts.join(", ") };
     let paused = if queue.is_paused { ", paused" } else { "" };
     let workers = match queue.workers {
-        Some(0) => ", no worker is connected".to_owned(),
+        Some(0) => ", no workers connected".to_owned(),
         Some(workers) => format!(", workers: {workers}"),
         None => String::new(),
     };

@@ -12,60 +12,57 @@ use serde::Deserialize;
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct ReleaseAsked {
-    /// The queue of the key.
+    /// The queue that contains the key.
     queue: String,
     /// The deduplication key.
     key: String,
-    /// The job that holds it, as explain_key told. If another one does by now, nothing is changed.
+    /// The ID of the key's owner, from explain_key. If another job now holds the key, nothing is changed.
     owner: String,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct ReplayAsked {
-    /// The queue of the job.
+    /// The queue that contains the job.
     queue: String,
-    /// The ID of the job whose add is sent again.
+    /// The ID of the job whose add to replay.
     id: String,
-    /// Other data for it, as JSON; its own when it is left out.
+    /// A replacement payload, as JSON. Defaults to the job's payload.
     data: Option<String>,
 }
 
 #[tool_router(router = changing, vis = "pub(super)")]
 impl Assistant {
     #[tool(
-        description = "Takes a deduplication key from the job that holds it, so that the next add with it makes a job. The job stays.",
+        description = "Releases a deduplication key so that the next add with it creates a job. The key's owner is not removed.",
         annotations(destructive_hint = true)
     )]
     async fn release_key(&self, Parameters(asked): Parameters<ReleaseAsked>) -> Answer {
         let Some(key) = self.place.key(&asked.queue, &asked.key).await.map_err(failed)? else {
-            return Err(format!("Nobody holds {} in {}.", shown(&asked.key), shown(&asked.queue)));
+            return Err(format!("Key {} is not held in {}.", shown(&asked.key), shown(&asked.queue)));
         };
         if key.owner.as_ref().is_none_or(|owner| owner.id != asked.owner) {
-            return Err(format!("It is not held by job {}. {}", shown(&asked.owner), holder(&key)));
+            return Err(format!("The key is not held by job {}. {}", shown(&asked.owner), holder(&key)));
         }
         told(self.place.release(&[key], false).await.map_err(failed)?.pop(), "Released.")
     }
 
-    #[tool(description = "Lets a failed job run again.", annotations(destructive_hint = true))]
+    #[tool(description = "Retries a failed job.", annotations(destructive_hint = true))]
     async fn retry_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        self.change(&asked, JobChange::Retry, "It waits for a worker again.").await
+        self.change(&asked, JobChange::Retry, "Retried. The job is waiting for a worker.").await
     }
 
-    #[tool(description = "Lets a delayed job run now.", annotations(destructive_hint = true))]
+    #[tool(description = "Promotes a delayed job so that it can run now.", annotations(destructive_hint = true))]
     async fn promote_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        self.change(&asked, JobChange::Promote, "It waits for a worker.").await
+        self.change(&asked, JobChange::Promote, "Promoted. The job is waiting for a worker.").await
     }
 
-    #[tool(
-        description = "Removes a job, and the deduplication key that it holds.",
-        annotations(destructive_hint = true)
-    )]
+    #[tool(description = "Removes a job and releases its deduplication key.", annotations(destructive_hint = true))]
     async fn remove_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
         self.change(&asked, JobChange::Remove, "Removed.").await
     }
 
     #[tool(
-        description = "Sends the add of a job again, with other data if some are given. It is decided upon like any other add.",
+        description = "Sends a job's add again, optionally with a different payload. Deduplication applies as it does to any other add.",
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(asked): Parameters<ReplayAsked>) -> Answer {
@@ -86,6 +83,8 @@ fn told(outcome: Option<Outcome>, done: &str) -> Answer {
     match outcome {
         Some(Outcome::Done) => Ok(done.to_owned()),
         Some(Outcome::Refused(reason)) => Err(format!("Nothing was changed: {reason}")),
-        Some(Outcome::Changed) | None => Err("Nothing was changed: it is not as it was a moment ago.".to_owned()),
+        Some(Outcome::Changed) | None => {
+            Err("Nothing was changed: the key or job has changed since it was read.".to_owned())
+        }
     }
 }

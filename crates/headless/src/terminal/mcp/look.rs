@@ -13,18 +13,18 @@ const ADDS_OF_KEY: usize = 20;
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct KeysAsked {
-    /// Only keys of this queue.
+    /// Return only keys in this queue.
     queue: Option<String>,
-    /// Only keys that nothing will ever end.
+    /// Return only stuck keys, which never expire and block new jobs.
     #[serde(default)]
     stuck: bool,
-    /// So many at most: 50 when it is left out, up to 500.
+    /// Maximum number of results, up to 500. Defaults to 50.
     limit: Option<usize>,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct KeyAsked {
-    /// The queue, as list_keys writes it.
+    /// The queue name, as returned by list_keys.
     queue: String,
     /// The deduplication key.
     key: String,
@@ -32,41 +32,41 @@ pub struct KeyAsked {
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct AddsAsked {
-    /// Only adds to this queue.
+    /// Return only adds to this queue.
     queue: Option<String>,
-    /// Only adds with this deduplication key.
+    /// Return only adds with this deduplication key.
     key: Option<String>,
-    /// Only adds that made or returned the job with this ID.
+    /// Return only adds that created, or were duplicates of, the job with this ID.
     job: Option<String>,
-    /// So many at most, newest first: 50 when it is left out, up to 500.
+    /// Maximum number of results, up to 500, newest first. Defaults to 50.
     limit: Option<usize>,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct JobsAsked {
-    /// Only jobs of this queue.
+    /// Return only jobs in this queue.
     queue: Option<String>,
-    /// waiting, prioritized, delayed, active, waiting-children, failed or completed.
+    /// Return only jobs in this state: waiting, prioritized, delayed, active, waiting-children, failed or completed.
     state: Option<String>,
-    /// Only jobs that have all these words in their ID, name, key, error or data.
+    /// Return only jobs with all of these words in their ID, name, key, error or payload.
     #[serde(default)]
     words: String,
-    /// So many at most: 50 when it is left out, up to 500.
+    /// Maximum number of results, up to 500. Defaults to 50.
     limit: Option<usize>,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct JobAsked {
-    /// Its queue.
+    /// The queue that contains the job.
     pub queue: String,
-    /// Its ID.
+    /// The job ID.
     pub id: String,
 }
 
 #[tool_router(router = looking, vis = "pub(super)")]
 impl Assistant {
     #[tool(
-        description = "Lists deduplication keys: which job holds each, for how long, and whether anything will ever end it.",
+        description = "Lists held deduplication keys, with each key's owner, its remaining TTL and whether it is stuck.",
         annotations(read_only_hint = true)
     )]
     async fn list_keys(&self, Parameters(asked): Parameters<KeysAsked>) -> Answer {
@@ -75,14 +75,14 @@ impl Assistant {
     }
 
     #[tool(
-        description = "Explains one deduplication key: who holds it, what a release would do, and what became of its last adds.",
+        description = "Explains one deduplication key: its owner, the effect of releasing it, and the decisions for its recent adds.",
         annotations(read_only_hint = true)
     )]
     async fn explain_key(&self, Parameters(asked): Parameters<KeyAsked>) -> Answer {
         let held = match self.place.key(&asked.queue, &asked.key).await.map_err(failed)? {
-            Some(key) => format!("{}\nIf it is released now: {}", answer::key(&key), release(&key, false)),
+            Some(key) => format!("{}\nIf released now: {}", answer::key(&key), release(&key, false)),
             None => format!(
-                "Nobody holds {} in {}: the next add with it makes a job.",
+                "Key {} is not held in {}. The next add with this key will create a job.",
                 shown(&asked.key),
                 shown(&asked.queue)
             ),
@@ -90,11 +90,11 @@ impl Assistant {
         let of_key = |add: &Add| add.key.as_ref() == Some(&asked.key);
         let adds =
             list(self.place.adds(Some(&asked.queue), AddsWay::Back), Some(ADDS_OF_KEY), of_key, answer::add).await?;
-        Ok(format!("{held}\nIts last adds, newest first:\n{adds}"))
+        Ok(format!("{held}\nRecent adds, newest first:\n{adds}"))
     }
 
     #[tool(
-        description = "Lists what became of adds, newest first, and why: a new job, a returned one, a replaced one, or nothing.",
+        description = "Lists recent adds, newest first, and explains each decision, such as created, deduplicated, replaced or rejected.",
         annotations(read_only_hint = true)
     )]
     async fn list_adds(&self, Parameters(asked): Parameters<AddsAsked>) -> Answer {
@@ -104,16 +104,19 @@ impl Assistant {
     }
 
     #[tool(
-        description = "Lists the queues with their jobs in each state and their workers.",
+        description = "Lists queues with their job counts by state and their worker counts.",
         annotations(read_only_hint = true)
     )]
     async fn list_queues(&self) -> Answer {
         list(self.place.queues(), Some(usize::MAX), |_: &Queue| true, answer::queue).await
     }
 
-    #[tool(description = "Lists jobs by queue, state and words.", annotations(read_only_hint = true))]
+    #[tool(
+        description = "Lists jobs, optionally filtered by queue, state and search words.",
+        annotations(read_only_hint = true)
+    )]
     async fn list_jobs(&self, Parameters(asked): Parameters<JobsAsked>) -> Answer {
-        let unknown = |state: &str| format!("state must be the state of a job, such as failed, not {}", shown(state));
+        let unknown = |state: &str| format!("state must be a job state, such as failed, not {}", shown(state));
         let state = asked.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
         let query =
             JobsQuery { queue: asked.queue, states: state.into_iter().collect(), words: asked.words, skip_data: true };
@@ -121,7 +124,7 @@ impl Assistant {
     }
 
     #[tool(
-        description = "Tells all that is known of one job: its data, options, result, errors and log. Large values are truncated.",
+        description = "Returns one job's details: its payload, options, result, errors and logs. Large values are truncated.",
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
@@ -133,6 +136,6 @@ impl Assistant {
     /// A job that has to exist.
     pub(super) async fn found(&self, queue: &str, id: &str) -> Result<JobDetail, String> {
         let found = self.place.job(queue, id).await.map_err(failed)?;
-        found.ok_or_else(|| format!("There is no job {} in {}.", shown(id), shown(queue)))
+        found.ok_or_else(|| format!("Job {} was not found in {}.", shown(id), shown(queue)))
     }
 }

@@ -15,9 +15,9 @@ use std::sync::Arc;
 
 /// What an assistant is told before its first question.
 const INSTRUCTIONS: &str = "\
-Onceover tells what became of each job that programs added to a queue, and why. An add with a deduplication key makes no new job while \
-another job holds that key. A key is stuck when nothing will ever end it: then its adds do nothing, for ever, until it is released. \
-Ask explain_key first when an add of a certain key did nothing, and list_keys with stuck: true when jobs are missing.";
+Onceover explains the decision for each add (a request to create a job in a queue). An add with a deduplication key normally creates \
+no job while another job holds that key. A stuck key never expires, and blocks new jobs until it is released. Call explain_key first \
+if an add with a known key created no job. Call list_keys with stuck: true if jobs are missing.";
 
 /// One place, for one assistant.
 #[derive(Clone)]
@@ -45,9 +45,7 @@ pub async fn serve(place: Box<dyn Place>, allow_changes: bool) -> Result<u8, Fai
         tools += Assistant::changing();
     }
     let assistant = Assistant { place: Arc::new(place), tools };
-    let failed = |error: &dyn std::fmt::Display| {
-        Failure::new(Cause::Other, format!("the assistant cannot be answered: {error}"))
-    };
+    let failed = |error: &dyn std::fmt::Display| Failure::new(Cause::Other, format!("MCP connection failed: {error}"));
     let service = assistant.serve(stdio()).await.map_err(|error| failed(&error))?;
     service.waiting().await.map_err(|error| failed(&error))?;
     Ok(0)
