@@ -135,7 +135,7 @@ impl Attached {
             for (before, now) in part.iter().zip(fresh) {
                 match now {
                     Some(key) => known.take_key(key),
-                    None => known.lose(&name_of(before), "ended"),
+                    None => known.lose(&name_of(before), "no longer held"),
                 }
             }
         }

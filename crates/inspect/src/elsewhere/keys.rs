@@ -88,7 +88,7 @@ pub async fn open(at: &Attached, queue: &str, key: &str) -> Result<KeyDetail, Fa
     let Some(now) = now else {
         let mut known = at.known();
         if let Some(name) = known.names.find(queue).map(|queue| (queue.clone(), key.to_owned())) {
-            known.lose(&name, "ended");
+            known.lose(&name, "no longer held");
         }
         return Err(no_key(key));
     };
