@@ -10,7 +10,8 @@ use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 
 /// What is said of every bunqueue.
-pub const WARNING: &str = "bunqueue does not tell when a key was extended, so it may be held for longer than is shown.";
+pub const WARNING: &str =
+    "bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.";
 
 /// The keys of a queue, or of all.
 pub struct KeysOfJobs {

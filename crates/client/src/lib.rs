@@ -62,7 +62,8 @@ const OPTIONS: [&str; 13] = [
 const LARGE_SCHEDULES_BYTES: usize = 1024 * 1024;
 
 /// Why there is no log of adds there.
-const NO_ADDS_OF_BUNQUEUE: &str = "bunqueue does not keep what became of adds. It only tells it while somebody listens, and never that a key was extended.";
+const NO_ADDS_OF_BUNQUEUE: &str =
+    "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
 
 /// A running broker. Clones share one connection.
 #[derive(Clone)]
@@ -86,7 +87,7 @@ impl Broker {
             (Some("onceover"), _) => false,
             (_, Some("bunqueue")) => true,
             _ => {
-                let text = format!("What answers at {place} is neither an Onceover nor a bunqueue.");
+                let text = format!("{place} is not an Onceover or bunqueue server.");
                 return Err(Failure::new(Cause::Forbidden, text));
             }
         };
@@ -231,12 +232,12 @@ impl Broker {
     }
 
     async fn send_again(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Failure> {
-        let gone = || Failure::new(Cause::Name, format!("Job {} is gone, and its data with it.", job.id));
+        let gone = || Failure::new(Cause::Name, format!("Job {} and its payload no longer exist.", job.id));
         let record = self.record(&job.id).await?.ok_or_else(gone)?;
         let is_child =
             !record["parentId"].is_null() || record["childrenIds"].as_array().is_some_and(|all| !all.is_empty());
         if is_child || !record["repeat"].is_null() {
-            let text = "The job belongs to a flow or repeats itself. It cannot be added again alone.";
+            let text = "The job belongs to a flow or is a repeating job, so it cannot be replayed individually.";
             return Err(Failure::new(Cause::Forbidden, text));
         }
         let record = match data {
@@ -282,13 +283,15 @@ impl Place for Broker {
 
     fn lacks(&self, feature: Feature) -> Option<String> {
         match feature {
-            Feature::Restore => Some("A released key cannot be given back through this port.".to_owned()),
+            Feature::Restore => Some("Released keys cannot be restored over this connection.".to_owned()),
             Feature::PastAdds if self.is_bunqueue => Some(NO_ADDS_OF_BUNQUEUE.to_owned()),
-            Feature::AddClient if self.is_bunqueue => Some("bunqueue does not tell who sent an add.".to_owned()),
-            Feature::AbsorbedData if self.is_bunqueue => {
-                Some("bunqueue does not keep the data of an add that made no job.".to_owned())
+            Feature::AddClient if self.is_bunqueue => {
+                Some("bunqueue does not report which client sent an add.".to_owned())
             }
-            Feature::WatchClosely => Some("Nothing more would be seen.".to_owned()),
+            Feature::AbsorbedData if self.is_bunqueue => {
+                Some("bunqueue does not store the payloads of duplicates.".to_owned())
+            }
+            Feature::WatchClosely => Some("Live capture would show nothing more on this server.".to_owned()),
             Feature::PastAdds
             | Feature::LiveAdds
             | Feature::AddClient
@@ -407,6 +410,6 @@ impl Place for Broker {
     }
 
     fn nothing<'a>(&'a self, _queue: Option<&'a str>) -> Answer<'a, String> {
-        Box::pin(async { Ok("No key is held.".to_owned()) })
+        Box::pin(async { Ok("No keys are held.".to_owned()) })
     }
 }

@@ -36,16 +36,16 @@ impl Link {
     /// # Errors
     /// It is no URL, or has no token.
     pub fn parse(text: &str) -> Result<Link, Failure> {
-        let bad = |why: &str| Failure::new(Cause::Name, format!("This is no link of an Onceover: {why}."));
+        let bad = |why: &str| Failure::new(Cause::Name, format!("Invalid Onceover link: {why}."));
         let Server::Link(mut url) = ServerUrl::parse(text)?.server else {
-            return Err(bad("it must begin with http:// or https:// and a host"));
+            return Err(bad("it must start with http:// or https:// and a host"));
         };
         let fragment = url.fragment().unwrap_or_default().to_owned();
         let value = |name: &str| fragment.split([',', '&']).find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
-        let no_token = "it has no token. Copy the whole link that onceoverd printed, with #token=; Redis has addresses with redis://";
+        let no_token = "it has no token. Copy the full link that onceoverd printed, including #token=. For Redis, use a redis:// address";
         let token = value("token").filter(|token| !token.is_empty()).ok_or_else(|| bad(no_token))?.to_owned();
         let cert =
-            value("cert").map(|cert| Fingerprint::parse(cert).ok_or_else(|| bad("what is behind cert= is cut off")));
+            value("cert").map(|cert| Fingerprint::parse(cert).ok_or_else(|| bad("the value of cert= is incomplete")));
         let cert = cert.transpose()?;
         url.set_fragment(None);
         url.set_query(None);
@@ -86,11 +86,11 @@ impl Link {
     /// Nobody answers, or it is not who the link says.
     pub async fn connect(&self) -> Result<Box<dyn Stream>, Failure> {
         let failed =
-            |why: String| Failure::new(Cause::Unreachable, format!("{} cannot be reached: {why}.", self.place()));
+            |why: String| Failure::new(Cause::Unreachable, format!("Cannot connect to {}: {why}.", self.place()));
         let socket = self.socket().await.map_err(|error| {
             failed(match error.kind() {
-                io::ErrorKind::ConnectionRefused => "nobody listens there".to_owned(),
-                io::ErrorKind::TimedOut => "it does not answer".to_owned(),
+                io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),
+                io::ErrorKind::TimedOut => "connection timed out".to_owned(),
                 _ => error.to_string(),
             })
         })?;
@@ -105,16 +105,16 @@ impl Link {
             }
             Some(Host::Ipv4(ip)) => ServerName::from(std::net::IpAddr::V4(ip)),
             Some(Host::Ipv6(ip)) => ServerName::from(std::net::IpAddr::V6(ip)),
-            None => return Err(failed("it has no host".to_owned())),
+            None => return Err(failed("the link has no host".to_owned())),
         };
         let handshake = connector(self.cert).map_err(failed)?.connect(name, socket);
         match timeout(HANDSHAKE_TIMEOUT, handshake).await {
             Ok(Ok(stream)) => Ok(Box::new(stream)),
             Ok(Err(error)) => Err(failed(format!(
-                "its certificate is not trusted, or it does not speak TLS ({error}). A link that is copied anew from onceoverd \
-                 names the certificate that it has now"
+                "the certificate is not trusted, or the server does not use TLS ({error}). Copy the link from \
+                 onceoverd again to get its current certificate"
             ))),
-            Err(_elapsed) => Err(failed("it does not finish the TLS handshake".to_owned())),
+            Err(_elapsed) => Err(failed("the TLS handshake timed out".to_owned())),
         }
     }
 
@@ -127,7 +127,7 @@ impl Link {
             Some(Host::Ipv6(ip)) => vec![(ip, port).into()],
             None => Vec::new(),
         };
-        let mut error = io::Error::other("its name has no address");
+        let mut error = io::Error::other("the host name did not resolve to an address");
         for address in addresses {
             match timeout(ADDRESS_TIMEOUT, TcpStream::connect(address)).await {
                 Ok(Ok(socket)) => return Ok(socket),

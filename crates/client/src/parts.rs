@@ -16,7 +16,9 @@ const PAGE_ADDS_MAX: u64 = 100;
 /// The rows of an answer, if each of them can be read.
 pub fn rows<T>(rows: &Value, read: impl Fn(&Value) -> Option<T>) -> Result<Vec<T>, Failure> {
     let rows = rows.as_array().and_then(|rows| rows.iter().map(read).collect());
-    rows.ok_or_else(|| Failure::new(Cause::Other, "The broker's answer cannot be read: it is another version."))
+    rows.ok_or_else(|| {
+        Failure::new(Cause::Other, "Cannot read the broker's response. The broker may be running a different version.")
+    })
 }
 
 /// All keys, or those of a queue.

@@ -10,12 +10,12 @@ use serde_json::Value;
 /// # Errors
 /// The text is not JSON, or holds an integer that cannot be sent without rounding.
 pub(crate) fn with_data(mut record: Value, json: &str) -> Result<Value, Failure> {
-    let invalid = |error| Failure::new(Cause::Name, format!("The data is no JSON: {error}."));
+    let invalid = |error| Failure::new(Cause::Name, format!("The payload is not valid JSON: {error}."));
     record["data"] = serde_json::from_str(json).map_err(invalid)?;
     let mut too_long = None;
     for_each_rounded(&from_json(json.as_bytes()).map_err(invalid)?, &mut |_, digits, _| {
         if digits.parse::<i64>().is_err() && digits.parse::<u64>().is_err() {
-            too_long = Some(format!("The number {digits} does not fit into 64 bits. Write it as a string."));
+            too_long = Some(format!("The number {digits} does not fit in 64 bits. Use a string instead."));
         }
     });
     if let Some(text) = too_long {

@@ -144,8 +144,10 @@ impl Talk {
         let connected = timeout(ANSWER_WITHIN, TcpStream::connect(address)).await;
         let connected = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(|error| {
             let text = match error.kind() {
-                io::ErrorKind::ConnectionRefused => format!("No broker runs at {address}."),
-                _ => format!("The broker at {address} cannot be reached: {error}."),
+                io::ErrorKind::ConnectionRefused => {
+                    format!("Cannot connect to {address}: connection refused. Check that the broker is running.")
+                }
+                _ => format!("Cannot connect to {address}: {error}."),
             };
             Failure::new(Cause::Unreachable, text)
         })?;
@@ -161,8 +163,12 @@ impl Talk {
         if error.kind() == io::ErrorKind::FileTooLarge {
             return Failure::new(Cause::TooLarge, format!("Cannot read from {}: {error}.", self.place()));
         }
-        let hint = if matches!(self.address, Address::Clients { .. }) { " Does it want TLS?" } else { "" };
-        let text = format!("The broker at {} does not answer as one: {error}.{hint}", self.place());
+        let hint = if matches!(self.address, Address::Clients { .. }) {
+            " Check whether the server requires TLS."
+        } else {
+            ""
+        };
+        let text = format!("{} did not return a valid broker response: {error}.{hint}", self.place());
         Failure::new(Cause::Unreachable, text)
     }
 
@@ -259,7 +265,7 @@ async fn by_http(
     let answer = read_answer(&body.to_bytes());
     let answer = answer.ok().filter(|answer| answer["ok"].is_boolean());
     // An older Onceover, or something else altogether.
-    let answer = answer.ok_or_else(|| io::Error::other(format!("it has no such interface (HTTP status {status})")))?;
+    let answer = answer.ok_or_else(|| io::Error::other(format!("the API was not found (HTTP status {status})")))?;
     Ok((Line::Http(sender), answer))
 }
 
@@ -275,14 +281,15 @@ fn refused(answer: Value) -> Result<Value, Failure> {
         _ if answer["ok"] == true => Ok(answer),
         _ if rate_limit::is_refusal(&answer) => Err(rate_limit::failure()),
         Some("Not authenticated") => {
-            failed(Cause::Password, "The broker wants a token. Set AUTH_TOKENS as for the broker.")
+            failed(Cause::Password, "The broker requires a token. Set AUTH_TOKENS to the broker's token.")
         }
         Some("Unauthorized") => {
-            failed(Cause::Password, "The token in the link is not valid any more. Copy the link anew from onceoverd.")
+            failed(Cause::Password, "The token in this link is no longer valid. Copy the link from onceoverd again.")
         }
-        Some(text) if text.ends_with("interface is read-only") => {
-            failed(Cause::Forbidden, "This link only allows to look. To change something, take the one for the window.")
-        }
-        error => failed(Cause::Other, &format!("The broker refuses: {}", error.unwrap_or("no reason given"))),
+        Some(text) if text.ends_with("interface is read-only") => failed(
+            Cause::Forbidden,
+            "This link is read-only. To make changes, use the read-write link printed at startup.",
+        ),
+        error => failed(Cause::Other, &format!("The broker returned an error: {}", error.unwrap_or("no reason given"))),
     }
 }

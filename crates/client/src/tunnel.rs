@@ -37,7 +37,7 @@ impl Page {
         if !link.names_certificate() {
             return Ok(Page { url: link.page_at(&link.place()), _tunnel: None });
         }
-        let refused = |error| Failure::new(Cause::Other, format!("The operating system refuses: {error}."));
+        let refused = |error| Failure::new(Cause::Other, format!("Cannot open a local port: {error}."));
         let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(refused)?;
         let place = format!("http://{}", socket.local_addr().map_err(refused)?);
         let url = link.page_at(&place);
