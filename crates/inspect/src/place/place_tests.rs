@@ -55,7 +55,7 @@ fn a_release_is_told_as_for_the_own_broker() {
     let mut kept = key(JobState::Active, None);
     kept.next = true;
     assert!(release(&kept, false).ends_with("a deferred add also becomes a job and takes the key back."));
-    assert!(release(&kept, true).ends_with("is removed."));
+    assert!(release(&kept, true).ends_with("is discarded."));
     kept.owner = None;
     assert!(release(&kept, true).starts_with("No job holds `order-42`."));
 }
