@@ -63,7 +63,7 @@ def tls():
 
 @checks
 def rights():
-    """a user with the rights of docs/attach.md sees all, may not change anything, and hears so"""
+    """a user with the permissions in docs/bullmq.md sees all, may not change anything, and hears so"""
     with Redis() as redis:
         make(redis, "waiting", "stray-owner-lost", "other-prefix")
         redis("ACL", "SETUSER", "looker", "on", ">a", "resetkeys", "%R~bull:*", "resetchannels", *LOOK.split())
