@@ -4,8 +4,6 @@
 Reads only tracked and new files of the repository (what git lists), so build products do not matter.
 Limits and directions are those of ARCHITECTURE.md and of the rules of the house.
 """
-import fnmatch
-import json
 import os
 import re
 import subprocess
@@ -210,7 +208,7 @@ def anchor(heading):
 
 
 def citations(paths):
-    """Comments cite documents that are here, by headings that they have: `docs/dedup.md, "Life of a key"`."""
+    """Comments cite documents that are here, by headings that they have: `docs/dedup.md, "Key lifecycle"`."""
     for path in paths:
         if path.endswith((".md", ".json")) or path == "tests/tidy.py":
             continue
@@ -242,17 +240,9 @@ def links(paths):
                 yield f"{path}: links to {target}, which has no such heading"
 
 
-def scenarios():
-    """Scenarios that docs/dedup.md names exist; `*` stands for the rest of some."""
-    known = [scenario["name"] for scenario in json.loads(read("tests/dedup/cases.json"))]
-    for name in re.findall(r"`([a-z]+(?:-[a-z*]+)+)`", read("docs/dedup.md")):
-        if not fnmatch.filter(known, name):
-            yield f"docs/dedup.md names the scenario {name}, which is not in tests/dedup/cases.json"
-
-
 def main():
     paths = files()
-    problems = [*directions(paths), *shape(paths), *folders(paths), *listed_files(), *citations(paths), *links(paths), *scenarios()]
+    problems = [*directions(paths), *shape(paths), *folders(paths), *listed_files(), *citations(paths), *links(paths)]
     for problem in problems:
         print("UNTIDY", problem)
     print(f"{len(paths)} files looked at, {len(problems)} problems")

@@ -8,7 +8,8 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CONST = re.compile(r"^pub const (\w+): \w+ = ([^;{]+);", re.MULTILINE)
-ROW = re.compile(r"^\| `(\w+)` \| ([\d.]+)(?: (KiB|MiB|s))? \|", re.MULTILINE)
+# Each row names its constant in an HTML comment, which readers do not see.
+ROW = re.compile(r"^\|[^|]+\| ([\d.,]+) ?(KiB|MiB|s)? \|[^|]+<!-- (\w+) --> \|$", re.MULTILINE)
 UNITS = {"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "s": 1}
 
 
@@ -36,8 +37,8 @@ def main():
     with open(os.path.join(ROOT, "docs", "limits.md"), encoding="utf-8") as file:
         rows = ROW.findall(file.read())
     texts, wrong = constants(), 0
-    for name, number, unit in rows:
-        told = float(number) * UNITS[unit]
+    for number, unit, name in rows:
+        told = float(number.replace(",", "")) * UNITS[unit]
         real = value(texts, texts[name]) if name in texts else None
         if told != real:
             wrong += 1

@@ -1,4 +1,4 @@
-//! Custom ids: one id, one job in the whole broker (docs/dedup.md, "Job ids").
+//! Custom ids: one id, one job in the whole broker (docs/dedup.md, "Job IDs").
 
 use crate::api::rejection::Rejection;
 use crate::model::ids::{Generation, JobId};
@@ -16,7 +16,7 @@ pub(crate) enum IdDecision {
 }
 
 impl Engine {
-    /// The rule of docs/dedup.md, "Job ids". Only the state of the prior generation counts, not its queue.
+    /// The rule of docs/dedup.md, "Job IDs". Only the state of the prior generation counts, not its queue.
     ///
     /// # Errors
     /// The id completed and was removed, and a live job still waits for it and for something else.

@@ -1,4 +1,4 @@
-//! The life of a deduplication key: taken, prolonged, freed (docs/dedup.md, "Life of a key").
+//! The life of a deduplication key: taken, prolonged, freed (docs/dedup.md, "Key lifecycle").
 
 use crate::model::ids::{EntryId, Generation, QueueId};
 use crate::model::job::Job;

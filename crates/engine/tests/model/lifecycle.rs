@@ -1,6 +1,6 @@
 //! The naive model's jobs: taken, finished, moved, removed, retried, and what time and a restart do to them.
 //!
-//! States and texts are those of docs/protocol.md and docs/queues.md; what becomes of keys is docs/dedup.md, "Life of a key".
+//! States and texts are those of docs/protocol.md and docs/queues.md; what becomes of keys is docs/dedup.md, "Key lifecycle".
 
 use crate::groups::Wants;
 use crate::limits::Limits;

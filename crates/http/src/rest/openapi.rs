@@ -160,10 +160,10 @@ fn object(fields: &[Field<'_>]) -> Value {
 
 fn kind(kind: &str) -> Value {
     match kind {
-        "id" | "text" | "name of a queue" | "id of a group" => json!({ "type": "string" }),
-        "true or false" => json!({ "type": "boolean" }),
+        "ID" | "string" | "queue name" | "group ID" => json!({ "type": "string" }),
+        "boolean" => json!({ "type": "boolean" }),
         "list" => json!({ "type": "array" }),
-        "list of texts" => json!({ "type": "array", "items": { "type": "string" } }),
+        "list of strings" => json!({ "type": "array", "items": { "type": "string" } }),
         "object" => json!({ "type": "object" }),
         "value" | "any value" => json!({}),
         number => {
