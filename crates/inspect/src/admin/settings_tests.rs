@@ -31,7 +31,7 @@ fn values_that_make_no_sense_are_named() {
         (json!({ "setting": "data", "data": { "kind": "file", "path": " " } }), "path: must name a file or a folder"),
         (
             json!({ "setting": "data", "data": { "kind": "file", "path": "a.db" } }),
-            "path: must be an absolute path, or begin with ~/",
+            "path: must be an absolute path or start with ~/",
         ),
     ];
     for (wanted, message) in table {
