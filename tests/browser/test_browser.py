@@ -72,8 +72,8 @@ def sentence_of_an_add(page):
     expect(page.at("adds.row", key="order-1", decision="created")).to_be_visible()
     returned.click()
     sentence = page.page.get_by_test_id("adds.why").inner_text()
-    contains(sentence, "Returned", first[-6:], "waiting", "order-1")
-    assert re.search(r"for another (9 m|10 m|59\d s)", sentence), sentence
+    contains(sentence, "Deduplicated", first[-6:], "waiting", "order-1")
+    assert re.search(r"for another (9m|10m|59\ds)", sentence), sentence
     contains(page.page.get_by_test_id("adds.data").inner_text(), '"order": 2')
     contains(page.page.get_by_test_id("adds.asked").inner_text(), "uniqueKey", "order-1", "ttl")
     contains(page.page.get_by_test_id("adds.answered").inner_text(), first)

@@ -18,7 +18,7 @@ WIDTHS_THAT_MOVE_THE_BUTTON = """() => {
     const top = (text) => (age.textContent = text) && at('keys.release').getBoundingClientRect().top;
     return Array.from({ length: 40 }, (_, step) => 280 + 4 * step).filter((width) => {
         drawer.style.width = `${width}px`;
-        return new Set(['now', '1 s ago', '59 s ago', '59 m ago'].map(top)).size > 1;
+        return new Set(['now', '1s ago', '59s ago', '59m ago'].map(top)).size > 1;
     });
 }"""
 
@@ -38,7 +38,7 @@ def durations(stage, wire):
     contains(stage.at("queues.settings.dialog").inner_text(), "thousands or decimals")
     same(stage.at("queues.settings.dialog.confirm").get_attribute("aria-disabled"), "true")
     stage.at("queues.settings.deadAgeMs").fill("600,000")
-    same(stage.at("queues.settings.deadAgeMs.parsed").inner_text(), "= 10 min")
+    same(stage.at("queues.settings.deadAgeMs.parsed").inner_text(), "= 10m")
     stage.click("queues.settings.dialog.confirm")
     stage.see("toast")
     same(wire.call("GetDlqConfig", queue="mail")["config"]["maxAge"], 600_000)

@@ -47,14 +47,14 @@ def many_keys(page):
     page.at("keys.table").focus()
     page.page.keyboard.press("Control+a")
     page.page.keyboard.press("Control+a")
-    expect(page.at("keys.bulk")).to_contain_text("All 1,000 that match")
+    expect(page.at("keys.bulk")).to_contain_text("All 1,000 matches")
     page.at("keys.bulk.release").click()
-    expect(page.at("keys.bulk.groups")).to_contain_text("1,000 owners wait")
+    expect(page.at("keys.bulk.groups")).to_contain_text("1,000 owners are waiting")
     for n in range(10):
         page.add("bulk", f"b-{n * 90:04}", {"n": "other"}, dedup={**WINDOW, "replace": True})
-    expect(page.at("keys.bulk.changed")).to_contain_text("10 changed")
+    expect(page.at("keys.bulk.changed")).to_contain_text("10 of the selected keys changed")
     page.at("keys.bulk.dialog.confirm").click()
-    toast = page.at("toast").filter(has_text="Released 990 keys. 10 had changed and were left alone.")
+    toast = page.at("toast").filter(has_text="Released 990 keys. 10 had changed and were skipped.")
     expect(toast).to_be_visible()
     same(page.broker.rpc({"type": "keys", "filter": "queue:bulk", "limit": 0})["total"], 10)
     toast.get_by_test_id("toast.offer").filter(has_text="Undo").click()
@@ -71,7 +71,7 @@ def schedules_page(page):
     expect(page.at("schedules.row", schedule="many-000")).to_be_visible()
     rules = page.broker.rpc({"type": "schedules"})["zoneRules"]
     assert re.match(r"20\d\d[a-z]", rules), rules
-    expect(page.at("schedules.rules")).to_have_text(f"Time zones {rules}")
+    expect(page.at("schedules.rules")).to_have_text(f"Time zone data: {rules}")
     page.at("schedules.table").focus()
 
     def is_last_seen():
@@ -110,7 +110,7 @@ def webhook(page, url):
     expect(page.at("webhooks")).to_contain_text("completed, failed in hooked")
     page.wire.call("PUSH", queue="hooked", name="n", data=1, maxAttempts=1)
     page.wire.call("FAIL", id=page.wire.call("PULL", queue="hooked")["job"]["id"], error="no luck")
-    expect(page.at("webhooks.failed")).to_have_text("1 given up")
+    expect(page.at("webhooks.failed")).to_have_text("1 failed")
     expect(page.at("webhooks.lastError")).not_to_be_empty()
     assert "in plain sight" not in page.page.content()
     page.at("webhooks.enabled").click()
@@ -133,7 +133,7 @@ def left_out(page):
     for box in page.at("keys.check").all():
         box.click()
     page.at("keys.bulk.release").click()
-    contains(page.at("keys.bulk.groups").inner_text(), "1 owner waits", "1 owner is active", "two jobs can run at once")
+    contains(page.at("keys.bulk.groups").inner_text(), "1 owner is waiting", "1 owner is active", "two jobs can run at the same time")
     page.at("keys.bulk.leaveOut").check()
     expect(page.at("keys.bulk.dialog.confirm")).to_have_text("Release 1 key")
     page.at("keys.bulk.dialog.confirm").click()
@@ -174,7 +174,7 @@ def ended_row(page):
         return page.page.evaluate("ends")
 
     # The broker knows the reason for three seconds; a page that was busy for so long does not learn it.
-    same(until("a reason is shown", ends), ["TTL ended"])
+    same(until("a reason is shown", ends), ["TTL expired"])
 
 
 # Notes the reasons that are shown, because each is there for two seconds only.
@@ -200,8 +200,8 @@ def killed_worker(page):
     until("the mark", lambda: "worker_gone" in (attention_of(page, "sync") or ""))
     page.page.keyboard.press("!")
     panel = page.at("attention.cause", key="sync")
-    expect(panel).to_contain_text("its worker left")
-    expect(panel.get_by_test_id("attention.heals")).to_contain_text("left.")
+    expect(panel).to_contain_text("its worker is gone")
+    expect(panel.get_by_test_id("attention.heals")).to_contain_text("Resolves automatically in")
     panel.get_by_test_id("attention.return").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
     until("nothing is wrong any more", lambda: not attention_of(page, "sync"))
@@ -216,7 +216,7 @@ def twins(page):
     page.add("twins", "t")
     page.at("header.attention").click()
     panel = page.at("attention.cause", key="t")
-    expect(panel).to_contain_text("2 live jobs carry t")
+    expect(panel).to_contain_text("2 unfinished jobs have key t")
     panel.get_by_test_id("attention.twins").click()
     expect(page.at("jobs.row")).to_have_count(2)
     page.at("header.attention").click()
@@ -269,7 +269,7 @@ def compare(page):
     page.page.keyboard.press("Home")
     page.page.keyboard.press("Enter")
     contains(page.at("adds.diff").inner_text(), '"plan": "old"', '"plan": "new"')
-    contains(" ".join(page.at("adds.fact").all_inner_texts()), "options dropped", "priority 5", "data lost")
+    contains(" ".join(page.at("adds.fact").all_inner_texts()), "options discarded", "priority 5", "payload discarded")
     page.page.keyboard.press("Escape")
 
 
@@ -283,7 +283,7 @@ def filter_help(page):
     box.click()
     box.press("End")
     box.type(" sta")
-    expect(page.at("keys.filter.offer")).to_have_text(["state:of the owner"])
+    expect(page.at("keys.filter.offer")).to_have_text(["state:owner state"])
     box.press("ArrowDown")
     box.press("Enter")
     box.type("w")
@@ -339,7 +339,7 @@ def schedules(page):
     row = page.at("schedules.row", schedule="nightly")
     expect(row).to_be_visible()
     contains(row.inner_text(), "0 3 * * *", "At 03:00", "Europe/Berlin", "0 of 7", "in ")
-    contains(page.at("schedules.row", schedule="tick").inner_text(), "Every 1 h", "in ")
+    contains(page.at("schedules.row", schedule="tick").inner_text(), "Every 1h", "in ")
     row.focus()
     page.page.keyboard.press("r")
     expect(page.at("schedules.run.dialog.confirm")).to_be_focused()
@@ -375,9 +375,9 @@ def limits_of_a_queue(page):
     same(page.wire.call("IsGroupPaused", queue="mails", groupId="acme")["data"], {"paused": True})
     page.page.get_by_role("button", name="Resume group acme").click()
     page.at("queues.limits.dialog.confirm").click()
-    expect(page.at("toast").filter(has_text="hands out at most 2 jobs at once and 5 jobs per 1 s")).to_be_visible()
+    expect(page.at("toast").filter(has_text="is limited to 2 jobs at a time and 5 jobs per 1s")).to_be_visible()
     same((limits()["concurrencyLimit"], limits()["rateLimit"]), (2, {"max": 5, "duration": 1000}))
-    expect(page.at("queues.row", queue="mails")).to_contain_text("5 per 1 s")
+    expect(page.at("queues.row", queue="mails")).to_contain_text("5 per 1s")
     contains(page.at("queues.row", queue="mails").inner_text().replace("\u00a0", " "), "0 / 2")
     page.at("queues.row", queue="mails").click(button="right")
     page.at("queues.menu.limits").click()

@@ -197,11 +197,11 @@ def what_was_lost(page):
     wide(page, 1280)
     page.show("adds", group="0")
     told = {
-        "existing.key": f'lost: subject "{INVOICE}"',
-        "existing.job_id": "lost: amount 24.9 (19.9 will run)",
-        "extended": "lost: rev 118 (112 will run)",
-        "existing.elsewhere": "lost: the whole add",
-        "rejected.extend": "lost: the whole add",
+        "existing.key": f'discarded: subject "{INVOICE}"',
+        "existing.job_id": "discarded: amount 24.9 (19.9 will run)",
+        "extended": "discarded: rev 118 (112 will run)",
+        "existing.elsewhere": "discarded: the entire add",
+        "rejected.extend": "discarded: the entire add",
         "created.again": "may run twice",
         "created.twin": "may run twice",
     }
@@ -244,7 +244,7 @@ def compact_rows(page):
     page.show("settings")
     page.at("settings.density.compact").click()
     page.show("adds", group="0")
-    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("lost: amount 24.9 (19.9 will run)")
+    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("discarded: amount 24.9 (19.9 will run)")
     same(height(), 28)
 
 

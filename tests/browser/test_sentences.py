@@ -50,118 +50,118 @@ class Case:
 
 def created(case):
     case.add(deduplication=HOUR)
-    return ["Created. No live job held k in created."]
+    return ["Created: no job held key k in created."]
 
 
 def created_freed(case):
     first = case.add(deduplication={"id": "k"})
     case.complete(case.start())
     case.add(deduplication={"id": "k"})
-    return ["Created. k was free: its last owner", first.id[-6:], "completed"]
+    return ["Created: key k was free. Its previous owner, job", first.id[-6:], "completed"]
 
 
 def created_freed_by_a_client(case):
     case.add(deduplication=HOUR)
     case.queue.remove(case.queue.get_waiting()[0].id)
     case.add(deduplication=HOUR)
-    return ["k was free", "was cancelled", "before its TTL would have ended"]
+    return ["k was free", "was canceled", "before the key would have expired"]
 
 
 def created_twin(case):
     first = case.add(deduplication=HOUR)
     case.queue.connection.call({"cmd": "RemoveDeduplicationKey", "queue": case.name, "deduplicationId": "k"})
     case.add(deduplication=HOUR)
-    return ["Created, but", first.id[-6:], "is still live and carries k too", "released by a client command", "Both can run"]
+    return ["Created, but", first.id[-6:], "is unfinished and also has key k", "had its key released by a client", "Both jobs can run"]
 
 
 def created_again(case):
     case.add(job_id="order-122")
     case.complete(case.start())
     case.add(job_id="order-122")
-    return ["Created again: the job with the ID order-122 completed", "ago, and an ID protects only until its job ends."]
+    return ["Created again: the job with the ID order-122 completed", "ago. A job ID deduplicates only until its job finishes."]
 
 
 def existing_key(case):
     first = case.add(deduplication=HOUR)
     case.add(deduplication=HOUR)
-    return ["Returned", first.id[-6:], "(waiting). It holds k for another", "59 m|1 h"]
+    return ["Deduplicated: job", first.id[-6:], "(waiting) holds key k for another", "another 59m|another 1h"]
 
 
 def existing_key_until_it_ends(case):
     case.add(deduplication={"id": "k"})
     case.start()
     case.add(deduplication={"id": "k"})
-    return ["(active). It holds k until it ends"]
+    return ["(active) holds key k until it finishes"]
 
 
 def existing_job_id(case):
     case.add(job_id="order-123")
     case.add(job_id="order-123")
-    return ["Returned order-123 (waiting): the job ID is in use by an unfinished job."]
+    return ["Deduplicated: job order-123 (waiting) has the same job ID and has not finished."]
 
 
 def existing_elsewhere(case):
     case.raw(queue="notifications", jobId="order-124")
     case.add(job_id="order-124")
-    return ["Returned order-124, which lives in queue notifications", "broker-wide", "nothing was added to existing-elsewhere"]
+    return ["Deduplicated: job order-124 already exists in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
 
 
 def existing_hash(case):
     case.raw(dedup={"hash": True})
     case.raw(dedup={"hash": True})
-    return ["Returned", "the payload has the same hash"]
+    return ["Deduplicated: job", "has the same payload hash"]
 
 
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Kept", "(waiting). TTL set to 60 s again (had"]
+    return ["Extended: job", "(waiting) keeps the key. The TTL was reset to 1m (", " remained)"]
 
 
 def extended_no_ttl(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={"id": "k", "extend": True})
-    return ["`extend` had no effect: the add carried no `ttl`.".replace("`", "")]
+    return ["`extend` had no effect because the add has no `ttl`.".replace("`", "")]
 
 
 def replaced(case):
     first = case.add(deduplication=HOUR)
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Removed", first.id[-6:], "(waiting, 0 attempts made) and created", "with the new data"]
+    return ["Replaced: job", first.id[-6:], "(waiting, 0 attempts made) was removed, and job", "was created with the new payload"]
 
 
 def moved(case):
     first = case.add(deduplication=HOUR)
     case.start()
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return [first.id[-6:], "is running and keeps running. k now belongs to", "(waiting)"]
+    return ["Key transferred: key k now belongs to job", "(waiting)", f"{first.id[-6:]} is active and keeps running."]
 
 
 def next_held(case):
     case.raw(uniqueKey="k", dedup={"keepLastIfActive": True})
     case.start()
     case.raw(uniqueKey="k", dedup={"keepLastIfActive": True})
-    return ["is running. This data is kept and becomes a job when it ends."]
+    return ["is active. This add becomes a job when the active job finishes."]
 
 
 def next_updated(case):
     next_held(case)
     case.raw(uniqueKey="k", dedup={"keepLastIfActive": True})
-    return ["is running. The kept data was overwritten."]
+    return ["is active. This add replaced an earlier deferred add, whose payload was discarded."]
 
 
 def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, so it cannot be kept by extend", "TTL was set to", "again all the same"]
+    return ["is active, and extend requires a job that is waiting to run", "The TTL was still reset to"]
 
 
 def rejected_dependents(case):
     first = case.add(deduplication=HOUR)
     case.add(depends_on=[first.id])
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "replace": True})), "live jobs depend on it")
-    return ["Live jobs depend on", first.id[-6:], "cannot be replaced. Nothing changed."]
+    return ["Rejected: job", first.id[-6:], "cannot be replaced because unfinished jobs depend on it. Nothing was changed."]
 
 
 def rejected_invalid(case):
@@ -203,23 +203,23 @@ CASES = [
 def data_differs(case):
     case.add({"n": 1}, deduplication=HOUR)
     case.add({"n": 2}, deduplication=HOUR)
-    return ["Returned"]
+    return ["Deduplicated: job"]
 
 
 def key_not_taken(case):
     case.add(job_id="order-125")
     case.add(job_id="order-125", deduplication=HOUR)
-    return ["Returned order-125"]
+    return ["Deduplicated: job order-125"]
 
 
 def job_id_not_used(case):
     case.add(deduplication=HOUR)
     case.add(job_id="order-126", deduplication=HOUR)
-    return ["Returned"]
+    return ["Deduplicated: job"]
 
 
 CASES += [
-    ("existing.key", data_differs, ["data lost"]),
+    ("existing.key", data_differs, ["payload discarded"]),
     ("existing.job_id", key_not_taken, ["key not taken"]),
     ("existing.key", job_id_not_used, ["job id not used"]),
 ]
@@ -242,7 +242,7 @@ def judge(page, port, code, make, facts):
     for part in wanted:
         assert any(option in sentence for option in part.split("|")), f"{part!r} is not in {sentence!r}"
     same([fact for fact in facts if not any(fact in text.lower() for text in seen)], [])
-    assert facts or not [text for text in seen if "data lost" in text], f"facts that do not hold: {seen}"
+    assert facts or not [text for text in seen if "payload discarded" in text], f"facts that do not hold: {seen}"
     return sentence
 
 
