@@ -286,7 +286,7 @@ fn refused(answer: Value) -> Result<Value, Failure> {
         Some("Unauthorized") => {
             failed(Cause::Password, "The token in this link is no longer valid. Copy the link from onceoverd again.")
         }
-        Some(text) if text.ends_with("interface is read-only") => failed(
+        Some(text) if text.ends_with("is read-only") => failed(
             Cause::Forbidden,
             "This link is read-only. To make changes, use the read-write link printed at startup.",
         ),
