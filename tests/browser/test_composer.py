@@ -120,7 +120,7 @@ def replayed(page):
     page.at("composer.connections").fill("16")
     page.at("composer.send").click()
     page.at("composer.confirm.confirm").click()
-    expect(page.at("composer.run")).to_contain_text("1,000 adds: 1 created, 999 returned, 0 rejected in")
+    expect(page.at("composer.run")).to_contain_text("1,000 adds: 1 created, 999 deduplicated, 0 rejected in")
     page.at("composer.run.show").click()
     row = page.newest("run:1")
     same((row["replayOf"], page.broker.rpc({"type": "adds", "filter": "run:1", "limit": 0})["total"]), (seq, 1000))

@@ -146,7 +146,7 @@ def drag_and_hotspots(clock, browser):
         stage = world.page("history?period=day")
         expect(stage.at("history.created")).to_have_text("4")
         contains(stage.at("history.slow").inner_text(), "report")
-        contains(stage.at("history.key").inner_text(), "daily", "4 adds")
+        contains(stage.at("history.key").inner_text(), "daily", "4 duplicates")
         contains(stage.at("history.error").inner_text(), "no user", "2 jobs", "mail")
         stage.at("history.error").get_by_role("button").click()
         expect(stage.page.get_by_test_id("jobs.row")).to_have_count(2)
@@ -175,7 +175,7 @@ def life(clock, browser):
         world.jump(900)
         world.work(seconds=30, owner="second")
         world.restart(world.broker.stop)
-        pieces = ["Was delayed", "Waited for a worker", "Ran and failed: no route on first", "Paused before attempt 2", "Waited for a worker", "Ran and completed on second"]
+        pieces = ["Delayed", "Waited for a worker", "Ran and failed: no route on first", "Backoff before attempt 2", "Waited for a worker", "Ran and completed on second"]
         expect(world.page(f"jobs?open={id_}").page.get_by_test_id("jobs.life")).to_contain_text(pieces)
         spans = world.broker.rpc({"type": "job", "id": id_})["life"]
         same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])
@@ -196,7 +196,7 @@ def flow(clock, browser):
         same(world.call("PUSHF", jobs=jobs).get("error"), None)
         failed = [world.work(error="no ink" if number == 20 else None) for number in range(21)][-1]["id"]
         stage = world.page("jobs?open=page-777&tab=Flow")
-        whys = ["Waits for 1 of 1 job. It will not run until the failed page is retried.", "Waits for 980 of 1,000 jobs.", "no ink"]
+        whys = ["Waiting for 1 of 1 job. This job will not run until the failed job page is retried.", "Waiting for 980 of 1,000 jobs.", "no ink"]
         expect(stage.page.get_by_test_id("jobs.flow.why")).to_contain_text(whys)
         rows = stage.page.get_by_test_id("jobs.flow.job")
         ids = [row.get_attribute("data-id") for row in rows.all()]

@@ -78,16 +78,16 @@ def newest_wins(play):
     play.tab_to("playground.scenario")
     play.press("Home", "ArrowDown", "ArrowDown", "ArrowDown")
     expect(play.at("scenario")).to_have_value("latest-settings-win")
-    expect(play.at("text")).to_contain_text("Settings are saved")
+    expect(play.at("text")).to_contain_text("A user saves their settings")
     expect(play.at("lane")).to_have_count(3)
     play.tab_to("playground.run")
     play.press("Enter")
     play.ended()
     same(play.page.evaluate("location.hash"), "#/playground?s=latest-settings-win")
-    expect(play.lane(0, "last")).to_have_text("last data v1")
-    expect(play.lane(0, "ran")).to_have_text("v1 ran last: the oldest data. v2 to v4 did not run.")
-    expect(play.lane(1, "last")).to_have_text("last data v4")
-    expect(play.lane(1, "ran")).to_have_text("v4 ran last: the newest data. v2 and v3 did not run.")
+    expect(play.lane(0, "last")).to_have_text("last run v1")
+    expect(play.lane(0, "ran")).to_have_text("v1 ran last: the oldest payload. v2 to v4 did not run.")
+    expect(play.lane(1, "last")).to_have_text("last run v4")
+    expect(play.lane(1, "ran")).to_have_text("v4 ran last: the newest payload. v2 and v3 did not run.")
 
 
 @checks
@@ -115,27 +115,27 @@ def scenarios(play):
 def by_hand(play):
     """a run by hand without a mouse: adds, lanes, pick up, complete, fail, step and reset"""
     play.open("custom", "1")
-    expect(play.at("empty")).to_have_text("Press Space to add. Every lane gets the same add; watch what each strategy does with it.")
+    expect(play.at("empty")).to_have_text("Press Space to add a job. Every lane receives the same add, so you can compare the strategies.")
     play.tab_to("playground.auto")
     play.press("Space")
     expect(play.at("auto")).not_to_be_checked()
     play.page.evaluate("document.activeElement.blur()")
     play.press("Space", "Space")
     expect(play.lane(2, "figure.jobs")).to_have_text("jobs 2")
-    expect(play.lane(0, "figure.absorbed")).to_have_text("absorbed 1")
+    expect(play.lane(0, "figure.absorbed")).to_have_text("deduplicated 1")
     play.press("1")
     expect(play.at("where")).to_have_text("lane 1:")
     play.press("w")
     expect(play.lane(0, "figure.runs")).to_have_text("runs 1")
     expect(play.lane(1, "figure.runs")).to_have_text("runs 0")
     play.press("c")
-    expect(play.lane(0, "ran")).to_contain_text("v1 ran last: the oldest data.")
+    expect(play.lane(0, "ran")).to_contain_text("v1 ran last: the oldest payload.")
     play.press("1", "3", "w", "f")
-    expect(play.at("line").last).to_contain_text("failed, attempt 1 of 3. It is tried again in")
+    expect(play.at("line").last).to_contain_text("failed (attempt 1 of 3). Retrying in")
     play.press("s")
     expect(play.at("clock")).to_have_attribute("data-clock", "paused")
     play.press("0")
-    expect(play.at("clock")).to_have_text("t=0.0 s")
+    expect(play.at("clock")).to_have_text("t=0.0s")
     expect(play.at("line")).to_have_count(0)
 
 
@@ -148,16 +148,16 @@ def pointing(play):
     play.at("picture").nth(1).focus()
     for _ in range(10):
         play.press("ArrowRight")
-        if "returned" in play.at("said").inner_text():
+        if "deduplicated" in play.at("said").inner_text():
             break
-    sentence = "Returned order-123 (active): the job ID is in use by an unfinished job."
-    contains(play.at("said").inner_text(), "t=0.75 s", "job ID", sentence)
+    sentence = "Deduplicated: job order-123 (active) has the same job ID and has not finished."
+    contains(play.at("said").inner_text(), "t=0.75s", "job ID", sentence)
     contains(play.at("log").inner_text(), sentence)
     play.press("Escape")
     play.at("picture").nth(1).locator('[data-decision="existing.job_id"] path').hover(force=True)
     contains(play.at("said").inner_text(), sentence)
     play.at("tables").click()
-    contains(play.at("table").nth(1).inner_text(), sentence, "completed at 1.6 s")
+    contains(play.at("table").nth(1).inner_text(), sentence, "completed at 1.6s")
     play.at("tables").click()
 
 
@@ -170,8 +170,8 @@ def a_dead_worker(play):
     play.at("pickUp").click()
     play.at("kill").click()
     expect(play.at("kill")).to_be_disabled()
-    expect(play.at("log")).to_contain_text("is gone without a word. Its lease ends in")
-    expect(play.at("log")).to_contain_text("ran out: it waits again.")
+    expect(play.at("log")).to_contain_text("crashed. Its lock expires in")
+    expect(play.at("log")).to_contain_text("expired. The job is waiting again.")
 
 
 @checks
@@ -213,7 +213,7 @@ def files(play):
     expect(there.at("scenario")).to_have_value("pasted")
     there.at("share").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
-    expect(other.get_by_test_id("toast").first).to_contain_text("Not a scenario: title: invalid type: integer 7, expected a string at line 1")
+    expect(other.get_by_test_id("toast").first).to_contain_text("Invalid scenario: title: invalid type: integer 7, expected a string at line 1")
     other.close()
 
 
@@ -324,7 +324,7 @@ def calm(play):
     assert each <= TOUCHED_MAX, f"{nodes} nodes in {ticks} ticks"
     assert more[1] <= each * more[0] + CHANGED_MAX, f"{more[1]} nodes in {more[0]} ticks"
     play.press("Space")
-    expect(play.page.get_by_test_id("toast").last).to_contain_text("This run has 200 adds")
+    expect(play.page.get_by_test_id("toast").last).to_contain_text("This run has reached the limit of 200 adds")
 
 
 # Counts the ticks of the first lane's clock, and every node that is touched in the playground.

@@ -26,15 +26,15 @@ def asks(page):
     page.show("queues")
     page.at("queues.row", queue=QUEUE).get_by_test_id("queues.actions").click()
     page.at("queues.whatif").click()
-    expect(page.at("whatif.answer")).to_contain_text("1 of the last 4 adds would have been absorbed: 3 jobs instead of 4.")
+    expect(page.at("whatif.answer")).to_contain_text("1 of the last 4 adds would have been deduplicated: 3 jobs instead of 4.")
     page.at("whatif.parts").check()
     page.at("whatif.part", part="amount").uncheck()
-    expect(page.at("whatif.answer")).to_contain_text("2 of the last 4 adds would have been absorbed: 2 jobs instead of 4.")
-    expect(page.at("whatif.data")).to_have_text("2 carried other data, which would be lost.")
+    expect(page.at("whatif.answer")).to_contain_text("2 of the last 4 adds would have been deduplicated: 2 jobs instead of 4.")
+    expect(page.at("whatif.data")).to_have_text("2 had a different payload, which would be discarded.")
     page.at("whatif.group", loses="true").click()
     expect(page.at("whatif.add")).to_have_count(3)
     page.at("whatif.repeat", repeat="replace").check()
-    expect(page.at("whatif.data")).to_have_text("1 replaced other data before it ran.")
+    expect(page.at("whatif.data")).to_have_text("1 would have replaced a different payload before it ran.")
     page.at("whatif.repeat", repeat="ignored").check()
 
 
@@ -46,7 +46,7 @@ def marks(page):
     expect(page.at("whatif.rule", queue=QUEUE, mark="true")).to_be_visible()
     assert send(page, "B-1", 1) != send(page, "B-1", 2)
     page.show("adds", q=f"queue:{QUEUE}")
-    expect(page.at("adds.row", decision="created.marked")).to_contain_text("the rule of invoices, which only marks")
+    expect(page.at("adds.row", decision="created.marked")).to_contain_text("(dry run): the invoices rule would treat this as a duplicate")
 
 
 @checks
@@ -57,7 +57,7 @@ def absorbs(page):
     expect(page.at("whatif.rule", queue=QUEUE, mark="false")).to_be_visible()
     same(send(page, "C-1", 1), send(page, "C-1", 2))
     page.show("adds", q=f"queue:{QUEUE}")
-    expect(page.at("adds.row", decision="existing.key")).to_contain_text("the rule of invoices holds")
+    expect(page.at("adds.row", decision="existing.key")).to_contain_text("by the invoices rule")
     page.show("queues")
     expect(page.at("queues.row", queue=QUEUE)).to_contain_text("rule")
 
@@ -69,7 +69,7 @@ def stops(page):
     page.at("whatif.rule.stop").click()
     expect(page.at("whatif.rule")).to_have_count(0)
     assert send(page, "C-1", 1) != send(page, "C-1", 2)
-    page.at("toast").filter(has_text="Stopped the rule").get_by_role("button", name="Undo").click()
+    page.at("toast").filter(has_text="Stopped the invoices rule").get_by_role("button", name="Undo").click()
     expect(page.at("whatif.rule", queue=QUEUE)).to_be_visible()
 
 

@@ -118,7 +118,7 @@ class Bench:
             wanted, data = self.arrived(f"{name}.window")
             got, got_data = self.arrived(f"{name}.{language}")
             left_out = {"origin", "queue", "dataText"}
-            for option in re.findall(r"This client has no option for ([\w.]+):", program):
+            for option in re.findall(r"This client does not support the option ([\w.]+):", program):
                 left_out.update(SAID.get(option, [option]))
             if "jobId" in CASES[name]:
                 same(got["jobId"], self.case(name, language)["jobId"])

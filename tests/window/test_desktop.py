@@ -37,7 +37,7 @@ def second_start(display, data):
         app.show("adds")
         same(run_to_its_end(display, data).returncode, 0)
         same(run_to_its_end(display, data, f"bunqueue://127.0.0.1:{app.port}").returncode, 0)
-        until("the window looks there", lambda: "looking only" in app.window.says())
+        until("the window looks there", lambda: "read-only" in app.window.says())
 
 
 @checks
