@@ -107,9 +107,9 @@ def goes_on(_, __):
             until("it looks", lambda: _is_watched(redis))
             redis("SAVE")
             redis.stop()
-            until("the stop is told", lambda: "Nothing listens" in "".join(follower.said))
+            until("the stop is told", lambda: "connection refused" in "".join(follower.said))
             redis.start()
-            until("the start is told", lambda: "answers again" in "".join(follower.said))
+            until("the start is told", lambda: "Reconnected." in "".join(follower.said))
             bullmq = Program(redis)
             bullmq.ask("send", "bullmq5", "bull", "at-waiting", options={})
             same((follower.newest(1)["decision"], follower.rows[0]["job"]), ("created", "2"))
@@ -125,8 +125,8 @@ def sentences(redis, bullmq):
     bullmq.ask("schedule", *at, id="nightly", repeat={"pattern": "0 3 * * *"})
     code, out, said = onceoverd("adds", redis.url, "--queue", "told")
     same((code, len(out.splitlines())), (0, 4))
-    contains(out, "Created job `1`.", "Returned job `2` (waiting): it holds `k` until it has ended.", "by the schedule `nightly`")
-    contains(said, "does not keep who added")
+    contains(out, "Created job `1`.", "Deduplicated: job `2` (waiting) holds `k` until it finishes.", "from schedule `nightly`")
+    contains(said, "does not record which client sent an add")
 
 
 @checks

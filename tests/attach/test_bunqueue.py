@@ -25,8 +25,8 @@ def looked_into_and_changed(server, push):
     until("the server knows it", lambda: server.ask("jobs", "--state", "failed")[0])
     keys, note = server.ask("keys")
     same([(key["key"], key["verdict"]) for key in sorted(keys, key=lambda key: key["key"])], [("held", "rightful"), ("later", "rightful")])
-    contains(note, "does not tell when a key was extended")
-    contains(server.ask("adds", code=1)[1], "bunqueue does not keep")
+    contains(note, "does not report when a key's TTL is extended")
+    contains(server.ask("adds", code=1)[1], "bunqueue has no add log")
     same([job["id"] for job in server.ask("jobs", "--state", "failed")[0]], [failed])
     same(server.ask("jobs", "--queue", "q", "--id", held)[0][0]["data"], {"user": 42})
 

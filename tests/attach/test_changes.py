@@ -82,7 +82,7 @@ def remove(redis, bullmq):
         bench.compare(lambda: bench.do("remove", id=job), lambda: onceoverd("remove", redis.url, "--queue", bench.queue, job, "--yes"), state)
     bench = Bench(redis, bullmq, "bullmq5", "remove-not")
     bench.send()
-    for job, reason in ((bench.do("take"), "A worker has it"), (bench.do("schedule", id="nightly", repeat={"every": HOUR}), "schedule")):
+    for job, reason in ((bench.do("take"), "locked by a worker"), (bench.do("schedule", id="nightly", repeat={"every": HOUR}), "schedule")):
         code, _, said = onceoverd("remove", redis.url, "--queue", bench.queue, job, "--yes")
         same(code, 3)
         contains(said, reason)
@@ -113,7 +113,7 @@ def retry_all(redis, bullmq):
     same(onceoverd("retry", redis.url, "--queue", bench.queue, waiting, "--yes")[0], 3)
     code, _, said = onceoverd("retry", redis.url, "--queue", bench.queue, jobs[0])
     same(code, 1)
-    contains(said, "no stock", "Run it again?", "Nothing was changed")
+    contains(said, "no stock", "Retry?", "Nothing was changed")
     done = rows("retry", redis.url, "--queue", bench.queue, "--all", "--yes")
     same({(row["id"], row["retried"]) for row in done}, {(job, True) for job in jobs})
     same({bench.do("state", id=job) for job in jobs}, {"waiting"})
@@ -166,7 +166,7 @@ def replay_plain(redis, bullmq):
         same((done["decision"], bench.do("take")), ("created", done["job"]))
         code, _, said = onceoverd("replay", redis.url, "--queue", bench.queue, plain, "--data", "{order}", "--yes")
         same(code, 1)
-        contains(said, "no JSON")
+        contains(said, "not valid JSON")
 
 
 @checks

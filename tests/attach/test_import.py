@@ -133,7 +133,7 @@ def given_up():
         server.process.wait(PATIENCE_S)
         with Broker() as broker, sqlite3.connect(os.path.join(broker.data, "onceover.db"), isolation_level=None) as tool:
             tool.execute("BEGIN IMMEDIATE")
-            contains(imported(server.file, broker.data, code=1), "another program has the file open")
+            contains(imported(server.file, broker.data, code=1), "the database is locked by another program")
             tool.execute("ROLLBACK")
 
 

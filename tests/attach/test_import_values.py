@@ -117,7 +117,7 @@ def truncated(source):
         for length in (size - 1, size - 4096, 8192, 50, 0):
             os.truncate(file, length)
             contains(run_import(file, broker.data, code=1), "damaged", "Nothing was imported")
-        contains(run_import(os.path.join(broker.data, "onceover.db"), broker.data, code=1), "own data file")
+        contains(run_import(os.path.join(broker.data, "onceover.db"), broker.data, code=1), "own database")
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ def chosen(redis, _):
     same({row["queue"] for row in keys(redis.url)[:len(stray)]}, stray)
     code, _, said = onceoverd("keys", redis.url, "--queue", "nowhere")
     same(code, 1)
-    contains(said, "no BullMQ queue `nowhere`")
+    contains(said, "BullMQ queue `nowhere` was not found")
 
 
 @checks
@@ -61,8 +61,8 @@ def table(redis, _):
     """people get a table, with a sentence for each key and one for all"""
     code, out, said = onceoverd("keys", redis.url)
     same(code, 0)
-    contains(out, "Stuck: job 1 is gone.", "Stuck: job 1 is in no list, so it never runs.", "Held by job 3 (delayed).")
-    contains(said, "20 keys. 4 are stuck", "Redis 7")
+    contains(out, "Stuck: job 1 no longer exists.", "Stuck: job 1 is not in any state list, so it will never run.", "Held by job 3 (delayed).")
+    contains(said, "20 keys. 4 stuck keys", "Redis 7")
     same(len(out.splitlines()), 21)
 
 
@@ -131,7 +131,7 @@ def questions(redis, _):
     scenario = next(scenario for scenario in SCENARIOS if scenario["name"] == "active")
     code, _, said = release(redis, scenario)
     same(code, 1)
-    contains(said, "Owner `1` stays active", "both may run at the same time", "Nothing was changed")
+    contains(said, "Job `1` keeps running", "both may run at the same time", "Nothing was changed")
     same(release(redis, scenario, answer="n\n")[0], 1)
     code, _, said = release(redis, scenario, "--yes", "--owner", "2")
     same(code, 3)

@@ -153,7 +153,7 @@ def refused():
         for id_, options in {"twin": {"uniqueKey": "taken"}, "big": {"data": 2**63}, "fine": {}, "apart": {"queue": "other"}}.items():
             here.call("PUSH", **{"queue": "q", "name": "n", "data": {}, "jobId": id_, **options})
         contains(move(broker, f"bunqueue://127.0.0.1:{broker.port}", code=1), "is an Onceover")
-        contains(move(broker, f"bunqueue://127.0.0.1:{nobody}", code=1), "No broker runs at")
+        contains(move(broker, f"bunqueue://127.0.0.1:{nobody}", code=1), f"Cannot connect to 127.0.0.1:{nobody}: connection refused")
         contains(move(broker, "somewhere", code=1), "must be bunqueue://")
         contains(move(broker, server.url, "--queue", "nope", code=1), 'no queue "nope"')
         contains(move(broker, server.url, "--queue", "q"), ": 1 job.", '"twin" in queue "q"', 'holds the key "taken"', 'refused the job (1 job):\n  "big"')

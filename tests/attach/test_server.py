@@ -34,15 +34,15 @@ def passwords():
     """a missing and a wrong password are told apart, and no text repeats one"""
     with Redis(requirepass="s3cret/word") as redis:
         at = f"127.0.0.1:{redis.port}"
-        contains(refusal("keys", at), "wants a password")
+        contains(refusal("keys", at), "requires a password")
         said = refusal("keys", f"redis://:wr0ng@{at}")
-        contains(said, "password is wrong")
+        contains(said, "wrong username or password")
         assert "wr0ng" not in said
         contains(refusal("keys", f"redis://:wr0ng@{at}/word", code=2), "database must be a number")
         for words, env in (((f"redis://:s3cret%2Fword@{at}",), {}), ((at,), {"REDISCLI_AUTH": "s3cret/word"})):
             code, _, said = onceoverd("keys", *words, **env)
             same(code, 0)
-            contains(said, "no BullMQ queue in database 0")
+            contains(said, "No BullMQ queues were found in database 0")
             assert "s3cret" not in said
 
 
@@ -56,9 +56,9 @@ def tls():
         with Redis(tls_port=secure, **files) as redis:
             make(redis, "waiting")
             same(keys(f"rediss://localhost:{secure}", SSL_CERT_FILE=ca)[0]["owner"], "1")
-            contains(refusal("keys", f"rediss://localhost:{secure}"), "Nobody this system trusts", "SSL_CERT_FILE")
+            contains(refusal("keys", f"rediss://localhost:{secure}"), "not signed by a trusted CA", "SSL_CERT_FILE")
             contains(refusal("keys", f"redis://localhost:{secure}"), "rediss://")
-            contains(refusal("keys", f"rediss://localhost:{redis.port}"), "write redis://")
+            contains(refusal("keys", f"rediss://localhost:{redis.port}"), "use redis://")
 
 
 @checks
@@ -74,7 +74,7 @@ def rights():
         same({row["queue"] for row in keys(address.format("looker"))}, {"at-waiting", "at-stray-owner-lost"})
         code, _, said = release(address.format("looker"))
         same(code, 1)
-        contains(said, "may only look")
+        contains(said, "This Redis user is read-only")
         same(redis("GET", "bull:at-waiting:de:order-42"), "1")
         same(release(address.format("scripts"))[0], 0)
         same(release(address.format("watcher"), "at-stray-owner-lost")[0], 0)
@@ -84,7 +84,7 @@ def rights():
         redis("ACL", "SETUSER", "worker", "on", ">a", "resetkeys", "~bull:*", "resetchannels", *LOOK.split(), *WORK.split())
         same(onceoverd("replay", address.format("worker"), "--queue", "at-waiting", "1", "--yes")[0], 0)
         same(onceoverd("remove", address.format("worker"), "--queue", "at-waiting", "1", "--yes")[0], 0)
-        contains(refusal("keys", address.format("blind")), "may not list keys")
+        contains(refusal("keys", address.format("blind")), "does not have permission to list keys")
 
 
 @checks
@@ -97,7 +97,7 @@ def replica():
             same([row["owner"] for row in keys(copy.url)], ["1"])
             code, _, said = release(copy.url)
             same(code, 1)
-            contains(said, "is a replica", "its primary")
+            contains(said, "is a read-only replica", "its primary")
 
 
 @checks
@@ -163,7 +163,7 @@ def sentinel():
             same([row["key"] for row in keys(f"redis://:a@127.0.0.1:{watcher.port}")], ["order-42"])
         with Sentinel(orders=orders, mails=mails) as watcher:
             at = f"redis://:a@127.0.0.1:{watcher.port}"
-            contains(refusal("keys", at), "watches", "orders", "mails", "#")
+            contains(refusal("keys", at), "monitors", "orders", "mails", "#")
             same([row["key"] for row in keys(f"{at}#orders")], ["order-42"])
 
 
@@ -183,9 +183,9 @@ def nobody():
         redis("SET", "x", 1)
         code, out, said = onceoverd("keys", redis.url)
         same((code, out), (0, ""))
-        contains(said, "no BullMQ queue in database 0", "Database 3 has keys as well")
+        contains(said, "No BullMQ queues were found in database 0", "Database 3 contains Redis keys")
         redis.stop()
-        contains(refusal("keys", redis.url), "Nothing listens at 127.0.0.1")
+        contains(refusal("keys", redis.url), f"Cannot connect to 127.0.0.1:{redis.port}: connection refused")
     contains(refusal("keys", "http://localhost", code=2), "redis://")
     with socket.create_server(("127.0.0.1", 0)) as other:
         def answer():
@@ -195,7 +195,7 @@ def nobody():
                 connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
 
         threading.Thread(target=answer, daemon=True).start()
-        contains(refusal("keys", "127.0.0.1:%d" % other.getsockname()[1]), "is no Redis")
+        contains(refusal("keys", "127.0.0.1:%d" % other.getsockname()[1]), "is not a Redis server")
 
 
 @checks
