@@ -52,7 +52,7 @@ async function flow() {
   const [, take] = open('parts');
   const children = Array.from({ length: 4 }, () => ({ name: 'part', queueName: 'parts', opts: { removeOnComplete: true } }));
   await new FlowProducer({ connection }).add({ name: 'whole', queueName: 'wholes', opts: { jobId: 'parent' }, children });
-  for (const _ of children) await (await take()).moveToCompleted(LARGE, 'maker', false);
+  for (let left = children.length; left > 0; left--) await (await take()).moveToCompleted(LARGE, 'maker', false);
 }
 
 async function schedules() {

@@ -11,11 +11,12 @@ import threading
 from playwright.sync_api import sync_playwright
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from servers import Redis, onceoverd  # noqa: E402
+
 from kit.broker import Broker  # noqa: E402
 from kit.certificates import authority  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
-from servers import Redis, onceoverd  # noqa: E402
 
 checks = Checks("addresses")
 SECRET = "s3cret"

@@ -8,10 +8,11 @@ from urllib.parse import quote
 from playwright.sync_api import sync_playwright
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from servers import Redis  # noqa: E402
+
 from kit.broker import Broker  # noqa: E402
 from kit.checks import Checks, contains, same, until  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
-from servers import Redis  # noqa: E402
 
 checks = Checks("targets")
 KEY = "bull:mail:de:order-1"
