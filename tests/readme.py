@@ -60,7 +60,7 @@ def typescript():
 @checks
 def rule():
     """the example of a rule, over both ports"""
-    contains(runs_typescript("docs/clients.md", "js"), "the rule of `reports` holds")
+    contains(runs_typescript("docs/clients.md", "js"), "Deduplicated by the `reports` rule", "holds the key")
 
 
 @checks

@@ -135,7 +135,7 @@ def tls_files():
             ("cert.pem", "gone.pem", "gone.pem", "TLS_KEY_FILE", "No such file"),
             ("notes.txt", "key.pem", "notes.txt", "TLS_CERT_FILE", "BEGIN CERTIFICATE"),
             ("cert.pem", "notes.txt", "notes.txt", "TLS_KEY_FILE", "BEGIN PRIVATE KEY"),
-            ("cert.pem", "other-key.pem", "cert.pem", "other-key.pem", "TLS_CERT_FILE", "TLS_KEY_FILE", "does not belong"),
+            ("cert.pem", "other-key.pem", "cert.pem", "other-key.pem", "TLS_CERT_FILE", "TLS_KEY_FILE", "does not match"),
         ]:
             env = {"TLS_CERT_FILE": path(cert), "TLS_KEY_FILE": path(key)}
             code, text = run("--port", str(free_port()), "--no-ui", "--data", path("data"), env=env)
@@ -418,7 +418,7 @@ def too_many_connections():
         told = [wire.message().get("error") for wire in wires[128:132]]
         same(set(told), {"Too many connections (max 128)"})
         assert all(wire.call("Ping")["ok"] for wire in wires[:128])
-        assert "only 128 connections are possible" in "".join(broker.output), broker.tail()
+        assert "connection limit lowered from 10000 to 128" in "".join(broker.output), broker.tail()
         [wire.close() for wire in wires]
 
 

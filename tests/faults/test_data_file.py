@@ -71,7 +71,7 @@ def back_up():
             contains(with_data(folder, "backup", target), target)
             same((state, sorted(jobs_in(target))), (state, sorted(ids)))
             same(stat.S_IMODE(os.stat(target).st_mode), 0o600)
-            contains(with_data(folder, "backup", target, code=DATA_NOT_USABLE), "exists already")
+            contains(with_data(folder, "backup", target, code=DATA_NOT_USABLE), "already exists")
             same(sorted(os.listdir(folder.path)), ["backup.db", "data"])
 
 
@@ -130,11 +130,11 @@ def restore_what_is_none():
         with open(diary, "w", encoding="utf-8") as file:
             file.write("dear diary")
         with broker.connect() as wire:
-            for name, reason in ((diary, "not an SQLite file"), (diary + "2", "missing"), (folder.file, "itself")):
+            for name, reason in ((diary, "not an SQLite database"), (diary + "2", "missing"), (folder.file, "is the current database")):
                 contains(with_data(folder, "restore", name, code=1), reason)
             same(wire.call("Count", queue="q")["count"], 20)
         same(broker.stop(), 0)
-        contains(with_data(folder, "restore", diary, code=DATA_NOT_USABLE), "not an SQLite file")
+        contains(with_data(folder, "restore", diary, code=DATA_NOT_USABLE), "not an SQLite database")
         broker.start()
         expect_only(broker, ids)
 
@@ -243,7 +243,7 @@ def readable_by_others():
         broker.start()
         accepted(broker, 1)
         same([oct(os.stat(name).st_mode & 0o777) for name in names], ["0o600"] * 3)
-        told(broker, "could read the data file")
+        told(broker, "was readable by other users")
         same(broker.stop(), 0)
         broker.start()
         same(broker.rpc({"type": "overview"})["notices"], [])
@@ -265,7 +265,7 @@ def in_the_home_folder():
             same(process.wait(PATIENCE_S), 0)
         same([os.path.exists(os.path.join(home.path, name, "onceover.db")) for name in ("flag", "variable")], [True, True])
         same(os.listdir(elsewhere.path), ["data"])
-        contains(onceoverd("--data=~ada/jobs", code=2), "~ada/jobs", "whole path")
+        contains(onceoverd("--data=~ada/jobs", code=2), "~ada/jobs", "full path")
 
 
 @checks

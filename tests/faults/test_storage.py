@@ -28,14 +28,14 @@ def full_disk():
             file.write(b"\0" * 3_000_000)
         with Broker(data=folder.data) as broker:
             ids, error = add(broker, 5000, 2000)
-            contains(error, "storage error", "disk is full", "free some space")
+            contains(error, "storage error", "disk is full", "free some disk space")
             assert ids, "nothing was accepted before the disk was full"
             expect_trouble(broker, "disk is full")
             expect(broker, ids)
             os.remove(ballast)
             ids += accepted(broker, 50, 2000)
             expect_no_trouble(broker)
-            told(broker, "can be written again")
+            told(broker, "is writable again")
             expect_after_kill(broker, ids)
 
 
@@ -73,7 +73,7 @@ def deleted():
             ids = accepted(broker, 20)
             harm(folder)
             ids += accepted(broker, 20)
-            told(broker, "written anew")
+            told(broker, "was recreated")
             ids += accepted(broker, 20)
             expect_after_kill(broker, ids)
 
@@ -85,7 +85,7 @@ def deleted_while_idle():
         ids = accepted(broker, 20)
         delete(folder)
         until("the file is there again", lambda: os.path.exists(folder.file))
-        told(broker, "written anew")
+        told(broker, "was recreated")
         expect_after_kill(broker, ids)
 
 
@@ -115,7 +115,7 @@ def log_deleted():
                 ids = accepted(broker, 500)
                 os.remove(folder.file + suffix)
                 if noticed:
-                    told(broker, "was deleted while the broker ran")
+                    told(broker, "was deleted while the broker was running")
                     assert os.path.exists(folder.file + "-wal") and os.path.exists(folder.file + "-shm")
                 for _ in range(3):
                     read_with_a_tool(folder.file)
@@ -236,8 +236,8 @@ def unreadable_row():
                 same(wire.call("PUSH", queue="q", data={}, uniqueKey="held")["id"], held)
                 same(wire.call("GetDeduplicationJobId", queue="q", deduplicationId="bad-key")["data"]["jobId"], None)
             if start == 1:
-                told(broker, "went into its table set_aside")
-                until("the log tells", lambda: "set aside, because it cannot be read: table jobs" in broker.tail())
+                told(broker, "moved to the database's set_aside table")
+                until("the log tells", lambda: "moved an unreadable row to the set_aside table: table jobs" in broker.tail())
             ids += accepted(broker, 1)
             same(broker.stop(), 0)
         with sqlite3.connect(folder.file) as tool:

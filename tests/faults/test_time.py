@@ -79,7 +79,7 @@ def a_day_ahead(clock):
         clock.set(86_400)
         until("the delayed job is ready", lambda: state(wire, later) == "waiting")
         assert not is_held(wire, "k")
-        told(broker, "The clock went ahead by 1 d 0 h")
+        told(broker, "The system clock jumped forward by 1d,")
         assert wire.call("JobHeartbeat", id=taken, token=token)["ok"]
         assert wire.call("ACK", id=taken, token=token)["ok"]
         same(state(wire, taken), "completed")
@@ -113,7 +113,7 @@ def ahead_and_put_right(clock):
     with clock.broker(ahead=7200) as broker, broker.connect() as wire:
         ask_for_much(wire)
         clock.set(0)
-        told(broker, "The clock was set back by 2 h 00 m")
+        told(broker, "The system clock was set back by 2h.")
         expect_much(wire)
         dated = wire.call("GetJob", id=add(wire, jobId="new"))["job"]["createdAt"]
         assert abs(dated - now()) < 10 * MINUTE_MS, f"a new job is dated {(dated - now()) / MINUTE_MS:.1f} minutes ahead"

@@ -54,7 +54,7 @@ def plain(site):
         except Gone:
             answer = None
     same(answer, None)
-    until("the reason is logged", lambda: any("does not use TLS" in line for line in site.broker.output))
+    until("the reason is logged", lambda: any("requires TLS, but the client does not use it" in line for line in site.broker.output))
 
 
 @checks

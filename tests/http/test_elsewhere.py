@@ -95,7 +95,7 @@ def by_link(folder):
             contains(terminal("keys", address), "owner")
         contains(terminal("jobs", to_look, "--queue", "q", "--id", "owner", "--json"), "[" * 505 + '{"a":1}')
         release = ("--queue", "q", "--yes", "k")
-        contains(terminal("release", to_look, *release, code=1), "only allows to look")
+        contains(terminal("release", to_look, *release, code=1), "This link is read-only")
         contains(terminal("keys", to_look.replace(to_look[-8:], "00000000"), code=1), "certificate is not trusted")
         terminal("release", to_change, *release)
         assert "owner" not in terminal("keys", to_look)

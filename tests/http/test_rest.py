@@ -61,7 +61,7 @@ def decisions(broker):
     client = Client(broker)
     body = {"data": {"user": 42}, "deduplication": {"id": "user-42", "ttl": 60000}}
     first = client.good("POST", "/queues/decided/jobs", body)
-    same(first["decision"], {"code": "created", "why": "Created. No live job held `user-42` in `decided`."})
+    same(first["decision"], {"code": "created", "why": "Created: no job held key `user-42` in `decided`."})
     again = client.good("POST", "/queues/decided/jobs", {**body, "prioriti": 5})
     same((again["id"], again["decision"]["code"], again["ignored"]), (first["id"], "existing.key", ["prioriti"]))
     rows = broker.rpc({"type": "adds", "limit": 5})["rows"]
@@ -417,7 +417,7 @@ def tokens(_):
     env = {**os.environ, "CORS_ALLOW_ORIGIN": "*", "AUTH_TOKENS": ""}
     ended = subprocess.run([program()], env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE_S)
     same(ended.returncode, 2)
-    contains(ended.stderr, "AUTH_TOKENS must be set")
+    contains(ended.stderr, "Set AUTH_TOKENS")
 
 
 def main():

@@ -58,7 +58,7 @@ def unknown_fields(broker):
 @checks
 def missing_field(broker):
     """an add that lacks a field of the rule says so; under a dry run only its row does"""
-    client, why = Client(broker), "Created. The rule was not applied: the data has no `invoiceId`."
+    client, why = Client(broker), "Created. The rule was not applied: the payload has no `invoiceId`."
     for mark in (False, True):
         client.good("PUT", "/queues/missing/deduplication-rule", {"same": ["invoiceId"], "mark": mark})
         decision = client.good("POST", "/queues/missing/jobs", {"data": {"invoice_id": 1}})["decision"]

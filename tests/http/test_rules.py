@@ -30,7 +30,7 @@ def by_http(broker):
     rule = rule_of("by-http", same=["customer.id", "invoice"], ttl=MINUTE_MS)
     same(client.good("PUT", path, {"same": ["invoice", "customer.id"], "ttl": MINUTE_MS})["data"], {"rule": rule})
     same(client.good("GET", "/deduplication-rules")["data"], {"rules": [rule]})
-    for body, error in (({"same": []}, "same must name a part"), ({"ttl": 0}, "ttl must be at least 1"), ({"extend": True}, "extend needs a ttl")):
+    for body, error in (({"same": []}, "same must list at least one payload field"), ({"ttl": 0}, "ttl must be at least 1"), ({"extend": True}, "extend requires a ttl")):
         status, answer = client.ask("PUT", path, body)
         same((status, answer["ok"]), (400, False))
         contains(answer["error"], error)
@@ -53,7 +53,7 @@ def every_way(broker):
             same(wire.call("PUSHB", queue=queue, jobs=[add, add])["ids"], [first, first])
             again = client.good("POST", f"/queues/{queue}/jobs", add)
             same(again["id"], first)
-            contains(again["decision"]["why"], "the rule of `every-way` holds for another")
+            contains(again["decision"]["why"], "Deduplicated by the `every-way` rule", "holds the key for another")
             same(client.good("POST", f"/queues/{queue}/jobs/bulk", {"jobs": [add, add]})["ids"], [first, first])
         same(socket.ask("PUSH", queue=queue, **adds[0])["id"], first)
         socket.close()
@@ -107,7 +107,7 @@ def marks(broker):
     same(answers(broker, "marked"), answers(broker, "simple"))
     rows = [row for row in broker.rpc({"type": "adds", "limit": 100})["rows"] if row["queue"] == "marked"]
     same([row["decision"] for row in rows], ["created.marked"] * 5 + ["created"] * 2)
-    contains(rows[0]["why"], "the rule of `marked`, which only marks")
+    contains(rows[0]["why"], "Created (dry run): the `marked` rule would treat this add as a duplicate")
 
 
 @checks
@@ -121,12 +121,12 @@ def by_terminal(broker):
         same((args, done.returncode), (args, code))
         return done.stdout + done.stderr
 
-    text = "Two adds to `mails` are the same when `kind` and `user` are equal, within 10 min. A repeat is ignored."
+    text = "Adds to `mails` are duplicates when `kind` and `user` match within a 10m window. A duplicate is discarded."
     contains(rule("mails", "--same", "user,kind", "--within", "10m"), text)
     contains(rule(), text)
     contains(rule("mails", "--json"), '"ttl":600000')
     contains(rule("mails", "--same", "a;b", code=1), "same[0] must be one field")
-    contains(rule("mails", "--stop"), "Its keys are free, jobs stay")
+    contains(rule("mails", "--stop"), "released its keys. Jobs were kept")
     contains(rule("mails", "--stop", code=3), "has no rule")
 
 

@@ -120,7 +120,7 @@ def strangers(_):
         page.close()
     with Broker(args=["--read-only"]) as broker:
         looking = Socket(Client(broker))
-        same(looking.ask("PUSH", queue="q", name="n", data=1)["error"], "This broker's HTTP interface is read-only")
+        same(looking.ask("PUSH", queue="q", name="n", data=1)["error"], "This broker's HTTP API is read-only")
         with broker.connect() as wire:
             wire.call("PUSH", queue="q", name="n", data=1)
         until("it is told of jobs", looking.events)
