@@ -16,8 +16,8 @@ fn a_link_is_read_as_it_was_printed_or_is_told_what_it_lacks() {
     for (text, why) in [
         ("https://queue.example:6790", "it has no token"),
         ("https://queue.example/#token=", "it has no token"),
-        ("redis://queue.example/#token=t", "it must start with http:// or https://"),
-        ("https://queue.example/#token=t,cert=abc", "cut off"),
+        ("redis://queue.example", "it must start with http:// or https://"),
+        ("https://queue.example/#token=t,cert=abc", "cert= is incomplete"),
     ] {
         let error = Link::parse(text).unwrap_err().text;
         assert!(error.contains(why), "{error}");
