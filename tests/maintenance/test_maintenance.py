@@ -296,8 +296,8 @@ def named_pipe(_):
     """a named pipe is refused, and does not block later commands"""
     with Home() as home, Broker(data=home.default_data):
         os.mkfifo(home.cwd / "pipe")
-        for command in ("restore", "import"):
-            contains(home.run(command, "pipe", code=1), "not a regular file")
+        contains(home.run("restore", "pipe", code=1), "not a regular file")
+        contains(home.run("import", "pipe", code=1), "not a bunqueue database")
         home.run("reset")
 
 
@@ -356,6 +356,8 @@ def killed_caller(server):
 
 
 if __name__ == "__main__":
+    # A background job ignores SIGINT, and so would the commands that it starts. A handler is not inherited.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     with Server() as bunqueue:
         code = checks.run(bunqueue)
     sys.exit(code)
