@@ -87,7 +87,7 @@ class Shell:
     def check(self, command, broker):
         """Runs a command, and compares the result with what a reader of the page expects. `broker` is None if none runs."""
         name, *args = arguments(command)
-        is_server = name == "onceoverd" and (not args or args[0].startswith("-"))
+        is_server = name == "onceoverd" and (not args or args[0].startswith("-")) and args != ["--version"]
         has_address = any(re.search(r"://|:6379", arg) for arg in args)
         needs_broker = name == "curl" or (name == "onceoverd" and not is_server and args[0] in QUERIES and not has_address)
         if is_server and broker:
