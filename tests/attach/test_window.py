@@ -33,7 +33,7 @@ class Window(Stage):
         return self.at(testid, **attributes).inner_text()
 
     def queues(self):
-        return {row.get_attribute("data-queue") for row in self.page.get_by_test_id("keys.row").all()}
+        return set(self.page.get_by_test_id("keys.row").evaluate_all("rows => rows.map(row => row.dataset.queue)"))
 
     def gone(self, testid):
         self.at(testid).wait_for(state="detached")
