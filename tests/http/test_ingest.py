@@ -2,11 +2,12 @@
 """`POST /queues/:queue/ingest`: another service's webhook becomes a job as it is."""
 import json
 import os
+import subprocess
 import sys
 from urllib.parse import urlencode
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
+from kit.broker import Broker, program  # noqa: E402
 from kit.checks import Checks, contains, same  # noqa: E402
 from kit.rest import Client  # noqa: E402
 
@@ -39,6 +40,16 @@ def whole_body(broker):
         contains(response["error"], error)
     operation = client.ask("GET", "/openapi.json")[1]["paths"]["/queues/{queue}/ingest"]["post"]
     same(operation["requestBody"]["required"], True)
+
+
+@checks
+def notes_in_the_terminal(broker):
+    """only the sender sees a webhook's response, so `onceoverd adds` also reports a missing rule field and a rounded number"""
+    client = Client(broker)
+    client.good("PUT", "/queues/noted/deduplication-rule", {"same": ["data.objcet.id"]})
+    client.good("POST", "/queues/noted/ingest", {"data": {"object": {"id": 820982911946154509}}})
+    output = subprocess.check_output([program(), "adds", "--port", str(broker.port), "--queue", "noted"], text=True)
+    contains(output, "The rule was not applied: the payload has no `data.objcet.id`.", "`data.object.id` was rounded.")
 
 
 @checks

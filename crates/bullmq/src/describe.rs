@@ -106,6 +106,8 @@ impl Describer {
                 client: Some(sent.client).filter(|client| !client.is_empty()),
                 held: held.cloned(),
                 why: None,
+                missing_rule_field: None,
+                rounded_field: None,
             });
         }
         Ok(adds)

@@ -144,6 +144,8 @@ pub fn add(add: &Value) -> Option<Add> {
         client: text(&add["client"]),
         held: None,
         why: text(&add["error"]),
+        missing_rule_field: text(&add["missingRuleField"]),
+        rounded_field: add["roundedField"].as_str().map(str::to_owned),
     })
 }
 

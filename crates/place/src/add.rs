@@ -35,6 +35,10 @@ pub struct Add {
     pub held: Option<Key>,
     /// What the place itself says of it, in a sentence or two.
     pub why: Option<String>,
+    /// The field of the queue's rule that the payload lacked, so that the rule was not applied.
+    pub missing_rule_field: Option<String>,
+    /// The first payload field whose number was rounded; empty if the payload itself is that number.
+    pub rounded_field: Option<String>,
 }
 
 impl Add {
@@ -57,6 +61,8 @@ impl Add {
             client: None,
             held: None,
             why: None,
+            missing_rule_field: None,
+            rounded_field: None,
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::observe::add_log::{AddEntry, LoggedAdd};
 use crate::observe::core_view::CoreView;
+use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DecisionCode;
 use serde_json::{Value, json};
 
@@ -46,6 +47,12 @@ fn row(entry: &AddEntry) -> Value {
             row["jobId"] = decision.job.as_ref().map(ToString::to_string).into();
             if decision.code == DecisionCode::Replaced {
                 row["replaced"] = decision.owner.as_ref().map(|owner| owner.id.to_string()).into();
+            }
+            if let Some(SkipCause::Missing(field)) = record.add.rule_skipped().map(|skipped| &skipped.cause) {
+                row["missingRuleField"] = field.to_string().into();
+            }
+            if let Some(rounded) = record.add.rounded() {
+                row["roundedField"] = rounded.field.as_str().into();
             }
             // Only the start of a large payload is kept, which is no payload.
             if let Some(data) = record.add.data.as_ref().filter(|_| !entry.data_is_cut()) {

@@ -1,12 +1,26 @@
 //! Sentences about adds, whether a broker of Onceover or BullMQ decided them.
 
 use crate::place::{shown, time_left};
+use crate::text::notes::skip_cause;
 use crate::text::words::{code, duration, plural};
+use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 use onceover_place::{Add, Decision, Replayed, Verdict};
 
 /// What became of an add, and why. Its first word is that of the decision.
 pub fn sentence(add: &Add) -> String {
+    let mut text = decision(add);
+    if let Some(field) = &add.missing_rule_field {
+        text += &format!(" The rule was not applied: {}.", skip_cause(&SkipCause::Missing(field.as_str().into())));
+    }
+    if let Some(field) = &add.rounded_field {
+        let subject = if field.is_empty() { "The payload".to_owned() } else { code(field) };
+        text += &format!(" {subject} was rounded. Send long numbers as strings to keep all digits.");
+    }
+    text
+}
+
+fn decision(add: &Add) -> String {
     if let Some(why) = &add.why {
         return shown(why);
     }
