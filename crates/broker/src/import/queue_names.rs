@@ -46,8 +46,10 @@ impl QueueNames {
         let (valid, invalid): (Vec<&str>, Vec<&str>) =
             in_file.iter().filter(|name| !chosen.contains_key(**name)).partition(|name| is_valid(name));
         // A queue that appeared after an earlier import may have the name that this import gave to another one.
-        let reused: BTreeSet<&str> = invalid.iter().filter_map(|name| logged.get(*name)).map(String::as_str).collect();
-        for name in invalid.into_iter().chain(valid.into_iter().filter(|name| reused.contains(name))) {
+        let earlier = invalid.iter().chain(&valid).filter_map(|name| logged.get(*name));
+        let reused: BTreeSet<&str> = earlier.map(String::as_str).collect();
+        let needs_choice = |name: &&str| logged.contains_key(*name) || reused.contains(name);
+        for name in invalid.into_iter().chain(valid.into_iter().filter(needs_choice)) {
             let new_name = logged.get(name).cloned().unwrap_or_else(|| unused_name(name, &taken));
             taken.insert(new_name.clone());
             chosen.insert(name.to_owned(), new_name);
@@ -142,6 +144,14 @@ mod queue_names_tests {
         let in_file = ["a b", "a-b", "a/b", "x y", "z"];
         let second = choose(&in_file, &[], &first).unwrap();
         assert_eq!(in_file.map(|name| second.local(name)), ["a-b-2", "a-b-3", "a-b", "z", "z"]);
+    }
+
+    #[test]
+    fn a_later_import_keeps_the_rename_of_a_valid_name() {
+        let first = choose(&["orders"], &[("orders", "shop")], &QueueNames::default()).unwrap();
+        let second = choose(&["orders", "shop"], &[], &first).unwrap();
+        assert_eq!((second.local("orders"), second.local("shop")), ("shop", "shop-2"));
+        assert_eq!(choose(&["orders"], &[("orders", "orders")], &first).unwrap().local("orders"), "orders");
     }
 
     #[test]

@@ -248,6 +248,11 @@ impl ImportReport {
         let already: Vec<_> = self.already_imported.iter().map(|(kind, count)| (*count, noun(*kind))).collect();
         lines.extend(counted(&already).map(|counts| format!("Already imported earlier: {counts}.")));
         if !self.renames.is_empty() {
+            if self.already_imported.contains_key(&ImportKind::Job) {
+                lines.push(
+                    "Jobs that were imported earlier stay in their queues, even if a rename has changed.".to_owned(),
+                );
+            }
             lines.push("Renamed queues (use the new names in your producers and workers):".to_owned());
             lines.extend(
                 self.renames.iter().take(RENAMES_MAX).map(|(old, new)| format!("  \"{}\" -> {new}", printable(old))),
