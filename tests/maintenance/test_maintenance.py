@@ -302,6 +302,18 @@ def named_pipe(_):
 
 
 @checks
+def damaged_backup(_):
+    """a damaged backup is named as such, without advice to reset the healthy database"""
+    with Home() as home, Broker(data=home.default_data) as broker:
+        add(broker, "mine", 500)
+        home.run("backup", "cut.db")
+        os.truncate(home.cwd / "cut.db", (home.cwd / "cut.db").stat().st_size // 2)
+        output = home.run("restore", "cut.db", code=1)
+        contains(output, "cut.db: the backup is corrupt", "nothing was restored")
+        same(("reset" in output, waiting(broker, "mine")), (False, 500))
+
+
+@checks
 def concurrent_commands(_):
     """commands that are started together each get their own response"""
     with Home() as home, Broker(data=home.default_data) as broker:

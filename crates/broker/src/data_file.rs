@@ -109,9 +109,19 @@ pub fn restore_offline(backup: &Path, file: &Path, config: &BrokerConfig) -> Res
 
 /// Copies a backup, and loads the copy to check that its rows are consistent.
 fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig) -> Result<Draft, StartError> {
-    let draft = Draft::of(backup, file)?;
-    open_file(draft.path(), engine)?.close()?;
-    Ok(draft)
+    let check = || {
+        let draft = Draft::of(backup, file)?;
+        open_file(draft.path(), engine)?.close()?;
+        Ok(draft)
+    };
+    // These errors advise a restore or a reset, which would be wrong for the healthy database.
+    check().map_err(|error| match error {
+        StartError::Data(StoreError::Corrupt { what, .. } | StoreError::Torn { what, .. }) => {
+            let what = format!("the backup is corrupt ({what}), so nothing was restored");
+            StoreError::NotOurs { file: backup.to_owned(), what }.into()
+        }
+        other => other,
+    })
 }
 
 /// A core on a data file. Blocks while the rows are read.

@@ -84,9 +84,8 @@ impl Room {
             _ if bytes <= self.budget() as u64 => Ok(()),
             Room::Free(free) if bytes.saturating_mul(factor) > free => Err(too_large(format!(
                 "Cannot {action} ({size}): Redis has only {} of memory free and could evict keys or reject writes. \
-                 This needs {} free. Free some memory or raise maxmemory.",
-                format_bytes(free),
-                format_bytes(bytes.saturating_mul(factor))
+                 Onceover requires {factor} times the value's size to be free. Free some memory or raise maxmemory.",
+                format_bytes(free)
             ))),
             Room::Unknown if bytes > UNKNOWN_VALUE_MAX => Err(too_large(format!(
                 "Cannot {action} ({size}): Redis does not report its free memory, so values are limited to {}. Grant +info.",

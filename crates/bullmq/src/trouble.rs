@@ -87,7 +87,10 @@ fn refused(code: &str, detail: &str, address: &Address) -> Failure {
     let (cause, text) = match code {
         "NOAUTH" => (
             Cause::Password,
-            format!("{address} requires a password. Use redis://:PASSWORD@HOST or set REDISCLI_AUTH."),
+            format!(
+                "{address} requires a password. Use {}://:PASSWORD@HOST or set REDISCLI_AUTH.",
+                if address.is_tls() { "rediss" } else { "redis" }
+            ),
         ),
         "WRONGPASS" => return login(detail, address),
         "NOPERM" => (Cause::Forbidden, rights(detail)),
