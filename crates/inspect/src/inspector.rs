@@ -115,7 +115,10 @@ impl Inspector {
 
     async fn answer_at(&self, address: &str, request: Request) -> Result<Reply, Failure> {
         if self.settings.read_only() {
-            return Err(failure(FailureCode::ReadOnly, "The local broker is read-only.".to_owned()));
+            return Err(failure(
+                FailureCode::ReadOnly,
+                "Cannot connect to remote servers in read-only mode.".to_owned(),
+            ));
         }
         self.places.at(address)?.answer(request).await
     }
