@@ -114,7 +114,7 @@ async fn get_changes_nothing_and_a_read_only_interface_neither() {
 async fn bodies_are_json_objects_of_a_bounded_size() {
     let bench = open_bench();
     let push = || to("POST", "/queues/q/jobs");
-    for (body, wanted) in [("{", 400), ("[]", 400), ("{}", 200), ("", 200)] {
+    for (body, wanted) in [("{", 400), ("[]", 400), ("{}", 200), ("", 400)] {
         assert_eq!(bench.ask(push(), body).await.0, wanted, "{body}");
     }
     let form = push().header(CONTENT_TYPE, "application/x-www-form-urlencoded");
