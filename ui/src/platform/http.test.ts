@@ -63,10 +63,10 @@ it.each([
   [
     () => Promise.resolve(new Response('', { status: 401 })),
     'unauthorized',
-    'This page has no session with the broker.',
+    'Not authorized. Open the link that onceoverd printed.',
   ],
-  [() => Promise.resolve(new Response('x', { status: 502 })), 'internal', 'The broker answered with HTTP status 502.'],
-  [() => Promise.reject(new TypeError('failed')), 'unreachable', expect.stringContaining('does not answer')],
+  [() => Promise.resolve(new Response('x', { status: 502 })), 'internal', 'The broker returned HTTP status 502.'],
+  [() => Promise.reject(new TypeError('failed')), 'unreachable', expect.stringContaining('did not respond')],
 ])('a refusal arrives with its code (%#)', async (answer, code, message) => {
   answers['/rpc'] = answer;
   await expect(httpHost().rpc({ type: 'queues' })).rejects.toMatchObject({ code, message });

@@ -142,24 +142,24 @@ it('shows the whole script, then as much as is needed, and a minute at most', ()
 
 it('the axis has whole numbers with room for them', () => {
   expect(axisOf(DOMAIN, 416).map((place) => place.label)).toEqual([
-    '0 s',
-    '500 ms',
-    '1 s',
-    '1.5 s',
-    '2 s',
-    '2.5 s',
-    '3 s',
-    '3.5 s',
-    '4 s',
+    '0s',
+    '500ms',
+    '1s',
+    '1.5s',
+    '2s',
+    '2.5s',
+    '3s',
+    '3.5s',
+    '4s',
   ]);
   expect(axisOf({ from: 0, to: 60_000 }, 416).map((place) => place.label)).toEqual([
-    '0 s',
-    '10 s',
-    '20 s',
-    '30 s',
-    '40 s',
-    '50 s',
-    '60 s',
+    '0s',
+    '10s',
+    '20s',
+    '30s',
+    '40s',
+    '50s',
+    '1m',
   ]);
 });
 
@@ -190,7 +190,7 @@ it('says what a bar and a band mean', () => {
     { state: 'waiting', from: 5_000, to: null, workerGone: null },
   ];
   expect(jobText(job(0, null, { spans }), 5_500)).toBe(
-    'v1 (…a1b2c3) in q: waiting for 400 ms, active for 4.6 s (worker crashed at 1.0s), waiting for 500 ms, not finished yet.',
+    'v1 (…a1b2c3) in q: waiting for 400ms, active for 4.6s (worker crashed at 1.0s), waiting for 500ms, not finished yet.',
   );
   expect(jobText(job(0, 300, { end: { t: 300, how: 'removed' } }), 900)).toContain('removed at 0.3s.');
   expect(keyText(key(400, null, { until: 8_400, ownerEnded: 900 }))).toBe(

@@ -168,7 +168,7 @@ it('the same is there as a table', async () => {
   await user.click(screen.getByTestId('playground.tables'));
   const [table] = await screen.findAllByTestId('playground.table');
   expect(within(table!).getAllByRole('row')).toHaveLength(3);
-  expect(table!.textContent).toContain('returned');
+  expect(table!.textContent).toContain('deduplicated');
 });
 
 it('another strategy starts the run anew, with the window it needs', async () => {

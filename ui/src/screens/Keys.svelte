@@ -52,10 +52,12 @@
   ];
   /** At a place elsewhere, where the last decision is not kept with the key, and a sentence tells what holds it. */
   const ELSEWHERE = ['mark', 'key', 'queue', 'holder', 'left', 'collapsed', 'strategy', 'age', 'extended', 'replaced'];
-  const HOLDER: Column = { id: 'holder', label: 'HELD BY', width: 280, grow: 1.6, sort: 'owner' };
+  const HOLDER: Column = { id: 'holder', label: 'HELD BY', width: 260, grow: 1.6, sort: 'owner' };
+  /** Wider than on the local broker, to fit "never expires". */
+  const REMOTE_LEFT: Column = { id: 'left', label: 'TIME LEFT', width: 128, sort: 'timeLeft' };
   const elsewhere = $derived(route.place.at !== undefined);
   const columns = $derived(
-    elsewhere ? ELSEWHERE.map((id) => COLUMNS.find((column) => column.id === id) ?? HOLDER) : COLUMNS,
+    elsewhere ? ELSEWHERE.map((id) => [REMOTE_LEFT, ...COLUMNS].find((column) => column.id === id) ?? HOLDER) : COLUMNS,
   );
   const params = $derived(route.place.params);
   const chip = $derived((params.chip || 'all') as KeysChip);

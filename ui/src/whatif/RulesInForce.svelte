@@ -48,7 +48,7 @@
             class="link"
             type="button"
             data-testid="whatif.rule.stop"
-            onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Remove</button
+            onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Stop</button
           >
         {/if}
       </span>
