@@ -31,20 +31,21 @@ Usage: onceoverd [FLAGS]             Run the broker.
        onceoverd retry ID            Retry a failed job.
        onceoverd promote ID          Run a delayed job now.
        onceoverd remove ID           Remove a job and release its key.
-       onceoverd replay ID           Send a job's add again.
+       onceoverd replay ID           Replay the add that created a job.
        onceoverd rule [QUEUE]        Show, set or stop a queue's deduplication rule.
        onceoverd mcp [ADDRESS]       Run a Model Context Protocol server for AI assistants.
 
-Backup, restore, reset, import and move work with or without a running broker, including the desktop app's. Select the
-database with --data, or a running broker with --port. Release, retry, promote, remove and replay require --queue. For
-the flags of the commands from keys to mcp, run `onceoverd keys --help`.
+The commands backup, restore, reset, import and move work whether or not a broker or the desktop app is running. Select
+the database with --data, or a running broker with --port.
+
+Run `onceoverd keys --help` for the flags of keys, adds, jobs, release, retry, promote, remove, replay, rule and mcp.
 
   --host ADDR          Address to listen on for clients [127.0.0.1]. A non-loopback address requires AUTH_TOKENS.
   --port PORT          Port to listen on for clients [6789]. Use 0 for any free port.
   --ui-port PORT       Port for the web UI and the HTTP API [6790, or a free port if that is in use]. Use 0 for any free
                        port.
   --ui-host ADDR       Address for the web UI and the HTTP API. A non-loopback address requires AUTH_TOKENS and TLS
-                       [same as --host if both are configured, otherwise 127.0.0.1].
+                       [--host if AUTH_TOKENS and TLS are configured, otherwise 127.0.0.1].
   --behind-proxy       Serve plain HTTP to a reverse proxy that terminates TLS. Requires AUTH_TOKENS.
   --no-ui              Do not serve the web UI or the HTTP API.
   --read-only          Make the web UI and the HTTP API read-only.
@@ -70,7 +71,7 @@ Environment variables (flags take precedence):
   MAX_COMPLETED_JOBS   Same as --max-completed-jobs.
   TCP_IDLE_TIMEOUT_MS  Close a connection that stalls in the middle of a frame for this long [60000]. Use 0 to disable.
   RATE_LIMIT_MAX_REQUESTS, RATE_LIMIT_WINDOW_MS
-                       Maximum number of requests per connection in each window, and its length [unlimited; 60000].
+                       Maximum requests per connection per window, and the window length in milliseconds [unlimited; 60000].
   WEBHOOK_MAX_RETRIES, WEBHOOK_RETRY_DELAY_MS
                        Maximum number of webhook delivery attempts, and the delay before the first retry [3; 1000].
   WEBHOOK_STRICT       If true, reject webhook URLs that point to this machine or a private network [false].

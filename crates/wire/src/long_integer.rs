@@ -1,4 +1,4 @@
-//! Integers of 2^53 or more that arrive as JSON (docs/dedup.md, "Long numbers").
+//! Integers of 2^53 or more that arrive as JSON (docs/dedup.md, "Large integers").
 //!
 //! Payloads store them as doubles, because JavaScript workers would get a `BigInt` otherwise. Keys, job IDs, hashes and rules need
 //! the digits that were sent. So a request carries each one as an extension value that holds its digits. The decoder reads IDs

@@ -30,8 +30,8 @@ release  Release a key, so that the next add with it creates a job.
 retry    Retry a failed job, or all failed jobs in a queue.
 promote  Run a delayed job now, or all delayed jobs in a queue.
 remove   Remove a job and release its key.
-replay   Send a job's add again.
-rule     Show, set or stop a rule that deduplicates adds without a key on the local broker.
+replay   Replay the add that created a job.
+rule     Show, set or stop a deduplication rule for adds that have no key. Local broker only.
 mcp      Run a Model Context Protocol server for AI assistants on stdin and stdout.
 
 ADDRESS selects a remote server. For BullMQ queues, give the Redis server: HOST, HOST:PORT,
@@ -56,7 +56,7 @@ give bunqueue://TOKEN@HOST:PORT. Without ADDRESS, commands use the local broker.
   --dry-run        Mark duplicates in the add log, but still create a job for every add. Alias: --mark.
   --stop           Stop the rule and release its keys. Jobs are kept.
   --yes            Do not prompt for confirmation.
-  --allow-changes  Allow the assistant to release keys, retry, promote and remove jobs, and replay adds.
+  --allow-changes  Allow the assistant to release keys, replay adds, and retry, promote or remove jobs.
   --json           Print one JSON object per line.
   --host, --port   Address and port of the local broker [127.0.0.1, 6789].
 
