@@ -54,7 +54,7 @@ Run `onceoverd keys --help` for the flags of keys, adds, jobs, release, retry, p
   --tls-key FILE       Private key for the certificate, in PEM format.
   --max-connections N  Maximum number of client connections [10000]. Lowered if the open file limit is too low.
   --max-completed-jobs N
-                       Maximum number of completed jobs to keep across all queues [100000]. The oldest are removed first.
+                       Maximum number of completed jobs to keep in total [100000]. The oldest are removed first.
   --dedup-window WHEN  When to release a key that has a TTL [ttl]. ttl: when the TTL expires. until-done: when the TTL
                        expires or the job finishes, whichever comes first.
   --help, --version
@@ -71,7 +71,7 @@ Environment variables (flags take precedence):
   MAX_COMPLETED_JOBS   Same as --max-completed-jobs.
   TCP_IDLE_TIMEOUT_MS  Close a connection that stalls in the middle of a frame for this long [60000]. Use 0 to disable.
   RATE_LIMIT_MAX_REQUESTS, RATE_LIMIT_WINDOW_MS
-                       Maximum requests per connection per window, and the window length in milliseconds [unlimited; 60000].
+                       Maximum requests per connection per window, and the window length in ms [unlimited; 60000].
   WEBHOOK_MAX_RETRIES, WEBHOOK_RETRY_DELAY_MS
                        Maximum number of webhook delivery attempts, and the delay before the first retry [3; 1000].
   WEBHOOK_STRICT       If true, reject webhook URLs that point to this machine or a private network [false].

@@ -41,7 +41,7 @@ fn fault_after(damage: &str) -> String {
     let mut store = SqliteStore::open(&folder.file()).unwrap();
     assert_eq!(sizes(&mut store).iter().sum::<usize>(), left);
     assert!(store.take_remarks().is_empty());
-    let parts = remarks[0].split_once("set_aside: ").expect("the table is named");
+    let parts = remarks[0].split_once("set_aside table: ").expect("the table is named");
     parts.1.to_owned()
 }
 

@@ -326,6 +326,7 @@ mod report_tests {
         (0..7).for_each(|number| report.add_outcome(&job(&number.to_string()), ImportOutcome::NameInUse, dropped()));
         let expected = r#"Imported 1 waiting job.
 Already imported earlier: 1 job.
+Jobs that were imported earlier stay in their queues, even if a rename has changed.
 Renamed queues (use the new names in your producers and workers):
   "a b" -> a-b
 Adjusted:

@@ -80,7 +80,7 @@ fn it_says_why_nothing_would_change() {
     assert_eq!(view["spoiledBy"], json!(["sentAt"]));
     add(&bench, &json!({ "invoice": "A-3" }));
     let view = ask(&bench, rule(json!(["amount.net"]), json!(600_000)));
-    assert_eq!(view["notes"][0], "1 add has no `amount.net` and would not be deduplicated.");
+    assert_eq!(view["notes"][0], "1 add has no `amount.net`, so the rule would not apply.");
     let refused = bench.refused(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
     assert_eq!(
         refused.message,
