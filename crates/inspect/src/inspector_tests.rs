@@ -300,7 +300,7 @@ fn the_playground_needs_no_broker() {
     }
     let view = ask(json!({ "type": "playground", "session": "w", "act": { "do": "look" } }));
     assert_eq!(view["clock"], "done");
-    assert_eq!(view["run"]["lanes"][1]["figures"]["ran"], "v4 ran last: the newest payload. v2 and v3 did not run.");
+    assert_eq!(view["run"]["lanes"][1]["figures"]["ran"], "The newest payload (v4) ran last. v2 and v3 did not run.");
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let failure = runtime.block_on(inspector.call(bad)).unwrap_err();
     assert!(failure.message.starts_with("act: unknown variant `jump`"), "{}", failure.message);

@@ -63,7 +63,9 @@
         </button>
       {:else}
         <span class="t3 num" class:bad={composer.wrong === 'data'} data-testid="composer.dataState">
-          {#if composer.wrong === 'data'}invalid{:else if dataBytes !== null}valid, {bytes(dataBytes)}{:else}none{/if}
+          {#if composer.wrong === 'data'}invalid{:else if dataBytes !== null}valid, {bytes(
+              dataBytes,
+            )}{:else}(empty){/if}
         </span>
         <button class="btn bare" type="button" data-testid="composer.format" onclick={format}>Format</button>
       {/if}

@@ -76,6 +76,8 @@
     overflow: auto;
     padding: 8px 40px 8px 10px;
     tab-size: 4;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
   }
   .copy {
     position: absolute;

@@ -1,4 +1,4 @@
-<!-- @component If sent now: what the broker would decide about the draft, asked anew when it changes and once a second, since
+<!-- @component Preview of the result: what the broker would decide about the draft, asked anew when it changes and once a second, since
   windows end and owners move on. -->
 <script lang="ts">
   import Icon from '../components/Icon.svelte';
@@ -64,8 +64,9 @@
     <p class="bad" role="alert">{failed}</p>
   {:else if dry}
     <p class:dim={!live.connected} data-testid="composer.why">
-      <span class="t3">If sent now</span>
+      <span class="t3">Preview of the result:</span>
       <WordMark word={CHIPS[dry.chip]} warn={dry.warn} />
+      <br />
       <Sentence text={dry.why} />
     </p>
     {#each dry.facts as fact (fact.label)}
@@ -73,7 +74,7 @@
     {/each}
     {#each dry.notes as note (note)}<p class="more t2" data-testid="composer.note"><Sentence text={note} /></p>{/each}
   {:else}
-    <p class="t3">If sent now …</p>
+    <p class="t3">Loading preview…</p>
   {/if}
   {#each composer.notes as note (note)}<p class="more t2"><Sentence text={note} /></p>{/each}
 </div>

@@ -49,7 +49,7 @@
   const GAP_MAX_MS = 60_000;
 
   function setGap(ms: number | null) {
-    if ((ms ?? 0) > GAP_MAX_MS) composer.problems.gap = 'every: must be at most 1m';
+    if ((ms ?? 0) > GAP_MAX_MS) composer.problems.gap = 'Interval: must be at most 1m';
     else composer.gapMs = ms ?? 0;
   }
 
@@ -63,7 +63,7 @@
 
 <div class="send">
   <NumberField
-    label="Times"
+    label="Count"
     name="times"
     value={composer.times}
     min={1}
@@ -72,9 +72,9 @@
     onchange={(n) => (composer.times = n ?? 1)}
   />
   {#if many}
-    <DurationField label="every" name="gap" value={composer.gapMs} width={64} onchange={(ms) => setGap(ms)} />
+    <DurationField label="Interval" name="gap" value={composer.gapMs} width={64} onchange={(ms) => setGap(ms)} />
     <NumberField
-      label="over"
+      label="Connections"
       name="connections"
       value={composer.connections}
       min={1}
@@ -83,7 +83,6 @@
       hint="Number of TCP connections to open to the broker (1 to 16)"
       onchange={(n) => (composer.connections = n ?? 1)}
     />
-    <span class="t2">{composer.connections === 1 ? 'connection' : 'connections'}</span>
   {/if}
   <span class="end">
     <ActionButton

@@ -15,7 +15,7 @@
   let { next = $bindable(), onadd }: { next: NextAdd; onadd: () => void } = $props();
 
   const MOVES: { what: WorkerMove; label: string; keys: string; title: string }[] = [
-    { what: 'pickUp', label: 'Pick up', keys: 'W', title: 'Pick up the next job (W)' },
+    { what: 'pickUp', label: 'Pull', keys: 'W', title: 'Pull the next job (W)' },
     { what: 'complete', label: 'Complete', keys: 'C', title: 'Complete the oldest active job (C)' },
     { what: 'fail', label: 'Fail', keys: 'F', title: 'Fail the oldest active job (F)' },
     { what: 'kill', label: 'Kill', keys: '', title: 'Crash the worker. Its job stays active until the lock expires.' },
@@ -43,7 +43,7 @@
       <Icon name="plus" size={12} /> Add <kbd>Space</kbd>
     </button>
     <label title="Payload version. Reuse a number to send an identical payload.">
-      payload v
+      payload version
       <input
         class="v"
         inputmode="numeric"
@@ -77,7 +77,7 @@
           </select>
         </label>
         <label>
-          fails
+          failures
           <select value={String(worker.failEvery)} onchange={(event) => set({ failEvery: number(event) })}>
             {#each FAILS as every (every)}
               <option value={String(every)}>
@@ -92,7 +92,7 @@
         </label>
       {/if}
       <label title="How long a job stays locked after the last heartbeat from its worker">
-        lock
+        lock timeout
         <select value={String(worker.leaseMs)} onchange={(event) => set({ leaseMs: number(event) })}>
           {#each durations(LEASES, worker.leaseMs) as { value, label } (value)}<option {value}>{label}</option>{/each}
         </select>

@@ -150,7 +150,7 @@
   }
   .lane {
     display: grid;
-    grid-template-columns: 172px minmax(0, 1fr) 186px;
+    grid-template-columns: 204px minmax(0, 1fr) 186px;
     gap: 0 14px;
     padding: 4px 12px;
     border-top: 1px solid var(--line);

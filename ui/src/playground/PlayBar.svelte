@@ -92,7 +92,8 @@
     color: var(--text);
   }
   .scenario {
-    flex: 0 1 210px;
+    flex: 0 1 380px;
+    text-overflow: ellipsis;
     min-width: 0;
     font-weight: 600;
   }

@@ -39,7 +39,7 @@
     <div class="entry" data-testid="playground.line" data-lane={line.lane}>
       <span class="t3 num">t={seconds(line.t)}</span>
       <span class="cut t2">
-        {#if line.lane !== null}{line.lane + 1} {titles[line.lane] ?? ''}{/if}
+        {#if line.lane !== null}{line.lane + 1}. {titles[line.lane] ?? ''}{/if}
       </span>
       <span
         >{#if line.chip}<WordMark word={CHIPS[line.chip]} />{/if}</span

@@ -72,7 +72,7 @@
         onchange={(event) => setParams({ queue: event.currentTarget.value, rule: '', own: '' }, true)}
       >
         {#if view && !view.queues.some((queue) => queue.name === view.queue)}
-          <option value={view.queue}>{visible(view.queue) || 'no queue'}</option>
+          <option value={view.queue}>{visible(view.queue) || 'a queue'}</option>
         {/if}
         {#each view?.queues ?? [] as queue (queue.name)}
           <option value={queue.name} title={plural(queue.adds, 'add')}>{visible(queue.name)}</option>

@@ -35,7 +35,7 @@
 
 <DropdownMenu.Root onOpenChange={(isOpen) => isOpen && void load()}>
   <DropdownMenu.Trigger class="btn" title="Try the rule in the playground" data-testid="whatif.play">
-    Play <Icon name="down" size={12} />
+    Open in Playground <Icon name="down" size={12} />
   </DropdownMenu.Trigger>
   <DropdownMenu.Portal>
     <DropdownMenu.Content class="popup menu" align="end" sideOffset={4} collisionPadding={8} loop>

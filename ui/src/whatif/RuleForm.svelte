@@ -92,7 +92,7 @@
     </div>
   </fieldset>
   <fieldset>
-    <legend>A duplicate</legend>
+    <legend>On a duplicate</legend>
     {#each REPEATS as { id, label, data } (id)}
       {@const off = id === 'extend' && rule.ttlMs === null}
       <label class="option" class:off title={off ? 'Choose a TTL first.' : undefined}>

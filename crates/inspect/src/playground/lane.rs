@@ -133,7 +133,7 @@ impl Lane {
         match (what, first) {
             (WorkerMove::PickUp, _) => {
                 if !self.pick_up(now) {
-                    self.record.say(now, "No job is ready to be picked up.".to_owned());
+                    self.record.say(now, "No job is ready to be pulled.".to_owned());
                 }
             }
             (WorkerMove::Complete, Some(at)) => self.finish(now, at, false),

@@ -159,7 +159,8 @@ impl Record {
         let decision = record.decision.code;
         let follows = record.origin == Origin::Internal;
         let sentence = explain::sentence(record);
-        let why = if follows { format!("The deferred add is now processed. {sentence}") } else { sentence };
+        let result = if decision.outcome() == Outcome::Created { "became a job" } else { "did not become a job" };
+        let why = if follows { format!("The deferred add {result}. {sentence}") } else { sentence };
         self.absorbed += u32::from(words::is_deduplicated(record.decision.code));
         self.rejected += u32::from(record.decision.code.outcome() == Outcome::Rejected);
         self.note_name(record);
@@ -208,7 +209,7 @@ impl Record {
                 let text = id.to_string();
                 let run = self.jobs.iter().rev().find(|job| job.view.id == text).map(|job| job.view.v);
                 self.runs.extend(run);
-                format!("A worker picked up {name}.")
+                format!("A worker pulled {name}.")
             }
             EventKind::Completed { .. } => format!("{name} completed."),
             EventKind::Failed { terminal: Some(false), .. } => retry_text(&name, engine.job_by_id(id), now),

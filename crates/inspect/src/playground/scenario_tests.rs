@@ -66,8 +66,8 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
         ("replace, TTL 1.5s, delay 1s", [6, 1, 0, 5, 0], Some(6)),
     ];
     assert_eq!(outcome(&run), wanted);
-    assert_eq!(ran(&run)[1], "v1 ran last: the oldest payload. v2 to v6 did not run.");
-    assert_eq!(ran(&run)[2], "v6 ran last: the newest payload. v1 to v5 did not run.");
+    assert_eq!(ran(&run)[1], "The oldest payload (v1) ran last. v2 to v6 did not run.");
+    assert_eq!(ran(&run)[2], "The newest payload (v6) ran last. v1 to v5 did not run.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
 }
@@ -82,13 +82,13 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     ];
     assert_eq!(outcome(&run), wanted);
     let words = [
-        "v1 ran last: the oldest payload. v2 to v4 did not run.",
-        "v4 ran last: the newest payload. v2 and v3 did not run.",
-        "v4 ran last: the newest payload. v2 and v3 did not run.",
+        "The oldest payload (v1) ran last. v2 to v4 did not run.",
+        "The newest payload (v4) ran last. v2 and v3 did not run.",
+        "The newest payload (v4) ran last. v2 and v3 did not run.",
     ];
     assert_eq!(ran(&run), words);
     let follower = run.lanes[2].adds.last().unwrap();
-    assert!(follower.follows && follower.why.starts_with("The deferred add is now processed."), "{follower:?}");
+    assert!(follower.follows && follower.why.starts_with("The deferred add became a job."), "{follower:?}");
 }
 
 #[test]
@@ -225,10 +225,10 @@ fn which_data_ran_is_said_in_words() {
         (&[1, 2], &[], "No job has run yet."),
         (&[1, 1], &[1], "v1 ran once."),
         (&[1], &[1, 1], "v1 ran twice."),
-        (&[1, 2, 3], &[1, 2, 3], "v3 ran last: the newest payload."),
-        (&[1, 2, 3, 4], &[1, 3], "v3 ran last: neither the oldest nor the newest payload. v2 and v4 did not run."),
-        (&[1, 2, 3, 4], &[1], "v1 ran last: the oldest payload. v2 to v4 did not run."),
-        (&[1, 2, 4, 5, 6, 8], &[8], "v8 ran last: the newest payload. v1, v2 and v4 to v6 did not run."),
+        (&[1, 2, 3], &[1, 2, 3], "The newest payload (v3) ran last."),
+        (&[1, 2, 3, 4], &[1, 3], "An intermediate payload (v3) ran last. v2 and v4 did not run."),
+        (&[1, 2, 3, 4], &[1], "The oldest payload (v1) ran last. v2 to v4 did not run."),
+        (&[1, 2, 4, 5, 6, 8], &[8], "The newest payload (v8) ran last. v1, v2 and v4 to v6 did not run."),
     ];
     for (added, runs, wanted) in cases {
         assert_eq!(super::title::ran(added, runs), wanted);

@@ -41,14 +41,14 @@ pub fn ran(added: &[u32], runs: &[u32]) -> String {
             times => format!("v{last} ran {times} times."),
         };
     }
-    let place = match (last == newest, last == first) {
-        (true, _) => "the newest payload",
-        (false, true) => "the oldest payload",
-        (false, false) => "neither the oldest nor the newest payload",
+    let payload = match (last == newest, last == first) {
+        (true, _) => "The newest payload",
+        (false, true) => "The oldest payload",
+        (false, false) => "An intermediate payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
     let lost = if missed.is_empty() { String::new() } else { format!(" {} did not run.", list(&missed)) };
-    format!("v{last} ran last: {place}.{lost}")
+    format!("{payload} (v{last}) ran last.{lost}")
 }
 
 /// `v2`, `v2 and v3`, `v2 to v5`, `v2 and v4 to v6`.

@@ -20,12 +20,16 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
         |ttl| format!("within a {} window", span(ttl)),
     );
     let repeat = match (rule.replace, rule.extend) {
-        (true, _) => "A duplicate replaces the waiting job",
-        (false, true) => "A duplicate is discarded and resets the TTL",
-        (false, false) => "A duplicate is discarded",
+        (true, _) => "replaces the waiting job",
+        (false, true) => "is discarded and resets the TTL",
+        (false, false) => "is discarded",
     };
-    let mark = if rule.mark { " The rule is in dry-run mode, so every add still creates a job." } else { "" };
-    format!("Adds to {} are duplicates when {equal} {within}. {repeat}.{mark}", code(&rule.queue))
+    let effect = if rule.mark {
+        format!("Dry run: every add still creates a job. Once the rule is enforced, a duplicate {repeat}")
+    } else {
+        format!("A duplicate {repeat}")
+    };
+    format!("Adds to {} are duplicates when {equal} {within}. {effect}.", code(&rule.queue))
 }
 
 #[cfg(test)]
@@ -49,7 +53,7 @@ mod rule_tests {
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let parts =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "Adds to `invoices` are duplicates when `a`, `b.c` and `d` match within a 10m window. A duplicate is discarded and resets the TTL. The rule is in dry-run mode, so every add still creates a job.";
+        let text = "Adds to `invoices` are duplicates when `a`, `b.c` and `d` match within a 10m window. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
         assert_eq!(sentence(&parts), text);
     }
 }

@@ -80,7 +80,7 @@ impl Judgement {
             let owner = self.told[*add].owner().filter(|owner| self.parts.differ(*add, *owner))?;
             let (lost, runs) = if replaces { (owner, *add) } else { (*add, owner) };
             let counts = |part: &str| !self.parts.named().any(|(name, known)| name == part && known.tells_time());
-            difference(self.data(lost), self.data(runs), "runs", &counts)
+            difference(self.data(lost), self.data(runs), "kept", &counts)
         });
         match lost {
             Some(lost) => format!("{}: {lost}", if replaces { "replaced" } else { "discarded" }),

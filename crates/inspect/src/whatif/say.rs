@@ -12,6 +12,7 @@ pub fn answer(judged: &Judgement, spoiled_by: &[String]) -> String {
     let queue = code(judged.copied.queue());
     if adds < 2 {
         return match (adds, judged.copied.with_own) {
+            (0, 0) if judged.copied.queue().is_empty() => "No adds yet.".to_owned(),
             (0, 0) => format!("The add log has no adds for {queue}. Try again after some jobs have been added."),
             (0, _) => format!(
                 "Every logged add for {queue} already has a deduplication key or job ID, so a rule would not apply."
@@ -53,8 +54,12 @@ pub fn data(judged: &Judgement) -> String {
     match (judged.absorbed(), judged.other_data, judged.rule.replace) {
         (0, _, _) => String::new(),
         (_, 0, _) => "No payloads would be discarded.".to_owned(),
-        (_, other, true) => format!("{} would have replaced a different payload before it ran.", count(other)),
-        (_, other, false) => format!("{} had a different payload, which would be discarded.", count(other)),
+        (_, other, true) => {
+            format!("Of the duplicates, {} would have replaced a different payload before it ran.", count(other))
+        }
+        (_, other, false) => {
+            format!("Of the duplicates, {} had a different payload, which would have been discarded.", count(other))
+        }
     }
 }
 

@@ -50,20 +50,20 @@ fn groups_that_lose_data_come_first_and_say_which() {
     invoices(&bench);
     let view = ask(&bench, rule(json!(["invoice"]), json!(600_000)));
     assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
-    assert_eq!(view["data"], "2 had a different payload, which would be discarded.");
+    assert_eq!(view["data"], "Of the duplicates, 2 had a different payload, which would have been discarded.");
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
     assert_eq!((&first["title"], &first["adds"], &first["loses"]), (&json!("A-1"), &json!(4), &json!(true)));
     assert_eq!(
         (&first["data"], &second["data"]),
-        (&json!("discarded: amount.net 12 (10 runs)"), &json!("no duplicates"))
+        (&json!("discarded: amount.net 12 (10 kept)"), &json!("no duplicates"))
     );
     assert_eq!(first["first"][2]["values"], json!([{ "part": "amount.net", "text": "12", "differs": true }]));
     assert_eq!((&first["first"][0]["chip"], &first["first"][2]["chip"]), (&json!("created"), &json!("returned")));
 
     let replacing = json!({ "same": ["invoice"], "ttlMs": null, "extend": false, "replace": true });
     let view = ask(&bench, replacing);
-    assert_eq!(view["data"], "1 would have replaced a different payload before it ran.");
-    assert_eq!(view["groups"][0]["data"], "replaced: amount.net 10 (12 runs)");
+    assert_eq!(view["data"], "Of the duplicates, 1 would have replaced a different payload before it ran.");
+    assert_eq!(view["groups"][0]["data"], "replaced: amount.net 10 (12 kept)");
 }
 
 #[test]
