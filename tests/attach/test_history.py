@@ -38,7 +38,7 @@ def metrics(redis, program):
             same([error["jobs"] for error in ask("hotspots", queue=queue, **{"from": 0, "to": view["now"]})["errors"]], [4])
         view = until("the adds are read", lambda: (view := ask("history", period="week"))["total"]["created"] == 31 and view)
         same((view["total"]["completed"], view["total"]["failed"]), (23, 8))
-        contains(" ".join(view["notes"]), "not counted in 1 queue without per-minute metrics", "not reported")
+        contains(" ".join(view["notes"]), "1 queue has no per-minute metrics, so its removed jobs are not counted", "not reported")
 
 
 @checks
@@ -55,7 +55,7 @@ def flow_and_alarm(redis, program):
         jobs = ask("flow", id="parts/text")["jobs"]
         same(jobs[0]["why"], "Waiting for 2 of 3 jobs. This job will not run until the failed job `index` is retried.")
         same([jobs[child]["id"] for child in jobs[0]["children"]], ["parts/index", "parts/text", "parts/cover"])
-        same([span["text"] for span in ask("job", id="parts/index")["life"]], ["Waited for a worker", "Ran and failed: `no stock`"])
+        same([span["text"] for span in ask("job", id="parts/index")["life"]], ["Waited for a worker", "Failed: `no stock`"])
         stuck = until("the alarm is raised", lambda: ask("overview")["alarms"][0]["queues"])
         same([one["queue"] for one in stuck], ["at-stray-owner-lost"])
 

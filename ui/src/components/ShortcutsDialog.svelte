@@ -61,11 +61,11 @@
   }
   dl {
     display: grid;
-    grid-template-columns: 128px 1fr;
+    grid-template-columns: 132px 1fr;
     gap: 4px 8px;
     margin-top: 6px;
   }
-  dt {
-    white-space: nowrap;
+  kbd {
+    white-space: normal;
   }
 </style>

@@ -1,7 +1,7 @@
 <!-- @component One chart of the history, with the period before as a dotted line. Dragging over it, or the arrow keys, choose a time. -->
 <script lang="ts">
   import type { HistoryView } from '../bindings/HistoryView';
-  import { count, span, took } from '../lib/format';
+  import { count, perPeriod, took } from '../lib/format';
   import { settings } from '../lib/settings.svelte';
   import { bars, line, reach, toMinute, type ChartSpec, type TimeSpan } from './charts';
 
@@ -56,7 +56,7 @@
     <h2>{spec.title}</h2>
     <span class="t3 num">
       {#if pointed !== null}at {time(pointed)}
-      {:else if top > 0}max {text(top)}{spec.kind === 'counts' ? ` per ${span(view.stepMs)}` : ''}{/if}
+      {:else if top > 0}max {spec.kind === 'counts' ? perPeriod(top, view.stepMs) : text(top)}{/if}
     </span>
   </header>
   <div
@@ -113,7 +113,7 @@
       <div style:border-color="var(--{color})">
         <dt class="t2">{label}</dt>
         <dd><b data-testid="history.{of}">{text(told[of])}</b></dd>
-        <dd class="t3">was {text(toldBefore[of])}</dd>
+        <dd class="t3">previous: {text(toldBefore[of])}</dd>
       </div>
     {/each}
   </dl>

@@ -48,7 +48,7 @@
     </ul>
   </section>
   <section>
-    <h2>Keys with most duplicates</h2>
+    <h2>Keys with the most duplicates</h2>
     <ul>
       {#each view.keys as { queue, key, absorbed }, at (at)}
         {@render row('history.key', key, plural(absorbed, 'duplicate'), `in ${queue}`, () =>

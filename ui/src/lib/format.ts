@@ -50,6 +50,20 @@ export function span(ms: number): string {
   return duration(ms);
 }
 
+const PERIODS: Record<string, [long: string, short: string]> = {
+  '1s': ['second', 's'],
+  '1m': ['minute', 'min'],
+  '1h': ['hour', 'h'],
+  '1d': ['day', 'day'],
+};
+
+/** Formats an amount per period: `97 per minute`, `100 per 5m`, or if `short`, `97/min`, `100k/5m`. */
+export function perPeriod(n: number, ms: number, short = false): string {
+  const period = span(ms);
+  const [word, unit] = PERIODS[period] ?? [period, period];
+  return short ? `${brief(n)}/${unit}` : `${count(n)} per ${word}`;
+}
+
 export type TimesMode = 'mixed' | 'relative' | 'local' | 'utc';
 
 /** Time of day; with the date in front when it is not today, with milliseconds where rows can be that close. */

@@ -11,13 +11,13 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Global',
     keys: [
       ['Ctrl K', 'search or run a command'],
-      ['G then A K J Q C H W P', 'Adds, Keys, Jobs, Queues, Clients, History, What if, Playground'],
+      ['G then A K J Q S C H W P', 'go to Adds, Keys, Jobs, Queues, Schedules, Clients, History, What if, Playground'],
       ['/', 'filter'],
       ['L', 'pause or resume live updates'],
       ['!', 'key alerts'],
       ['N', 'new add'],
       ['Z', 'undo'],
-      ['Esc', 'close, then clear the selection'],
+      ['Esc', 'close the panel; press again to clear the selection'],
       ['Ctrl O', 'connect to a server'],
       ['Ctrl ,', 'settings'],
       ['?', 'show shortcuts'],
@@ -40,7 +40,7 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Adds',
     keys: [
       ['E', 'edit and replay'],
-      ['R Enter', 'replay'],
+      ['R then Enter', 'replay'],
       ['Shift R', 'replay multiple times'],
       ['C', 'copy as code'],
       ['O', 'show key'],
@@ -49,20 +49,20 @@ export const SHORTCUTS: ShortcutGroup[] = [
   {
     where: 'Keys',
     keys: [
-      ['X Enter', 'release'],
+      ['X then Enter', 'release'],
       ['T', 'set or extend the TTL'],
       ['O', 'show owner'],
-      ['R Enter', 'replay the last add'],
+      ['R then Enter', 'replay the last add'],
     ],
   },
   {
     where: 'Jobs',
     keys: [
-      ['R Enter', 'retry'],
-      ['P Enter', 'run now'],
+      ['R then Enter', 'retry'],
+      ['P then Enter', 'run now'],
       ['E', 'edit payload'],
       ['O', 'show key'],
-      ['Del Enter', 'remove'],
+      ['Del then Enter', 'remove'],
     ],
   },
   {

@@ -123,14 +123,14 @@
           {plural(row.active, 'active job')}: workers keep running, but their results will be rejected
         </li>
       {/if}
-      <li>{plural(row.keys, 'key')}: later adds will create new jobs</li>
+      <li>{plural(row.keys, 'deduplication key')}</li>
       <li>The queue's settings{row.paused ? ', including its paused state' : ''}</li>
     </ul>
     <h3>Will be kept</h3>
     <ul>
       <li>Other queues, connected clients and the add log</li>
-      <li>The next add to <code>{name}</code> recreates the queue</li>
     </ul>
+    <p class="after">The next add to <code>{name}</code> recreates the queue.</p>
   {:else}<p>{gone ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
 
@@ -145,6 +145,9 @@
   li::before {
     content: '· ';
     padding-right: 4px;
+  }
+  .after {
+    margin-top: 8px;
   }
   .line {
     display: flex;

@@ -3,7 +3,7 @@
   import type { QueueConfig } from '../bindings/QueueConfig';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import type { Perform } from '../lib/actions';
-  import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
+  import { expectedDuration, formatDuration, parsedDuration, parseDuration, readDuration } from '../lib/durations';
   import { parseInteger } from '../lib/numbers';
 
   interface Props {
@@ -35,8 +35,8 @@
       [
         ['autoRetryIntervalMs', 'Retry delay (doubles each time)', 'time'],
         ['autoRetriesMax', 'Max automatic retries', 'count'],
-        ['deadAgeMs', 'Delete after (empty: never)', 'age'],
-        ['deadMax', 'Max kept (oldest deleted)', 'count'],
+        ['deadAgeMs', 'Retention period', 'age'],
+        ['deadMax', 'Max dead letters', 'count'],
       ],
     ],
   ];
@@ -61,11 +61,13 @@
     return value !== null && value >= 0 && value < 1e9 ? value : undefined;
   }
 
-  const problem = $derived(
-    wrong
-      ? `${wrong[1]}: ${wrong[2] === 'count' ? 'expected a non-negative integer' : expectedDuration(texts[wrong[0]] ?? '')}.`
-      : null,
-  );
+  const problem = $derived(wrong ? explain(wrong) : null);
+
+  function explain([id, label, kind]: Row): string {
+    const text = texts[id] ?? '';
+    if (kind === 'count') return `${label} must be a non-negative integer.`;
+    return `${label}${readDuration(text) === 'Ambiguous' ? ' is ambiguous:' : ' must be'} ${expectedDuration(text)}.`;
+  }
 
   function save(send: Perform) {
     const values = Object.fromEntries(ROWS.map(([id, , kind]) => [id, read(texts[id] ?? '', kind)]));
@@ -95,6 +97,7 @@
         {/if}
         <input
           class="field num"
+          placeholder={kind === 'age' ? 'unlimited' : undefined}
           bind:value={texts[row]}
           aria-invalid={read(texts[row] ?? '', kind) === undefined}
           data-testid="queues.settings.{row}"
@@ -103,7 +106,10 @@
     {/each}
   {/each}
   {#if problem}<p class="bad" role="status">{problem}</p>{/if}
-  <p>Existing dead letters keep the retry and expiry times that were set when they failed.</p>
+  <p>
+    At the limit, the oldest dead letters are deleted. Existing dead letters keep the retry and expiry times that were
+    set when they failed.
+  </p>
 </ConfirmDialog>
 
 <style>

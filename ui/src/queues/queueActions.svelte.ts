@@ -2,7 +2,7 @@
 import type { QueueRow } from '../bindings/QueueRow';
 import { perform } from '../lib/actions';
 import { openComposer } from '../lib/composer.svelte';
-import { count, span } from '../lib/format';
+import { perPeriod } from '../lib/format';
 import { connectionState, go, term } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 
@@ -104,8 +104,8 @@ export const QUEUE_ACTIONS: RowAction<QueueRow>[] = [
   },
 ];
 
-/** A queue's rate in words, such as `5 per 1 s`; empty without one. */
-export function rateOf({ limits }: QueueRow): string {
+/** A queue's rate in words, such as `5 per second`, or `5/s` if `short`; empty without one. */
+export function rateOf({ limits }: QueueRow, short = false): string {
   const rate = limits.temporaryRate ?? limits.rate;
-  return rate ? `${count(rate.max)} per ${span(rate.durationMs)}` : '';
+  return rate ? perPeriod(rate.max, rate.durationMs, short) : '';
 }

@@ -29,12 +29,12 @@
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
     { id: 'mark', label: '', title: 'Needs attention', width: 32, fixed: true },
-    { id: 'key', label: 'KEY', width: 120, grow: 1, sort: 'key' },
+    { id: 'key', label: 'KEY', width: 112, grow: 1, sort: 'key' },
     { id: 'queue', label: 'QUEUE', width: 88, grow: 0.35, sort: 'queue', drop: 2 },
     { id: 'left', label: 'TIME LEFT', width: 108, sort: 'timeLeft' },
-    { id: 'owner', label: 'OWNER', width: 146, sort: 'owner' },
+    { id: 'owner', label: 'OWNER', width: 162, sort: 'owner' },
     { id: 'collapsed', label: 'DUPLICATES', width: 106, align: 'right', sort: 'collapsed' },
-    { id: 'last', label: 'LAST DECISION', width: 178, sort: 'lastDecision', drop: 1 },
+    { id: 'last', label: 'LAST DECISION', width: 200, sort: 'lastDecision', drop: 1 },
     { id: 'strategy', label: 'STRATEGY', width: 92, sort: 'strategy', off: true, drop: 3 },
     {
       id: 'age',
@@ -101,7 +101,7 @@
     ...(elsewhere
       ? []
       : [
-          { id: 'hot', label: 'Hot', n: counts?.hot },
+          { id: 'hot', label: 'Many duplicates', n: counts?.hot },
           { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
         ]),
   ]}
@@ -168,7 +168,7 @@
       {#if row.lastDecision}
         <span class="pair" title="by {visible(row.lastDecision.client)}">
           <WordMark word={CHIPS[row.lastDecision.chip]} />
-          <span class="t3"><Moment at={row.lastDecision.at} /></span>
+          <span class="t3"><Moment at={row.lastDecision.at} ago /></span>
         </span>
       {/if}
     {/if}
@@ -183,8 +183,8 @@
       <p>{live.overview?.place?.pass.text ?? 'Scanning for keys…'}</p>
     {:else}
       <p>
-        No keys are held. A key appears when a job is added with <code>deduplication</code> and is held until its TTL expires,
-        or until the job finishes if it has no TTL. You can also release it yourself.
+        No keys are held. Keys appear when you add jobs with <code>deduplication</code>. A key is held until its TTL
+        expires. Without a TTL, it is held until its job finishes. You can also release it yourself.
       </p>
       <div class="gap row-buttons center">
         <button

@@ -37,7 +37,13 @@
       align: 'right',
       drop: 3,
     },
-    { id: 'spark', label: 'LAST MINUTE', title: 'Jobs added and finished per second', width: 124, drop: 2 },
+    {
+      id: 'spark',
+      label: 'ACTIVITY',
+      title: 'Jobs added and finished per second in the last minute',
+      width: 124,
+      drop: 2,
+    },
     {
       id: 'oldest',
       label: 'OLDEST',
@@ -158,10 +164,10 @@
               ><Icon name="warn" size={13} /> {row.note}</span
             >{/if}
           {#if row.rule}<span class="t2" title={row.rule.text.replaceAll('`', '')}
-              ><Icon name="whatif" size={12} /> rule</span
+              ><Icon name="whatif" size={12} /> has rule</span
             >{/if}
           {#if rateOf(row)}<span class="t2" title="Rate limit: {rateOf(row)}"
-              ><Icon name="lock" size={12} /> {rateOf(row)}</span
+              ><Icon name="lock" size={12} /> {rateOf(row, true)}</span
             >{/if}
         {:else if column === 'actions'}
           <MoreMenu testid="queues" label="Actions for queue {row.name}" actions={QUEUE_ACTIONS} {row} can={row.can} />

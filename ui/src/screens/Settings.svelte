@@ -148,7 +148,10 @@
         <dd><TokensSetting {view} /></dd>
         <dt>TLS</dt>
         <dd data-testid="settings.tls">
-          {view.tls ? 'on' : 'off'}<span class="t3 gap-left">set at startup with --tls-cert and --tls-key</span>
+          {view.tls ? 'On.' : 'Off.'}
+          <span class="t3"
+            >{view.tls ? 'Set at startup with' : 'To enable TLS, start with'} --tls-cert and --tls-key.</span
+          >
         </dd>
         <dt>Database</dt>
         <dd><DataSetting {view} /></dd>
@@ -172,7 +175,7 @@
                   >{/if}
               </p>
             {/if}
-          {:else}{WINDOWS[view.dedupWindow]}<span class="t3 gap-left">set at startup with --dedup-window</span>{/if}
+          {:else}{WINDOWS[view.dedupWindow]}. <span class="t3">Change this with --dedup-window.</span>{/if}
         </dd>
         <dt>Access</dt>
         <dd>
@@ -185,7 +188,7 @@
               onchange={(event) => void setReadOnly(event.currentTarget.checked)}
             /> read-only
           </label>
-          {#if view.readOnlyLocked}<span class="t3">set at startup with --read-only</span>{/if}
+          {#if view.readOnlyLocked}<span class="t3">(set at startup with --read-only)</span>{/if}
         </dd>
         <dt></dt>
         <dd class="t3" data-testid="settings.kept">

@@ -14,6 +14,14 @@
 
   const EVENTS = ['pushed', 'started', 'completed', 'failed', 'progress', 'alarm'];
   const eventName = (name: string) => (name === 'alarm' ? 'alarm.raised' : `job.${name}`);
+  const eventLabel = (name: string) => (name.startsWith('alarm') ? 'alert' : name.replace('job.', ''));
+
+  function summary(row: WebhookRow): string {
+    const parts = [`Events: ${row.events.map(eventLabel).join(', ') || 'none'}`];
+    if (row.queue !== null) parts.push(`Queue: ${row.queue}`);
+    if (row.signed) parts.push('Signed');
+    return parts.join(' · ');
+  }
 
   const hooks = new Detail<Awaited<ReturnType<typeof fetchHooks>>>();
   const fetchHooks = () => ask({ type: 'webhooks' });
@@ -92,22 +100,16 @@
             >
           {/if}
         </div>
-        <div class="line t2 below">
-          <span
-            >{row.events.length === 0
-              ? 'no events'
-              : row.events.map((name) => name.replace('job.', '')).join(', ')}{row.queue === null
-              ? ''
-              : ` in ${row.queue}`}</span
-          >
-          {#if row.signed}<span class="t3">signed</span>{/if}
+        <div class="t2 below">
+          {summary(row)} ·
           <span class="num" class:t3={row.successes === 0} data-testid="webhooks.taken"
             >{count(row.successes)} delivered</span
           >
+          ·
           <span class="num" class:t3={row.failures === 0} class:bad={row.failures > 0} data-testid="webhooks.failed"
             >{count(row.failures)} failed</span
           >
-          {#if row.lastTriggered !== null}<span class="t3">last <Moment at={row.lastTriggered} ago /></span>{/if}
+          {#if row.lastTriggered !== null}<span class="t3">· Last sent <Moment at={row.lastTriggered} ago /></span>{/if}
         </div>
         {#if row.lastError !== null}
           <p class="bad below cut" title={row.lastError} data-testid="webhooks.lastError">{row.lastError}</p>
@@ -157,7 +159,7 @@
       </div>
       <div class="line">
         {#each EVENTS as name (name)}
-          <label><input type="checkbox" value={name} bind:group={events} /> {name}</label>
+          <label><input type="checkbox" value={name} bind:group={events} /> {eventLabel(name)}</label>
         {/each}
       </div>
       {#if problem}<p class="bad" role="alert" data-testid="webhooks.problem">{problem}</p>{/if}
@@ -214,6 +216,7 @@
   .below {
     margin: 0 0 0 24px;
     min-height: 0;
+    overflow-wrap: anywhere;
   }
   .whole {
     flex-wrap: nowrap;

@@ -45,9 +45,20 @@ fn rate(rate: Rate) -> RateLimit {
     RateLimit { max: rate.max, duration_ms: rate.duration.0.unsigned_abs() }
 }
 
+/// Formats the period of a rate, to follow "per": `minute` for exactly one unit, otherwise a duration such as `5m`.
+fn period(duration: Millis) -> String {
+    match duration.0 {
+        1_000 => "second".to_owned(),
+        60_000 => "minute".to_owned(),
+        3_600_000 => "hour".to_owned(),
+        86_400_000 => "day".to_owned(),
+        _ => span(duration),
+    }
+}
+
 fn row(group: &GroupView, now: Timestamp) -> GroupRow {
     let held = group.settings.held_until.map(|end| format!("rate-limited for {}", left(end.since(now))));
-    let rate = group.settings.rate.map(|rate| format!("{} per {}", rate.max, span(rate.duration)));
+    let rate = group.settings.rate.map(|rate| format!("{} per {}", rate.max, period(rate.duration)));
     let most = group.settings.concurrency.map(|most| format!("{most} at a time"));
     GroupRow {
         name: group.name.to_string(),
@@ -101,7 +112,7 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
 fn told(name: &str, concurrency: Option<u64>, rate: Option<RateLimit>) -> String {
     let most = concurrency.map(|most| format!("{} at a time", plural(most, "job")));
     let rate = rate.map(|rate| {
-        let time = span(Millis(i64::try_from(rate.duration_ms).unwrap_or(i64::MAX)));
+        let time = period(Millis(i64::try_from(rate.duration_ms).unwrap_or(i64::MAX)));
         format!("{} per {time}", plural(rate.max, "job"))
     });
     let parts: Vec<String> = [most, rate].into_iter().flatten().collect();

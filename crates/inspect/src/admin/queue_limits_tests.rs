@@ -9,6 +9,6 @@ fn what_holds_from_now_on_is_told() {
     assert_eq!(told("q", Some(1), None), format!("{} is limited to 1 job at a time.", code("q")));
     assert_eq!(
         told("q", Some(2), rate(5, 1_000)),
-        format!("{} is limited to 2 jobs at a time and 5 jobs per {}.", code("q"), span(Millis(1_000)))
+        format!("{} is limited to 2 jobs at a time and 5 jobs per second.", code("q"))
     );
 }

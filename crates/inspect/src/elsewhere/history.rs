@@ -85,19 +85,20 @@ pub async fn hotspots(at: &Attached, query: HotspotsQuery) -> Result<HotspotsVie
 fn notes(known: &Known, sample: &Sample, uncounted: u64) -> Vec<String> {
     let adds = match known.log.oldest() {
         Some(add) => format!(
-            "Add counts include only the adds that this server reports. The oldest was {}.",
+            "Only adds that this server reports are counted. The oldest was {}.",
             ago(Millis(known.now() - add.at))
         ),
         None => "This server has not reported any adds yet.".to_owned(),
     };
-    let (jobs, queues) =
-        (plural(sample.jobs.len() as u64, "finished job"), plural(sample.queues.len() as u64, "queue"));
+    let (jobs, queues) = (plural(sample.jobs.len() as u64, "job"), plural(sample.queues.len() as u64, "queue"));
     let times = format!(
-        "Times are based on the newest {jobs} in {queues}. Wait time is measured from the add. Rejected adds \
-         and the oldest waiting job are not reported."
+        "Wait and run times are based on the most recently finished jobs ({jobs} in {queues}). Wait time is \
+         measured from the add. Rejected adds and the oldest waiting job are not reported."
     );
-    let ends = (uncounted > 0)
-        .then(|| format!("Removed jobs are not counted in {} without per-minute metrics.", plural(uncounted, "queue")));
+    let ends = (uncounted > 0).then(|| {
+        let (has, its) = if uncounted == 1 { ("has", "its") } else { ("have", "their") };
+        format!("{} {has} no per-minute metrics, so {its} removed jobs are not counted.", plural(uncounted, "queue"))
+    });
     [adds, times].into_iter().chain(ends).collect()
 }
 
