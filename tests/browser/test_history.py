@@ -175,7 +175,7 @@ def life(clock, browser):
         world.jump(900)
         world.work(seconds=30, owner="second")
         world.restart(world.broker.stop)
-        pieces = ["Delayed", "Waited for a worker", "Ran and failed: no route on first", "Backoff before attempt 2", "Waited for a worker", "Ran and completed on second"]
+        pieces = ["Delayed", "Waited for a worker", "Failed: no route (worker first)", "Backoff before attempt 2", "Waited for a worker", "Completed (worker second)"]
         expect(world.page(f"jobs?open={id_}").page.get_by_test_id("jobs.life")).to_contain_text(pieces)
         spans = world.broker.rpc({"type": "job", "id": id_})["life"]
         same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])

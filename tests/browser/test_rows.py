@@ -200,8 +200,8 @@ def what_was_lost(page):
         "existing.key": f'discarded: subject "{INVOICE}"',
         "existing.job_id": "discarded: amount 24.9 (19.9 will run)",
         "extended": "discarded: rev 118 (112 will run)",
-        "existing.elsewhere": "discarded: the entire add",
-        "rejected.extend": "discarded: the entire add",
+        "existing.elsewhere": "no job was created",
+        "rejected.extend": "no job was created",
         "created.again": "may run twice",
         "created.twin": "may run twice",
     }

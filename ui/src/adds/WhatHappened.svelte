@@ -8,10 +8,13 @@
 
   let { row, compact = false }: { row: AddRow; compact?: boolean } = $props();
 
+  /** Must match `of` in crates/inspect/src/adds/lost.rs. */
+  const WHOLE_ADD = 'the entire add';
   const chip = $derived(CHIPS[row.chip]);
   /** The decision, with which the sentence begins. */
   const word = $derived(/^(Key transferred|\w+( again)?)/.exec(row.short)?.[0] ?? '');
   const warning = $derived.by(() => {
+    if (row.lost === WHOLE_ADD) return 'no job was created';
     if (row.lost !== null) return `discarded: ${row.lost}`;
     return row.facts
       .filter((fact) => fact.warn)

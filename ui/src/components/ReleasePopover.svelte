@@ -128,7 +128,10 @@
           <p class="what">
             <Ident text={row.key} max={36} strong />
             <span class="t2" title="generation {seen.generation}"
-              >in {row.queue}{#if row.registeredAt !== null}, held since <Moment at={row.registeredAt} />{/if}</span
+              >in queue {row.queue}{#if row.registeredAt !== null}, acquired <Moment
+                  at={row.registeredAt}
+                  ago
+                />{/if}</span
             >
           </p>
           {#if gone}
@@ -153,9 +156,7 @@
             {/if}
             <AllowNote />
             <p class="t3">
-              {seen.undoable
-                ? 'You can undo this for 10s.'
-                : 'This cannot be undone, because the restored key would be stuck again.'}
+              {seen.undoable ? 'You can undo this for 10s.' : 'This cannot be undone.'}
             </p>
           {/if}
           <div class="row-buttons end">

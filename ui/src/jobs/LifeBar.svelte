@@ -21,7 +21,7 @@
     <li style:border-color={color(span)} data-testid="jobs.life" data-state={span.state}>
       <span>
         <Sentence text={span.text} />
-        {#if span.worker}<span class="t2 worker">on <code>{visible(span.worker)}</code></span>{/if}
+        {#if span.worker}<span class="t2 worker">(worker <code>{visible(span.worker)}</code>)</span>{/if}
       </span>
       <span class="t2 num length">{took(length(span))}{span.to === null ? ' so far' : ''}</span>
     </li>

@@ -95,9 +95,7 @@
     </SampleList>
     <p class="t3">
       The jobs are not removed.
-      {seen.undoable
-        ? 'You can undo this for 10s.'
-        : 'Releasing stuck keys cannot be undone, because they would be stuck again.'}
+      {seen.undoable ? 'You can undo this for 10s.' : 'This cannot be undone.'}
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>
@@ -105,9 +103,12 @@
 <style>
   .group {
     display: grid;
-    grid-template-columns: minmax(150px, 0.7fr) 1fr auto;
+    grid-template-columns: minmax(150px, 0.9fr) 1fr auto;
     gap: 10px;
     padding: 2px 0;
+  }
+  .group :global(.cut) {
+    white-space: normal;
   }
   .group.out {
     opacity: 0.5;

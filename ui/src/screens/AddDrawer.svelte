@@ -62,8 +62,8 @@
       <div><Ident text={key.ownerId} id max={18} /> <WordMark word={STATES[key.ownerState]} /></div>
       <div class="t2 num">
         {#if key.expiresAt !== null}
-          until {clock(key.expiresAt, brokerNow(), settings.times === 'utc', true)}{key.ttlMs !== null
-            ? `, TTL ${span(key.ttlMs)}`
+          expires at {clock(key.expiresAt, brokerNow(), settings.times === 'utc', true)}{key.ttlMs !== null
+            ? ` (TTL ${span(key.ttlMs)})`
             : ''}
         {:else}no TTL{/if}
       </div>
@@ -107,7 +107,7 @@
     {#each row.facts as fact (fact.label)}
       <p class="fact" class:lost={fact.warn} data-testid="adds.fact">
         <Icon name={fact.warn ? 'warn' : 'info'} />
-        <span><b>{fact.label}</b> <span class="t2"><Sentence text={fact.text} /></span></span>
+        <span><b>{fact.label}:</b> <span class="t2"><Sentence text={fact.text} /></span></span>
       </p>
     {/each}
     {#if row.replayOf !== null}

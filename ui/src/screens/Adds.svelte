@@ -288,7 +288,7 @@
         The add log is saved only on a clean shutdown. Jobs and keys are always saved.
       </p>
     {:else}
-      <p>No adds yet. Connect an SDK to <code>{address(overview)}</code> and add a job to see it here.</p>
+      <p>No adds yet. Connect a client to <code>{address(overview)}</code> and add a job to see it here.</p>
     {/if}
     {#if !elsewhere}
       <div class="gap row-buttons center">

@@ -22,10 +22,10 @@
     | { kind: 'worker'; key: string; worker: WorkerRow };
 
   const COLUMNS: Column[] = [
-    { id: 'who', label: 'PROCESS', width: 190, grow: 1 },
+    { id: 'who', label: 'PROCESS', width: 174, grow: 1 },
     { id: 'role', label: 'ROLE', width: 130 },
     { id: 'connections', label: 'CONNECTIONS', width: 116, align: 'right' },
-    { id: 'since', label: 'SINCE', width: 84 },
+    { id: 'since', label: 'CONNECTED', width: 100 },
     { id: 'rate', label: 'COMMANDS/S', width: 110, align: 'right', drop: 2 },
     { id: 'last', label: 'LAST COMMAND', width: 150, grow: 0.6, drop: 1 },
     { id: 'leases', label: 'ACTIVE', width: 86, align: 'right' },
@@ -108,12 +108,12 @@
           {:else if column === 'role'}<span class="t2">{p.roles.map((role) => ROLE[role]).join(', ')}</span>
           {:else if column === 'connections'}
             <span title={p.connections.map((n) => `#${n}`).join(' ')}>{p.connections.length}</span>
-          {:else if column === 'since'}<span class="t2"><Moment at={p.since} /></span>
+          {:else if column === 'since'}<span class="t2"><Moment at={p.since} ago /></span>
           {:else if column === 'rate'}<span class="t2" title="{count(p.commands)} total">{rate(p.commandsPerS)}</span>
           {:else if column === 'last'}
             {#if p.lastCommand}<code>{visible(p.lastCommand)}</code>
               <span class="t3"
-                >{#if p.lastCommandAt !== null}<Moment at={p.lastCommandAt} />{/if}</span
+                >{#if p.lastCommandAt !== null}<Moment at={p.lastCommandAt} ago />{/if}</span
               >{/if}
           {:else if column === 'leases'}<span
               class:t3={p.leases === 0}
@@ -142,7 +142,7 @@
         {/if}
       {/snippet}
       {#snippet empty()}
-        <p>No clients are connected. Connect an SDK to <code>{address(live.overview)}</code>.</p>
+        <p>No clients are connected. Connect a client to <code>{address(live.overview)}</code>.</p>
       {/snippet}
     </DataTable>
   </div>

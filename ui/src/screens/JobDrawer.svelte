@@ -57,6 +57,11 @@
   $effect(() => () => (asking.what = null));
   followPulse(500, () => void detail.load(fetchJob, false));
 
+  function tabLabel(name: string): string {
+    if (name === 'Data') return 'Payload';
+    return name === 'Result' && hasErrors ? 'Errors' : name;
+  }
+
   function tabCount(name: string): number {
     if (name === 'Logs') return job?.logs.length ?? 0;
     return name === 'Result' ? (job?.errors.length ?? 0) : 0;
@@ -85,9 +90,10 @@
     </div>
     {#if row}
       <div class="t2 cut line">
-        <WordMark word={STATES[row.state]} /> queue
-        <code class="cut" title={row.queue}>{row.queue}</code>{#if row.name}<code class="cut" title={visible(row.name)}
-            >{visible(row.name)}</code
+        <WordMark word={STATES[row.state]} /> · Queue:
+        <code class="cut" title={row.queue}>{row.queue}</code>{#if row.name}· Name: <code
+            class="cut"
+            title={visible(row.name)}>{visible(row.name)}</code
           >{/if}
       </div>
     {/if}
@@ -118,7 +124,7 @@
             {#each tabs as name (name)}
               {@const n = tabCount(name)}
               <Tabs.Trigger value={name} class="tab" data-testid="jobs.tab.{name.toLowerCase()}">
-                {name === 'Result' && hasErrors ? 'Errors' : name}{#if n > 0}<span class="t3 num">&nbsp;{n}</span>{/if}
+                {tabLabel(name)}{#if n > 0}<span class="t3 num">&nbsp;{n}</span>{/if}
               </Tabs.Trigger>
             {/each}
           </Tabs.List>

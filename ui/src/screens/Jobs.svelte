@@ -27,8 +27,8 @@
 
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
-    { id: 'id', label: 'ID', width: 110, grow: 0.6 },
-    { id: 'name', label: 'NAME', width: 100, grow: 1, drop: 3 },
+    { id: 'id', label: 'ID', width: 114, grow: 0.6 },
+    { id: 'name', label: 'NAME', width: 96, grow: 1, drop: 3 },
     { id: 'queue', label: 'QUEUE', width: 100, drop: 5 },
     { id: 'state', label: 'STATE', width: 112 },
     { id: 'key', label: 'KEY', width: 140, grow: 1, drop: 1 },
@@ -74,7 +74,7 @@
     { state: 'completed', count: 'completed', label: 'Completed' },
     { state: 'failed', count: 'failed', label: 'Failed' },
     { state: 'prioritized', count: 'prioritized', label: 'Prioritized', rare: true },
-    { state: 'waiting-children', count: 'waitingChildren', label: 'Children', rare: true },
+    { state: 'waiting-children', count: 'waitingChildren', label: 'Awaiting children', rare: true },
   ];
   const NOTHING: Partial<Record<JobState, string>> = {
     failed: 'No failed jobs.',

@@ -85,10 +85,11 @@
       <CopyButton text={name.key} what="the key" />
     </div>
     <div class="t2 cut">
-      queue <code>{name.queue}</code>
+      Queue: <code>{name.queue}</code>
       {#if row}
         {#if row.kind === 'jobId'}· custom job ID{:else if row.kind === 'hash'}· payload hash{/if}
-        {#if row.kind !== 'jobId'}· {STRATEGIES[row.strategy]} · {row.ttlMs !== null
+        {#if row.kind !== 'jobId'}· {row.strategy === 'plain' ? 'plain key' : STRATEGIES[row.strategy]} · {row.ttlMs !==
+          null
             ? `TTL ${span(row.ttlMs)}`
             : 'no TTL'}{/if}
       {/if}
@@ -112,7 +113,7 @@
 
       <h3>Status</h3>
       <dl class="facts-list" data-testid="keys.holds" data-owner={row.ownerId} data-generation={row.generation}>
-        <dt>Owner</dt>
+        <dt>Owner job</dt>
         <dd class="line">
           {#if row.ownerId === ''}<span class="t2">none</span>{/if}
           <button
@@ -125,7 +126,9 @@
           >
             <Ident text={row.ownerId} id max={26} />
           </button>
-          <WordMark word={STATES[row.ownerState]} />
+          <WordMark
+            word={row.ownerState === 'gone' ? { ...STATES.gone, text: 'no longer exists' } : STATES[row.ownerState]}
+          />
         </dd>
         {#if row.kind !== 'jobId'}
           <dt>Time left</dt>
@@ -145,7 +148,7 @@
           {#if key.windowNote}<dt></dt>
             <dd class="t2"><Sentence text={key.windowNote} /></dd>{/if}
         {/if}
-        {#if row.registeredAt !== null}<dt>Held since</dt>
+        {#if row.registeredAt !== null}<dt>Acquired</dt>
           <dd title="generation {row.generation}"><Moment at={row.registeredAt} ago /></dd>{/if}
         <dt>Deduplicated</dt>
         <dd data-testid="keys.collapsed">

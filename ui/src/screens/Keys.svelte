@@ -29,12 +29,12 @@
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
     { id: 'mark', label: '', title: 'Needs attention', width: 32, fixed: true },
-    { id: 'key', label: 'KEY', width: 112, grow: 1, sort: 'key' },
+    { id: 'key', label: 'KEY', width: 104, grow: 1, sort: 'key' },
     { id: 'queue', label: 'QUEUE', width: 88, grow: 0.35, sort: 'queue', drop: 2 },
     { id: 'left', label: 'TIME LEFT', width: 108, sort: 'timeLeft' },
     { id: 'owner', label: 'OWNER', width: 162, sort: 'owner' },
     { id: 'collapsed', label: 'DUPLICATES', width: 106, align: 'right', sort: 'collapsed' },
-    { id: 'last', label: 'LAST DECISION', width: 200, sort: 'lastDecision', drop: 1 },
+    { id: 'last', label: 'LAST DECISION', width: 178, grow: 0.6, sort: 'lastDecision', drop: 1 },
     { id: 'strategy', label: 'STRATEGY', width: 92, sort: 'strategy', off: true, drop: 3 },
     {
       id: 'age',

@@ -28,8 +28,8 @@
   const COLUMNS: Column[] = [
     { id: 'name', label: 'SCHEDULE', width: 140, grow: 1, sort: 'name' },
     { id: 'queue', label: 'QUEUE', width: 100, grow: 0.5, sort: 'queue', drop: 2 },
-    { id: 'when', label: 'FREQUENCY', width: 150, grow: 1 },
-    { id: 'zone', label: 'TIME ZONE', width: 128, drop: 3 },
+    { id: 'when', label: 'FREQUENCY', width: 150, grow: 2 },
+    { id: 'zone', label: 'TIME ZONE', width: 128, grow: 1, drop: 3 },
     { id: 'next', label: 'NEXT RUN', width: 104, sort: 'next' },
     { id: 'executions', label: 'TOTAL RUNS', width: 108, align: 'right', sort: 'executions', drop: 1 },
     { id: 'last', label: 'LAST RUN', width: 210, drop: 4 },
@@ -193,7 +193,7 @@
             <span class="pair"
               ><span class:warn={row.last === 'rejected'}>{row.last}</span>
               {#if row.lastJob}<span class="t2"><Ident text={row.lastJob} id max={9} /></span>{/if}
-              <span class="t3"><Moment at={row.lastAt} /></span></span
+              <span class="t3"><Moment at={row.lastAt} ago /></span></span
             >
           {/if}
         {:else if column === 'actions'}

@@ -132,7 +132,7 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
     overview({ counts: { adds: 0, logged: 0, keys: 0, jobs: 0, queues: 0, schedules: 0, clients: 0, attention: 0 } });
   render(App);
   await waitFor(() =>
-    expect(screen.getByTestId('adds.empty').textContent).toContain('Connect an SDK to 127.0.0.1:6789'),
+    expect(screen.getByTestId('adds.empty').textContent).toContain('Connect a client to 127.0.0.1:6789'),
   );
   host.handlers.adds = () => addsPage([], { total: 0, hidden: 12_400 });
   await userEvent.setup().type(screen.getByTestId('adds.filter'), 'nothing');

@@ -272,8 +272,8 @@ fn stuck(known: &Known) -> Option<StuckKeys> {
     }
     let title = match keys {
         0 => return None,
-        1 => "1 stuck key never expires and blocks new jobs.".to_owned(),
-        _ => format!("{} stuck keys never expire and block new jobs.", count(keys)),
+        1 => "1 stuck key is blocking new jobs and will never expire.".to_owned(),
+        _ => format!("{} stuck keys are blocking new jobs and will never expire.", count(keys)),
     };
     let text = match absorbed {
         0 => String::new(),

@@ -57,7 +57,7 @@ async fn stuck_keys_come_first_and_are_told() {
     assert_eq!(page.rows[0].holder.as_deref(), Some("Stuck: job 7 no longer exists."));
     assert_eq!((page.rows[0].collapsed, page.rows[0].queue.as_str()), (2, "orders"));
     let stuck = view(&at).stuck.expect("there is one");
-    assert_eq!(stuck.title, "1 stuck key never expires and blocks new jobs.");
+    assert_eq!(stuck.title, "1 stuck key is blocking new jobs and will never expire.");
     assert_eq!(stuck.text, "Stuck keys blocked 2 adds in the last 2m.");
     assert_eq!(keys(&at, KeysChip::Attention).await.total, 1);
 }

@@ -28,6 +28,9 @@ pub fn life(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
             (State::Active, _) => spans.push(attempt(core, job, step, next)),
             (State::Completed | State::Failed, _) if to.is_none_or(|to| to == from) => {}
             (State::Completed | State::Failed, _) => spans.push(span(JobState::Waiting, "Finished, later retried")),
+            (State::WaitingChildren, _) if to.is_none() => {
+                spans.push(span(JobState::WaitingChildren, "Waiting for other jobs"));
+            }
             (State::WaitingChildren, _) => spans.push(span(JobState::WaitingChildren, "Waited for other jobs")),
             (State::Delayed, _) => spans.extend(held_back(span(JobState::Delayed, "Delayed"), due.0, core.now.0)),
             (_, Some(attempt)) if due > step.at => {
@@ -41,7 +44,8 @@ pub fn life(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
 }
 
 pub fn waited(from: i64, to: Option<i64>) -> LifeSpan {
-    LifeSpan { from, to, state: JobState::Waiting, text: "Waited for a worker".to_owned(), worker: None }
+    let text = if to.is_some() { "Waited for a worker" } else { "Waiting for a worker" };
+    LifeSpan { from, to, state: JobState::Waiting, text: text.to_owned(), worker: None }
 }
 
 /// A delay or a pause, and the wait that followed if it was over at `due`.
@@ -57,9 +61,9 @@ pub fn held_back(span: LifeSpan, due: i64, now: i64) -> Vec<LifeSpan> {
 pub fn outcome(state: JobState, error: Option<&str>) -> (JobState, String) {
     match (state, error) {
         (JobState::Active, _) => (state, "Running".to_owned()),
-        (JobState::Completed, _) => (state, "Ran and completed".to_owned()),
-        (_, Some(error)) => (JobState::Failed, format!("Ran and failed: {}", first_line(error))),
-        (JobState::Failed, None) => (state, "Ran and failed".to_owned()),
+        (JobState::Completed, _) => (state, "Completed".to_owned()),
+        (_, Some(error)) => (JobState::Failed, format!("Failed: {}", first_line(error))),
+        (JobState::Failed, None) => (state, "Failed".to_owned()),
         (_, None) => (JobState::Active, "Ran and returned to the queue".to_owned()),
     }
 }
