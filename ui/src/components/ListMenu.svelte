@@ -95,7 +95,7 @@
             <span class="tick"
               >{#if choice.isShown(column)}<Icon name="check" size={14} />{/if}</span
             >
-            <span>{column.label.charAt(0) + column.label.slice(1).toLowerCase()}</span>
+            <span>{(column.label.charAt(0) + column.label.slice(1).toLowerCase()).replace(/\bid\b/i, 'ID')}</span>
           </DropdownMenu.CheckboxItem>
         {/each}
       </DropdownMenu.Group>

@@ -41,7 +41,7 @@
     { id: 'history', label: 'History and alerts', hint: 'G H', run: () => go('history') },
     { id: 'whatif', label: 'What if: try a deduplication rule', hint: 'G W', run: () => go('whatif') },
     { id: 'playground', label: 'Playground', hint: 'G P', run: () => go('playground') },
-    { id: 'start', label: 'Start: connect an SDK', hint: '', run: () => go('start') },
+    { id: 'start', label: 'Start: connect a client', hint: '', run: () => go('start') },
     { id: 'settings', label: 'Settings', hint: 'Ctrl ,', run: () => go('settings') },
     { id: 'attention', label: 'Key alerts', hint: '!', run: () => (attention.open = true) },
     { id: 'failed', label: 'Failed jobs', hint: '', run: () => go('jobs', { state: 'failed' }) },

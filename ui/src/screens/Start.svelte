@@ -28,7 +28,7 @@
 
 <div class="page">
   <h1>See which adds were deduplicated, and why</h1>
-  <p class="t2 say">Connect your SDK to:</p>
+  <p class="t2 say">Connect your client to:</p>
   <p class="address">
     <code data-testid="start.address">{address(overview)}</code>
     <CopyButton text={address(overview)} what="the address" testid="start.copy" />
