@@ -33,8 +33,8 @@ broker with --port.
   --max-connections N  Maximum number of client connections [10000]. Lowered if the open file limit is too low.
   --max-completed-jobs N
                        Maximum number of completed jobs to keep across all queues [100000]. The oldest are removed first.
-  --dedup-window WHEN  When to release a key that has a TTL [ttl]. ttl: when the TTL expires. until-done: when the TTL
-                       expires or the job finishes, whichever comes first.
+  --dedup-window WHEN  When to release a key that has a TTL. With ttl (the default), it is released when the TTL
+                       expires. With until-done, it is also released when its job finishes.
   --help, --version
 
 Changes made on the Settings screen are saved to settings.json in the data folder. Flags and environment variables

@@ -44,8 +44,8 @@ Run `onceoverd keys --help` for the flags of keys, adds, jobs, release, retry, p
   --port PORT          Port to listen on for clients [6789]. Use 0 for any free port.
   --ui-port PORT       Port for the web UI and the HTTP API [6790, or a free port if that is in use]. Use 0 for any free
                        port.
-  --ui-host ADDR       Address for the web UI and the HTTP API. A non-loopback address requires AUTH_TOKENS and TLS
-                       [--host if AUTH_TOKENS and TLS are configured, otherwise 127.0.0.1].
+  --ui-host ADDR       Address for the web UI and the HTTP API. A non-loopback address requires AUTH_TOKENS and TLS.
+                       Defaults to the --host address if both are configured, and to 127.0.0.1 otherwise.
   --behind-proxy       Serve plain HTTP to a reverse proxy that terminates TLS. Requires AUTH_TOKENS.
   --no-ui              Do not serve the web UI or the HTTP API.
   --read-only          Make the web UI and the HTTP API read-only.
@@ -55,8 +55,8 @@ Run `onceoverd keys --help` for the flags of keys, adds, jobs, release, retry, p
   --max-connections N  Maximum number of client connections [10000]. Lowered if the open file limit is too low.
   --max-completed-jobs N
                        Maximum number of completed jobs to keep in total [100000]. The oldest are removed first.
-  --dedup-window WHEN  When to release a key that has a TTL [ttl]. ttl: when the TTL expires. until-done: when the TTL
-                       expires or the job finishes, whichever comes first.
+  --dedup-window WHEN  When to release a key that has a TTL. With ttl (the default), it is released when the TTL
+                       expires. With until-done, it is also released when its job finishes.
   --help, --version
 
 Environment variables (flags take precedence):

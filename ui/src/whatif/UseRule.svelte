@@ -26,7 +26,7 @@
     {
       mark: false,
       label: 'Enforce',
-      then: 'New adds are deduplicated. Existing jobs are not affected. You can remove the rule on the What if screen.',
+      then: 'New adds are deduplicated. Existing jobs are not affected. You can stop the rule on the What if screen.',
     },
   ];
 

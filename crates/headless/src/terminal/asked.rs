@@ -26,9 +26,9 @@ Usage: onceoverd keys [ADDRESS] [--queue QUEUE] [--stuck] [--json]
 keys     List held keys with their owners and expiry times. Stuck keys are listed first.
 adds     List recent adds and explain the decision for each.
 jobs     List jobs, or show one job with its payload, errors and logs.
-release  Release a key, so that the next add with it creates a job.
+release  Release a key so that the next add with that key creates a job.
 retry    Retry a failed job, or all failed jobs in a queue.
-promote  Run a delayed job now, or all delayed jobs in a queue.
+promote  Run one delayed job, or all delayed jobs in a queue, immediately.
 remove   Remove a job and release its key.
 replay   Replay the add that created a job.
 rule     Show, set or stop a deduplication rule for adds that have no key. Local broker only.
