@@ -121,7 +121,7 @@
             title={blocked ?? undefined}
             bind:this={confirm}
             data-testid="{testid}.confirm"
-            >{allows ? `Allow and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}</button
+            >{allows ? `Allow changes and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}</button
           >
         </div>
       </form>

@@ -182,7 +182,7 @@
                 bind:this={confirm}
                 onclick={confirmed}
               >
-                {isLookingOnly() ? 'Allow and release key' : 'Release key'}
+                {isLookingOnly() ? 'Allow changes and release key' : 'Release key'}
               </button>
             {/if}
           </div>

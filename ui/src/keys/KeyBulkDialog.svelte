@@ -94,8 +94,8 @@
       {/snippet}
     </SampleList>
     <p class="t3">
-      The jobs are not removed.
-      {seen.undoable ? 'You can undo this for 10s.' : 'This cannot be undone.'}
+      Releasing keys does not remove any jobs.
+      {seen.undoable ? 'You can undo this for 10s.' : 'This release cannot be undone.'}
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

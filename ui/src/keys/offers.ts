@@ -89,7 +89,7 @@ const RUN_NOW: Offer = {
 const COMPARE: Offer = { id: 'compare', label: 'Show discarded payload', run: (row) => void showLost(row) };
 const REPLAY_REPLACE: Offer = {
   id: 'replayReplace',
-  label: 'Replay with replace…',
+  label: 'Replay and replace job…',
   changes: true,
   run: (row) => void replayWithReplace(row),
 };

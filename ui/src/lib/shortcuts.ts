@@ -69,7 +69,7 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Playground',
     keys: [
       ['Space', 'add'],
-      ['1 2 3', 'select the worker lane'],
+      ['1 2 3', 'choose the lane for worker actions'],
       ['W', 'pull a job'],
       ['C', 'complete'],
       ['F', 'fail'],

@@ -34,7 +34,7 @@
       {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>{/if}
       <span class="t2">{plural(row.keys, 'key')} held</span>
       {#if row.oldestWaitingAt !== null}<span class="t2"
-          >oldest waiting {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
+          >oldest waiting job: {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
         >{/if}
       <Sparkline at={queues.value?.now ?? 0} added={row.added} ended={row.ended} />
     </div>

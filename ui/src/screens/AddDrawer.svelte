@@ -98,7 +98,7 @@
       <h3>Discarded payload</h3>
       <Diff left={add.data.text} right={add.ownerData.text} leftName="discarded" rightName="kept (existing job)" />
       <p class="t2 remedy">
-        To run the newest payload instead, add with <code>replace: true</code>.
+        To use the newest payload instead, set <code>replace: true</code>.
         <button class="link" type="button" onclick={() => go('playground', { s: 'search-as-you-type' })}
           >Compare in Playground</button
         >

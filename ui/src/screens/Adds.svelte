@@ -169,7 +169,7 @@
   {pager}
   everyMs={0}
   columns={COLUMNS}
-  placeholder="word, key, queue:orders …"
+  placeholder="Filter by text, key or queue:orders"
   fields={ADDS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },

@@ -128,7 +128,7 @@
               ><span class="t3">worker</span> {visible(w.name)} <span class="t3">{visible(w.host)}</span></span
             >
           {:else if column === 'role'}<span class="t2" title={w.queues.join(', ')}>{w.queues.join(', ')}</span>
-          {:else if column === 'connections'}<span class="t2">{w.active} of {w.concurrency}</span>
+          {:else if column === 'connections'}<span class="t2">{w.active} of {w.concurrency} busy</span>
           {:else if column === 'since'}<span class="t2" title="Last seen"
               >seen {age(timeSince(w.lastSeenAt) - w.lastSeenAt)}</span
             >

@@ -104,9 +104,8 @@
         </p>
       {:else}
         <p class="hint t2">
-          Paste the address that your application uses, such as its <code>REDIS_URL</code>,
-          <code>bunqueue://HOST:PORT</code>, or the link that
-          <code>onceoverd</code> printed. The default is <code>localhost:6379</code>.
+          Paste a Redis URL (such as your <code>REDIS_URL</code>), a <code>bunqueue://HOST:PORT</code> address, or a
+          link printed by <code>onceoverd</code>. The default is <code>localhost:6379</code>.
         </p>
       {/if}
       {#if more}

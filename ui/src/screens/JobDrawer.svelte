@@ -120,7 +120,7 @@
     <div class:past={detail.gone || !live.connected}>
       {#key row.id}
         <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>
-          <Tabs.List class={job.inFlow ? 'tabs tight' : 'tabs'} aria-label="Job details">
+          <Tabs.List class="tabs tight" aria-label="Job details">
             {#each tabs as name (name)}
               {@const n = tabCount(name)}
               <Tabs.Trigger value={name} class="tab" data-testid="jobs.tab.{name.toLowerCase()}">

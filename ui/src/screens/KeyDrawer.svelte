@@ -164,11 +164,11 @@
           <dt>Worker</dt>
           <dd>
             <code>{visible(key.worker.name)}</code>
-            {#if key.worker.gone}<span class="bad">disconnected</span>{/if}
+            {#if key.worker.gone}<span class="bad">(disconnected)</span>{/if}
             {#if key.worker.leaseEndsAt !== null}
               <span class="t2"
-                >lock {key.worker.leaseEndsAt > second()
-                  ? `${timeLeft(key.worker.leaseEndsAt - second())} left`
+                >· lock {key.worker.leaseEndsAt > second()
+                  ? `expires in ${timeLeft(key.worker.leaseEndsAt - second())}`
                   : 'expired'}</span
               >
             {/if}

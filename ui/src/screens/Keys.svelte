@@ -52,9 +52,9 @@
   ];
   /** At a place elsewhere, where the last decision is not kept with the key, and a sentence tells what holds it. */
   const ELSEWHERE = ['mark', 'key', 'queue', 'holder', 'left', 'collapsed', 'strategy', 'age', 'extended', 'replaced'];
-  const HOLDER: Column = { id: 'holder', label: 'HELD BY', width: 260, grow: 1.6, sort: 'owner' };
+  const HOLDER: Column = { id: 'holder', label: 'STATUS', width: 248, grow: 1.6, sort: 'owner' };
   /** Wider than on the local broker, to fit "never expires". */
-  const REMOTE_LEFT: Column = { id: 'left', label: 'TIME LEFT', width: 128, sort: 'timeLeft' };
+  const REMOTE_LEFT: Column = { id: 'left', label: 'TIME LEFT', width: 140, sort: 'timeLeft' };
   const elsewhere = $derived(route.place.at !== undefined);
   const columns = $derived(
     elsewhere ? ELSEWHERE.map((id) => [REMOTE_LEFT, ...COLUMNS].find((column) => column.id === id) ?? HOLDER) : COLUMNS,
@@ -96,7 +96,7 @@
   chips={[
     { id: '', label: 'All', n: counts?.all },
     { id: 'attention', label: elsewhere ? 'Stuck' : 'Alerts', n: counts?.attention, icon: 'warn', warn: true },
-    { id: 'expiring', label: 'Expiring <10s', n: counts?.expiring },
+    { id: 'expiring', label: 'Expiring soon', n: counts?.expiring },
     { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
     ...(elsewhere
       ? []

@@ -31,8 +31,8 @@
     quit: 'stop the broker',
   };
   const WINDOWS: Record<DedupWindow, string> = {
-    ttl: 'when the TTL expires',
-    untilDone: 'when the job finishes or the TTL expires',
+    ttl: 'Released when the TTL expires',
+    untilDone: 'Released when the job finishes or the TTL expires',
   };
   const PINNED: Record<string, string> = {
     host: 'address',
@@ -159,7 +159,7 @@
         <dd><BackupSetting {view} /></dd>
         <dt>Webhooks</dt>
         <dd><WebhooksSetting /></dd>
-        <dt>Release TTL keys</dt>
+        <dt>Keys with a TTL</dt>
         <dd data-testid="settings.dedupWindow">
           {#if view.kept && !live.readOnly}
             {@render choice('', 'dedupWindowNext', WINDOWS, view.dedupWindowNext, (window) => {
@@ -196,7 +196,8 @@
               Flags or environment variables override these saved settings: {view.pinned
                 .map((name) => PINNED[name] ?? name)
                 .join(', ')}.{/if}
-          {:else}Changes last until the broker exits. Use flags or environment variables to make them permanent.{/if}
+          {:else}Settings changed here are reset when the broker exits. Use flags or environment variables to make them
+            permanent.{/if}
         </dd>
       {/if}
       <dt>Version</dt>

@@ -1,4 +1,4 @@
-<!-- @component "What if adds used a different rule?": a rule, what it would have done to the adds of the log, and the ways to use it.
+<!-- @component "What if a queue used a different rule?": a rule, what it would have done to the adds of the log, and the ways to use it.
   Queue and rule are in the address. -->
 <script lang="ts">
   import { untrack } from 'svelte';
@@ -64,7 +64,7 @@
   <div class="bar">
     <h1>What if</h1>
     <label class="t2">
-      adds to
+      queue
       <select
         class="field"
         data-testid="whatif.queue"

@@ -85,7 +85,7 @@ pub async fn hotspots(at: &Attached, query: HotspotsQuery) -> Result<HotspotsVie
 fn notes(known: &Known, sample: &Sample, uncounted: u64) -> Vec<String> {
     let adds = match known.log.oldest() {
         Some(add) => format!(
-            "Only adds that this server reports are counted. The oldest was {}.",
+            "This server's add history began {}. Earlier adds are not counted.",
             ago(Millis(known.now() - add.at))
         ),
         None => "This server has not reported any adds yet.".to_owned(),

@@ -69,7 +69,7 @@ pub fn of_owner(
     match state {
         Some(JobState::Active) => {
             let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
-            format!("Job {owner} keeps running{on}. {second}, and both may run at the same time.")
+            format!("Job {owner} remains active{on}. {second}, and both may run at the same time.")
         }
         Some(JobState::Delayed) => format!("Job {owner} remains delayed. {second}, which may run first."),
         Some(JobState::WaitingChildren) => {

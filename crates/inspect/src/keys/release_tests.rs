@@ -24,7 +24,7 @@ fn the_text_says_what_becomes_of_the_owner_and_of_the_next_add() {
         ),
         (
             Some(JobState::Active),
-            "Job …a1b2c3 keeps running on `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
+            "Job …a1b2c3 remains active on `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
         ),
         (
             Some(JobState::Completed),

@@ -74,7 +74,9 @@ fn existing(add: &Add, job: &str) -> String {
     let Some(held) = &add.held else { return format!("Deduplicated: {job} held {}.", key(add)) };
     let state = held.owner.as_ref().map_or("gone", |owner| owner.state.as_str());
     let how_long = match (held.verdict(), held.ttl_ms) {
-        (Verdict::Stray, _) => "permanently. The key is stuck".to_owned(),
+        (Verdict::Stray, _) => {
+            return format!("Deduplicated: {job} ({state}) never released {}. The key is stuck.", key(add));
+        }
         (_, Some(_)) => format!("for another {}", time_left(held)),
         (_, None) => "until it finishes".to_owned(),
     };

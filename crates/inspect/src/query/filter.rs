@@ -284,7 +284,7 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
         let known: Vec<&str> = fields.iter().map(|(known, _, _)| *known).collect();
         let known = known.join(", ");
         return Err(bad(&format!(
-            "Unknown field {name}. Available fields: {known}. Quote text that contains a colon."
+            "Unknown field {name}. Available fields: {known}. To search for text that contains a colon, put it in quotes."
         )));
     };
     let values = values.split(|character| *character == (',', false));

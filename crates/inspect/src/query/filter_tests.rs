@@ -99,7 +99,10 @@ fn what_passes_and_what_does_not() {
 #[test]
 fn mistakes_are_named() {
     let table = [
-        ("foo:1", "Unknown field foo. Available fields: key, id, left, collapsed. Quote text that contains a colon."),
+        (
+            "foo:1",
+            "Unknown field foo. Available fields: key, id, left, collapsed. To search for text that contains a colon, put it in quotes.",
+        ),
         ("key:", "key: missing value."),
         ("key:a,", "key: missing value."),
         ("key:=", "key: missing value."),

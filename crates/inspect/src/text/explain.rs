@@ -307,7 +307,7 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let noted = record.decision.facts;
     if noted.data_differs {
-        let text = format!("The payload differs from job {} and was discarded.", owner_id(record));
+        let text = format!("It differs from the payload of job {}.", owner_id(record));
         fact("payload discarded".to_owned(), text, true);
     }
     if noted.options_dropped {
