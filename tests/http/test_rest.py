@@ -238,7 +238,8 @@ def minutes(broker):
             time.sleep(0.02)
             assert wire.call(cmd, id=job)["ok"]
 
-        before = broker.now()
+        # Once a second has passed, prevTS is the start of that second.
+        before = broker.now() // 1000 * 1000
         for _ in range(3):
             ended("minutes", "ACK")
         ended("minutes", "FAIL")
@@ -246,6 +247,8 @@ def minutes(broker):
         told = ask("minutes", "completed")
         same((told["meta"]["count"], sum(told["data"]), told["count"]), (3, 3, len(told["data"])))
         assert before <= told["meta"]["prevTS"] <= broker.now() and 1 <= told["meta"]["prevCount"] <= 3, told
+        until("prevTS is rounded down to a second", lambda: ask("minutes", "completed")["meta"]["prevTS"] % 1000 == 0)
+        assert before <= ask("minutes", "completed")["meta"]["prevTS"] <= broker.now()
         same(sum(ask("minutes", "failed")["data"]), 1)
         same((ask("minutes", "completed", start=9)["data"], sum(ask("minutes", "completed", start=0, end=5)["data"])), ([], 3))
         same(ask("nobody", "failed"), {"meta": {"count": 0, "prevTS": 0, "prevCount": 0}, "data": [], "count": 0})
