@@ -59,7 +59,7 @@ def with_broker(*command):
 STAGES = [
     Stage("format", "Formatting (rustfmt and prettier)",
           [["cargo", "fmt", "--all", "--check"], ["cargo", "fmt", "--manifest-path", RUST_SDK, "--check"], npm("format:check")]),
-    Stage("tidy", "Dependency rules, file and function sizes, and documentation links", [python("tests/tidy.py")]),
+    Stage("tidy", "Dependency rules, file sizes, and documentation links", [python("tests/tidy.py")]),
     Stage("linters", "Lints (ruff and ESLint)", [python("tests/lint/run.py")]),
     Stage("ui-build", "Build the front end that the executables embed", [npm("build")]),
     Stage("clients", "Build the official Rust client and the test programs that use it", [

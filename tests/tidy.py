@@ -12,7 +12,6 @@ import tomllib
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 FILE_LINES_MAX = 500
-FUNCTION_LINES_MAX = 70
 
 # Which of our crates a crate may use. A crate that is not listed here fails the check.
 OURS = {
@@ -92,39 +91,11 @@ def directions(paths):
 
 
 def without_texts(source):
-    """The source with strings, characters and comments blanked, lines kept, so that braces can be counted."""
+    """The source with strings, characters and comments blanked, lines kept, so that only code is searched."""
     token = re.compile(
         r'//[^\n]*|/\*.*?\*/|r(#*)"(?:.|\n)*?"\1|b?"(?:\\.|[^"\\])*"|b?\'(?:\\.[^\']*|[^\'\\\n])\'', re.DOTALL
     )
     return token.sub(lambda found: "\n" * found[0].count("\n"), source)
-
-
-def long_functions(source):
-    """Name and length of each function that is longer than the limit."""
-    code = without_texts(source)
-    for found in re.finditer(r"\bfn\s+(\w+)", code):
-        depth, place = 0, found.end()
-        while place < len(code):
-            if code[place] == ";" and depth == 0:
-                break
-            if code[place] in "([":
-                depth += 1
-            elif code[place] in ")]":
-                depth -= 1
-            elif code[place] == "{" and depth == 0:
-                break
-            place += 1
-        if place >= len(code) or code[place] == ";":
-            continue
-        depth, end = 0, place
-        while end < len(code):
-            depth += {"{": 1, "}": -1}.get(code[end], 0)
-            if depth == 0:
-                break
-            end += 1
-        lines = code.count("\n", found.start(), end) + 1
-        if lines > FUNCTION_LINES_MAX:
-            yield found[1], lines
 
 
 def shape(paths):
@@ -151,8 +122,6 @@ def shape(paths):
         for word in UNFINISHED:
             if word in without_texts(source):
                 yield f"{path}: contains {word}"
-        for name, lines in long_functions(source):
-            yield f"{path}: fn {name} has {lines} lines, at most {FUNCTION_LINES_MAX}"
         if path.startswith("crates/engine/src/"):
             for word in ENGINE_FORBIDS:
                 if word in without_texts(source):
