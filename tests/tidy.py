@@ -18,20 +18,20 @@ OURS = {
     "onceover-engine": set(),
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine"},
-    "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-place", "onceover-client"},
-    "onceover-place": set(),
-    "onceover-bullmq": {"onceover-place"},
-    "onceover-client": {"onceover-place", "onceover-wire"},
-    "onceover-attach": {"onceover-place", "onceover-bullmq", "onceover-client"},
-    "onceover-inspect": {"onceover-engine", "onceover-wire", "onceover-broker", "onceover-place"},
+    "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-backend", "onceover-client"},
+    "onceover-backend": set(),
+    "onceover-bullmq": {"onceover-backend"},
+    "onceover-client": {"onceover-backend", "onceover-wire"},
+    "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-client"},
+    "onceover-inspect": {"onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend"},
     "onceover-http": {"onceover-inspect", "onceover-broker"},
     "onceover-maintenance": {"onceover-broker", "onceover-store"},
     "onceover-version": {"onceover-broker"},
-    "onceover-headless": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-attach", "onceover-broker", "onceover-place", "onceover-bullmq", "onceover-client"},
+    "onceover-headless": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-attach", "onceover-broker", "onceover-client"},
+    "onceover": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker", "onceover-client"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
@@ -47,7 +47,7 @@ HOMES = {
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
     "crates/broker/src/": "common outbox observe webhook core scheduler net load import move_out",
-    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alarms whatif place elsewhere",
+    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif backend remote",
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]

@@ -3,8 +3,8 @@
 //! No rule of the broker and no text about a decision stands here: the window asks `onceover_inspect`, through the two
 //! commands of [`rpc`]. The window opens also when the broker cannot be opened or its port is taken, and says so.
 
+mod app_state;
 mod args;
-mod desk;
 mod display;
 mod instance;
 mod kept;
@@ -16,8 +16,8 @@ mod save;
 mod shell;
 mod visit;
 
+use crate::app_state::{Desk, OpenError};
 use crate::args::{Action, HELP, Start};
-use crate::desk::{Desk, OpenError};
 use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use crate::page::Page;
@@ -38,7 +38,7 @@ const INTERRUPTED: u8 = 130;
 const MAIN: &str = "main";
 
 /// The page listens for this when it is to look elsewhere.
-const PLACE: &str = "dispatchEvent(new Event('onceover-place'))";
+const PLACE: &str = "dispatchEvent(new Event('onceover-backend'))";
 
 /// Runs the program until its window is closed.
 pub fn run() -> ExitCode {

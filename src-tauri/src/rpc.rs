@@ -1,6 +1,6 @@
 //! The commands the page can call: a request with its answer, the stream of change hints, and those of the shell.
 
-use crate::desk::{Desk, Seen};
+use crate::app_state::{Desk, Seen};
 use onceover_inspect::api::view::{Changed, Failure};
 use serde_json::Value;
 use tauri::ipc::Channel;

@@ -1,7 +1,7 @@
 //! What only a desktop program can do for its page: show itself in the right colour, close or stay, open a folder, start the
 //! broker again, and tell its last log lines. One command, so that the page's permissions stay a short list.
 
-use crate::desk::Desk;
+use crate::app_state::Desk;
 use crate::{MAIN, save, visit};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};

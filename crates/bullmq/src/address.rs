@@ -1,6 +1,6 @@
 //! Where a Redis server is. A password in it goes to the server and nowhere else: no text, error or log shows it.
 
-use onceover_place::{AddressError, Server, ServerUrl};
+use onceover_backend::{AddressError, Server, ServerUrl};
 use redis::{ConnectionAddr, ConnectionInfo, IntoConnectionInfo, RedisConnectionInfo};
 use std::fmt;
 

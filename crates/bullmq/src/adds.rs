@@ -7,7 +7,7 @@ use crate::finder::Finder;
 use crate::link::Link;
 use crate::monitor::Monitor;
 use crate::names::Names;
-use onceover_place::{Add, Answer, Failure, Part, Parts};
+use onceover_backend::{Add, Answer, Failure, Part, Parts};
 use std::time::{Duration, Instant};
 
 /// Parts of a queue's stream that are read at most before a part is given out.

@@ -1,7 +1,7 @@
 //! How many bytes one round trip may carry. Redis counts requests and responses in transit against `maxmemory`, so a large
 //! response can evict keys or make another client's write fail.
 
-use onceover_place::{Cause, Failure, LARGE_BYTES, format_bytes};
+use onceover_backend::{Cause, Failure, LARGE_BYTES, format_bytes};
 
 /// Bytes per round trip when Redis has plenty of memory.
 pub const BUDGET_MAX: usize = 1024 * 1024;

@@ -1,6 +1,6 @@
 //! Values that were read from a server, so that a list that is refreshed does not fetch them again.
 
-use onceover_place::Content;
+use onceover_backend::Content;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 

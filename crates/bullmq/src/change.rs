@@ -3,7 +3,7 @@
 use crate::names::Names;
 use crate::servers::Servers;
 use crate::value::number;
-use onceover_place::{Failure, Job, JobChange, JobState, Outcome};
+use onceover_backend::{Failure, Job, JobChange, JobState, Outcome};
 use redis::Pipeline;
 
 const RUN: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/run.lua"));

@@ -1,11 +1,11 @@
 //! The children of a job in a flow. BullMQ stores their results and errors beside their names; only the names are needed.
 
 use crate::budget::BUDGET_MAX;
+use crate::error;
 use crate::link::Link;
 use crate::names::Names;
-use crate::trouble;
 use crate::value::{list, number, size, text};
-use onceover_place::Failure;
+use onceover_backend::Failure;
 use redis::{Pipeline, Value};
 
 /// Children of each kind that one scan asks for.
@@ -44,7 +44,7 @@ async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Fail
     let names_max = NAMES_MAX.min((room.budget() / key.len()) as i64);
     if number(&ask(Pipeline::new().cmd("HLEN").arg(key)).await?).is_some_and(|length| length <= names_max) {
         let fields = ask(Pipeline::new().cmd("HKEYS").arg(key)).await?;
-        if !trouble::is_unavailable(&fields) {
+        if !error::is_unavailable(&fields) {
             return Ok((list(&fields).iter().filter_map(text).collect(), false));
         }
     }

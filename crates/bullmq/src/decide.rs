@@ -6,7 +6,7 @@
 
 use crate::events::{Entry, What};
 use crate::sent::{Event, Sent};
-use onceover_place::Decision;
+use onceover_backend::Decision;
 use std::collections::{HashMap, HashSet};
 
 /// Entries that one command writes at most.

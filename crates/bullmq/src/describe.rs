@@ -8,7 +8,7 @@ use crate::lists::Lists;
 use crate::names::Names;
 use crate::owners::{AT_ONCE, Wanted, key_batches, read};
 use crate::value::{list, text};
-use onceover_place::{Add, Content, Decision, Failure, Key};
+use onceover_backend::{Add, Content, Decision, Failure, Key};
 use redis::Pipeline;
 use std::collections::{BTreeSet, HashMap};
 

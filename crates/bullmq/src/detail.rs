@@ -8,7 +8,7 @@ use crate::names::Names;
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::{children, logs, queues, state};
-use onceover_place::{Content, Failure, JobDetail, JobField, JobState};
+use onceover_backend::{Content, Failure, JobDetail, JobField, JobState};
 use redis::Pipeline;
 
 const SHORT: [&str; 3] = ["attemptsMade", "gid", "parentKey"];

@@ -5,7 +5,7 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, size, text};
-use onceover_place::{Cause, Failure, LARGE_BYTES};
+use onceover_backend::{Cause, Failure, LARGE_BYTES};
 use redis::{Pipeline, Value};
 use std::collections::HashSet;
 use std::time::{Duration, Instant};

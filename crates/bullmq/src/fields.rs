@@ -2,11 +2,11 @@
 
 use crate::budget::{Room, batches};
 use crate::cache::MUTABLE_MAX_AGE;
+use crate::error;
 use crate::link::Link;
 use crate::owners::AT_ONCE;
-use crate::trouble;
 use crate::value::{list, number, text};
-use onceover_place::{Content, Failure};
+use onceover_backend::{Content, Failure};
 use redis::{Pipeline, Value};
 use std::collections::HashMap;
 use std::time::Duration;
@@ -144,7 +144,7 @@ async fn read_sizes(link: &Link, hashes: &[String], selection: Selection<'_>) ->
         }
     }
     let responses = link.try_all(&commands).await?;
-    let is_denied = responses.get(1).is_some_and(trouble::is_unavailable) && !measured.is_empty();
+    let is_denied = responses.get(1).is_some_and(error::is_unavailable) && !measured.is_empty();
     if is_denied {
         link.deny("HSTRLEN");
     }

@@ -5,7 +5,7 @@ use crate::names::Names;
 use crate::queues;
 use crate::servers::Servers;
 use crate::walk::{Walk, are_queues, glance, size};
-use onceover_place::Failure;
+use onceover_backend::Failure;
 use std::collections::{HashSet, VecDeque};
 
 /// Steps after which somebody who watches hears of the progress.

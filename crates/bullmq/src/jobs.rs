@@ -9,7 +9,7 @@ use crate::names::Names;
 use crate::owners::{AT_ONCE, mark};
 use crate::state;
 use crate::value::{list, text};
-use onceover_place::{Answer, Cause, Content, Failure, Job, JobState, JobsQuery, Part, Parts, format_bytes};
+use onceover_backend::{Answer, Cause, Content, Failure, Job, JobState, JobsQuery, Part, Parts, format_bytes};
 use redis::Pipeline;
 use std::collections::{HashSet, VecDeque};
 

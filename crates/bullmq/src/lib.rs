@@ -13,6 +13,7 @@ mod children;
 mod decide;
 mod describe;
 mod detail;
+mod error;
 mod events;
 mod fields;
 mod finder;
@@ -33,12 +34,11 @@ mod schedules;
 mod sent;
 mod servers;
 mod state;
-mod trouble;
 mod value;
 mod walk;
 
 pub use address::Address;
-pub use onceover_place::AddressError;
+pub use onceover_backend::AddressError;
 
 use crate::detail::Scope;
 use crate::finder::Finder;
@@ -46,7 +46,7 @@ use crate::link::Link;
 use crate::lists::Lists;
 use crate::owners::Wanted;
 use crate::servers::Servers;
-use onceover_place::{
+use onceover_backend::{
     Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobField, JobsQuery, Key, MinuteCount,
     Outcome, Parts, Place, Queue, Replayed, Schedule,
 };

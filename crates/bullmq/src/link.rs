@@ -3,9 +3,9 @@
 use crate::address::Address;
 use crate::budget::Room;
 use crate::cache::Cache;
-use crate::trouble;
+use crate::error;
 use crate::value::text;
-use onceover_place::{Cause, Failure};
+use onceover_backend::{Cause, Failure};
 use redis::{Client, Connection, ConnectionInfo, ConnectionLike, Pipeline, RedisResult, Value};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -70,7 +70,7 @@ impl Link {
         let mut command = Pipeline::new();
         command.cmd("INFO").arg("memory");
         let response = self.try_all(&command).await?.pop().unwrap_or_default();
-        if trouble::is_unavailable(&response) {
+        if error::is_unavailable(&response) {
             self.deny("INFO");
         }
         let room = Room::parse(&text(&response).unwrap_or_default());
@@ -118,7 +118,7 @@ impl Link {
             exchange(&mut open, info, again, &work)
         });
         let done = match done.await {
-            Ok(done) => done.map_err(|error| trouble::told(&error, &self.address)),
+            Ok(done) => done.map_err(|error| error::told(&error, &self.address)),
             Err(stopped) => Err(Failure::new(Cause::Other, stopped.to_string())),
         };
         let is_lost = matches!(&done, Err(failure) if failure.cause == Cause::Unreachable);
@@ -153,7 +153,7 @@ impl Link {
                 if matches!(error.code(), "READONLY" | "MOVED") {
                     self.lost.store(true, Ordering::Relaxed);
                 }
-                Err(trouble::of_answer(&error, &self.address))
+                Err(error::of_answer(&error, &self.address))
             }
             answer => Ok(answer),
         }

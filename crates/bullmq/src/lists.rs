@@ -4,7 +4,7 @@
 use crate::link::Link;
 use crate::names::Names;
 use crate::value::list;
-use onceover_place::Failure;
+use onceover_backend::Failure;
 use redis::{Pipeline, Value};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};

@@ -5,7 +5,7 @@ use crate::cache::MUTABLE_MAX_AGE;
 use crate::link::Link;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, text};
-use onceover_place::{Cause, Content, Failure, LARGE_BYTES};
+use onceover_backend::{Cause, Content, Failure, LARGE_BYTES};
 use redis::{Pipeline, Value};
 
 const READ_LOG: &str = include_str!("scripts/read_log.lua");

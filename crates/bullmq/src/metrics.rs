@@ -6,7 +6,7 @@
 use crate::queues;
 use crate::servers::Servers;
 use crate::value::{list, number};
-use onceover_place::{Failure, MinuteCount};
+use onceover_backend::{Failure, MinuteCount};
 use redis::{Pipeline, Value};
 
 const MINUTE_MS: i64 = 60_000;

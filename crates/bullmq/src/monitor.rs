@@ -8,7 +8,7 @@ use crate::decide::Told;
 use crate::link::{Again, Link, locked};
 use crate::names::Names;
 use crate::sent::{Event, Found, Reader, Sent};
-use onceover_place::{Cause, Decision, Failure, format_bytes};
+use onceover_backend::{Cause, Decision, Failure, format_bytes};
 use redis::{Connection, RedisResult, Value};
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex};

@@ -1,7 +1,7 @@
 //! How BullMQ calls what it keeps: everything of a queue begins with `<prefix>:<queue>:`. A prefix may have colons, the name of
 //! a queue has none.
 
-use onceover_place::QueueName;
+use onceover_backend::QueueName;
 
 /// The prefix of programs that set none.
 pub const PREFIX: &str = "bull";

@@ -7,7 +7,7 @@ use crate::lists::Lists;
 use crate::names::Names;
 use crate::state;
 use crate::value::{clock, list, number, text};
-use onceover_place::{Cause, Dedup, Failure, JobState, Key, Owner};
+use onceover_backend::{Cause, Dedup, Failure, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 
 /// Keys that are read in one go. Redis serves nobody else meanwhile.

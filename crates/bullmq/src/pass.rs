@@ -8,7 +8,7 @@ use crate::owners::{AT_ONCE, Wanted, read};
 use crate::queues;
 use crate::servers::Servers;
 use crate::walk::{Walk, are_queues, glance, size};
-use onceover_place::{Answer, Failure, Key, Part, Parts};
+use onceover_backend::{Answer, Failure, Key, Part, Parts};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 

@@ -9,7 +9,7 @@ use crate::value::{list, number, text};
 use crate::walk::{Walk, are_queues};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use onceover_place::{Answer, Cause, Failure, JobState, Part, Parts, Queue};
+use onceover_backend::{Answer, Cause, Failure, JobState, Part, Parts, Queue};
 use redis::{Pipeline, Value};
 
 /// Where jobs are, and how their number is asked for. Those of a paused queue can be in a list of their own.

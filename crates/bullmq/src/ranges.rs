@@ -2,10 +2,10 @@
 //! next ones. In order of preference: a read-only script that leaves out large values, a plain range command if the whole key
 //! fits into the budget, and one entry per round trip.
 
+use crate::error;
 use crate::link::Link;
-use crate::trouble;
 use crate::value::number;
-use onceover_place::{Cause, Failure};
+use onceover_backend::{Cause, Failure};
 use redis::{Pipeline, Value};
 
 /// Commands that run a script. `EVAL_RO` needs Redis 7, and is allowed on keys that a user may only read.
@@ -20,7 +20,7 @@ pub async fn run_script(link: &Link, script: &str, keys: &[String], args: &[Stri
         let mut command = Pipeline::new();
         command.cmd(eval).arg(script).arg(keys.len()).arg(keys).arg(args);
         let response = link.try_all(&command).await?.pop().unwrap_or_default();
-        if trouble::is_unavailable(&response) {
+        if error::is_unavailable(&response) {
             link.deny(eval);
             continue;
         }
@@ -52,7 +52,7 @@ async fn total_bytes(link: &Link, key: &str) -> Result<Option<u64>, Failure> {
     let mut command = Pipeline::new();
     command.cmd("MEMORY").arg("USAGE").arg(key).arg("SAMPLES").arg(0);
     let response = link.try_all(&command).await?.pop().unwrap_or_default();
-    if trouble::is_unavailable(&response) {
+    if error::is_unavailable(&response) {
         link.deny("MEMORY");
     }
     Ok(if response == Value::Nil { Some(0) } else { number(&response).map(i64::unsigned_abs) })

@@ -7,7 +7,7 @@ use crate::names::Names;
 use crate::owners::{Wanted, key_batches, read};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
-use onceover_place::{Failure, JobState, Key, Outcome, Verdict};
+use onceover_backend::{Failure, JobState, Key, Outcome, Verdict};
 use redis::{Connection, Pipeline, Value};
 use std::ops::Range;
 

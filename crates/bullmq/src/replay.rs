@@ -6,7 +6,7 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::servers::Servers;
 use crate::value::{list, text};
-use onceover_place::{Cause, Decision, Failure, Job, Replayed};
+use onceover_backend::{Cause, Decision, Failure, Job, Replayed};
 use redis::Pipeline;
 use serde_json::Value as Json;
 

@@ -7,7 +7,7 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::owners::AT_ONCE;
 use crate::value::{list, text};
-use onceover_place::{Answer, Failure, Part, Parts, Schedule};
+use onceover_backend::{Answer, Failure, Part, Parts, Schedule};
 use redis::Pipeline;
 
 /// All schedules, queue by queue, in each the next one first.

@@ -2,7 +2,7 @@
 //! name and so on. The commands of the script follow, and with them the event by which the add is known later.
 
 use crate::names::Names;
-use onceover_place::{Content, LARGE_BYTES};
+use onceover_backend::{Content, LARGE_BYTES};
 use std::str::{Bytes, from_utf8};
 
 /// An add as its program sent it.

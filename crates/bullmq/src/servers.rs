@@ -1,12 +1,12 @@
 //! The servers that have the queues: a single one, the primary that a Sentinel names, or those of a cluster.
 
 use crate::address::Address;
+use crate::error;
 use crate::link::Link;
 use crate::names::Names;
 use crate::ranges::EVAL_COMMANDS;
-use crate::trouble;
 use crate::value::{list, number, text};
-use onceover_place::{Cause, Failure};
+use onceover_backend::{Cause, Failure};
 use redis::{Pipeline, Value};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -214,7 +214,7 @@ impl Info {
         let mut told = String::new();
         for answer in link.try_all(&commands).await? {
             // Some services and users may not tell. What can be read shows later.
-            if !trouble::lacks_command(&answer) {
+            if !error::lacks_command(&answer) {
                 told.push_str(&text(&link.good(answer)?).unwrap_or_default());
             }
         }

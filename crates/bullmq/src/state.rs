@@ -2,7 +2,7 @@
 
 use crate::names::Names;
 use crate::value::{is_there, number, text};
-use onceover_place::JobState;
+use onceover_backend::JobState;
 use redis::{Pipeline, Value};
 
 /// What BullMQ multiplies the moment of a delayed job by, to have room for a counter.

@@ -2,12 +2,12 @@
 //! time, so that the server has a fifth of a core to do for it at most.
 
 use crate::budget::batches;
+use crate::error;
 use crate::link::Link;
 use crate::names::{Names, beginnings};
 use crate::owners::AT_ONCE;
-use crate::trouble;
 use crate::value::{self, list, number, text};
-use onceover_place::Failure;
+use onceover_backend::Failure;
 use redis::{Pipeline, Value};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -98,7 +98,7 @@ pub async fn are_queues(link: &Link, beginnings: &[&str]) -> Result<Vec<bool>, F
         }
         let answers = link.try_all(&commands).await?;
         // A user may be kept from some keys, whose queues are then none of his; but he has to have the commands.
-        if let Some(lacking) = answers.iter().find(|answer| trouble::lacks_command(answer)) {
+        if let Some(lacking) = answers.iter().find(|answer| error::lacks_command(answer)) {
             link.good(lacking.clone())?;
         }
         found.extend(answers.chunks(2).map(|answers| {

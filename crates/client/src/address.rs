@@ -1,7 +1,7 @@
 //! Where a broker is asked, as somebody types it.
 
 use crate::link::Link;
-use onceover_place::{Failure, HostPort, Server, ServerUrl};
+use onceover_backend::{Failure, HostPort, Server, ServerUrl};
 
 /// The port for clients when an address names none.
 const PORT_DEFAULT: u16 = 6789;

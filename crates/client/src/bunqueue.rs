@@ -5,7 +5,7 @@ use crate::Broker;
 use crate::cache::Row;
 use crate::job_list::JobList;
 use crate::read;
-use onceover_place::{Answer, Decision, Failure, JobState, Key, Part, Parts, QueueName};
+use onceover_backend::{Answer, Decision, Failure, JobState, Key, Part, Parts, QueueName};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 

@@ -5,7 +5,7 @@
 
 use crate::page_size::size_of_value;
 use crate::read;
-use onceover_place::{Content, Dedup, Job, JobDetail, JobState, LARGE_BYTES, Schedule};
+use onceover_backend::{Content, Dedup, Job, JobDetail, JobState, LARGE_BYTES, Schedule};
 use serde_json::Value;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

@@ -3,9 +3,9 @@
 use crate::Broker;
 use crate::cache::{Row, unload, values};
 use crate::page_size::PageSize;
-use crate::parts::rows;
+use crate::pages::rows;
 use crate::read;
-use onceover_place::{Cause, Content, Failure, JobDetail, JobField, JobState};
+use onceover_backend::{Cause, Content, Failure, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
 
 /// Both servers keep this many lines of a job's log by default.

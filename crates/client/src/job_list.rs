@@ -6,8 +6,8 @@
 use crate::Broker;
 use crate::cache::{ListStart, Row};
 use crate::page_size::PageSize;
-use crate::parts::rows;
-use onceover_place::{Failure, JobState};
+use crate::pages::rows;
+use onceover_backend::{Failure, JobState};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};

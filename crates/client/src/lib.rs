@@ -6,19 +6,19 @@
 mod address;
 mod bunqueue;
 mod cache;
+mod connection;
 mod job;
 mod job_list;
 mod link;
 mod live;
 mod page_size;
-mod parts;
+mod pages;
 mod pipeline;
 mod rate_limit;
 mod read;
 mod replay_data;
 mod rules;
 mod subscription;
-mod talk;
 mod trust;
 mod tunnel;
 
@@ -28,11 +28,11 @@ pub use crate::tunnel::Page;
 
 use crate::bunqueue::KeysOfJobs;
 use crate::cache::Cache;
+use crate::connection::Talk;
 use crate::live::LiveAdds;
 use crate::page_size::size_of_value;
-use crate::parts::{Adds, Jobs, Keys, Whole, rows};
-use crate::talk::Talk;
-use onceover_place::{
+use crate::pages::{Adds, Jobs, Keys, Whole, rows};
+use onceover_backend::{
     Add, AddsWay, Answer, Cause, Decision, Failure, Feature, Job, JobChange, JobDetail, JobField, JobState, JobsQuery,
     Key, Outcome, Parts, Place, Queue, QueueName, Replayed, Schedule,
 };

@@ -1,7 +1,7 @@
 //! The link that `onceoverd` prints: where its HTTP interface is, and a token for it.
 
 use crate::trust::{Fingerprint, connector};
-use onceover_place::{Cause, Failure, Server, ServerUrl};
+use onceover_backend::{Cause, Failure, Server, ServerUrl};
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;

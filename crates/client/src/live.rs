@@ -4,7 +4,7 @@
 use crate::Broker;
 use crate::read;
 use crate::subscription::Subscription;
-use onceover_place::{Add, Answer, Decision, Failure, Part, Parts};
+use onceover_backend::{Add, Answer, Decision, Failure, Part, Parts};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 

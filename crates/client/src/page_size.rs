@@ -1,7 +1,7 @@
 //! Sizes the pages of a list by their bytes. The protocol limits a page only by rows, and never reports a size in advance.
 
-use crate::talk::Talk;
-use onceover_place::{Cause, Failure};
+use crate::connection::Talk;
+use onceover_backend::{Cause, Failure};
 use serde_json::Value;
 
 /// What a page should weigh if its rows are like those of the previous page.

@@ -1,7 +1,7 @@
 //! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
 
+use crate::connection::{in_time, read_response};
 use crate::rate_limit::{self, Backoff};
-use crate::talk::{in_time, read_response};
 use bytes::{BufMut, BytesMut};
 use onceover_wire::frame::{FrameDecoder, write_frame};
 use onceover_wire::json::write_json;

@@ -3,7 +3,7 @@
 //! By default, bunqueue accepts 10,000 requests per connection in a sliding window of one minute. It does not execute or count a
 //! request that it refuses, and it does not say when to retry.
 
-use onceover_place::{Cause, Failure};
+use onceover_backend::{Cause, Failure};
 use serde_json::Value;
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
-//! Turns the broker's answers into the types of `onceover_place` (docs/protocol.md, "Job record").
+//! Turns the broker's answers into the types of `onceover_backend` (docs/protocol.md, "Job record").
 
-use onceover_place::{Add, Content, Decision, Dedup, Job, JobDetail, JobState, Key, Owner, QueueName, Schedule};
+use onceover_backend::{Add, Content, Decision, Dedup, Job, JobDetail, JobState, Key, Owner, QueueName, Schedule};
 use serde_json::Value;
 
 /// A queue's name: a broker has no prefixes.

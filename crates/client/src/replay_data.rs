@@ -1,6 +1,6 @@
 //! Other data for the replay of a job.
 
-use onceover_place::{Cause, Failure};
+use onceover_backend::{Cause, Failure};
 use onceover_wire::json::from_json;
 use onceover_wire::long_integer::for_each_rounded;
 use serde_json::Value;

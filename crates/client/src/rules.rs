@@ -1,7 +1,7 @@
 //! The rules by which queues find repeats. They are objects as the commands have them.
 
 use crate::Broker;
-use onceover_place::Failure;
+use onceover_backend::Failure;
 use serde_json::{Value, json};
 
 impl Broker {

@@ -4,7 +4,7 @@
 //! therefore reads them as they come, and keeps only those of adds.
 
 use bytes::BytesMut;
-use onceover_place::Decision;
+use onceover_backend::Decision;
 use onceover_wire::json::to_tree;
 use serde_json::Value;
 use std::io;

@@ -3,7 +3,7 @@
 use crate::Broker;
 use crate::address::Address;
 use crate::link::{Link, Stream};
-use onceover_place::{Cause, Failure};
+use onceover_backend::{Cause, Failure};
 use std::net::Ipv4Addr;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};

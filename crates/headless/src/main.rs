@@ -187,7 +187,7 @@ fn open_ui(
     rules: Rules,
 ) -> Result<Arc<Interface>, Failure> {
     let (settings, outside) = (WindowSettings::fixed(rules.read_only), rules.opening.outside);
-    let places = Places::new(onceover_attach::open, None);
+    let places = Places::new(onceover_connect::open, None);
     let inspector = inspector.with_settings(settings.clone()).with_places(places);
     let port = sockets.addr().port();
     let interface = Interface::new(broker, (inspector, &settings), rules, port, Handle::current())?;

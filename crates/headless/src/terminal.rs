@@ -15,9 +15,9 @@ mod table;
 mod words;
 
 use crate::terminal::asked::{Asked, Do, HELP, UsageError, Where};
+use onceover_backend::{Failure, Place};
 use onceover_bullmq::BullMq;
 use onceover_client::Broker;
-use onceover_place::{Failure, Place};
 use serde::Serialize;
 use std::io::{self, IsTerminal, Write};
 

@@ -8,26 +8,26 @@
 
 mod adds;
 mod admin;
-mod alarms;
+mod alerts;
 pub mod api;
+pub mod backend;
 pub mod compose;
-mod elsewhere;
 mod history;
 mod inspector;
 mod jobs;
 mod keys;
 mod payload;
-pub mod place;
 mod playground;
 mod query;
+mod remote;
 mod text;
 mod whatif;
 
 pub use crate::admin::http::HttpHost;
 pub use crate::admin::overview::Closed;
 pub use crate::admin::settings::{Keeper, Kept, Settings};
-pub use crate::elsewhere::{Opener, Places};
 pub use crate::inspector::Inspector;
+pub use crate::remote::{Opener, Places};
 pub use crate::text::{duration, rule};
 
 #[cfg(test)]

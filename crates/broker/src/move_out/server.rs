@@ -3,8 +3,8 @@
 use crate::common::error::DataError;
 use crate::common::progress::Progress;
 use bytes::BytesMut;
+use onceover_backend::{Cause, Failure, Place};
 use onceover_client::{Address, Broker};
-use onceover_place::{Cause, Failure, Place};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
 

@@ -1,9 +1,9 @@
 //! The command line of these commands.
 
 use crate::terminal::words::Words;
+use onceover_backend::{Failure, JobChange, JobState, JobsQuery, Server, ServerUrl};
 use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port, redact};
 use onceover_bullmq::{Address, AddressError};
-use onceover_place::{Failure, JobChange, JobState, JobsQuery, Server, ServerUrl};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// Shown by `onceoverd keys --help`.

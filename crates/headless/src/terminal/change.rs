@@ -3,8 +3,8 @@
 use crate::terminal::asked::ChangeWanted;
 use crate::terminal::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_inspect::place::shown;
-use onceover_place::{Failure, Job, JobChange, JobState, JobsQuery, Outcome, Place};
+use onceover_backend::{Failure, Job, JobChange, JobState, JobsQuery, Outcome, Place};
+use onceover_inspect::backend::shown;
 use serde_json::json;
 
 /// Jobs that are changed in one go.

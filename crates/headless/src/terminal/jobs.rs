@@ -3,8 +3,8 @@
 use crate::terminal::adds::time;
 use crate::terminal::asked::{JobWanted, JobsWanted};
 use crate::terminal::{CHANGED, note, table, write_json};
-use onceover_inspect::place::{shown, text_or_size, unsearched_note};
-use onceover_place::{Cause, Content, Failure, Job, JobDetail, JobField, Place};
+use onceover_backend::{Cause, Content, Failure, Job, JobDetail, JobField, Place};
+use onceover_inspect::backend::{shown, text_or_size, unsearched_note};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;

@@ -2,8 +2,8 @@
 
 use crate::terminal::asked::KeysWanted;
 use crate::terminal::{note, progress, table, write_json};
-use onceover_inspect::place::{holder, shown, summary, time_left};
-use onceover_place::{Failure, Key, Place, Verdict};
+use onceover_backend::{Failure, Key, Place, Verdict};
+use onceover_inspect::backend::{holder, shown, summary, time_left};
 use serde::Serialize;
 use std::io::{self, BufWriter, Write};
 

@@ -2,8 +2,8 @@
 
 use crate::terminal::asked::ReleaseWanted;
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_inspect::place::{holder, release as consequence, shown};
-use onceover_place::{Failure, Outcome, Place};
+use onceover_backend::{Failure, Outcome, Place};
+use onceover_inspect::backend::{holder, release as consequence, shown};
 use serde_json::json;
 
 /// Releases a key.

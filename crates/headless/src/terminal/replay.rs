@@ -3,9 +3,9 @@
 use crate::terminal::asked::ReplayWanted;
 use crate::terminal::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_inspect::place::adds::replayed;
-use onceover_inspect::place::shown;
-use onceover_place::{Content, Decision, Failure, Place};
+use onceover_backend::{Content, Decision, Failure, Place};
+use onceover_inspect::backend::adds::replayed;
+use onceover_inspect::backend::shown;
 use serde_json::json;
 
 /// Adds what a job was made of.

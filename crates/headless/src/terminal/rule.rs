@@ -3,11 +3,11 @@
 use crate::terminal::asked::{UsageError, Where, place};
 use crate::terminal::words::Words;
 use crate::terminal::{CHANGED, note, write_json};
+use onceover_backend::{Cause, Failure};
 use onceover_client::Broker;
+use onceover_inspect::backend::shown;
 use onceover_inspect::duration::{DurationError, parse_duration};
-use onceover_inspect::place::shown;
 use onceover_inspect::rule::{DeduplicationRule, sentence};
-use onceover_place::{Cause, Failure};
 use serde_json::{Value, json};
 use std::io::{self, Write};
 

@@ -1,7 +1,7 @@
 //! The words of a command line, sorted into flags and others.
 
 use crate::terminal::asked::UsageError;
-use onceover_place::ServerUrl;
+use onceover_backend::ServerUrl;
 
 /// Flags with a value.
 const VALUED: [&str; 11] =

@@ -2,9 +2,9 @@
 
 use crate::terminal::adds::time;
 use crate::terminal::jobs::{as_text, excerpt};
-use onceover_inspect::place::adds::sentence;
-use onceover_inspect::place::{holder, shown, time_left, unsearched_note};
-use onceover_place::{Add, Failure, Job, JobDetail, Key, LARGE_BYTES, Part, Parts, Queue, format_bytes};
+use onceover_backend::{Add, Failure, Job, JobDetail, Key, LARGE_BYTES, Part, Parts, Queue, format_bytes};
+use onceover_inspect::backend::adds::sentence;
+use onceover_inspect::backend::{holder, shown, time_left, unsearched_note};
 use std::time::{Duration, Instant};
 
 /// Rows of an answer when the assistant names no number, and the most that it can name.

@@ -3,9 +3,9 @@
 use crate::terminal::mcp::Assistant;
 use crate::terminal::mcp::answer::{Answer, failed};
 use crate::terminal::mcp::look::JobAsked;
-use onceover_inspect::place::adds::replayed;
-use onceover_inspect::place::{holder, shown};
-use onceover_place::{JobChange, Outcome, Place};
+use onceover_backend::{JobChange, Outcome, Place};
+use onceover_inspect::backend::adds::replayed;
+use onceover_inspect::backend::{holder, shown};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;

@@ -2,8 +2,8 @@
 
 use crate::terminal::mcp::Assistant;
 use crate::terminal::mcp::answer::{self, Answer, failed, list};
-use onceover_inspect::place::{release, shown};
-use onceover_place::{Add, AddsWay, Job, JobDetail, JobState, JobsQuery, Key, Place, Queue, Verdict};
+use onceover_backend::{Add, AddsWay, Job, JobDetail, JobState, JobsQuery, Key, Place, Queue, Verdict};
+use onceover_inspect::backend::{release, shown};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;

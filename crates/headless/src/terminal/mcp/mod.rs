@@ -6,7 +6,7 @@ mod answer;
 mod change;
 mod look;
 
-use onceover_place::{Allowed, Cause, Failure, Guarded, Place};
+use onceover_backend::{Allowed, Cause, Failure, Guarded, Place};
 use rmcp::handler::server::router::tool::ToolRouter;
 use rmcp::model::{Implementation, ServerCapabilities, ServerConfig};
 use rmcp::transport::stdio;

@@ -5,14 +5,14 @@
 //! which grows with every change the window could show. Nothing here computes anything.
 
 pub(crate) mod adds;
-pub(crate) mod alarms;
+pub(crate) mod alerts;
 pub(crate) mod compose;
+pub(crate) mod connections;
 pub(crate) mod flow;
 pub(crate) mod history;
 pub(crate) mod jobs;
 pub(crate) mod keys;
 pub(crate) mod limits;
-pub(crate) mod places;
 pub(crate) mod playground;
 pub(crate) mod schedules;
 pub(crate) mod settings;
@@ -25,8 +25,11 @@ use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPlace, IdKind, KeyFace};
-pub use alarms::{Alarm, AlarmCause, AlarmedQueue};
+pub use alerts::{Alarm, AlarmCause, AlarmedQueue};
 pub use compose::{AddRead, DraftView, DryRun, ExportPart, RunProgress, RunView};
+pub use connections::{
+    Closely, KeyPass, Looked, ParsedAddress, PlaceList, PlaceOpened, PlaceTrouble, PlaceView, PlacesView, StuckKeys,
+};
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{AbsorbingKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
@@ -38,9 +41,6 @@ pub use keys::{
     KeyWorker, KeysPage, KeysPreview, LastDecision, ReleasePreview, Severity, Strategy,
 };
 pub use limits::{GroupRow, GroupsView, QueueLimits, RateLimit};
-pub use places::{
-    Closely, KeyPass, Looked, ParsedAddress, PlaceList, PlaceOpened, PlaceTrouble, PlaceView, PlacesView, StuckKeys,
-};
 pub use playground::{
     LaneAdd, LaneEnd, LaneEnding, LaneFigures, LaneJob, LaneKey, LaneSpan, LaneView, PlayClock, PlayLine, PlayRun,
     PlaygroundView, ScenariosView,

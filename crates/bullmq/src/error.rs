@@ -1,0 +1,122 @@
+//! What went wrong between Redis and us, in words that say what helps.
+
+use crate::address::Address;
+use onceover_backend::{Cause, Failure};
+use redis::{ErrorKind, RedisError, ServerError, Value};
+
+/// Of a connection, or of the answer to a single command.
+pub fn told(error: &RedisError, address: &Address) -> Failure {
+    let text = error.to_string();
+    if error.kind() == ErrorKind::AuthenticationFailed {
+        return login(&text, address);
+    }
+    if let Some(code) = error.code() {
+        return refused(code, error.detail().unwrap_or_default(), address);
+    }
+    let unreachable = |text: String| Failure::new(Cause::Unreachable, text);
+    if text.contains("UnknownIssuer") {
+        let text = format!(
+            "The TLS certificate of {address} is not signed by a trusted CA. Set SSL_CERT_FILE to the CA's certificate file."
+        );
+        return Failure::new(Cause::Other, text);
+    }
+    if text.contains("certificate") {
+        return Failure::new(Cause::Other, format!("The TLS certificate of {address} was rejected: {text}."));
+    }
+    if error.is_connection_refusal() {
+        return unreachable(format!(
+            "Cannot connect to {address}: connection refused. Check that Redis is running and that any tunnel is open."
+        ));
+    }
+    if text.contains("lookup address") || text.contains("resolve") {
+        return unreachable(format!("Cannot resolve host {}. Check the host name.", address.host()));
+    }
+    let is_silent = error.is_timeout();
+    if is_silent && address.is_tls() {
+        return unreachable(format!(
+            "The TLS connection to {address} timed out. If the server does not use TLS, use redis://."
+        ));
+    }
+    if is_silent {
+        return unreachable(format!("The connection to {address} timed out."));
+    }
+    if matches!(error.kind(), ErrorKind::Parse | ErrorKind::UnexpectedReturnType) {
+        return Failure::new(Cause::Other, format!("{address} is not a Redis server."));
+    }
+    if address.is_tls() && text.contains("InvalidContentType") {
+        return Failure::new(Cause::Other, format!("{address} does not support TLS. Use redis://."));
+    }
+    let hint = if address.is_tls() { "" } else { " If the server requires TLS, use rediss://." };
+    unreachable(format!("The connection to {address} was closed.{hint}"))
+}
+
+/// Of one answer among many.
+pub fn of_answer(error: &ServerError, address: &Address) -> Failure {
+    refused(error.code(), error.details().unwrap_or_default(), address)
+}
+
+/// Whether an answer says that this user may not use a command at all, with any key.
+pub fn lacks_command(answer: &Value) -> bool {
+    match answer {
+        Value::ServerError(error) => {
+            error.code() == "NOPERM" && error.details().unwrap_or_default().contains("command")
+        }
+        _ => false,
+    }
+}
+
+/// Returns whether a response says that a command is denied to this user, or that the server does not offer it.
+pub fn is_unavailable(response: &Value) -> bool {
+    let Value::ServerError(error) = response else { return false };
+    let details = error.details().unwrap_or_default().to_lowercase();
+    error.code() == "NOPERM"
+        || ["unknown command", "unknown subcommand", "not allowed"].iter().any(|text| details.contains(text))
+}
+
+fn login(text: &str, address: &Address) -> Failure {
+    let text = match text {
+        text if text.contains("without any password configured") => {
+            format!("{address} does not require a password, but one was provided. Connect without it.")
+        }
+        _ => format!("Authentication failed for {address}: wrong username or password."),
+    };
+    Failure::new(Cause::Password, text)
+}
+
+fn refused(code: &str, detail: &str, address: &Address) -> Failure {
+    let (cause, text) = match code {
+        "NOAUTH" => (
+            Cause::Password,
+            format!(
+                "{address} requires a password. Use {}://:PASSWORD@HOST or set REDISCLI_AUTH.",
+                if address.is_tls() { "rediss" } else { "redis" }
+            ),
+        ),
+        "WRONGPASS" => return login(detail, address),
+        "NOPERM" => (Cause::Forbidden, rights(detail)),
+        "READONLY" => {
+            (Cause::Forbidden, format!("{address} is a read-only replica. To make changes, connect to its primary."))
+        }
+        "MOVED" | "ASK" | "CLUSTERDOWN" => {
+            (Cause::Unreachable, format!("The Redis cluster at {address} is resharding or unavailable: {detail}"))
+        }
+        "LOADING" | "MASTERDOWN" | "BUSY" | "TRYAGAIN" => {
+            (Cause::Unreachable, format!("{address} is temporarily unavailable: {detail}"))
+        }
+        _ => (Cause::Other, format!("{address} returned an error: {code} {detail}")),
+    };
+    Failure::new(cause, text)
+}
+
+/// `… has no permissions to run the 'scan' command`, or about keys.
+fn rights(detail: &str) -> String {
+    let command = detail.split('\'').nth(1).unwrap_or_default();
+    match command {
+        "scan" => "This Redis user does not have permission to list keys. Grant `+scan`.".to_owned(),
+        "eval" | "del" | "watch" => "This Redis user is read-only.".to_owned(),
+        "" => format!("This Redis user does not have permission to read these queues: {detail}"),
+        other => format!(
+            "This Redis user does not have permission to run `{other}`. See docs/bullmq.md for the required permissions."
+        ),
+    }
+}

@@ -1,0 +1,64 @@
+//! The sentence of each decision.
+
+use super::*;
+use onceover_backend::{JobState, Key, Owner, QueueName};
+
+fn add(decision: Decision) -> Add {
+    let queue = QueueName { prefix: None, name: "orders".to_owned() };
+    let (job, key) = (Some("7".to_owned()), Some("order-42".to_owned()));
+    Add { job, key, ..Add::new(queue, 1_000, "1".to_owned(), decision) }
+}
+
+fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
+    let add = add(Decision::ExistingKey);
+    let owner = Some(Owner::new("7", state));
+    let held = Key { queue: add.queue.clone(), key: "order-42".to_owned(), owner, ttl_ms, next: false, seen_at: 0 };
+    Add { held: Some(held), ..add }
+}
+
+#[test]
+fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
+    let texts = [
+        (add(Decision::ExistingKey), "Deduplicated: job `7` held `order-42`."),
+        (held(JobState::Waiting, None), "Deduplicated: job `7` (waiting) holds `order-42` until it finishes."),
+        (
+            held(JobState::Completed, Some(41_000)),
+            "Deduplicated: job `7` (completed) holds `order-42` for another 41s.",
+        ),
+        (held(JobState::Gone, None), "Deduplicated: job `7` (gone) never released `order-42`. The key is stuck."),
+        (
+            Add { put_off_until: Some(61_000), ..add(Decision::ExistingKey) },
+            "Deduplicated: job `7` holds `order-42`. The job was postponed by 1m.",
+        ),
+    ];
+    for (add, text) in texts {
+        assert_eq!(sentence(&add), text);
+    }
+}
+
+#[test]
+fn every_other_decision_has_its_sentence() {
+    let texts = [
+        (add(Decision::Created), "Created job `7`."),
+        (
+            Add { schedule: Some("nightly".to_owned()), ..add(Decision::Created) },
+            "Created job `7` from schedule `nightly`.",
+        ),
+        (add(Decision::ExistingJobId), "Deduplicated: job `7` already has this ID."),
+        (add(Decision::Extended), "Extended: job `7` keeps `order-42`. The TTL was reset."),
+        (
+            Add { removed: Some("6".to_owned()), ..add(Decision::Replaced) },
+            "Replaced job `6` with job `7`, which has the new payload.",
+        ),
+        (
+            add(Decision::NextHeld),
+            "Deferred: this add becomes a job when job `7` (active) finishes, unless a newer add replaces it.",
+        ),
+        (Add { count: 3, ..add(Decision::Untold) }, "Deduplicated 3 more adds. Only the count was recorded."),
+        (add(Decision::Other("created.twin".to_owned())), "Created job `7`."),
+        (add(Decision::Other("rejected.limit".to_owned())), "Rejected (rejected.limit)."),
+    ];
+    for (add, text) in texts {
+        assert_eq!(sentence(&add), text);
+    }
+}

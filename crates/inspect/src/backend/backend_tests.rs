@@ -1,0 +1,69 @@
+//! The sentence of each verdict.
+
+use super::*;
+use onceover_backend::QueueName;
+
+fn key(state: JobState, ttl_ms: Option<u64>) -> Key {
+    let owner = Owner::new("7", state);
+    let queue = QueueName { prefix: None, name: "orders".to_owned() };
+    Key { queue, key: "order-42".to_owned(), owner: Some(owner), ttl_ms, next: false, seen_at: 0 }
+}
+
+#[test]
+fn a_row_says_what_ends_the_key() {
+    let rows = [
+        (key(JobState::Delayed, None), "Held by job 7 (delayed) until it finishes.", "no TTL"),
+        (key(JobState::Waiting, Some(41_000)), "Held by job 7 (waiting).", "41s"),
+        (key(JobState::Gone, Some(41_000)), "Job 7 no longer exists. The key is held until its TTL expires.", "41s"),
+        (key(JobState::Gone, None), "Stuck: job 7 no longer exists.", "never expires"),
+        (key(JobState::Completed, None), "Stuck: job 7 has completed.", "never expires"),
+        (key(JobState::OtherJob, None), "Stuck: job 7 does not reference this key.", "never expires"),
+        (
+            key(JobState::InNoList, None),
+            "Stuck: job 7 is not in any state list, so it will never run.",
+            "never expires",
+        ),
+    ];
+    for (key, text, time) in rows {
+        assert_eq!((holder(&key).as_str(), time_left(&key).as_str()), (text, time));
+    }
+}
+
+#[test]
+fn remarks_are_added() {
+    let mut active = key(JobState::Active, None);
+    active.next = true;
+    active.owner.as_mut().expect("it has one").abandoned = true;
+    let text = "Held by job 7 (active) until it finishes. No worker is processing the job. A deferred add becomes a job when it finishes.";
+    assert_eq!(holder(&active), text);
+    let mut delayed = key(JobState::Delayed, Some(5));
+    delayed.owner.as_mut().expect("it has one").runs_at = Some(6);
+    assert_eq!(holder(&delayed), "Held by job 7 (delayed). The key expires before the job runs.");
+}
+
+#[test]
+fn a_release_is_told_as_for_the_own_broker() {
+    let told = release(&key(JobState::Waiting, None), false);
+    assert_eq!(
+        told,
+        "Job `7` remains waiting. The next add with key `order-42` creates a second job, and both will run."
+    );
+    let told = release(&key(JobState::Completed, Some(41_000)), false);
+    let text =
+        "Job `7` has completed. The next add with key `order-42` creates a new job immediately instead of after 41s.";
+    assert_eq!(told, text);
+    let mut kept = key(JobState::Active, None);
+    kept.next = true;
+    assert!(release(&kept, false).ends_with("a deferred add also becomes a job and takes the key back."));
+    assert!(release(&kept, true).ends_with("is discarded."));
+    kept.owner = None;
+    assert!(release(&kept, true).starts_with("No job holds `order-42`."));
+}
+
+#[test]
+fn stuck_keys_are_counted() {
+    let (stuck, held) = (key(JobState::Gone, None), key(JobState::Waiting, None));
+    assert_eq!(summary(std::slice::from_ref(&held)), "1 key, none stuck.");
+    assert!(summary(&[stuck.clone(), held.clone()]).starts_with("2 keys. 1 stuck key never expires"));
+    assert!(summary(&[stuck.clone(), stuck, held]).starts_with("3 keys. 2 stuck keys"));
+}

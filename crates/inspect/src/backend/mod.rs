@@ -1,0 +1,134 @@
+//! Sentences about the keys of any place (`onceover-backend`), in the words that the app has for its own broker.
+
+pub mod adds;
+
+use crate::keys::release::of_owner;
+use crate::text::words::{code, left, plural, visible};
+use onceover_backend::{Content, JobState, Key, Owner, Verdict, format_bytes};
+use onceover_engine::model::job_state::JobState as EngineState;
+use onceover_engine::time::Millis;
+use std::borrow::Cow;
+
+/// A user's text for a row: nothing in it can change the screen.
+pub fn shown(text: &str) -> String {
+    visible(text)
+}
+
+/// Returns the text of a value, or for one that is not loaded its known start and its size, such as `(1.0 MiB, not loaded)`.
+pub fn text_or_size(value: &Content) -> Cow<'_, str> {
+    match value {
+        Content::Loaded(text) => Cow::Borrowed(text),
+        Content::NotLoaded { bytes, preview } => {
+            let size = bytes.map(|bytes| format!("{}, ", format_bytes(bytes))).unwrap_or_default();
+            Cow::Owned(match preview.as_str() {
+                "" => format!("({size}not loaded)"),
+                start => format!("{start}… ({size}truncated)"),
+            })
+        }
+    }
+}
+
+/// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
+pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
+    (rows > 0).then(|| format!("Skipped {} with values too large to search.", plural(rows, noun)))
+}
+
+/// What holds a key, and whether that will end.
+pub fn holder(key: &Key) -> String {
+    let Some(owner) = &key.owner else {
+        return "No owner. A leftover deferred add will become a job when the next job with this key finishes."
+            .to_owned();
+    };
+    let job = format!("job {}", shown(&owner.id));
+    let ended = |what: &str| match key.verdict() {
+        Verdict::Stray => format!("Stuck: {job} {what}."),
+        _ => format!("{}{} {what}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
+    };
+    match owner.state {
+        JobState::Gone => ended("no longer exists"),
+        JobState::Completed => ended("has completed"),
+        JobState::Failed => ended("has failed permanently"),
+        JobState::OtherJob => ended("does not reference this key"),
+        JobState::InNoList => ended("is not in any state list, so it will never run"),
+        state => {
+            let until = if key.ttl_ms.is_none() { " until it finishes" } else { "" };
+            format!("Held by {job} ({}){until}.{}", state.as_str(), remarks(key, owner))
+        }
+    }
+}
+
+/// What is worth a word about a job that rightly holds its key.
+fn remarks(key: &Key, owner: &Owner) -> String {
+    let runs_later = matches!((key.ends_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
+    let remarks = [
+        (owner.abandoned, " No worker is processing the job."),
+        (key.next, " A deferred add becomes a job when it finishes."),
+        (runs_later, " The key expires before the job runs."),
+    ];
+    remarks.iter().filter(|(holds, _)| *holds).map(|(_, remark)| *remark).collect()
+}
+
+/// How long a key still lasts.
+pub fn time_left(key: &Key) -> String {
+    match (key.verdict(), key.ttl_ms) {
+        (Verdict::LeftOver, _) => String::new(),
+        (_, Some(ttl)) => left(millis(ttl)),
+        (Verdict::Stray, None) => "never expires".to_owned(),
+        (_, None) => "no TTL".to_owned(),
+    }
+}
+
+/// What a release would do. `with_next`: what is kept for the end of the owner goes as well.
+pub fn release(key: &Key, with_next: bool) -> String {
+    let text = code(&key.key);
+    let Some(owner) = &key.owner else {
+        return format!("No job holds {text}. Its leftover deferred add is discarded and will not become a job.");
+    };
+    let id = code(&owner.id);
+    let time = key.ttl_ms.map(millis);
+    let told = |state| of_owner(&id, &text, state, None, time);
+    let consequence = match owner.state {
+        JobState::Waiting => told(Some(EngineState::Waiting)),
+        JobState::Prioritized => told(Some(EngineState::Prioritized)),
+        JobState::Delayed => told(Some(EngineState::Delayed)),
+        JobState::Active => told(Some(EngineState::Active)),
+        JobState::WaitingChildren => told(Some(EngineState::WaitingChildren)),
+        JobState::Completed => told(Some(EngineState::Completed)),
+        JobState::Failed => told(Some(EngineState::Failed)),
+        JobState::Gone => told(None),
+        JobState::OtherJob => {
+            format!(
+                "Job {id} does not reference this key and is not affected. The next add with key {text} creates a new job immediately."
+            )
+        }
+        JobState::InNoList => format!(
+            "Job {id} is not in any state list and will still never run. The next add with key {text} creates a new job immediately."
+        ),
+    };
+    match (key.next, with_next) {
+        (false, _) => consequence,
+        (true, true) => format!("{consequence} The add deferred until job {id} finishes is discarded."),
+        (true, false) => {
+            format!("{consequence} When job {id} finishes, a deferred add also becomes a job and takes the key back.")
+        }
+    }
+}
+
+/// What all keys come to.
+pub fn summary(keys: &[Key]) -> String {
+    let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stray).count() as u64;
+    let all = plural(keys.len() as u64, "key");
+    match stuck {
+        0 => format!("{all}, none stuck."),
+        1 => format!("{all}. 1 stuck key never expires and blocks new jobs."),
+        _ => format!("{all}. {stuck} stuck keys never expire and block new jobs."),
+    }
+}
+
+fn millis(ms: u64) -> Millis {
+    Millis(i64::try_from(ms).unwrap_or(i64::MAX))
+}
+
+#[cfg(test)]
+#[path = "backend_tests.rs"]
+mod backend_tests;

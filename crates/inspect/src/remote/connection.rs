@@ -1,0 +1,355 @@
+//! One place elsewhere that is open: it answers the window's requests with what is known, reads on when it is asked to, and
+//! passes on what is to be changed.
+
+use crate::admin::overview;
+use crate::api::request::Request;
+use crate::api::view::{
+    Action, ActionResult, BrokerState, Can, Closely, Failure, FailureCode, KeyPass, Looked, NavCounts, Overview,
+    PlaceList, PlaceTrouble, PlaceView, Reply, StuckKeys,
+};
+use crate::query::core_access::done;
+use crate::query::limits::PLACE_AT_ONCE;
+use crate::remote::cache::{Known, name_of};
+use crate::remote::jobs::Search;
+use crate::remote::poller::{Reading, is_away};
+use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release};
+use crate::text::words::{count, duration, plural};
+use onceover_backend::{Allowed, Cause, Feature, Guarded, Key, Place, Verdict};
+use onceover_engine::time::Millis;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+/// When to ask again, in ms, while another window has the place read.
+const OTHERS_MS: u32 = 500;
+/// Nobody needs to watch closely for longer, in ms.
+const CLOSELY_MAX_MS: u64 = 1_800_000;
+/// Adds per second are counted over so long, in ms.
+const RATE_MS: i64 = 10_000;
+
+/// A place that is open.
+pub struct Attached {
+    address: String,
+    pub place: Guarded,
+    known: Mutex<Known>,
+    /// None while somebody reads.
+    reading: Mutex<Option<Reading>>,
+    /// Lists of jobs whose pages are asked for, newest first.
+    pub searches: Mutex<Vec<Search>>,
+    /// What the history was made of last.
+    pub sample: Mutex<Option<Arc<history::Sample>>>,
+}
+
+impl Attached {
+    /// Nothing is known yet, and nothing may be changed.
+    pub fn new(address: String, place: Arc<dyn Place>) -> Attached {
+        Attached {
+            address,
+            place: Guarded::new(place),
+            known: Mutex::default(),
+            reading: Mutex::new(Some(Reading::default())),
+            searches: Mutex::default(),
+            sample: Mutex::default(),
+        }
+    }
+
+    /// What is known. Never held while a question is under way.
+    pub fn known(&self) -> MutexGuard<'_, Known> {
+        locked(&self.known)
+    }
+
+    /// Somebody comes back: what was allowed before does not count, and keys may have come meanwhile.
+    pub fn begin_visit(&self) {
+        self.place.allow(Allowed::No);
+        if let Some(reading) = locked(&self.reading).as_mut() {
+            reading.renew_pass();
+        }
+    }
+
+    /// Answers a window.
+    ///
+    /// # Errors
+    /// The request makes no sense here, or the place does not answer.
+    pub async fn answer(&self, request: Request) -> Result<Reply, Failure> {
+        let mut reply = self.reply(request).await?;
+        if let Reply::Action(result) = &mut reply {
+            result.revision = self.known().revision;
+        }
+        Ok(reply)
+    }
+
+    async fn reply(&self, request: Request) -> Result<Reply, Failure> {
+        Ok(match request {
+            Request::Look => Reply::Looked(self.look().await),
+            Request::Overview => Reply::Overview(Box::new(self.overview())),
+            Request::AllowChanges { allowed, for_ms } => self.allow(allowed, for_ms).into(),
+            Request::Watch { for_ms } => self.watch_closely(for_ms).into(),
+            Request::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
+            Request::Key { queue, key } => Reply::Key(Box::new(keys::open(self, &queue, &key).await?)),
+            Request::ReleasePreview { queue, key } => {
+                Reply::ReleasePreview(keys::open(self, &queue, &key).await?.release)
+            }
+            Request::KeysPreview { keys } => Reply::KeysPreview(release::preview(self, keys).await?),
+            Request::ReleaseKey(key) => release::one(self, key).await?.into(),
+            Request::ReleaseKeys { keys, leave_out_active } => {
+                release::many(self, keys, leave_out_active).await?.into()
+            }
+            Request::RestoreKeys { keys } => release::restore(self, keys).await?.into(),
+            Request::Adds(query) => Reply::Adds(adds::page(self, &query)?),
+            Request::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
+            Request::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
+            Request::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
+            Request::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
+            Request::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
+            Request::RetryJob { id } => changes::one(self, Action::Retry, id).await?.into(),
+            Request::PromoteJob { id } => changes::one(self, Action::Promote, id).await?.into(),
+            Request::RemoveJob { id } => changes::one(self, Action::Remove, id).await?.into(),
+            Request::BulkJobs { action, jobs } => changes::many(self, action, jobs).await?.into(),
+            Request::ReplayJob(asked) => changes::replay(self, asked).await?.into(),
+            Request::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
+            Request::History(query) => Reply::History(Box::new(history::curves(self, query).await?)),
+            Request::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
+            Request::MuteAlarm { cause, muted } => done(self.known().watch.mute(cause, muted)).into(),
+            Request::Queues => Reply::Queues(queues::view(self)),
+            Request::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
+            _ => {
+                let message = format!("This action is not supported on {}.", self.place.title());
+                return Err(Failure { code: FailureCode::Refused, message });
+            }
+        })
+    }
+
+    async fn look(&self) -> Looked {
+        let again_ms = match Turn::take(self) {
+            Some(turn) => turn.read().await,
+            None => OTHERS_MS,
+        };
+        let known = self.known();
+        Looked { revision: known.revision, now: known.now(), again_ms }
+    }
+
+    /// Reads keys anew that were read before.
+    pub async fn renew(&self, keys: Vec<Key>) -> Result<(), onceover_backend::Failure> {
+        for part in keys.chunks(PLACE_AT_ONCE) {
+            let fresh = self.place.renew(part).await?;
+            let mut known = self.known();
+            for (before, now) in part.iter().zip(fresh) {
+                match now {
+                    Some(key) => known.take_key(key),
+                    None => known.lose(&name_of(before), "no longer held"),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn allow(&self, allowed: bool, for_ms: Option<u64>) -> ActionResult {
+        let (allowed, message) = match (allowed, for_ms) {
+            (false, _) => (Allowed::No, "The connection is now read-only.".to_owned()),
+            (true, None) => (Allowed::Always, "Changes are allowed.".to_owned()),
+            (true, Some(ms)) => {
+                let until = Instant::now() + Duration::from_millis(ms);
+                let ms = i64::try_from(ms).unwrap_or(i64::MAX);
+                (Allowed::Until(until), format!("Changes are allowed for {}.", duration(Millis(ms))))
+            }
+        };
+        self.place.allow(allowed);
+        self.known().revision += 1;
+        done(message)
+    }
+
+    fn watch_closely(&self, for_ms: Option<u64>) -> ActionResult {
+        let mut known = self.known();
+        known.closely_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CLOSELY_MAX_MS)));
+        known.closely_trouble = None;
+        known.revision += 1;
+        done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned())
+    }
+
+    fn overview(&self) -> Overview {
+        let known = self.known();
+        let now = known.now();
+        let jobs = known.queues.values().flat_map(|queue| queue.counts.values()).sum();
+        let lately: u64 = known.log.since(now - RATE_MS).map(|add| add.count).sum();
+        let place = self.view(&known);
+        Overview {
+            revision: known.revision,
+            now,
+            // The rows on the screen are read anew, and silence is told in seconds.
+            stale_at: Some(now + 1_000),
+            broker: BrokerState::Listening,
+            counts: NavCounts {
+                adds: known.adds,
+                logged: known.log.len() as u64,
+                keys: known.keys.len() as u64,
+                jobs,
+                queues: known.names.len() as u64,
+                attention: place.stuck.as_ref().map_or(0, |stuck| stuck.keys),
+                ..NavCounts::default()
+            },
+            adds_per_s: lately as f64 * 1_000.0 / RATE_MS as f64,
+            alarms: known.alarms(),
+            ever_connected: true,
+            place: Some(Box::new(place)),
+            ..overview::blank()
+        }
+    }
+
+    fn view(&self, known: &Known) -> PlaceView {
+        let change_ms_left = match self.place.allowed() {
+            Allowed::Until(end) => {
+                Some(u64::try_from(end.saturating_duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX))
+            }
+            Allowed::No | Allowed::Always => None,
+        };
+        PlaceView {
+            address: self.address.clone(),
+            title: self.place.title().to_owned(),
+            may_change: self.place.allowed() != Allowed::No,
+            change_ms_left,
+            can: self.can(),
+            lists: self.lists(),
+            unknown: self.unknown(),
+            closely: self.place.lacks(Feature::WatchClosely).is_none().then(|| Closely {
+                ms_left: known.closely_left().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
+                trouble: known.closely_trouble.clone(),
+            }),
+            warnings: self.place.warnings(),
+            trouble: known.trouble().map(|trouble| PlaceTrouble {
+                since: trouble.since,
+                away: is_away(&trouble.failure),
+                password: trouble.failure.cause == Cause::Password,
+                text: trouble.failure.text,
+            }),
+            stuck: stuck(known),
+            pass: pass(known),
+        }
+    }
+
+    /// Actions that there are in other places too, and why one is not possible in this one.
+    pub fn can(&self) -> Vec<Can> {
+        let can = |action, feature| {
+            let reason = self.place.lacks(feature);
+            Can { action, allowed: reason.is_none(), reason }
+        };
+        vec![
+            can(Action::Release, Feature::Release),
+            can(Action::Retry, Feature::ChangeJobs),
+            can(Action::Promote, Feature::ChangeJobs),
+            can(Action::Remove, Feature::ChangeJobs),
+        ]
+    }
+
+    fn lists(&self) -> Vec<PlaceList> {
+        let tells = |feature| self.place.lacks(feature).is_none();
+        let mut lists = vec![PlaceList::Keys, PlaceList::Jobs, PlaceList::Queues];
+        if tells(Feature::PastAdds) || tells(Feature::LiveAdds) {
+            lists.push(PlaceList::Adds);
+        }
+        if tells(Feature::Schedules) {
+            lists.push(PlaceList::Schedules);
+        }
+        lists
+    }
+
+    /// What the rows of adds lack, once for all of them.
+    fn unknown(&self) -> Option<String> {
+        let features = [Feature::AddClient, Feature::AbsorbedData, Feature::LiveAdds];
+        let reasons: Vec<String> = features.into_iter().filter_map(|feature| self.place.lacks(feature)).collect();
+        (!reasons.is_empty()).then(|| reasons.join(" "))
+    }
+}
+
+/// What the stuck keys come to.
+fn stuck(known: &Known) -> Option<StuckKeys> {
+    let stuck = known.keys.iter().filter(|(_, held)| held.key.verdict() == Verdict::Stray);
+    let (mut keys, mut absorbed, mut since) = (0, 0, i64::MAX);
+    for (name, _) in stuck {
+        let stats = known.stats(name);
+        (keys, absorbed) = (keys + 1, absorbed + stats.absorbed);
+        if stats.absorbed > 0 {
+            since = since.min(stats.since);
+        }
+    }
+    let title = match keys {
+        0 => return None,
+        1 => "1 stuck key is blocking new jobs and will never expire.".to_owned(),
+        _ => format!("{} stuck keys are blocking new jobs and will never expire.", count(keys)),
+    };
+    let text = match absorbed {
+        0 => String::new(),
+        _ => {
+            let lately = duration(Millis(known.now().saturating_sub(since)));
+            format!("Stuck keys blocked {} in the last {lately}.", plural(absorbed, "add"))
+        }
+    };
+    Some(StuckKeys { keys, title, text })
+}
+
+fn pass(known: &Known) -> KeyPass {
+    let (pass, keys) = (&known.pass, known.keys.len() as u64);
+    let percent = pass.of.filter(|of| *of > 0).map(|of| u8::try_from((pass.seen * 100 / of).min(100)).unwrap_or(100));
+    let text = match (&pass.note, pass.is_done, pass.of) {
+        (Some(note), _, _) => note.clone(),
+        (None, true, _) => format!("All keys checked ({}).", count(keys)),
+        (None, false, Some(of)) if pass.seen > 0 => {
+            let seen = count(pass.seen.min(of));
+            format!(
+                "Scanning: {seen} of {} Redis keys checked. Keys with recent duplicates are already listed.",
+                count(of)
+            )
+        }
+        (None, false, _) => "Scanning for keys…".to_owned(),
+    };
+    KeyPass { done: pass.is_done, percent: percent.filter(|_| !pass.is_done), text }
+}
+
+/// The right to read on. When the window goes away in the middle of it, the next one begins anew.
+struct Turn<'a> {
+    at: &'a Attached,
+    reading: Option<Reading>,
+}
+
+impl<'a> Turn<'a> {
+    fn take(at: &'a Attached) -> Option<Turn<'a>> {
+        let reading = locked(&at.reading).take()?;
+        at.known().asking = Some(Instant::now());
+        Some(Turn { at, reading: Some(reading) })
+    }
+
+    async fn read(mut self) -> u32 {
+        let mut reading = self.reading.take().unwrap_or_default();
+        let again_ms = reading.go_on(self.at).await;
+        self.reading = Some(reading);
+        again_ms
+    }
+}
+
+impl Drop for Turn<'_> {
+    fn drop(&mut self) {
+        self.at.known().asking = None;
+        *locked(&self.at.reading) = Some(self.reading.take().unwrap_or_default());
+    }
+}
+
+/// What is guarded is changed in single steps, each of which leaves it whole.
+pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A place's failure for the window.
+impl From<onceover_backend::Failure> for Failure {
+    fn from(failure: onceover_backend::Failure) -> Failure {
+        let code = match failure.cause {
+            Cause::Unreachable => FailureCode::Away,
+            Cause::Password => FailureCode::Password,
+            Cause::LookingOnly => FailureCode::LookingOnly,
+            Cause::Name => FailureCode::NotFound,
+            Cause::Forbidden | Cause::TooLarge | Cause::Other => FailureCode::Refused,
+        };
+        Failure { code, message: failure.text }
+    }
+}
+
+#[cfg(test)]
+#[path = "connection_tests.rs"]
+mod connection_tests;

@@ -1,0 +1,56 @@
+//! The tree that a job of a place belongs to.
+
+use crate::api::view::{Failure, FlowView, JobState};
+use crate::backend::text_or_size;
+use crate::jobs::flow::{Tree, node};
+use crate::query::limits::PLACE_FLOW_JOBS_MAX;
+use crate::remote::connection::Attached;
+use crate::remote::job::read;
+use crate::remote::keys::state;
+use crate::remote::names::job_name;
+use onceover_backend::{Cause, JobDetail, Place};
+
+/// # Errors
+/// The job does not exist, or the place does not answer.
+pub async fn view(at: &Attached, name: &str) -> Result<FlowView, Failure> {
+    let mut root = read(at, name).await?;
+    for _ in 0..PLACE_FLOW_JOBS_MAX {
+        let Some(parent) = &root.parent else { break };
+        let Some(parent) = relative(at, parent).await? else { break };
+        root = parent;
+    }
+    let (mut tree, mut is_whole) = (Tree::new(PLACE_FLOW_JOBS_MAX), !root.has_more_children);
+    take(at, &mut tree, root);
+    while let Some(name) = tree.wanted() {
+        match relative(at, &name).await? {
+            Some(found) => {
+                is_whole &= !found.has_more_children;
+                take(at, &mut tree, found);
+            }
+            // Most likely removed when it completed.
+            None => tree.take(node(name, "", "", JobState::Gone, None), true, []),
+        }
+    }
+    let view = tree.view();
+    let note = view.note.or_else(|| {
+        (!is_whole).then(|| "This flow is large, so only some child jobs are shown and counted.".to_owned())
+    });
+    Ok(FlowView { note, ..view })
+}
+
+async fn relative(at: &Attached, name: &str) -> Result<Option<JobDetail>, Failure> {
+    match at.place.relative(name).await {
+        // Its whole queue is gone.
+        Err(failure) if failure.cause == Cause::Name => Ok(None),
+        found => Ok(found?),
+    }
+}
+
+fn take(at: &Attached, tree: &mut Tree<String>, found: JobDetail) {
+    let (mut known, job) = (at.known(), &found.job);
+    known.names.meet(&job.queue);
+    let (queue, state) = (known.names.of(&job.queue), state(job.state));
+    let excused = state == JobState::Failed && found.may_fail;
+    let error = job.error.as_ref().map(text_or_size);
+    tree.take(node(job_name(queue, &job.id), &job.name, queue, state, error.as_deref()), excused, found.children);
+}

@@ -1,0 +1,131 @@
+//! Lists of jobs at a place, one in full, and what is done with them.
+
+use super::*;
+use crate::api::request::{JobsChosen, ReplayJob, Request};
+use crate::api::view::{Action, ActionResult, JobState as State, Reply};
+use crate::remote::testing::{Fake, NOW, queue};
+use onceover_backend::JobDetail;
+
+fn job(id: &str, state: JobState, data: &str) -> JobDetail {
+    let job = Job {
+        queue: queue(),
+        id: id.to_owned(),
+        name: "ship".to_owned(),
+        state,
+        mark: "1".to_owned(),
+        key: None,
+        attempts: 1,
+        added_at: Some(NOW - 5_000),
+        runs_at: None,
+        started_at: None,
+        ended_at: None,
+        error: (state == JobState::Failed).then(|| "no stock\n  at ship".into()),
+        data: data.into(),
+    };
+    JobDetail {
+        options: r#"{"attempts":3,"delay":0}"#.into(),
+        result: None,
+        progress: None,
+        worker: None,
+        is_locked: false,
+        errors: job.error.iter().cloned().collect(),
+        logs: Vec::new(),
+        logs_total: 0,
+        has_more_children: false,
+        may_fail: false,
+        parent: None,
+        children: Vec::new(),
+        job,
+    }
+}
+
+async fn open() -> (Fake, Attached) {
+    let fake = Fake::default();
+    fake.change(|content| {
+        content.jobs = vec![
+            job("1", JobState::Waiting, r#"{"city":"München"}"#),
+            job("2", JobState::Failed, r#"{"city":"Köln"}"#),
+        ];
+    });
+    let at = fake.open();
+    at.answer(Request::AllowChanges { allowed: true, for_ms: None }).await.expect("it is open");
+    (fake, at)
+}
+
+async fn listed(at: &Attached, text: &str) -> JobsPage {
+    page(at, &JobsQuery { filter: text.to_owned(), limit: 10, ..JobsQuery::default() }).await.expect("it is a query")
+}
+
+async fn done(at: &Attached, request: Request) -> ActionResult {
+    match at.answer(request).await {
+        Ok(Reply::Action(result)) => *result,
+        other => panic!("no result: {other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn jobs_are_found_by_words_of_their_data() {
+    let (_, at) = open().await;
+    assert_eq!(listed(&at, "").await.rows.len(), 2);
+    let found = listed(&at, "MÜNCHEN").await;
+    assert_eq!((found.rows.len(), found.total, found.counted), (1, 1, true));
+    assert_eq!(found.rows[0].found.as_ref().map(|found| found.word.as_str()), Some("München"));
+    assert_eq!(listed(&at, "state:failed id:2").await.rows[0].error.as_deref(), Some("no stock"));
+}
+
+#[tokio::test]
+async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
+    let (fake, at) = open().await;
+    fake.change(|content| content.jobs[0].job.data = Content::not_loaded(Some(1_000_000)));
+    assert_eq!(listed(&at, "").await.rows[0].large_bytes, Some(1_000_000));
+    for (filter, rows) in [("köln", 1), ("-köln", 0), ("-berlin", 1)] {
+        let page = listed(&at, filter).await;
+        assert_eq!(
+            (page.rows.len(), page.note.as_deref()),
+            (rows, Some("Skipped 1 job with values too large to search."))
+        );
+    }
+    assert_eq!(listed(&at, "köln state:failed").await.note, None);
+    let jobs = JobsChosen::Matching { queue: None, state: None, filter: "-köln".to_owned(), exactly: None };
+    done(&at, Request::BulkJobs { action: Action::Remove, jobs }).await;
+    assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(2));
+}
+
+#[tokio::test]
+async fn a_job_is_shown_in_full() {
+    let (_, at) = open().await;
+    let name = listed(&at, "id:2").await.rows[0].id.clone();
+    let Ok(Reply::Job(job)) = at.answer(Request::Job { id: name }).await else { panic!("no job") };
+    assert_eq!(
+        (job.row.attempts_max, job.row.state, job.errors[0].message.as_str()),
+        (Some(3), State::Failed, "no stock")
+    );
+    assert_eq!(job.options.iter().map(|option| option.name.as_str()).collect::<Vec<_>>(), ["delay"]);
+    assert!(job.data.text.contains("Köln"));
+}
+
+#[tokio::test]
+async fn only_what_is_possible_is_done() {
+    let (fake, at) = open().await;
+    let all = JobsChosen::Matching { queue: None, state: None, filter: String::new(), exactly: None };
+    let Ok(Reply::JobsPreview(seen)) =
+        at.answer(Request::JobsPreview { action: Action::Retry, jobs: all.clone() }).await
+    else {
+        panic!("no preview")
+    };
+    assert_eq!((seen.total, seen.possible), (2, 1));
+    let result = done(&at, Request::BulkJobs { action: Action::Retry, jobs: all }).await;
+    assert_eq!(result.message, "Retried 1 job. 1 was skipped.");
+    assert_eq!(result.left_alone[0].reason, "The job is waiting. Only failed jobs can be retried.");
+    assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(1));
+}
+
+#[tokio::test]
+async fn an_add_is_sent_again_with_valid_data_only() {
+    let (_, at) = open().await;
+    let id = listed(&at, "id:1").await.rows[0].id.clone();
+    let replay = |data: &str| Request::ReplayJob(ReplayJob { id: id.clone(), data_text: Some(data.to_owned()) });
+    assert!(done(&at, replay("{")).await.message.starts_with("The payload is not valid JSON"));
+    let sent = done(&at, replay("{}")).await;
+    assert_eq!((sent.ok, sent.message.as_str()), (true, "Created job `10`."));
+}
