@@ -5,7 +5,7 @@ use crate::log_tail::LogTail;
 use crate::{kept, notification};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, StartError};
 use onceover_http::{Cors, Interface, Opening, Rules, Sockets};
-use onceover_inspect::{Closed, Inspector, Places, Settings};
+use onceover_inspect::{Closed, Connections, Inspector, Settings};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +13,7 @@ use tauri::async_runtime::JoinHandle;
 use tokio::sync::watch;
 
 /// Managed by Tauri, shared by all commands.
-pub struct Desk {
+pub struct AppState {
     /// As the program was started.
     start: Start,
     running: Mutex<Running>,
@@ -21,7 +21,7 @@ pub struct Desk {
     seen: watch::Sender<Seen>,
     hints: Mutex<Option<JoinHandle<()>>>,
     log: LogTail,
-    places: Places,
+    places: Connections,
     /// Whether the page was told that the window is to close, and has not answered.
     closing: AtomicBool,
 }
@@ -64,15 +64,15 @@ pub enum OpenError {
     InUse(StartError),
 }
 
-impl Desk {
+impl AppState {
     /// Opens the data and lets clients in. Data that cannot be used, or a taken port, is told by the window.
     ///
     /// # Errors
     /// The data belongs to a running broker.
-    pub fn open(start: Start, log: LogTail) -> Result<Desk, OpenError> {
-        let places = Places::new(onceover_connect::open, start.place.clone());
+    pub fn open(start: Start, log: LogTail) -> Result<AppState, OpenError> {
+        let places = Connections::new(onceover_connect::open, start.place.clone());
         let (running, seen) = begin(&start, &places)?;
-        Ok(Desk {
+        Ok(AppState {
             places,
             start,
             running: Mutex::new(running),
@@ -126,7 +126,7 @@ impl Desk {
     }
 
     /// Places elsewhere that the page can look at.
-    pub fn places(&self) -> &Places {
+    pub fn places(&self) -> &Connections {
         &self.places
     }
 
@@ -155,7 +155,7 @@ fn runs(broker: &Broker) -> bool {
     }
 }
 
-fn begin(start: &Start, places: &Places) -> Result<(Running, Seen), OpenError> {
+fn begin(start: &Start, places: &Connections) -> Result<(Running, Seen), OpenError> {
     let place = kept::place(&start.config);
     let kept = match kept::load(&place) {
         Ok(kept) => kept,
@@ -171,8 +171,9 @@ fn begin(start: &Start, places: &Places) -> Result<(Running, Seen), OpenError> {
             let handle = broker.handle();
             let pinned = start.pinned.iter().map(|name| (*name).to_owned()).collect();
             let settings = Settings::keeping(kept, pinned, kept::keeper(place));
-            let inspector = Inspector::new(handle.clone()).with_settings(settings.clone()).with_places(places.clone());
-            let inspector = inspector.with_alarms(notification::show);
+            let inspector =
+                Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(places.clone());
+            let inspector = inspector.with_alerts(notification::show);
             let http = serve_http(start, &handle, (inspector.clone(), &settings));
             let maintenance = onceover_maintenance::Server::start(handle.clone());
             let running = Running { broker: Some(broker), http, maintenance };
@@ -209,11 +210,11 @@ fn serve_http(start: &Start, broker: &BrokerHandle, page: (Inspector, &Settings)
 }
 
 /// No broker, and why. Places elsewhere can be looked at all the same.
-fn closed(message: String, config: &BrokerConfig, places: &Places) -> (Running, Seen) {
+fn closed(message: String, config: &BrokerConfig, places: &Connections) -> (Running, Seen) {
     tracing::error!("{message}");
     let data_file = config.data.file().display().to_string();
     let closed = Closed { message, addr: config.addr(), data_file, at: now_ms() };
-    let inspector = Inspector::closed(closed).with_places(places.clone());
+    let inspector = Inspector::closed(closed).with_connections(places.clone());
     (Running::default(), Seen { inspector, changes: None })
 }
 

@@ -16,7 +16,7 @@ mod save;
 mod shell;
 mod visit;
 
-use crate::app_state::{Desk, OpenError};
+use crate::app_state::{AppState, OpenError};
 use crate::args::{Action, HELP, Start};
 use crate::instance::Instance;
 use crate::log_tail::LogTail;
@@ -92,14 +92,14 @@ fn open(start: Start, log: LogTail) -> Result<(), ExitCode> {
             show(app);
         }
         if let RunEvent::Exit = event {
-            app.state::<Desk>().stop();
+            app.state::<AppState>().stop();
         }
     });
     Ok(())
 }
 
-fn open_desk(start: Start, log: LogTail) -> Result<Desk, ExitCode> {
-    Desk::open(start, log).map_err(|OpenError::InUse(error)| {
+fn open_desk(start: Start, log: LogTail) -> Result<AppState, ExitCode> {
+    AppState::open(start, log).map_err(|OpenError::InUse(error)| {
         tracing::error!("{error}");
         fail("Onceover is already running with this data folder", DATA_IN_USE)
     })
@@ -157,7 +157,7 @@ fn on_second_start(app: &AppHandle, args: Vec<String>) {
 
 /// The page asks where to begin once more.
 fn look_at<R: Runtime>(app: &AppHandle<R>, address: String) {
-    app.state::<Desk>().places().begin_at(address);
+    app.state::<AppState>().places().begin_at(address);
     if let Some(Err(error)) = app.get_webview_window(MAIN).map(|window| window.eval(PLACE)) {
         tracing::warn!("cannot switch the window to the requested connection: {error}");
     }

@@ -1,7 +1,7 @@
 //! The commands the page can call: a request with its answer, the stream of change hints, and those of the shell.
 
-use crate::app_state::{Desk, Seen};
-use onceover_inspect::api::view::{Changed, Failure};
+use crate::app_state::{AppState, Seen};
+use onceover_inspect::api::view::{ApiError, Changed};
 use serde_json::Value;
 use tauri::ipc::Channel;
 use tauri::{Builder, Runtime, State};
@@ -13,13 +13,13 @@ pub fn with_commands<R: Runtime>(builder: Builder<R>) -> Builder<R> {
 
 /// One request; the front end's `Host.rpc`.
 #[tauri::command]
-async fn rpc(desk: State<'_, Desk>, request: Value) -> Result<Value, Failure> {
+async fn rpc(desk: State<'_, AppState>, request: Value) -> Result<Value, ApiError> {
     desk.inspector().call(request).await
 }
 
 /// Sends a hint whenever something the window could show has changed, ten times a second at most.
 #[tauri::command]
-fn subscribe(desk: State<'_, Desk>, channel: Channel<Changed>) {
+fn subscribe(desk: State<'_, AppState>, channel: Channel<Changed>) {
     let mut brokers = desk.brokers();
     desk.stream(tauri::async_runtime::spawn(async move {
         // One broker after the other: each ends its hints when it ends.

@@ -35,7 +35,7 @@ fn started(config: BrokerConfig) -> Start {
 fn app(place: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {
     let app = with_commands(mock_builder()).build(mock_context(noop_assets())).unwrap();
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(place) };
-    app.manage(Desk::open(started(config), LogTail::default()).unwrap());
+    app.manage(AppState::open(started(config), LogTail::default()).unwrap());
     let window = WebviewWindowBuilder::new(&app, "main", Default::default()).build().unwrap();
     (app, window)
 }
@@ -63,7 +63,7 @@ fn requests_are_answered_and_refused() {
     assert_eq!(invoke(&window, "rpc", json!({ "request": sent })).unwrap()["ok"], true);
     let refused = invoke(&window, "rpc", json!({ "request": { "type": "nonsense" } })).unwrap_err();
     assert_eq!(refused["code"], "badRequest");
-    app.state::<Desk>().stop();
+    app.state::<AppState>().stop();
     let stopped = invoke(&window, "rpc", json!({ "request": { "type": "queues" } })).unwrap_err();
     assert_eq!(stopped["code"], "notRunning");
 }
@@ -85,10 +85,10 @@ fn data_that_cannot_be_used_is_told_by_the_window() {
 fn data_of_a_running_broker_is_left_alone() {
     let folder = Folder::new("in-use");
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.0.clone())) };
-    let first = Desk::open(started(config.clone()), LogTail::default()).unwrap();
-    assert!(Desk::open(started(config.clone()), LogTail::default()).is_err());
+    let first = AppState::open(started(config.clone()), LogTail::default()).unwrap();
+    assert!(AppState::open(started(config.clone()), LogTail::default()).is_err());
     first.stop();
-    Desk::open(started(config), LogTail::default()).unwrap().stop();
+    AppState::open(started(config), LogTail::default()).unwrap().stop();
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_broker_that_ended_is_started_again_on_the_same_data() {
     let sent = json!({ "type": "sendAdd", "queue": "q", "jobId": "kept", "dataText": "1" });
     assert_eq!(invoke(&window, "rpc", json!({ "request": sent })).unwrap()["ok"], true);
     let restart = json!({ "request": { "type": "restart" } });
-    let desk = app.state::<Desk>();
+    let desk = app.state::<AppState>();
     let mut brokers = desk.brokers();
     brokers.mark_unchanged();
     let later = json!({ "type": "changeSetting", "change": { "setting": "dedupWindow", "window": "untilDone" } });
@@ -118,7 +118,7 @@ fn a_broker_that_ended_is_started_again_on_the_same_data() {
 fn closing_is_asked_once_and_not_at_all_without_a_broker() {
     let folder = Folder::new("closing");
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
-    let desk = app.state::<Desk>();
+    let desk = app.state::<AppState>();
     assert!(desk.asks_before_closing());
     assert!(!desk.asks_before_closing(), "a page that does not answer does not keep its window open");
     invoke(&window, "shell", json!({ "request": { "type": "closing" } })).unwrap();
@@ -139,5 +139,5 @@ fn settings_that_cannot_be_used_are_named_by_the_window() {
     invoke(&window, "shell", json!({ "request": { "type": "restart" } })).unwrap();
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     assert_eq!(overview["broker"]["state"], "listening");
-    app.state::<Desk>().stop();
+    app.state::<AppState>().stop();
 }

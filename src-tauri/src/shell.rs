@@ -1,7 +1,7 @@
 //! What only a desktop program can do for its page: show itself in the right colour, close or stay, open a folder, start the
 //! broker again, and tell its last log lines. One command, so that the page's permissions stay a short list.
 
-use crate::app_state::Desk;
+use crate::app_state::AppState;
 use crate::{MAIN, save, visit};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
@@ -74,7 +74,7 @@ pub struct ShellReply {
 pub async fn shell<R: Runtime>(
     app: AppHandle<R>,
     window: WebviewWindow<R>,
-    desk: State<'_, Desk>,
+    desk: State<'_, AppState>,
     request: ShellRequest,
 ) -> Result<ShellReply, String> {
     let mut saved = None;
@@ -121,7 +121,7 @@ pub fn on_window_event<R: Runtime>(window: &Window<R>, event: &WindowEvent) {
     if window.label() != MAIN {
         return;
     }
-    let desk = window.state::<Desk>();
+    let desk = window.state::<AppState>();
     if !desk.asks_before_closing() {
         return;
     }

@@ -10,10 +10,10 @@ pub struct Add {
     /// When it was decided.
     pub at: i64,
     /// Names it among the adds of its queue.
-    pub mark: String,
+    pub id: String,
     /// What became of it.
     pub decision: Decision,
-    /// How many adds this stands for: more than one only for [`Decision::Untold`].
+    /// How many adds this stands for: more than one only for [`Decision::Unknown`].
     pub count: u64,
     /// The job that was made, or returned.
     pub job: Option<String>,
@@ -22,7 +22,7 @@ pub struct Add {
     /// The job that was removed to make room.
     pub removed: Option<String>,
     /// The returned job was put off until then.
-    pub put_off_until: Option<i64>,
+    pub postponed_until: Option<i64>,
     /// The schedule that sent it.
     pub schedule: Option<String>,
     /// Name of the job that it asked for; none when nobody keeps it.
@@ -34,7 +34,7 @@ pub struct Add {
     /// The key as it is now, if the job that was made or returned still holds it.
     pub held: Option<Key>,
     /// What the place itself says of it, in a sentence or two.
-    pub why: Option<String>,
+    pub explanation: Option<String>,
     /// The field of the queue's rule that the payload lacked, so that the rule was not applied.
     pub missing_rule_field: Option<String>,
     /// The first payload field whose number was rounded; empty if the payload itself is that number.
@@ -48,19 +48,19 @@ impl Add {
         Add {
             queue,
             at,
-            mark,
+            id: mark,
             decision,
             count: 1,
             job: None,
             key: None,
             removed: None,
-            put_off_until: None,
+            postponed_until: None,
             schedule: None,
             name: None,
             data: None,
             client: None,
             held: None,
-            why: None,
+            explanation: None,
             missing_rule_field: None,
             rounded_field: None,
         }
@@ -81,11 +81,11 @@ pub enum Decision {
     /// The job that held its key was removed, and a new one made.
     Replaced,
     /// It is kept until the job that holds its key has ended.
-    NextHeld,
+    Deferred,
     /// The same, in place of an add that was kept before.
-    NextUpdated,
+    DeferredUpdated,
     /// It made no job. The place does not keep more than that.
-    Untold,
+    Unknown,
     /// Something that only this place knows, in its own word.
     Other(String),
 }
@@ -99,9 +99,9 @@ impl Decision {
             Decision::ExistingKey => "existing.key",
             Decision::Extended => "extended",
             Decision::Replaced => "replaced",
-            Decision::NextHeld => "next.held",
-            Decision::NextUpdated => "next.updated",
-            Decision::Untold => "unknown",
+            Decision::Deferred => "next.held",
+            Decision::DeferredUpdated => "next.updated",
+            Decision::Unknown => "unknown",
             Decision::Other(word) => word,
         }
     }
@@ -114,9 +114,9 @@ impl Decision {
             Decision::ExistingKey,
             Decision::Extended,
             Decision::Replaced,
-            Decision::NextHeld,
-            Decision::NextUpdated,
-            Decision::Untold,
+            Decision::Deferred,
+            Decision::DeferredUpdated,
+            Decision::Unknown,
         ];
         known.into_iter().find(|one| one.as_str() == word).unwrap_or_else(|| Decision::Other(word.to_owned()))
     }
@@ -124,14 +124,14 @@ impl Decision {
 
 /// In which direction adds are read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AddsWay {
+pub enum AddsMode {
     /// From the newest back to the oldest that the place keeps.
-    Back,
+    Past,
     /// As they come, oldest first. It never ends: a part without rows says that there is no news.
     Live,
     /// The same with client and data of every add, also where nobody keeps them. That costs the place and all who use it a lot, so
     /// it stops by itself when no part is asked for.
-    Closely,
+    Capture,
 }
 
 /// What became of an add that was sent again.

@@ -61,7 +61,7 @@ impl JobState {
     }
 
     /// Whether the job is still to end, and its key with it.
-    pub fn is_live(self) -> bool {
+    pub fn is_unfinished(self) -> bool {
         match self {
             JobState::Active
             | JobState::Prioritized
@@ -85,7 +85,7 @@ pub struct Job {
     /// Where it stands.
     pub state: JobState,
     /// Another one once the job ends, is retried, or gives its id to another job. Only the place itself reads it.
-    pub mark: String,
+    pub version: String,
     /// The deduplication key that it carries, whether it holds it or not.
     pub key: Option<String>,
     /// Attempts that have ended.
@@ -97,7 +97,7 @@ pub struct Job {
     /// When the running or last attempt began.
     pub started_at: Option<i64>,
     /// When it ended.
-    pub ended_at: Option<i64>,
+    pub finished_at: Option<i64>,
     /// What the last failed attempt said.
     pub error: Option<Content>,
     /// Its data, as JSON.

@@ -14,9 +14,9 @@ pub struct Key {
     /// Milliseconds until it ends by itself; none when no time ends it.
     pub ttl_ms: Option<u64>,
     /// An add is kept that becomes a job when the owner ends.
-    pub next: bool,
+    pub has_deferred_add: bool,
     /// When this was read.
-    pub seen_at: i64,
+    pub read_at: i64,
 }
 
 /// The job that a key names.
@@ -27,7 +27,7 @@ pub struct Owner {
     /// Where it stands.
     pub state: JobState,
     /// Another one once the job ends, is retried, or gives its id to another job. Only the place itself reads it.
-    pub mark: String,
+    pub version: String,
     /// It is active, and no worker holds it.
     pub abandoned: bool,
     /// When it was added.
@@ -35,7 +35,7 @@ pub struct Owner {
     /// When it may run, if it is delayed.
     pub runs_at: Option<i64>,
     /// When it ended.
-    pub ended_at: Option<i64>,
+    pub finished_at: Option<i64>,
     /// What its add asked for; none when nobody keeps that.
     pub dedup: Option<Dedup>,
 }
@@ -59,11 +59,11 @@ impl Owner {
         Owner {
             id: id.into(),
             state,
-            mark: String::new(),
+            version: String::new(),
             abandoned: false,
             added_at: None,
             runs_at: None,
-            ended_at: None,
+            finished_at: None,
             dedup: None,
         }
     }
@@ -73,46 +73,46 @@ impl Owner {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
     /// Nothing: adds with it do nothing until somebody releases it.
-    Stray,
+    Stuck,
     /// It is free, but an add from before is still kept and will become a job.
     LeftOver,
     /// Its time: the job it names will not end any more.
-    Window,
+    HeldUntilExpiry,
     /// Its owner, which is still to end.
-    Rightful,
+    Held,
 }
 
 impl Verdict {
     /// As commands write it.
     pub fn as_str(self) -> &'static str {
         match self {
-            Verdict::Stray => "stray",
+            Verdict::Stuck => "stray",
             Verdict::LeftOver => "left-over",
-            Verdict::Window => "window",
-            Verdict::Rightful => "rightful",
+            Verdict::HeldUntilExpiry => "window",
+            Verdict::Held => "rightful",
         }
     }
 }
 
 impl Key {
     /// When its time ends it; none when no time does.
-    pub fn ends_at(&self) -> Option<i64> {
-        self.ttl_ms.map(|ttl| self.seen_at.saturating_add_unsigned(ttl))
+    pub fn expires_at(&self) -> Option<i64> {
+        self.ttl_ms.map(|ttl| self.read_at.saturating_add_unsigned(ttl))
     }
 
     /// Whether nothing has happened to it since `before` but that time went by.
-    pub fn is_as(&self, before: &Key) -> bool {
-        let facts = |key: &Key| key.owner.as_ref().map(|owner| (owner.id.clone(), owner.mark.clone(), owner.state));
-        facts(self) == facts(before) && self.next == before.next
+    pub fn is_unchanged_since(&self, before: &Key) -> bool {
+        let facts = |key: &Key| key.owner.as_ref().map(|owner| (owner.id.clone(), owner.version.clone(), owner.state));
+        facts(self) == facts(before) && self.has_deferred_add == before.has_deferred_add
     }
 
     /// What will end it.
     pub fn verdict(&self) -> Verdict {
         match &self.owner {
             None => Verdict::LeftOver,
-            Some(owner) if owner.state.is_live() => Verdict::Rightful,
-            Some(_) if self.ttl_ms.is_some() => Verdict::Window,
-            Some(_) => Verdict::Stray,
+            Some(owner) if owner.state.is_unfinished() => Verdict::Held,
+            Some(_) if self.ttl_ms.is_some() => Verdict::HeldUntilExpiry,
+            Some(_) => Verdict::Stuck,
         }
     }
 }

@@ -7,18 +7,18 @@
 //! # How a screen asks
 //!
 //! 1. Open the place (`BullMq::open`, `Broker::open`), put it into a [`Guarded`], which refuses changes until somebody allows
-//!    them, and share that as `Arc<dyn Place>`. A place connects anew by itself: after a [`Failure`] whose cause is
-//!    [`Cause::Unreachable`] show its text and what was last seen, and ask again a second later.
-//! 2. A list ([`Place::keys`], [`Place::jobs`], [`Place::adds`], [`Place::queues`], [`Place::schedules`]) is a [`Parts`] that
+//!    them, and share that as `Arc<dyn Backend>`. A place connects anew by itself: after a [`Error`] whose cause is
+//!    [`ErrorKind::Unreachable`] show its text and what was last seen, and ask again a second later.
+//! 2. A list ([`Backend::keys`], [`Backend::jobs`], [`Backend::adds`], [`Backend::queues`], [`Backend::schedules`]) is a [`Pages`] that
 //!    belongs to the screen. Call `next` until there are rows enough, keep it for the next page, drop it to stop. After a failure
 //!    `next` goes on where it was. Keys that absorbed adds lately come first, so a stuck key that hurts is in the first parts; sort
 //!    by [`Key::verdict`].
-//! 3. `adds(queue, AddsWay::Live)` never ends: call its `next` once a second while somebody looks, and not at all while nobody
-//!    does. A row on the screen is read anew by [`Place::key`] or [`Place::job`].
-//!    `AddsWay::Closely` is for those who ask for it and know its price.
+//! 3. `adds(queue, AddsMode::Live)` never ends: call its `next` once a second while somebody looks, and not at all while nobody
+//!    does. A row on the screen is read anew by [`Backend::key`] or [`Backend::job`].
+//!    `AddsMode::Closely` is for those who ask for it and know its price.
 //! 4. A change names what was on the screen: hand in the [`Key`] or [`Job`] as it was read. It is made only if all is still so,
-//!    and each has its own [`Outcome`]. Take up to a hundred at a time. [`Place::restore`] undoes a release with the same [`Key`].
-//! 5. [`Place::lacks`] says whether something cannot be done or known here, and why: leave it out, or show the reason.
+//!    and each has its own [`Outcome`]. Take up to a hundred at a time. [`Backend::restore`] undoes a release with the same [`Key`].
+//! 5. [`Backend::lacks`] says whether something cannot be done or known here, and why: leave it out, or show the reason.
 //!
 //! ```
 //! # use onceover_backend::{Failure, Key, Place, Verdict};
@@ -40,10 +40,10 @@ mod key;
 mod queue;
 mod server_url;
 
-pub use add::{Add, AddsWay, Decision, Replayed};
+pub use add::{Add, AddsMode, Decision, Replayed};
 pub use content::{Content, LARGE_BYTES, format_bytes};
-pub use error::{Cause, Failure};
-pub use guarded::{Allowed, Guarded};
+pub use error::{Error, ErrorKind};
+pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Dedup, Key, Owner, Verdict};
 pub use queue::{MinuteCount, Queue, QueueName, Schedule};
@@ -52,11 +52,11 @@ pub use server_url::{AddressError, HostPort, Server, ServerUrl};
 use std::pin::Pin;
 
 /// An answer that is on its way.
-pub type Answer<'a, T> = Pin<Box<dyn Future<Output = Result<T, Failure>> + Send + 'a>>;
+pub type Answer<'a, T> = Pin<Box<dyn Future<Output = Result<T, Error>> + Send + 'a>>;
 
 /// A place where queues are. `queue` is what somebody typed: [`QueueName`] as text, or the name alone where that is enough.
 /// Moments are in ms of the place's own clock.
-pub trait Place: Send + Sync {
+pub trait Backend: Send + Sync {
     /// What it is and where, such as `Redis 7.0.15 at localhost:6379`. Never with a password.
     fn title(&self) -> &str;
 
@@ -64,32 +64,32 @@ pub trait Place: Send + Sync {
     fn warnings(&self) -> Vec<String>;
 
     /// Why something cannot be done or known here; none when it can.
-    fn lacks(&self, feature: Feature) -> Option<String>;
+    fn lacks(&self, feature: Capability) -> Option<String>;
 
     /// The clock. The cheapest question, to see whether the place answers.
     fn now(&self) -> Answer<'_, i64>;
 
     /// All queues, in the order in which they are found.
-    fn queues(&self) -> Box<dyn Parts<Queue>>;
+    fn queues(&self) -> Box<dyn Pages<Queue>>;
 
     /// One queue as it is now.
     fn queue<'a>(&'a self, queue: &'a str) -> Answer<'a, Queue>;
 
     /// All held keys, or those of one queue. Those that absorbed adds lately come first. A key is told once.
-    fn keys(&self, queue: Option<&str>) -> Box<dyn Parts<Key>>;
+    fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>>;
 
     /// One key as it is now; none when nobody holds it and nothing is kept for it.
     fn key<'a>(&'a self, queue: &'a str, key: &'a str) -> Answer<'a, Option<Key>>;
 
     /// Each of these keys as it is now; none when nobody holds it and nothing is kept for it any more. It asks less of the place
     /// than to read them for the first time.
-    fn renew<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
+    fn refresh_keys<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
         Box::pin(async move {
             let mut fresh = Vec::with_capacity(keys.len());
             for key in keys {
                 fresh.push(match self.key(&key.queue.to_string(), &key.key).await {
                     // The whole queue is gone.
-                    Err(failure) if failure.cause == Cause::Name => None,
+                    Err(failure) if failure.kind == ErrorKind::InvalidInput => None,
                     found => found?,
                 });
             }
@@ -98,30 +98,30 @@ pub trait Place: Send + Sync {
     }
 
     /// The jobs that are wanted: queue by queue, in each by state, in a state the next or newest first.
-    fn jobs(&self, query: JobsQuery) -> Box<dyn Parts<Job>>;
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>>;
 
     /// One job with all that is known of it; none when it does not exist. Large values may be [`Content::NotLoaded`].
     fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>>;
 
-    /// Reads a job like [`Place::job`], and fetches these fields even if they are large. Call it only at a user's request. Fails
-    /// with [`Cause::TooLarge`] if the server cannot send one of them safely.
+    /// Reads a job like [`Backend::job`], and fetches these fields even if they are large. Call it only at a user's request. Fails
+    /// with [`ErrorKind::TooLarge`] if the server cannot send one of them safely.
     fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, _fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
         self.job(queue, id)
     }
 
     /// Reads a job that another one names as its parent or child. Its data, result and logs may be left out.
-    fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>>;
+    fn related_job<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>>;
 
     /// How many jobs of a queue ended in each minute since then; none when the place does not count that.
-    fn minutes<'a>(&'a self, _queue: &'a str, _since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
+    fn counts_per_minute<'a>(&'a self, _queue: &'a str, _since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
         Box::pin(std::future::ready(Ok(None)))
     }
 
     /// What became of the adds of one queue, or of all.
-    fn adds(&self, queue: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>>;
+    fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>>;
 
     /// What adds jobs by the clock.
-    fn schedules(&self, queue: Option<&str>) -> Box<dyn Parts<Schedule>>;
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>>;
 
     /// Takes keys from their owners. `kept`: adds that are kept for the owners' ends are removed as well.
     fn release<'a>(&'a self, keys: &'a [Key], kept: bool) -> Answer<'a, Vec<Outcome>>;
@@ -131,28 +131,28 @@ pub trait Place: Send + Sync {
     fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>>;
 
     /// Does the same with each of these jobs.
-    fn change<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>>;
+    fn change_jobs<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>>;
 
     /// Sends the add of a job again, with other data if there are some. It is decided upon like any other.
     fn replay<'a>(&'a self, job: &'a Job, data: Option<&'a str>) -> Answer<'a, Replayed>;
 
     /// Why there may be nothing to see, once a look at all keys, or at those of one queue, has found none.
-    fn nothing<'a>(&'a self, queue: Option<&'a str>) -> Answer<'a, String>;
+    fn explain_empty<'a>(&'a self, queue: Option<&'a str>) -> Answer<'a, String>;
 }
 
 /// What some places cannot do or know.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Feature {
+pub enum Capability {
     /// Adds from before somebody looked.
     PastAdds,
     /// Adds as they come.
     LiveAdds,
     /// Client and data of every add as it comes, at a price.
-    WatchClosely,
+    LiveCapture,
     /// The program that sent an add.
     AddClient,
     /// Name and data of an add that made no job.
-    AbsorbedData,
+    DuplicatePayloads,
     /// Schedules.
     Schedules,
     /// Taking a key from its owner.
@@ -169,17 +169,17 @@ pub enum Feature {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// It was made.
-    Done,
+    Applied,
     /// Nothing was changed: something is not as it was read.
-    Changed,
+    Stale,
     /// Nothing was changed, for this reason.
     Refused(String),
 }
 
 /// Something long, read part by part.
-pub trait Parts<T>: Send {
+pub trait Pages<T>: Send {
     /// The next part, which may be empty; none at the end.
-    fn next(&mut self) -> Answer<'_, Option<Part<T>>>;
+    fn next(&mut self) -> Answer<'_, Option<Page<T>>>;
 
     /// Returns how many rows a search has left out so far because a value that could match was not loaded.
     fn unsearched(&self) -> u64 {
@@ -189,11 +189,11 @@ pub trait Parts<T>: Send {
 
 /// A part of something long.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Part<T> {
+pub struct Page<T> {
     /// What was found.
     pub rows: Vec<T>,
     /// How much has been looked at so far, in whatever the place counts.
-    pub seen: u64,
+    pub scanned: u64,
     /// Out of how much, as far as that is known.
-    pub of: Option<u64>,
+    pub total: Option<u64>,
 }

@@ -2,12 +2,12 @@
 
 use crate::decide::{Decider, Told, settled};
 use crate::describe::Describer;
-use crate::events::{self, Entry, Page, after, before};
+use crate::events::{self, Entry, EventPage, after, before};
 use crate::finder::Finder;
 use crate::link::Link;
 use crate::monitor::Monitor;
 use crate::names::Names;
-use onceover_backend::{Add, Answer, Failure, Part, Parts};
+use onceover_backend::{Add, Answer, Error, Page, Pages};
 use std::time::{Duration, Instant};
 
 /// Parts of a queue's stream that are read at most before a part is given out.
@@ -46,8 +46,8 @@ impl Back {
     }
 
     /// The queues take turns: whichever was read back the least comes next.
-    async fn step(&mut self) -> Result<Option<Part<Add>>, Failure> {
-        let part = |rows| Ok(Some(Part { rows, seen: 0, of: None }));
+    async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
+        let part = |rows| Ok(Some(Page { rows, scanned: 0, total: None }));
         if !self.has_all {
             match self.finder.next().await? {
                 Some((link, found)) => self.queues.extend(found.into_iter().map(|names| Past::new(&link, names))),
@@ -89,11 +89,11 @@ impl Past {
     }
 
     /// Some adds, newest first.
-    async fn next(&mut self) -> Result<Vec<Add>, Failure> {
+    async fn next(&mut self) -> Result<Vec<Add>, Error> {
         for _ in 0..READS_MAX {
             if !self.at_end {
                 let oldest = self.entries.first().map(|entry| entry.id);
-                let Page { entries: mut older, counter, at_end } = before(&self.link, &self.names, oldest).await?;
+                let EventPage { entries: mut older, counter, at_end } = before(&self.link, &self.names, oldest).await?;
                 if oldest.is_none() {
                     self.newest = counter;
                 }
@@ -118,8 +118,8 @@ impl Past {
     }
 }
 
-impl Parts<Add> for Back {
-    fn next(&mut self) -> Answer<'_, Option<Part<Add>>> {
+impl Pages<Add> for Back {
+    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
         Box::pin(self.step())
     }
 }
@@ -160,7 +160,7 @@ impl Live {
         Live { monitors: Some(Vec::new()), ..Live::new(finder) }
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Add>>, Failure> {
+    async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
         for queue in &mut self.queues {
             queue.link = self.finder.servers.still(&queue.link, &queue.names).await?;
             let monitor = self.monitors.as_mut().map(|monitors| watching(monitors, &queue.link));
@@ -179,7 +179,7 @@ impl Live {
         }
         let mut rows = std::mem::take(&mut self.rows);
         rows.sort_by_key(|add: &Add| add.at);
-        Ok(Some(Part { rows, seen: 0, of: None }))
+        Ok(Some(Page { rows, scanned: 0, total: None }))
     }
 }
 
@@ -195,8 +195,8 @@ fn watching<'a>(monitors: &'a mut Vec<Monitor>, link: &Link) -> &'a Monitor {
 
 impl Present {
     /// Begins at the newest entry.
-    async fn open(link: &Link, names: Names) -> Result<Present, Failure> {
-        let Page { entries, counter: newest, .. } = events::newest(link, &names).await?;
+    async fn open(link: &Link, names: Names) -> Result<Present, Error> {
+        let EventPage { entries, counter: newest, .. } = events::newest(link, &names).await?;
         Ok(Present {
             link: link.clone(),
             names,
@@ -208,10 +208,10 @@ impl Present {
         })
     }
 
-    async fn news(&mut self, monitor: Option<&Monitor>) -> Result<Vec<Add>, Failure> {
+    async fn news(&mut self, monitor: Option<&Monitor>) -> Result<Vec<Add>, Error> {
         let began = Instant::now();
         for _ in (0..LIVE_PAGES_MAX).take_while(|_| began.elapsed() < LIVE_TIME_MAX) {
-            let Page { mut entries, counter: newest, at_end } = after(&self.link, &self.names, self.last).await?;
+            let EventPage { mut entries, counter: newest, at_end } = after(&self.link, &self.names, self.last).await?;
             self.last = entries.last().map_or(self.last, |entry| entry.id);
             self.entries.append(&mut entries);
             let (read, told) = self.decider.read(&self.entries, at_end);
@@ -231,8 +231,8 @@ impl Present {
     }
 }
 
-impl Parts<Add> for Live {
-    fn next(&mut self) -> Answer<'_, Option<Part<Add>>> {
+impl Pages<Add> for Live {
+    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
         Box::pin(self.step())
     }
 }

@@ -1,7 +1,7 @@
 //! How many bytes one round trip may carry. Redis counts requests and responses in transit against `maxmemory`, so a large
 //! response can evict keys or make another client's write fail.
 
-use onceover_backend::{Cause, Failure, LARGE_BYTES, format_bytes};
+use onceover_backend::{Error, ErrorKind, LARGE_BYTES, format_bytes};
 
 /// Bytes per round trip when Redis has plenty of memory.
 pub const BUDGET_MAX: usize = 1024 * 1024;
@@ -57,17 +57,17 @@ impl Room {
     }
 
     /// Checks that Redis can send one value of this size. `what` names the value in the error.
-    pub fn check_read(self, what: &str, bytes: u64) -> Result<(), Failure> {
+    pub fn check_read(self, what: &str, bytes: u64) -> Result<(), Error> {
         self.check(&format!("load {what}"), bytes, READ_FACTOR)
     }
 
     /// Checks that Redis can receive and store a value of this size.
-    pub fn check_write(self, what: &str, bytes: u64) -> Result<(), Failure> {
+    pub fn check_write(self, what: &str, bytes: u64) -> Result<(), Error> {
         self.check(&format!("add {what}"), bytes, WRITE_FACTOR)
     }
 
     /// Checks that Redis can send one value of unknown size. `permission` is what would let us check the size first.
-    pub fn check_unsized_read(self, what: &str, permission: &str) -> Result<(), Failure> {
+    pub fn check_unsized_read(self, what: &str, permission: &str) -> Result<(), Error> {
         match self {
             Room::Free(free) if free < UNCHECKED_READ_NEEDS => Err(too_large(format!(
                 "Cannot read {what}: Redis has only {} of memory free, and this user does not have permission to \
@@ -78,7 +78,7 @@ impl Room {
         }
     }
 
-    fn check(self, action: &str, bytes: u64, factor: u64) -> Result<(), Failure> {
+    fn check(self, action: &str, bytes: u64, factor: u64) -> Result<(), Error> {
         let size = format_bytes(bytes);
         match self {
             _ if bytes <= self.budget() as u64 => Ok(()),
@@ -96,8 +96,8 @@ impl Room {
     }
 }
 
-fn too_large(text: String) -> Failure {
-    Failure::new(Cause::TooLarge, text)
+fn too_large(text: String) -> Error {
+    Error::new(ErrorKind::TooLarge, text)
 }
 
 /// Splits items into batches of at most `rows` items and `budget` bytes. An item above the budget gets a batch of its own.

@@ -3,7 +3,7 @@
 use crate::names::Names;
 use crate::servers::Servers;
 use crate::value::number;
-use onceover_backend::{Failure, Job, JobChange, JobState, Outcome};
+use onceover_backend::{Error, Job, JobChange, JobState, Outcome};
 use redis::Pipeline;
 
 const RUN: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/run.lua"));
@@ -12,7 +12,7 @@ const REMOVE: &str = include_str!("scripts/remove.lua");
 const DEPTH: u64 = 10_000;
 
 /// Does the same with each of these jobs.
-pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Failure> {
+pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(jobs.len());
     for job in jobs {
         let names = Names::from(&job.queue);
@@ -33,11 +33,11 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
         let answer = link.change(&command).await?.pop().unwrap_or_default();
         let refused = |reason: &str| Outcome::Refused(reason.to_owned());
         outcomes.push(match number(&link.good(answer)?) {
-            Some(1) => Outcome::Done,
+            Some(1) => Outcome::Applied,
             Some(-1) => refused("The job belongs to a flow or a schedule. Use BullMQ to change it."),
             Some(-2) => refused("The job is locked by a worker."),
             Some(-3) => refused("The job is too deep in a long list. Searching for it would block Redis."),
-            _ => Outcome::Changed,
+            _ => Outcome::Stale,
         });
     }
     Ok(outcomes)
@@ -45,7 +45,7 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
 
 fn run(names: &Names, job: &Job, set: &str) -> Pipeline {
     let keys = [job.id.as_str(), set, "wait", "paused", "prioritized", "pc", "marker", "meta", "events", "active"];
-    eval(RUN, keys.map(|name| names.at(name)).to_vec(), &[&job.id, &job.mark, set])
+    eval(RUN, keys.map(|name| names.at(name)).to_vec(), &[&job.id, &job.version, set])
 }
 
 fn remove(names: &Names, job: &Job) -> Pipeline {
@@ -71,7 +71,7 @@ fn remove(names: &Names, job: &Job) -> Pipeline {
         "active",
     ];
     keys.extend(places.map(|name| names.at(name)));
-    eval(REMOVE, keys, &[id, &job.mark, &DEPTH.to_string()])
+    eval(REMOVE, keys, &[id, &job.version, &DEPTH.to_string()])
 }
 
 /// A script with its keys and other arguments.

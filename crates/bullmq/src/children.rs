@@ -5,7 +5,7 @@ use crate::error;
 use crate::link::Link;
 use crate::names::Names;
 use crate::value::{list, number, size, text};
-use onceover_backend::Failure;
+use onceover_backend::Error;
 use redis::{Pipeline, Value};
 
 /// Children of each kind that one scan asks for.
@@ -14,7 +14,7 @@ const SCAN_COUNT: usize = 20;
 const NAMES_MAX: i64 = 1_000;
 
 /// Returns some of the jobs that a job waits or waited for, and whether there are more. A user without permission gets none.
-pub async fn read(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, bool), Failure> {
+pub async fn read(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, bool), Error> {
     let key = |kind: &str| names.at(&format!("{id}:{kind}"));
     let mut commands = Pipeline::new();
     commands.cmd("SSCAN").arg(key("dependencies")).arg(0).arg("COUNT").arg(SCAN_COUNT);
@@ -37,8 +37,8 @@ pub async fn read(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, 
 }
 
 /// Returns field names of a hash whose values can be large, and whether there are more.
-async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Failure> {
-    let ask = async |command: &mut Pipeline| Ok::<_, Failure>(link.try_all(command).await?.pop().unwrap_or_default());
+async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Error> {
+    let ask = async |command: &mut Pipeline| Ok::<_, Error>(link.try_all(command).await?.pop().unwrap_or_default());
     let room = link.room().await?;
     // A child's name is its queue and ID, so it is about as long as the name of the hash.
     let names_max = NAMES_MAX.min((room.budget() / key.len()) as i64);

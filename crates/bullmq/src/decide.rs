@@ -55,7 +55,7 @@ impl Told {
         let job = self.job.clone().unwrap_or_default();
         match self.decision {
             Decision::Created | Decision::Replaced => Event::Made(job),
-            Decision::Untold => Event::Silent,
+            Decision::Unknown => Event::Silent,
             _ => Event::Absorbed(self.number.clone().unwrap_or(job)),
         }
     }
@@ -226,7 +226,7 @@ impl Decider {
             let before =
                 self.told.iter_mut().rev().find(|told| number.is_some() && told.number.as_deref() == Some(job));
             if let Some(told) = before {
-                told.decision = Decision::NextHeld;
+                told.decision = Decision::Deferred;
             }
             return;
         }
@@ -276,7 +276,7 @@ pub fn settled(entries: &[Entry], newest: Option<u64>, is_all: bool) -> Vec<Told
     // A gap is only found once the number before it has been read. Listing it right after that number keeps it from appearing
     // among adds with custom IDs that were already returned.
     for at in 0..told.len() {
-        if told[at].decision == Decision::Untold {
+        if told[at].decision == Decision::Unknown {
             let start = told[..at].iter().rposition(Told::has_number).map_or(0, |before| before + 1);
             told[at].id = told[start].id;
             told[start..=at].rotate_right(1);
@@ -324,7 +324,7 @@ fn told(id: (u64, u64), decision: Decision, job: &str) -> Told {
 }
 
 fn untold(id: (u64, u64), count: u64) -> Told {
-    Told { count, job: None, ..told(id, Decision::Untold, "") }
+    Told { count, job: None, ..told(id, Decision::Unknown, "") }
 }
 
 /// The number of an add whose job has no id of its own.

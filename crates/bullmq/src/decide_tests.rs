@@ -69,7 +69,7 @@ fn a_kept_add_is_no_second_add_when_it_becomes_a_job() {
         (10, waiting("3")),
         (10, ended("1")),
     ];
-    let expected = [one(Decision::Created, "1"), one(Decision::ExistingKey, "1"), one(Decision::NextHeld, "1")];
+    let expected = [one(Decision::Created, "1"), one(Decision::ExistingKey, "1"), one(Decision::Deferred, "1")];
     assert_eq!(read(&mut Decider::default(), whats), expected);
 }
 
@@ -103,7 +103,7 @@ fn gaps_between_numbers_are_adds_that_nobody_tells() {
     let expected = [
         one(Decision::Created, "1"),
         one(Decision::Created, "mine"),
-        (Decision::Untold, String::new(), 2),
+        (Decision::Unknown, String::new(), 2),
         one(Decision::Created, "5"),
     ];
     assert_eq!(read(&mut decider, whats), expected);
@@ -134,7 +134,7 @@ fn assert_every_page_boundary_agrees(whats: Vec<What>, newest: u64, missing: u64
         let told = settled(&all[from..], Some(newest), is_all);
         told.into_iter().map(|told| (told.id, told.decision, told.job, told.count)).collect()
     };
-    let gaps = |from| rows(from, true).iter().filter(|row| row.1 == Decision::Untold).map(|row| row.3).sum::<u64>();
+    let gaps = |from| rows(from, true).iter().filter(|row| row.1 == Decision::Unknown).map(|row| row.3).sum::<u64>();
     assert_eq!(gaps(0), missing);
     for from in 0..all.len() {
         let page = rows(from, false);

@@ -8,7 +8,7 @@ use crate::lists::Lists;
 use crate::names::Names;
 use crate::owners::{AT_ONCE, Wanted, key_batches, read};
 use crate::value::{list, text};
-use onceover_backend::{Add, Content, Decision, Failure, Key};
+use onceover_backend::{Add, Content, Decision, Error, Key};
 use redis::Pipeline;
 use std::collections::{BTreeSet, HashMap};
 
@@ -43,13 +43,7 @@ struct Made {
 
 impl Describer {
     /// `live`: what is told has only just happened, so that the keys still show it.
-    pub async fn describe(
-        &mut self,
-        link: &Link,
-        names: &Names,
-        told: &[Told],
-        live: bool,
-    ) -> Result<Vec<Add>, Failure> {
+    pub async fn describe(&mut self, link: &Link, names: &Names, told: &[Told], live: bool) -> Result<Vec<Add>, Error> {
         if self.ends.len().max(self.kept.len()) > KEYS_MAX {
             *self = Describer::default();
         }
@@ -93,19 +87,19 @@ impl Describer {
             adds.push(Add {
                 queue: names.queue(),
                 at: told.id.0 as i64,
-                mark: self.mark(told),
+                id: self.mark(told),
                 decision,
                 count: told.count,
                 job: told.job.clone(),
                 key,
                 removed: told.removed.clone(),
-                put_off_until: told.put_off_until,
+                postponed_until: told.put_off_until,
                 schedule: told.job.as_deref().and_then(schedule),
                 name: told.name.clone().or(job.name).or(sent.name),
                 data: job.data.or(sent.data),
                 client: Some(sent.client).filter(|client| !client.is_empty()),
                 held: held.cloned(),
-                why: None,
+                explanation: None,
                 missing_rule_field: None,
                 rounded_field: None,
             });
@@ -131,9 +125,9 @@ impl Describer {
         let owner = told.job.clone().unwrap_or_default();
         if is_kept {
             let before = self.kept.insert(key.to_owned(), owner.clone());
-            return if before.as_ref() == Some(&owner) { Decision::NextUpdated } else { Decision::NextHeld };
+            return if before.as_ref() == Some(&owner) { Decision::DeferredUpdated } else { Decision::Deferred };
         }
-        let Some(end) = held.filter(|_| is_live).and_then(Key::ends_at) else { return Decision::ExistingKey };
+        let Some(end) = held.filter(|_| is_live).and_then(Key::expires_at) else { return Decision::ExistingKey };
         match self.ends.insert(key.to_owned(), end) {
             Some(before) if end > before + SAME_MS => Decision::Extended,
             _ => Decision::ExistingKey,
@@ -142,7 +136,7 @@ impl Describer {
 }
 
 /// The jobs that adds made, as far as they still exist.
-async fn jobs(link: &Link, names: &Names, told: &[Told]) -> Result<HashMap<String, Made>, Failure> {
+async fn jobs(link: &Link, names: &Names, told: &[Told]) -> Result<HashMap<String, Made>, Error> {
     let is_new = |told: &&Told| matches!(told.decision, Decision::Created | Decision::Replaced);
     let ids: Vec<&String> = told.iter().filter(is_new).filter_map(|told| told.job.as_ref()).collect();
     let (mut found, mut loaded) = (HashMap::new(), 0);
@@ -164,7 +158,7 @@ async fn jobs(link: &Link, names: &Names, told: &[Told]) -> Result<HashMap<Strin
 }
 
 /// Whether it was no add, but one that had been kept for the end of another job with its key.
-async fn was_kept(link: &Link, names: &Names, told: &Told, made: &HashMap<String, Made>) -> Result<bool, Failure> {
+async fn was_kept(link: &Link, names: &Names, told: &Told, made: &HashMap<String, Made>) -> Result<bool, Error> {
     let made = told.job.as_ref().and_then(|job| made.get(job));
     let (Some(ended), Some(key)) = (&told.kept_for, made.and_then(|made| made.key.as_ref())) else { return Ok(false) };
     let mut question = Pipeline::new();
@@ -174,7 +168,7 @@ async fn was_kept(link: &Link, names: &Names, told: &Told, made: &HashMap<String
 }
 
 /// The numbers of the adds that are kept for these keys.
-async fn kept(link: &Link, names: &Names, wanted: &[Wanted]) -> Result<HashMap<String, String>, Failure> {
+async fn kept(link: &Link, names: &Names, wanted: &[Wanted]) -> Result<HashMap<String, String>, Error> {
     let mut found = HashMap::new();
     for part in key_batches(link, wanted, |one| &one.key).await? {
         let mut commands = Pipeline::new();

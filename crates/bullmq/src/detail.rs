@@ -8,7 +8,7 @@ use crate::names::Names;
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::{children, logs, queues, state};
-use onceover_backend::{Content, Failure, JobDetail, JobField, JobState};
+use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use redis::Pipeline;
 
 const SHORT: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
@@ -32,13 +32,13 @@ pub enum Scope<'a> {
 }
 
 /// Reads a job of the queue with this name.
-pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Failure> {
+pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
     let (link, names) = queues::named(servers, queue).await?;
     read(&link, &names, id, scope).await
 }
 
 /// Reads a job; `None` if it does not exist.
-pub async fn read(link: &Link, names: &Names, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Failure> {
+pub async fn read(link: &Link, names: &Names, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
     let mut commands = Pipeline::new();
     commands.cmd("MULTI");
     commands.cmd("TYPE").arg(names.at(id));
@@ -87,7 +87,7 @@ pub async fn read(link: &Link, names: &Names, id: &str, scope: Scope<'_>) -> Res
     }))
 }
 
-async fn read_hash(link: &Link, hash: &str, scope: Scope<'_>) -> Result<Record, Failure> {
+async fn read_hash(link: &Link, hash: &str, scope: Scope<'_>) -> Result<Record, Error> {
     let all = ["name", "deid", "pb", "opts", "failedReason", "data", "progress", "returnvalue", "stacktrace"];
     let (values, sizes, load) = match scope {
         Scope::Relative => (&["name", "deid", "opts", "failedReason"][..], &["data"][..], &[][..]),

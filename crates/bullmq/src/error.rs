@@ -1,27 +1,27 @@
 //! What went wrong between Redis and us, in words that say what helps.
 
 use crate::address::Address;
-use onceover_backend::{Cause, Failure};
-use redis::{ErrorKind, RedisError, ServerError, Value};
+use onceover_backend::{Error, ErrorKind};
+use redis::{ErrorKind as RedisKind, RedisError, ServerError, Value};
 
 /// Of a connection, or of the answer to a single command.
-pub fn told(error: &RedisError, address: &Address) -> Failure {
+pub fn told(error: &RedisError, address: &Address) -> Error {
     let text = error.to_string();
-    if error.kind() == ErrorKind::AuthenticationFailed {
+    if error.kind() == RedisKind::AuthenticationFailed {
         return login(&text, address);
     }
     if let Some(code) = error.code() {
         return refused(code, error.detail().unwrap_or_default(), address);
     }
-    let unreachable = |text: String| Failure::new(Cause::Unreachable, text);
+    let unreachable = |text: String| Error::new(ErrorKind::Unreachable, text);
     if text.contains("UnknownIssuer") {
         let text = format!(
             "The TLS certificate of {address} is not signed by a trusted CA. Set SSL_CERT_FILE to the CA's certificate file."
         );
-        return Failure::new(Cause::Other, text);
+        return Error::new(ErrorKind::Other, text);
     }
     if text.contains("certificate") {
-        return Failure::new(Cause::Other, format!("The TLS certificate of {address} was rejected: {text}."));
+        return Error::new(ErrorKind::Other, format!("The TLS certificate of {address} was rejected: {text}."));
     }
     if error.is_connection_refusal() {
         return unreachable(format!(
@@ -40,18 +40,18 @@ pub fn told(error: &RedisError, address: &Address) -> Failure {
     if is_silent {
         return unreachable(format!("The connection to {address} timed out."));
     }
-    if matches!(error.kind(), ErrorKind::Parse | ErrorKind::UnexpectedReturnType) {
-        return Failure::new(Cause::Other, format!("{address} is not a Redis server."));
+    if matches!(error.kind(), RedisKind::Parse | RedisKind::UnexpectedReturnType) {
+        return Error::new(ErrorKind::Other, format!("{address} is not a Redis server."));
     }
     if address.is_tls() && text.contains("InvalidContentType") {
-        return Failure::new(Cause::Other, format!("{address} does not support TLS. Use redis://."));
+        return Error::new(ErrorKind::Other, format!("{address} does not support TLS. Use redis://."));
     }
     let hint = if address.is_tls() { "" } else { " If the server requires TLS, use rediss://." };
     unreachable(format!("The connection to {address} was closed.{hint}"))
 }
 
 /// Of one answer among many.
-pub fn of_answer(error: &ServerError, address: &Address) -> Failure {
+pub fn of_answer(error: &ServerError, address: &Address) -> Error {
     refused(error.code(), error.details().unwrap_or_default(), address)
 }
 
@@ -73,39 +73,40 @@ pub fn is_unavailable(response: &Value) -> bool {
         || ["unknown command", "unknown subcommand", "not allowed"].iter().any(|text| details.contains(text))
 }
 
-fn login(text: &str, address: &Address) -> Failure {
+fn login(text: &str, address: &Address) -> Error {
     let text = match text {
         text if text.contains("without any password configured") => {
             format!("{address} does not require a password, but one was provided. Connect without it.")
         }
         _ => format!("Authentication failed for {address}: wrong username or password."),
     };
-    Failure::new(Cause::Password, text)
+    Error::new(ErrorKind::Unauthenticated, text)
 }
 
-fn refused(code: &str, detail: &str, address: &Address) -> Failure {
+fn refused(code: &str, detail: &str, address: &Address) -> Error {
     let (cause, text) = match code {
         "NOAUTH" => (
-            Cause::Password,
+            ErrorKind::Unauthenticated,
             format!(
                 "{address} requires a password. Use {}://:PASSWORD@HOST or set REDISCLI_AUTH.",
                 if address.is_tls() { "rediss" } else { "redis" }
             ),
         ),
         "WRONGPASS" => return login(detail, address),
-        "NOPERM" => (Cause::Forbidden, rights(detail)),
-        "READONLY" => {
-            (Cause::Forbidden, format!("{address} is a read-only replica. To make changes, connect to its primary."))
-        }
+        "NOPERM" => (ErrorKind::Forbidden, rights(detail)),
+        "READONLY" => (
+            ErrorKind::Forbidden,
+            format!("{address} is a read-only replica. To make changes, connect to its primary."),
+        ),
         "MOVED" | "ASK" | "CLUSTERDOWN" => {
-            (Cause::Unreachable, format!("The Redis cluster at {address} is resharding or unavailable: {detail}"))
+            (ErrorKind::Unreachable, format!("The Redis cluster at {address} is resharding or unavailable: {detail}"))
         }
         "LOADING" | "MASTERDOWN" | "BUSY" | "TRYAGAIN" => {
-            (Cause::Unreachable, format!("{address} is temporarily unavailable: {detail}"))
+            (ErrorKind::Unreachable, format!("{address} is temporarily unavailable: {detail}"))
         }
-        _ => (Cause::Other, format!("{address} returned an error: {code} {detail}")),
+        _ => (ErrorKind::Other, format!("{address} returned an error: {code} {detail}")),
     };
-    Failure::new(cause, text)
+    Error::new(cause, text)
 }
 
 /// `… has no permissions to run the 'scan' command`, or about keys.

@@ -5,7 +5,7 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, size, text};
-use onceover_backend::{Cause, Failure, LARGE_BYTES};
+use onceover_backend::{Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ const SCRIPT_ENTRIES: usize = 100;
 const PAGE_TIME_MAX: Duration = Duration::from_millis(250);
 
 /// Consecutive entries of a stream.
-pub struct Page {
+pub struct EventPage {
     /// Oldest first. Empty only at the end of the stream.
     pub entries: Vec<Entry>,
     /// The number of the newest add, read together with the newest of the entries.
@@ -87,24 +87,24 @@ pub enum What {
 }
 
 /// Reads the entries before an ID, or the newest ones.
-pub async fn before(link: &Link, names: &Names, id: Option<(u64, u64)>) -> Result<Page, Failure> {
+pub async fn before(link: &Link, names: &Names, id: Option<(u64, u64)>) -> Result<EventPage, Error> {
     read(link, names, id.map_or(Start::Newest, Start::Before), PAGE_ENTRIES).await
 }
 
 /// Reads the entries after an ID.
-pub async fn after(link: &Link, names: &Names, id: (u64, u64)) -> Result<Page, Failure> {
+pub async fn after(link: &Link, names: &Names, id: (u64, u64)) -> Result<EventPage, Error> {
     read(link, names, Start::After(id), PAGE_ENTRIES).await
 }
 
 /// Reads only the newest entry.
-pub async fn newest(link: &Link, names: &Names) -> Result<Page, Failure> {
+pub async fn newest(link: &Link, names: &Names) -> Result<EventPage, Error> {
     read(link, names, Start::Newest, 1).await
 }
 
 /// Reads up to `wanted` entries in as many round trips as the byte budget requires. Entries carry results, progress and errors,
 /// so any of them can be large.
-async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Result<Page, Failure> {
-    let mut page = Page { entries: Vec::new(), counter: None, at_end: false };
+async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Result<EventPage, Error> {
+    let mut page = EventPage { entries: Vec::new(), counter: None, at_end: false };
     let (began, is_forward) = (Instant::now(), matches!(start, Start::After(_)));
     let (mut bytes, mut plain_count) = (0, None);
     loop {
@@ -119,7 +119,7 @@ async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Re
             }
         };
         let [entries, counter, at_end] = list(&response) else {
-            return Err(Failure::new(Cause::Other, format!("{} returned unreadable events.", link.address)));
+            return Err(Error::new(ErrorKind::Other, format!("{} returned unreadable events.", link.address)));
         };
         if is_forward || page.entries.is_empty() {
             page.counter = number(counter).and_then(|counter| u64::try_from(counter).ok());
@@ -137,14 +137,14 @@ async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Re
     Ok(page)
 }
 
-async fn read_by_script(link: &Link, names: &Names, start: Start, count: usize) -> Result<Option<Value>, Failure> {
+async fn read_by_script(link: &Link, names: &Names, start: Start, count: usize) -> Result<Option<Value>, Error> {
     let limits = [count.min(SCRIPT_ENTRIES), link.room().await?.budget(), LARGE_BYTES];
     let args: Vec<String> = start.range().into_iter().chain(limits.map(|limit| limit.to_string())).collect();
     run_script(link, READ_EVENTS, &[names.at("events"), names.at("id")], &args).await
 }
 
 /// Reads entries with all their fields, and returns them in the format of the script.
-async fn read_plain(link: &Link, names: &Names, start: Start, count: usize) -> Result<Value, Failure> {
+async fn read_plain(link: &Link, names: &Names, start: Start, count: usize) -> Result<Value, Error> {
     let [command, from, to] = start.range();
     let mut commands = Pipeline::new();
     commands.cmd("MULTI");
@@ -158,9 +158,9 @@ async fn read_plain(link: &Link, names: &Names, start: Start, count: usize) -> R
 }
 
 /// Keys that absorbed one of the newest adds. They only come first in the list, so they are skipped if Redis has no room.
-pub async fn newest_keys(link: &Link, names: &Names) -> Result<HashSet<String>, Failure> {
+pub async fn newest_keys(link: &Link, names: &Names) -> Result<HashSet<String>, Error> {
     let entries = match before(link, names, None).await {
-        Err(failure) if failure.cause == Cause::TooLarge => Vec::new(),
+        Err(failure) if failure.kind == ErrorKind::TooLarge => Vec::new(),
         page => page?.entries,
     };
     let key = |entry: Entry| match entry.what {

@@ -6,7 +6,7 @@ use crate::error;
 use crate::link::Link;
 use crate::owners::AT_ONCE;
 use crate::value::{list, number, text};
-use onceover_backend::{Content, Failure};
+use onceover_backend::{Content, Error};
 use redis::{Pipeline, Value};
 use std::collections::HashMap;
 use std::time::Duration;
@@ -66,7 +66,7 @@ impl Record {
     }
 
     /// Fetches a field that was too large to be read with the others. `what` names it in the error if Redis has no room.
-    pub async fn load(&mut self, link: &Link, hash: &str, field: &'static str, what: &str) -> Result<(), Failure> {
+    pub async fn load(&mut self, link: &Link, hash: &str, field: &'static str, what: &str) -> Result<(), Error> {
         if let Some(value) = self.get(field) {
             let loaded = load(link, hash, field, value, what).await?;
             self.set(field, loaded);
@@ -91,7 +91,7 @@ struct Fetch {
 }
 
 /// Reads the selected fields of each hash, and returns one record per hash.
-pub async fn read(link: &Link, hashes: &[String], selection: Selection<'_>) -> Result<Vec<Record>, Failure> {
+pub async fn read(link: &Link, hashes: &[String], selection: Selection<'_>) -> Result<Vec<Record>, Error> {
     let mut records = Vec::with_capacity(hashes.len());
     for hashes in hashes.chunks(AT_ONCE) {
         let room = link.room().await?;
@@ -114,13 +114,7 @@ pub async fn read(link: &Link, hashes: &[String], selection: Selection<'_>) -> R
 
 /// Returns the complete value of a field that was read as `value`; `None` if it no longer exists. `what` names the value in the
 /// error if Redis has no room to send it.
-pub async fn load(
-    link: &Link,
-    hash: &str,
-    field: &str,
-    value: &Content,
-    what: &str,
-) -> Result<Option<Content>, Failure> {
+pub async fn load(link: &Link, hash: &str, field: &str, value: &Content, what: &str) -> Result<Option<Content>, Error> {
     match value {
         Content::Loaded(_) => return Ok(Some(value.clone())),
         Content::NotLoaded { bytes: Some(bytes), .. } => link.current_room().await?.check_read(what, *bytes)?,
@@ -132,7 +126,7 @@ pub async fn load(
 }
 
 /// Reads the short fields, and enters the others as not loaded. Also returns whether this user may read their sizes.
-async fn read_sizes(link: &Link, hashes: &[String], selection: Selection<'_>) -> Result<(Vec<Record>, bool), Failure> {
+async fn read_sizes(link: &Link, hashes: &[String], selection: Selection<'_>) -> Result<(Vec<Record>, bool), Error> {
     let short: Vec<&'static str> = VERSION.iter().chain(selection.short).copied().collect();
     let long: Vec<&'static str> = selection.values.iter().chain(selection.sizes).copied().collect();
     let measured = if link.is_denied("HSTRLEN") { &[][..] } else { &long[..] };
@@ -174,7 +168,7 @@ fn plan(
     records: &mut [Record],
     selection: Selection<'_>,
     room: Room,
-) -> Result<Vec<Fetch>, Failure> {
+) -> Result<Vec<Fetch>, Error> {
     let mut fields = selection.values.to_vec();
     fields.sort_by_key(|field| LABELS.contains(field));
     let mut fetches = Vec::new();
@@ -227,7 +221,7 @@ async fn fetch(
     records: &mut [Record],
     fetches: &[Fetch],
     room: Room,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let mut commands = Pipeline::new();
     for of_hash in fetches.chunk_by(|one, next| one.row == next.row) {
         commands.cmd("HMGET").arg(&hashes[of_hash[0].row]);

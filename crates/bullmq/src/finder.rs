@@ -5,7 +5,7 @@ use crate::names::Names;
 use crate::queues;
 use crate::servers::Servers;
 use crate::walk::{Walk, are_queues, glance, size};
-use onceover_backend::Failure;
+use onceover_backend::Error;
 use std::collections::{HashSet, VecDeque};
 
 /// Steps after which somebody who watches hears of the progress.
@@ -34,7 +34,7 @@ impl Finder {
     }
 
     /// Queues of one server that were not told before; none at the end. After a failure it begins anew.
-    pub async fn next(&mut self) -> Result<Option<(Link, Vec<Names>)>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<(Link, Vec<Names>)>, Error> {
         let found = self.step().await;
         if found.is_err() {
             self.begin_anew(&[]);
@@ -50,7 +50,7 @@ impl Finder {
         (self.ahead, self.walk, self.seen) = (None, None, 0);
     }
 
-    async fn step(&mut self) -> Result<Option<(Link, Vec<Names>)>, Failure> {
+    async fn step(&mut self) -> Result<Option<(Link, Vec<Names>)>, Error> {
         if let Some(queue) = &self.queue {
             if !self.told.is_empty() {
                 return Ok(None);

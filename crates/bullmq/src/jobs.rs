@@ -9,7 +9,7 @@ use crate::names::Names;
 use crate::owners::{AT_ONCE, mark};
 use crate::state;
 use crate::value::{list, text};
-use onceover_backend::{Answer, Cause, Content, Failure, Job, JobState, JobsQuery, Part, Parts, format_bytes};
+use onceover_backend::{Answer, Content, Error, ErrorKind, Job, JobState, JobsQuery, Page, Pages, format_bytes};
 use redis::Pipeline;
 use std::collections::{HashSet, VecDeque};
 
@@ -57,7 +57,7 @@ impl Jobs {
         Jobs { finder, query, queues: VecDeque::new(), at: None, told: HashSet::new(), seen: 0, unsearched: 0 }
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Job>>, Failure> {
+    async fn step(&mut self) -> Result<Option<Page<Job>>, Error> {
         let mut rows = Vec::new();
         for _ in 0..READS_MAX {
             let Some((link, names)) = self.queues.front().cloned() else {
@@ -78,11 +78,11 @@ impl Jobs {
                 break;
             }
         }
-        Ok(Some(Part { rows, seen: self.seen, of: None }))
+        Ok(Some(Page { rows, scanned: self.seen, total: None }))
     }
 
     /// Whoever searches for an id has it at once, however many jobs there are.
-    async fn by_id(&mut self, link: &Link, names: &Names) -> Result<Vec<Job>, Failure> {
+    async fn by_id(&mut self, link: &Link, names: &Names) -> Result<Vec<Job>, Error> {
         let id = self.query.words.trim();
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
         let is_id = is_plain || id.starts_with("repeat:");
@@ -94,7 +94,7 @@ impl Jobs {
         Ok(found.into_iter().collect())
     }
 
-    async fn by_place(&mut self, link: &Link, names: &Names, place: usize, from: isize) -> Result<Vec<Job>, Failure> {
+    async fn by_place(&mut self, link: &Link, names: &Names, place: usize, from: isize) -> Result<Vec<Job>, Error> {
         let Some((name, order, state)) = PLACES.get(place) else {
             self.queues.pop_front();
             self.told.clear();
@@ -126,8 +126,8 @@ impl Jobs {
     }
 }
 
-impl Parts<Job> for Jobs {
-    fn next(&mut self) -> Answer<'_, Option<Part<Job>>> {
+impl Pages<Job> for Jobs {
+    fn next(&mut self) -> Answer<'_, Option<Page<Job>>> {
         Box::pin(self.step())
     }
 
@@ -143,7 +143,7 @@ async fn ids(
     place: &str,
     order: Order,
     from: isize,
-) -> Result<Vec<(String, Option<String>)>, Failure> {
+) -> Result<Vec<(String, Option<String>)>, Error> {
     let (to, mut command) = (from + AT_ONCE as isize - 1, Pipeline::new());
     match order {
         Order::ListFromRight => command.cmd("LRANGE").arg(names.at(place)).arg(-1 - to).arg(-1 - from),
@@ -165,7 +165,7 @@ async fn read(
     ids: &[(String, Option<String>)],
     state: JobState,
     skip_data: bool,
-) -> Result<Vec<Job>, Failure> {
+) -> Result<Vec<Job>, Error> {
     let fields = ["name", "deid", "failedReason", "data"];
     let (values, sizes) = fields.split_at(fields.len() - usize::from(skip_data));
     let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true };
@@ -180,7 +180,7 @@ async fn read(
 
 /// Returns whether a job has the words of a query, fetching its large values if that is necessary and safe. `None` means that
 /// the result depends on a value that could not be fetched.
-async fn search(link: &Link, names: &Names, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Failure> {
+async fn search(link: &Link, names: &Names, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Error> {
     if let Some(found) = query.has_words(job) {
         return Ok(Some(found));
     }
@@ -191,7 +191,7 @@ async fn search(link: &Link, names: &Names, query: &JobsQuery, job: &Job) -> Res
         };
         match fields::load(link, &names.at(&job.id), field, value, field).await {
             Ok(loaded) => *value = loaded.unwrap_or_default(),
-            Err(failure) if failure.cause == Cause::TooLarge => {}
+            Err(failure) if failure.kind == ErrorKind::TooLarge => {}
             Err(failure) => return Err(failure),
         }
     }
@@ -208,13 +208,13 @@ pub fn row(names: &Names, id: &str, state: JobState, runs_at: Option<i64>, recor
         id: id.to_owned(),
         name: name.map(label).unwrap_or_default(),
         state,
-        mark: mark(field("timestamp"), field("finishedOn")),
+        version: mark(field("timestamp"), field("finishedOn")),
         key: field("deid").map(str::to_owned),
         attempts: field("atm").or_else(|| field("attemptsMade")).and_then(|made| made.parse().ok()).unwrap_or(0),
         added_at: moment("timestamp"),
         runs_at,
         started_at: moment("processedOn"),
-        ended_at: moment("finishedOn"),
+        finished_at: moment("finishedOn"),
         error,
         data: data.unwrap_or_default(),
     }

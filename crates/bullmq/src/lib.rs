@@ -47,8 +47,8 @@ use crate::lists::Lists;
 use crate::owners::Wanted;
 use crate::servers::Servers;
 use onceover_backend::{
-    Add, AddsWay, Answer, Cause, Failure, Feature, Job, JobChange, JobDetail, JobField, JobsQuery, Key, MinuteCount,
-    Outcome, Parts, Place, Queue, Replayed, Schedule,
+    Add, AddsMode, Answer, Backend, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
+    MinuteCount, Outcome, Pages, Queue, Replayed, Schedule,
 };
 use redis::Pipeline;
 
@@ -62,7 +62,7 @@ impl BullMq {
     ///
     /// # Errors
     /// Nobody answers, the login is refused, or it is a Sentinel that watches several servers.
-    pub async fn open(address: Address) -> Result<BullMq, Failure> {
+    pub async fn open(address: Address) -> Result<BullMq, Error> {
         Ok(BullMq { servers: Servers::open(address).await? })
     }
 
@@ -72,13 +72,13 @@ impl BullMq {
 }
 
 /// The clock of a server.
-async fn now(link: &Link) -> Result<i64, Failure> {
+async fn now(link: &Link) -> Result<i64, Error> {
     let mut question = Pipeline::new();
     question.cmd("TIME");
     Ok(link.all(&question).await?.first().map_or(0, value::clock))
 }
 
-impl Place for BullMq {
+impl Backend for BullMq {
     fn title(&self) -> &str {
         &self.servers.about.title
     }
@@ -93,27 +93,27 @@ impl Place for BullMq {
         policy.map(text).chain(self.servers.missing_permissions()).collect()
     }
 
-    fn lacks(&self, feature: Feature) -> Option<String> {
+    fn lacks(&self, feature: Capability) -> Option<String> {
         match feature {
-            Feature::AddClient => Some("BullMQ does not record which client sent an add.".to_owned()),
-            Feature::AbsorbedData => Some("BullMQ does not store the payloads of duplicates.".to_owned()),
-            Feature::Release | Feature::Restore | Feature::ChangeJobs | Feature::Replay => {
+            Capability::AddClient => Some("BullMQ does not record which client sent an add.".to_owned()),
+            Capability::DuplicatePayloads => Some("BullMQ does not store the payloads of duplicates.".to_owned()),
+            Capability::Release | Capability::Restore | Capability::ChangeJobs | Capability::Replay => {
                 let text = "This server is a read-only replica. To make changes, connect to its primary.";
                 self.servers.about.is_replica.then(|| text.to_owned())
             }
-            Feature::PastAdds | Feature::LiveAdds | Feature::WatchClosely | Feature::Schedules => None,
+            Capability::PastAdds | Capability::LiveAdds | Capability::LiveCapture | Capability::Schedules => None,
         }
     }
 
     fn now(&self) -> Answer<'_, i64> {
         Box::pin(async {
             let links = self.servers.all().await?;
-            let link = links.first().ok_or_else(|| Failure::new(Cause::Other, "The cluster has no servers."))?;
+            let link = links.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
             now(link).await
         })
     }
 
-    fn queues(&self) -> Box<dyn Parts<Queue>> {
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
         Box::new(queues::Queues(self.find(None)))
     }
 
@@ -121,11 +121,11 @@ impl Place for BullMq {
         Box::pin(async move {
             let (link, names) = queues::named(&self.servers, queue).await?;
             let found = queues::read(&link, &[names]).await?.pop();
-            found.ok_or_else(|| Failure::new(Cause::Name, format!("Queue `{queue}` was not found.")))
+            found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue `{queue}` was not found.")))
         })
     }
 
-    fn keys(&self, queue: Option<&str>) -> Box<dyn Parts<Key>> {
+    fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         Box::new(pass::KeyPass::new(self.servers.clone(), queue))
     }
 
@@ -137,11 +137,11 @@ impl Place for BullMq {
         })
     }
 
-    fn renew<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
+    fn refresh_keys<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
         Box::pin(release::renew(&self.servers, keys))
     }
 
-    fn jobs(&self, query: JobsQuery) -> Box<dyn Parts<Job>> {
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         Box::new(jobs::Jobs::new(self.find(query.queue.as_deref()), query))
     }
 
@@ -153,24 +153,24 @@ impl Place for BullMq {
         Box::pin(detail::find(&self.servers, queue, id, Scope::Full(fields)))
     }
 
-    fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
+    fn related_job<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
         let (queue, id) = name.rsplit_once(':').unwrap_or_default();
         Box::pin(detail::find(&self.servers, queue, id, Scope::Relative))
     }
 
-    fn minutes<'a>(&'a self, queue: &'a str, since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
+    fn counts_per_minute<'a>(&'a self, queue: &'a str, since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
         Box::pin(metrics::minutes(&self.servers, queue, since))
     }
 
-    fn adds(&self, queue: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>> {
+    fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
         match way {
-            AddsWay::Back => Box::new(adds::Back::new(self.find(queue))),
-            AddsWay::Live => Box::new(adds::Live::new(self.find(queue))),
-            AddsWay::Closely => Box::new(adds::Live::closely(self.find(queue))),
+            AddsMode::Past => Box::new(adds::Back::new(self.find(queue))),
+            AddsMode::Live => Box::new(adds::Live::new(self.find(queue))),
+            AddsMode::Capture => Box::new(adds::Live::closely(self.find(queue))),
         }
     }
 
-    fn schedules(&self, queue: Option<&str>) -> Box<dyn Parts<Schedule>> {
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         Box::new(schedules::Schedules(self.find(queue)))
     }
 
@@ -182,7 +182,7 @@ impl Place for BullMq {
         Box::pin(release::restore(&self.servers, keys))
     }
 
-    fn change<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
+    fn change_jobs<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
         Box::pin(change::change(&self.servers, jobs, change))
     }
 
@@ -190,7 +190,7 @@ impl Place for BullMq {
         Box::pin(replay::replay(&self.servers, job, data))
     }
 
-    fn nothing<'a>(&'a self, queue: Option<&'a str>) -> Answer<'a, String> {
+    fn explain_empty<'a>(&'a self, queue: Option<&'a str>) -> Answer<'a, String> {
         Box::pin(queues::nothing(&self.servers, queue))
     }
 }

@@ -5,7 +5,7 @@ use crate::budget::Room;
 use crate::cache::Cache;
 use crate::error;
 use crate::value::text;
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use redis::{Client, Connection, ConnectionInfo, ConnectionLike, Pipeline, RedisResult, Value};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -54,7 +54,7 @@ impl Link {
     }
 
     /// Returns the server's free memory as of a moment ago.
-    pub async fn room(&self) -> Result<Room, Failure> {
+    pub async fn room(&self) -> Result<Room, Error> {
         let known = *locked(&self.room);
         match known {
             Some((room, read_at)) if read_at.elapsed() < ROOM_MAX_AGE => Ok(room),
@@ -63,7 +63,7 @@ impl Link {
     }
 
     /// Asks the server for its free memory.
-    pub async fn current_room(&self) -> Result<Room, Failure> {
+    pub async fn current_room(&self) -> Result<Room, Error> {
         if self.is_denied("INFO") {
             return Ok(Room::Unknown);
         }
@@ -111,7 +111,7 @@ impl Link {
         &self,
         again: Again,
         work: impl Fn(&mut Connection) -> RedisResult<T> + Send + 'static,
-    ) -> Result<T, Failure> {
+    ) -> Result<T, Error> {
         let (open, info) = (Arc::clone(&self.open), self.address.info.clone());
         let done = tokio::task::spawn_blocking(move || {
             let mut open = locked(&open);
@@ -119,35 +119,35 @@ impl Link {
         });
         let done = match done.await {
             Ok(done) => done.map_err(|error| error::told(&error, &self.address)),
-            Err(stopped) => Err(Failure::new(Cause::Other, stopped.to_string())),
+            Err(stopped) => Err(Error::new(ErrorKind::Other, stopped.to_string())),
         };
-        let is_lost = matches!(&done, Err(failure) if failure.cause == Cause::Unreachable);
+        let is_lost = matches!(&done, Err(failure) if failure.kind == ErrorKind::Unreachable);
         self.lost.store(is_lost, Ordering::Relaxed);
         done
     }
 
     /// Sends questions in one go. Each has its answer, which may be an error.
-    pub async fn try_all(&self, commands: &Pipeline) -> Result<Vec<Value>, Failure> {
+    pub async fn try_all(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let mut commands = commands.clone();
         commands.ignore_errors();
         self.with(Again::Yes, move |connection| commands.query(connection)).await
     }
 
     /// The same, when no answer may be an error.
-    pub async fn all(&self, commands: &Pipeline) -> Result<Vec<Value>, Failure> {
+    pub async fn all(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let answers = self.try_all(commands).await?;
         answers.into_iter().map(|answer| self.good(answer)).collect()
     }
 
     /// Sends commands that change something, once. Each has its answer, which may be an error.
-    pub async fn change(&self, commands: &Pipeline) -> Result<Vec<Value>, Failure> {
+    pub async fn change(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let mut commands = commands.clone();
         commands.ignore_errors();
         self.with(Again::No, move |connection| commands.query(connection)).await
     }
 
     /// The answer, or the failure that it is.
-    pub fn good(&self, answer: Value) -> Result<Value, Failure> {
+    pub fn good(&self, answer: Value) -> Result<Value, Error> {
         match answer {
             Value::ServerError(error) => {
                 if matches!(error.code(), "READONLY" | "MOVED") {

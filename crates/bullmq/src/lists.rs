@@ -4,7 +4,7 @@
 use crate::link::Link;
 use crate::names::Names;
 use crate::value::list;
-use onceover_backend::Failure;
+use onceover_backend::Error;
 use redis::{Pipeline, Value};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
@@ -26,7 +26,7 @@ pub struct Lists {
 
 impl Lists {
     /// Whether a job waits, or did when its queue was read. Jobs that came since are looked for at both ends.
-    pub async fn has(&mut self, link: &Link, names: &Names, job: &str) -> Result<bool, Failure> {
+    pub async fn has(&mut self, link: &Link, names: &Names, job: &str) -> Result<bool, Error> {
         let id = self.hasher.hash_one(job.as_bytes());
         match self.queues.get(names) {
             Some(ids) if ids.contains(&id) => return Ok(true),
@@ -46,7 +46,7 @@ impl Lists {
         self.queues.remove(names);
     }
 
-    async fn read_all(&mut self, link: &Link, names: &Names) -> Result<(), Failure> {
+    async fn read_all(&mut self, link: &Link, names: &Names) -> Result<(), Error> {
         for name in LISTS {
             let mut from = 0;
             while self.read(link, names, &[(name, from, from + PART - 1)]).await? == PART as usize {
@@ -56,14 +56,14 @@ impl Lists {
         Ok(())
     }
 
-    async fn read_ends(&mut self, link: &Link, names: &Names) -> Result<(), Failure> {
+    async fn read_ends(&mut self, link: &Link, names: &Names) -> Result<(), Error> {
         let ends = LISTS.map(|name| [(name, 0, PART - 1), (name, -PART, -1)]);
         self.read(link, names, ends.as_flattened()).await?;
         Ok(())
     }
 
     /// Reads parts of lists, each from one place to another, and says how many entries that were.
-    async fn read(&mut self, link: &Link, names: &Names, parts: &[(&str, isize, isize)]) -> Result<usize, Failure> {
+    async fn read(&mut self, link: &Link, names: &Names, parts: &[(&str, isize, isize)]) -> Result<usize, Error> {
         let mut commands = Pipeline::new();
         for (name, from, to) in parts {
             commands.cmd("LRANGE").arg(names.at(name)).arg(from).arg(to);

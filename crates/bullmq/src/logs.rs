@@ -5,7 +5,7 @@ use crate::cache::MUTABLE_MAX_AGE;
 use crate::link::Link;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, text};
-use onceover_backend::{Cause, Content, Failure, LARGE_BYTES};
+use onceover_backend::{Content, Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 
 const READ_LOG: &str = include_str!("scripts/read_log.lua");
@@ -14,7 +14,7 @@ const LINES_MAX: u64 = 100;
 
 /// Returns the newest lines, oldest first, and the total number of lines. Unless `load` is set, large lines are reported by their
 /// size, and reading stops after about 1 MB: a first line of unknown size then shows that more can be loaded.
-pub async fn read(link: &Link, key: &str, job_version: &str, load: bool) -> Result<(Vec<Content>, u64), Failure> {
+pub async fn read(link: &Link, key: &str, job_version: &str, load: bool) -> Result<(Vec<Content>, u64), Error> {
     let mut command = Pipeline::new();
     command.cmd("LLEN").arg(key);
     let total = link.all(&command).await?.first().and_then(number).map_or(0, i64::unsigned_abs);
@@ -26,7 +26,7 @@ pub async fn read(link: &Link, key: &str, job_version: &str, load: bool) -> Resu
     let (mut lines, mut bytes) = (Vec::new(), 0);
     while end > oldest && (load || bytes < BUDGET_MAX as u64) {
         let page = match page(link, key, oldest, end - 1).await {
-            Err(failure) if failure.cause == Cause::TooLarge && !load => break,
+            Err(failure) if failure.kind == ErrorKind::TooLarge && !load => break,
             // The log was trimmed or removed meanwhile.
             Ok(page) if page.is_empty() => return Ok((lines.into_iter().rev().collect(), total)),
             page => page?,
@@ -54,7 +54,7 @@ pub async fn read(link: &Link, key: &str, job_version: &str, load: bool) -> Resu
 }
 
 /// Reads as many lines as fit into one round trip, from the index `newest` backwards.
-async fn page(link: &Link, key: &str, oldest: u64, newest: u64) -> Result<Vec<Content>, Failure> {
+async fn page(link: &Link, key: &str, oldest: u64, newest: u64) -> Result<Vec<Content>, Error> {
     let room = link.room().await?;
     let args = [newest, oldest, room.budget() as u64, room.value_max() as u64].map(|number| number.to_string());
     if let Some(lines) = run_script(link, READ_LOG, &[key.to_owned()], &args).await? {
@@ -64,12 +64,12 @@ async fn page(link: &Link, key: &str, oldest: u64, newest: u64) -> Result<Vec<Co
     Ok(range(link, key, newest + 1 - count, newest).await?.into_iter().rev().collect())
 }
 
-async fn load_line(link: &Link, key: &str, index: u64, bytes: u64) -> Result<Content, Failure> {
+async fn load_line(link: &Link, key: &str, index: u64, bytes: u64) -> Result<Content, Error> {
     link.current_room().await?.check_read("a log line", bytes)?;
     Ok(range(link, key, index, index).await?.pop().unwrap_or_else(|| Content::not_loaded(Some(bytes))))
 }
 
-async fn range(link: &Link, key: &str, first: u64, last: u64) -> Result<Vec<Content>, Failure> {
+async fn range(link: &Link, key: &str, first: u64, last: u64) -> Result<Vec<Content>, Error> {
     let mut command = Pipeline::new();
     command.cmd("LRANGE").arg(key).arg(first).arg(last);
     Ok(link.all(&command).await?.iter().flat_map(list).map(line).collect())

@@ -6,7 +6,7 @@
 use crate::queues;
 use crate::servers::Servers;
 use crate::value::{list, number};
-use onceover_backend::{Failure, MinuteCount};
+use onceover_backend::{Error, MinuteCount};
 use redis::{Pipeline, Value};
 
 const MINUTE_MS: i64 = 60_000;
@@ -14,7 +14,7 @@ const MINUTE_MS: i64 = 60_000;
 const AT_ONCE: i64 = 2_000;
 
 /// None when no worker of the queue has the option.
-pub async fn minutes(servers: &Servers, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Failure> {
+pub async fn minutes(servers: &Servers, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
     let (link, names) = queues::named(servers, queue).await?;
     let mut found: Option<Vec<MinuteCount>> = None;
     for (name, failed) in [("metrics:completed", false), ("metrics:failed", true)] {

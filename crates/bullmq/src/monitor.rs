@@ -8,7 +8,7 @@ use crate::decide::Told;
 use crate::link::{Again, Link, locked};
 use crate::names::Names;
 use crate::sent::{Event, Found, Reader, Sent};
-use onceover_backend::{Cause, Decision, Failure, format_bytes};
+use onceover_backend::{Decision, Error, ErrorKind, format_bytes};
 use redis::{Connection, RedisResult, Value};
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -44,7 +44,7 @@ struct Shared {
     bytes: usize,
     asked: Instant,
     /// How it ended.
-    end: Option<Result<(), Failure>>,
+    end: Option<Result<(), Error>>,
 }
 
 impl Monitor {
@@ -60,7 +60,7 @@ impl Monitor {
                 Err(failure) => Err(failure),
             };
             let busy =
-                || Failure::new(Cause::Other, format!("Live capture stopped because {at} has too much traffic."));
+                || Error::new(ErrorKind::Other, format!("Live capture stopped because {at} has too much traffic."));
             locked(&thread).end.get_or_insert(ended.and_then(|calm| if calm { Ok(()) } else { Err(busy()) }));
         });
         Monitor { link: link.clone(), shared }
@@ -77,7 +77,7 @@ impl Monitor {
     }
 
     /// Adds to what the events of a queue tell how the programs sent it.
-    pub async fn explain(&self, names: &Names, told: Vec<Told>) -> Result<Vec<Told>, Failure> {
+    pub async fn explain(&self, names: &Names, told: Vec<Told>) -> Result<Vec<Told>, Error> {
         if let Err(failure) = check_room(&self.link).await {
             locked(&self.shared).end = Some(Ok(()));
             return Err(failure);
@@ -97,7 +97,7 @@ impl Monitor {
 }
 
 /// Checks that Redis has enough free memory for the output of `MONITOR`.
-async fn check_room(link: &Link) -> Result<(), Failure> {
+async fn check_room(link: &Link) -> Result<(), Error> {
     let needed = format_bytes(FREE_BYTES_MIN);
     let reason = match link.room().await? {
         Room::Free(free) if free < FREE_BYTES_MIN => {
@@ -106,7 +106,7 @@ async fn check_room(link: &Link) -> Result<(), Failure> {
         Room::Unknown => "Redis does not report how much it has. Grant +info.".to_owned(),
         Room::Free(_) | Room::Unlimited => return Ok(()),
     };
-    Err(Failure::new(Cause::TooLarge, format!("Live capture (MONITOR) needs {needed} of free memory, but {reason}")))
+    Err(Error::new(ErrorKind::TooLarge, format!("Live capture (MONITOR) needs {needed} of free memory, but {reason}")))
 }
 
 /// Reads until nobody asks any more. Says whether the server was calm enough.
@@ -142,7 +142,7 @@ fn watch(connection: &mut Connection, database: i64, shared: &Mutex<Shared>) -> 
 
 impl Shared {
     /// Whether all adds before the end of a moment are here.
-    fn is_up_to(&mut self, moment: i64) -> Result<bool, Failure> {
+    fn is_up_to(&mut self, moment: i64) -> Result<bool, Error> {
         self.asked = Instant::now();
         // A failure is told once. Then it is over, and somebody may try anew.
         match self.end.take() {
@@ -181,7 +181,7 @@ impl Shared {
         if told.sent.is_some() {
             return vec![told];
         }
-        if told.decision != Decision::Untold {
+        if told.decision != Decision::Unknown {
             return vec![Told { sent: self.take(names, told.event()), ..told }];
         }
         let seen: Vec<Sent> = (0..told.count).map_while(|_| self.take(names, Event::Silent)).collect();

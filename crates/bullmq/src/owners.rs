@@ -7,7 +7,7 @@ use crate::lists::Lists;
 use crate::names::Names;
 use crate::state;
 use crate::value::{clock, list, number, text};
-use onceover_backend::{Cause, Dedup, Failure, JobState, Key, Owner};
+use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 
 /// Keys that are read in one go. Redis serves nobody else meanwhile.
@@ -40,7 +40,7 @@ enum Seen {
 }
 
 /// Reads keys. Those that are free, with nothing kept for them, are left out.
-pub async fn read(link: &Link, lists: &mut Lists, wanted: &[Wanted]) -> Result<Vec<Key>, Failure> {
+pub async fn read(link: &Link, lists: &mut Lists, wanted: &[Wanted]) -> Result<Vec<Key>, Error> {
     let mut found = Vec::new();
     let mut unlisted = Vec::new();
     for part in key_batches(link, wanted, |one| &one.key).await? {
@@ -70,7 +70,7 @@ pub async fn read(link: &Link, lists: &mut Lists, wanted: &[Wanted]) -> Result<V
 }
 
 /// Splits keys into batches that fit into one round trip. A key can be as long as a payload.
-pub async fn key_batches<'a, T>(link: &Link, keys: &'a [T], text: fn(&T) -> &String) -> Result<Vec<&'a [T]>, Failure> {
+pub async fn key_batches<'a, T>(link: &Link, keys: &'a [T], text: fn(&T) -> &String) -> Result<Vec<&'a [T]>, Error> {
     if keys.is_empty() {
         return Ok(Vec::new());
     }
@@ -78,13 +78,13 @@ pub async fn key_batches<'a, T>(link: &Link, keys: &'a [T], text: fn(&T) -> &Str
 }
 
 /// Fills in how each owner asked for deduplication. That stays unknown where the job's options are too large to load.
-async fn read_options(link: &Link, keys: &mut [Key]) -> Result<(), Failure> {
+async fn read_options(link: &Link, keys: &mut [Key]) -> Result<(), Error> {
     let owners = keys.iter_mut().filter_map(|key| Some((Names::from(&key.queue), key.owner.as_mut()?)));
     let owners = owners.filter(|(_, owner)| owner.state != JobState::Gone);
     let (hashes, owners): (Vec<String>, Vec<&mut Owner>) =
         owners.map(|(names, owner)| (names.at(&owner.id), owner)).unzip();
     let records = match fields::read(link, &hashes, Selection { values: &["opts"], ..Selection::default() }).await {
-        Err(failure) if failure.cause == Cause::TooLarge => return Ok(()),
+        Err(failure) if failure.kind == ErrorKind::TooLarge => return Ok(()),
         records => records?,
     };
     for (owner, record) in owners.into_iter().zip(records) {
@@ -94,7 +94,7 @@ async fn read_options(link: &Link, keys: &mut [Key]) -> Result<(), Failure> {
 }
 
 /// The keys that somebody holds, with the id of that job. Adds that are kept for a free key go to `found`.
-async fn holders(link: &Link, wanted: &[Wanted], found: &mut Vec<Key>) -> Result<Vec<(Wanted, String)>, Failure> {
+async fn holders(link: &Link, wanted: &[Wanted], found: &mut Vec<Key>) -> Result<Vec<(Wanted, String)>, Error> {
     let mut commands = Pipeline::new();
     for one in wanted {
         commands.cmd("GET").arg(one.names.owner(&one.key));
@@ -114,7 +114,7 @@ async fn holders(link: &Link, wanted: &[Wanted], found: &mut Vec<Key>) -> Result
     Ok(held)
 }
 
-async fn look(link: &Link, held: &[(Wanted, String)]) -> Result<Vec<Seen>, Failure> {
+async fn look(link: &Link, held: &[(Wanted, String)]) -> Result<Vec<Seen>, Error> {
     let mut commands = Pipeline::new();
     let mut length = 0;
     for (one, owner) in held {
@@ -169,11 +169,11 @@ fn understand(one: &Wanted, owner: &str, facts: &[Value], now: i64) -> Seen {
     let owner = Owner {
         id: owner.to_owned(),
         state: state.unwrap_or(JobState::InNoList),
-        mark: mark(added.as_deref(), ended.as_deref()),
+        version: mark(added.as_deref(), ended.as_deref()),
         abandoned: state == Some(JobState::Active) && !standing.is_locked,
         added_at: added.as_ref().and_then(|added| added.parse().ok()),
         runs_at: standing.runs_at,
-        ended_at: ended.as_ref().and_then(|ended| ended.parse().ok()),
+        finished_at: ended.as_ref().and_then(|ended| ended.parse().ok()),
         dedup: None,
     };
     let ttl_ms = number(ttl).and_then(|ttl| u64::try_from(ttl).ok());
@@ -201,7 +201,7 @@ async fn find_in_lists(
     lists: &mut Lists,
     unlisted: Vec<(Wanted, Key)>,
     found: &mut Vec<Key>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     let mut missing = Vec::new();
     for (one, mut key) in unlisted {
         let Some(owner) = &mut key.owner else { continue };
@@ -225,7 +225,7 @@ async fn find_again(
     lists: &mut Lists,
     missing: &[(Wanted, String)],
     found: &mut Vec<Key>,
-) -> Result<(), Failure> {
+) -> Result<(), Error> {
     for (one, owner) in missing {
         lists.has(link, &one.names, owner).await?;
     }
@@ -252,5 +252,5 @@ fn just_added(one: &Wanted, owner: String, now: i64) -> Key {
 }
 
 fn key_of(one: &Wanted, owner: Option<Owner>, ttl_ms: Option<u64>, next: bool, seen_at: i64) -> Key {
-    Key { queue: one.names.queue(), key: one.key.clone(), owner, ttl_ms, next, seen_at }
+    Key { queue: one.names.queue(), key: one.key.clone(), owner, ttl_ms, has_deferred_add: next, read_at: seen_at }
 }

@@ -8,7 +8,7 @@ use crate::owners::{AT_ONCE, Wanted, read};
 use crate::queues;
 use crate::servers::Servers;
 use crate::walk::{Walk, are_queues, glance, size};
-use onceover_backend::{Answer, Failure, Key, Part, Parts};
+use onceover_backend::{Answer, Error, Key, Page, Pages};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
@@ -54,7 +54,7 @@ impl KeyPass {
         }
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Key>>, Failure> {
+    async fn step(&mut self) -> Result<Option<Page<Key>>, Error> {
         if self.ahead.is_none() {
             self.begin().await?;
         }
@@ -71,7 +71,7 @@ impl KeyPass {
                 Some(names) => self.take(names).await?,
                 None if self.found.is_empty() => {
                     (self.walk, self.seen) = (None, self.seen + walk.seen);
-                    return Ok(Some(Part { rows: Vec::new(), seen: self.seen, of: self.of }));
+                    return Ok(Some(Page { rows: Vec::new(), scanned: self.seen, total: self.of }));
                 }
                 None => break,
             }
@@ -83,14 +83,14 @@ impl KeyPass {
     }
 
     /// Reads the keys that were found.
-    async fn part(&mut self) -> Result<Option<Part<Key>>, Failure> {
+    async fn part(&mut self) -> Result<Option<Page<Key>>, Error> {
         let Some(walk) = &self.walk else { return Ok(None) };
         let rows = read(&walk.link, &mut self.lists, &self.found).await?;
         self.found.clear();
-        Ok(Some(Part { rows, seen: self.seen + walk.seen, of: self.of }))
+        Ok(Some(Page { rows, scanned: self.seen + walk.seen, total: self.of }))
     }
 
-    async fn begin(&mut self) -> Result<(), Failure> {
+    async fn begin(&mut self) -> Result<(), Error> {
         let links = match &self.queue {
             Some(queue) if queue.contains(':') => vec![self.servers.of(&Names::new(queue)).await?],
             _ => self.servers.all().await?,
@@ -112,7 +112,7 @@ impl KeyPass {
     }
 
     /// The queues that can be found without a walk.
-    async fn at_once(&self, link: &Link) -> Result<Vec<String>, Failure> {
+    async fn at_once(&self, link: &Link) -> Result<Vec<String>, Error> {
         let found = match &self.queue {
             Some(queue) => queues::usual(link, queue).await?.into_iter().collect(),
             None => glance(link).await?,
@@ -130,7 +130,7 @@ impl KeyPass {
     }
 
     /// Looks for keys in the newest events of queues that are new: those that absorb adds are there.
-    async fn meet(&mut self, queues: Vec<String>) -> Result<(), Failure> {
+    async fn meet(&mut self, queues: Vec<String>) -> Result<(), Error> {
         let Some(link) = self.walk.as_ref().map(|walk| walk.link.clone()) else { return Ok(()) };
         for beginning in queues {
             let names = Names::new(&beginning);
@@ -143,7 +143,7 @@ impl KeyPass {
     }
 
     /// Keeps the names of deduplication keys that are new.
-    async fn take(&mut self, names: Vec<String>) -> Result<(), Failure> {
+    async fn take(&mut self, names: Vec<String>) -> Result<(), Error> {
         let Some(link) = self.walk.as_ref().map(|walk| walk.link.clone()) else { return Ok(()) };
         let unknown: HashSet<&str> = names
             .iter()
@@ -180,8 +180,8 @@ impl KeyPass {
     }
 }
 
-impl Parts<Key> for KeyPass {
-    fn next(&mut self) -> Answer<'_, Option<Part<Key>>> {
+impl Pages<Key> for KeyPass {
+    fn next(&mut self) -> Answer<'_, Option<Page<Key>>> {
         Box::pin(async {
             let part = self.step().await;
             if part.is_err() {

@@ -9,7 +9,7 @@ use crate::value::{list, number, text};
 use crate::walk::{Walk, are_queues};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use onceover_backend::{Answer, Cause, Failure, JobState, Part, Parts, Queue};
+use onceover_backend::{Answer, Error, ErrorKind, JobState, Page, Pages, Queue};
 use redis::{Pipeline, Value};
 
 /// Where jobs are, and how their number is asked for. Those of a paused queue can be in a list of their own.
@@ -29,7 +29,7 @@ const CLIENTS_MAX: usize = 500;
 const CLIENT_BYTES: usize = 400;
 
 /// The queue under the typed name, or under the usual prefix.
-pub async fn usual(link: &Link, queue: &str) -> Result<Option<Names>, Failure> {
+pub async fn usual(link: &Link, queue: &str) -> Result<Option<Names>, Error> {
     let usual = format!("{PREFIX}:{queue}");
     let exact = if queue.contains(':') { queue } else { &usual };
     let is_there = are_queues(link, &[exact]).await? == [true];
@@ -38,7 +38,7 @@ pub async fn usual(link: &Link, queue: &str) -> Result<Option<Names>, Failure> {
 
 /// The queue that is called so, and where it is: `PREFIX:QUEUE`, or the name alone. Then the usual prefix comes first, and others
 /// only if there is no such queue, because they have to be searched for.
-pub async fn named(servers: &Servers, queue: &str) -> Result<(Link, Names), Failure> {
+pub async fn named(servers: &Servers, queue: &str) -> Result<(Link, Names), Error> {
     let is_whole = queue.contains(':');
     let exact = if is_whole { Names::new(queue) } else { Names::new(&format!("{PREFIX}:{queue}")) };
     let link = servers.of(&exact).await?;
@@ -59,7 +59,7 @@ pub async fn named(servers: &Servers, queue: &str) -> Result<(Link, Names), Fail
     }
     found.sort_by(|(_, a), (_, b)| a.cmp(b));
     found.dedup_by(|(_, a), (_, b)| a == b);
-    let fail = |text| Err(Failure::new(Cause::Name, text));
+    let fail = |text| Err(Error::new(ErrorKind::InvalidInput, text));
     match &found[..] {
         [] => fail(format!("BullMQ queue `{queue}` was not found on {}.", link.address)),
         [one] => Ok(one.clone()),
@@ -72,7 +72,7 @@ pub async fn named(servers: &Servers, queue: &str) -> Result<(Link, Names), Fail
 }
 
 /// How queues of one server stand.
-pub async fn read(link: &Link, queues: &[Names]) -> Result<Vec<Queue>, Failure> {
+pub async fn read(link: &Link, queues: &[Names]) -> Result<Vec<Queue>, Error> {
     if queues.is_empty() {
         return Ok(Vec::new());
     }
@@ -114,7 +114,7 @@ pub async fn read(link: &Link, queues: &[Names]) -> Result<Vec<Queue>, Failure> 
 }
 
 /// Names of the connections of all clients; none when the server does not tell, or has so many that it would take long.
-async fn workers(link: &Link) -> Result<Option<Vec<String>>, Failure> {
+async fn workers(link: &Link) -> Result<Option<Vec<String>>, Error> {
     let about = text(&ask(link, &["INFO", "clients"]).await?).unwrap_or_default();
     let clients = about.lines().find_map(|line| line.strip_prefix("connected_clients:")?.trim().parse().ok());
     let clients_max = CLIENTS_MAX.min(link.room().await?.budget() / CLIENT_BYTES);
@@ -127,7 +127,7 @@ async fn workers(link: &Link) -> Result<Option<Vec<String>>, Failure> {
 }
 
 /// The answer to one question, which may be an error.
-async fn ask(link: &Link, question: &[&str]) -> Result<Value, Failure> {
+async fn ask(link: &Link, question: &[&str]) -> Result<Value, Error> {
     let mut command = Pipeline::new();
     command.cmd(question[0]).arg(&question[1..]);
     Ok(link.try_all(&command).await?.pop().unwrap_or_default())
@@ -145,18 +145,18 @@ fn works_on(clients: &[String], names: &Names) -> u64 {
 /// All queues.
 pub struct Queues(pub Finder);
 
-impl Parts<Queue> for Queues {
-    fn next(&mut self) -> Answer<'_, Option<Part<Queue>>> {
+impl Pages<Queue> for Queues {
+    fn next(&mut self) -> Answer<'_, Option<Page<Queue>>> {
         Box::pin(async {
             let Some((link, found)) = self.0.next().await? else { return Ok(None) };
             let rows = read(&link, &found).await.inspect_err(|_| self.0.begin_anew(&found))?;
-            Ok(Some(Part { rows, seen: self.0.seen, of: self.0.of }))
+            Ok(Some(Page { rows, scanned: self.0.seen, total: self.0.of }))
         })
     }
 }
 
 /// Why no key was found.
-pub async fn nothing(servers: &Servers, queue: Option<&str>) -> Result<String, Failure> {
+pub async fn nothing(servers: &Servers, queue: Option<&str>) -> Result<String, Error> {
     if let Some(queue) = queue {
         return Ok(format!("No keys are held in {}.", named(servers, queue).await?.1.queue()));
     }

@@ -5,14 +5,14 @@
 use crate::error;
 use crate::link::Link;
 use crate::value::number;
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use redis::{Pipeline, Value};
 
 /// Commands that run a script. `EVAL_RO` needs Redis 7, and is allowed on keys that a user may only read.
 pub const EVAL_COMMANDS: [&str; 2] = ["EVAL_RO", "EVAL"];
 
 /// Runs a script that only reads. Returns `None` if this user or server cannot run it.
-pub async fn run_script(link: &Link, script: &str, keys: &[String], args: &[String]) -> Result<Option<Value>, Failure> {
+pub async fn run_script(link: &Link, script: &str, keys: &[String], args: &[String]) -> Result<Option<Value>, Error> {
     for eval in EVAL_COMMANDS {
         if link.is_denied(eval) {
             continue;
@@ -26,7 +26,7 @@ pub async fn run_script(link: &Link, script: &str, keys: &[String], args: &[Stri
         }
         return match link.good(response) {
             Ok(response) => Ok(Some(response)),
-            Err(failure) if matches!(failure.cause, Cause::Unreachable | Cause::Password) => Err(failure),
+            Err(failure) if matches!(failure.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated) => Err(failure),
             // The plain commands either work or give a clearer error.
             Err(_) => Ok(None),
         };
@@ -36,7 +36,7 @@ pub async fn run_script(link: &Link, script: &str, keys: &[String], args: &[Stri
 
 /// Returns how many entries of a key one plain command may read: `wanted` if the whole key fits into the budget, otherwise 1.
 /// Fails if Redis has no room even for one entry of unknown size; `what` names the key in that error.
-pub async fn safe_count(link: &Link, key: &str, wanted: usize, what: &str) -> Result<usize, Failure> {
+pub async fn safe_count(link: &Link, key: &str, wanted: usize, what: &str) -> Result<usize, Error> {
     let room = link.room().await?;
     match total_bytes(link, key).await? {
         Some(bytes) if bytes <= room.budget() as u64 => Ok(wanted),
@@ -45,7 +45,7 @@ pub async fn safe_count(link: &Link, key: &str, wanted: usize, what: &str) -> Re
     }
 }
 
-async fn total_bytes(link: &Link, key: &str) -> Result<Option<u64>, Failure> {
+async fn total_bytes(link: &Link, key: &str) -> Result<Option<u64>, Error> {
     if link.is_denied("MEMORY") {
         return Ok(None);
     }

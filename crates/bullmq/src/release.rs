@@ -7,7 +7,7 @@ use crate::names::Names;
 use crate::owners::{Wanted, key_batches, read};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
-use onceover_backend::{Failure, JobState, Key, Outcome, Verdict};
+use onceover_backend::{Error, JobState, Key, Outcome, Verdict};
 use redis::{Connection, Pipeline, Value};
 use std::ops::Range;
 
@@ -25,7 +25,7 @@ struct AsRead {
 impl AsRead {
     fn new(key: &Key) -> AsRead {
         let names = Names::from(&key.queue);
-        let (owner, mark) = key.owner.as_ref().map_or(("", "0"), |owner| (owner.id.as_str(), owner.mark.as_str()));
+        let (owner, mark) = key.owner.as_ref().map_or(("", "0"), |owner| (owner.id.as_str(), owner.version.as_str()));
         // A free key has no owner; the name of one that cannot exist stands for it.
         let hash = if owner.is_empty() { names.lock("") } else { names.at(owner) };
         let names = [names.owner(&key.key), hash, names.next(&key.key)];
@@ -34,12 +34,13 @@ impl AsRead {
 }
 
 /// Releases keys, with the adds that are kept for them if `next`.
-pub async fn release(servers: &Servers, keys: &[Key], next: bool) -> Result<Vec<Outcome>, Failure> {
+pub async fn release(servers: &Servers, keys: &[Key], next: bool) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
     for (link, part) in parts(servers, keys).await? {
         // A script compares who holds the key. Where that job stands is compared here, for what was said depends on it.
         let now = now_of(&link, &mut Lists::default(), part).await?;
-        let same: Vec<bool> = part.iter().zip(now).map(|(key, now)| now.is_some_and(|now| now.is_as(key))).collect();
+        let same: Vec<bool> =
+            part.iter().zip(now).map(|(key, now)| now.is_some_and(|now| now.is_unchanged_since(key))).collect();
         let mut commands = Pipeline::new();
         for (key, _) in part.iter().zip(&same).filter(|(_, same)| **same) {
             let read = AsRead::new(key);
@@ -63,22 +64,22 @@ pub async fn release(servers: &Servers, keys: &[Key], next: bool) -> Result<Vec<
                 }
                 Some(answer) => number(&link.good(answer)?) == Some(1),
             };
-            outcomes.push(if is_done { Outcome::Done } else { Outcome::Changed });
+            outcomes.push(if is_done { Outcome::Applied } else { Outcome::Stale });
         }
     }
     Ok(outcomes)
 }
 
 /// Gives released keys back to their owners.
-pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Failure> {
+pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
     for (link, part) in parts(servers, keys).await? {
         let now = crate::now(&link).await?;
         for key in part {
-            let left = key.ends_at().map(|end| end - now);
+            let left = key.expires_at().map(|end| end - now);
             outcomes.push(match (key.verdict(), left) {
                 (Verdict::LeftOver, _) => Outcome::Refused("The key had no owner.".to_owned()),
-                (Verdict::Stray, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
+                (Verdict::Stuck, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
                 (_, Some(..=0)) => Outcome::Refused("The key's TTL has already expired.".to_owned()),
                 (_, left) => {
                     let read = AsRead::new(key);
@@ -93,7 +94,7 @@ pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Fa
                         .arg(read.mark)
                         .arg(left.unwrap_or(0));
                     let answer = link.change(&command).await?.pop().unwrap_or_default();
-                    if number(&link.good(answer)?) == Some(1) { Outcome::Done } else { Outcome::Changed }
+                    if number(&link.good(answer)?) == Some(1) { Outcome::Applied } else { Outcome::Stale }
                 }
             });
         }
@@ -102,7 +103,7 @@ pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Fa
 }
 
 /// Keys as they are now.
-pub async fn renew(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, Failure> {
+pub async fn renew(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
     let mut fresh = Vec::with_capacity(keys.len());
     for (link, part) in parts(servers, keys).await? {
         let mut lists = Lists::default();
@@ -117,7 +118,7 @@ pub async fn renew(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, 
     Ok(fresh)
 }
 
-async fn now_of(link: &Link, lists: &mut Lists, keys: &[Key]) -> Result<Vec<Option<Key>>, Failure> {
+async fn now_of(link: &Link, lists: &mut Lists, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
     let wanted: Vec<Wanted> =
         keys.iter().map(|key| Wanted { names: Names::from(&key.queue), key: key.key.clone() }).collect();
     let found = read(link, lists, &wanted).await?;
@@ -126,7 +127,7 @@ async fn now_of(link: &Link, lists: &mut Lists, keys: &[Key]) -> Result<Vec<Opti
 }
 
 /// Keys in their order, a bounded number at a time, and the server that has them.
-async fn parts<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Link, &'a [Key])>, Failure> {
+async fn parts<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Link, &'a [Key])>, Error> {
     let (mut same_server, mut end): (Vec<(Link, Range<usize>)>, usize) = (Vec::new(), 0);
     for same_queue in keys.chunk_by(|a, b| a.queue == b.queue) {
         let (link, from) = (servers.of(&Names::from(&same_queue[0].queue)).await?, end);
@@ -146,7 +147,7 @@ async fn parts<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Link, &'a 
 }
 
 /// The same for users who may not run scripts.
-async fn without_script(link: &Link, read: AsRead, next: bool) -> Result<bool, Failure> {
+async fn without_script(link: &Link, read: AsRead, next: bool) -> Result<bool, Error> {
     let exchange = move |connection: &mut Connection| {
         let [key, hash, kept] = &read.names;
         let (mut look, mut change) = (Pipeline::new(), Pipeline::new());
@@ -167,7 +168,7 @@ async fn without_script(link: &Link, read: AsRead, next: bool) -> Result<bool, F
         Ok([seen, done].concat())
     };
     let answers = link.with(Again::No, exchange).await?;
-    let answers = answers.into_iter().map(|answer| link.good(answer)).collect::<Result<Vec<Value>, Failure>>()?;
+    let answers = answers.into_iter().map(|answer| link.good(answer)).collect::<Result<Vec<Value>, Error>>()?;
     // Nil when something changed since.
     Ok(answers.last().is_some_and(|done| list(done).iter().any(|removed| number(removed) == Some(1))))
 }

@@ -6,7 +6,7 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::servers::Servers;
 use crate::value::{list, text};
-use onceover_backend::{Cause, Decision, Failure, Job, Replayed};
+use onceover_backend::{Decision, Error, ErrorKind, Job, Replayed};
 use redis::Pipeline;
 use serde_json::Value as Json;
 
@@ -27,20 +27,20 @@ struct New {
 }
 
 /// Adds a job again, with `data` (JSON) in place of its own if given.
-pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<Replayed, Failure> {
+pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
     let names = Names::from(&job.queue);
     let link = servers.of(&names).await?;
     let mut new = read(&link, &names, job, data.is_none()).await?;
     if let Some(data) = data {
         if let Err(error) = serde_json::from_str::<Json>(data) {
-            return Err(Failure::new(Cause::Name, format!("The payload is not valid JSON: {error}.")));
+            return Err(Error::new(ErrorKind::InvalidInput, format!("The payload is not valid JSON: {error}.")));
         }
         data.clone_into(&mut new.data);
     }
     let version = version(&link, &names).await?;
     if version.is_some_and(|version| version < (5, 0, 0)) {
         let text = "This queue was last used by a BullMQ version older than 5, whose workers would be slow to pick up a job added from here.";
-        return Err(Failure::new(Cause::Forbidden, text));
+        return Err(Error::new(ErrorKind::Forbidden, text));
     }
     let bytes = new.name.len() + new.data.len() + new.options.len() + new.key.len();
     link.current_room().await?.check_write("the job", bytes as u64)?;
@@ -57,11 +57,11 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
             return Ok(Replayed { decision: Decision::parse(decision), job: job.clone() });
         }
     }
-    Err(Failure::new(Cause::Other, "The job was not added because the key's owner kept changing. Try again."))
+    Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
 }
 
-async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<New, Failure> {
-    let refuse = |text: &str| Err(Failure::new(Cause::Forbidden, text));
+async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<New, Error> {
+    let refuse = |text: &str| Err(Error::new(ErrorKind::Forbidden, text));
     let (hash, values) = (names.at(&job.id), ["name", "opts", "deid", "data"]);
     let values = &values[..values.len() - usize::from(!with_data)];
     // `rjk` names the job's schedule, `deid` its deduplication key.
@@ -73,7 +73,7 @@ async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<
     let [name, options, key, data, parent, schedule] =
         ["name", "opts", "deid", "data", "parentKey", "rjk"].map(|field| record.text(field));
     let (Some(name), Some(options), Some(data)) = (name, options, if with_data { data } else { Some("") }) else {
-        return Err(Failure::new(Cause::Name, format!("Job {} and its payload no longer exist.", job.id)));
+        return Err(Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id)));
     };
     if parent.is_some() {
         return refuse("The job belongs to a flow. Use BullMQ to add jobs to a flow.");
@@ -87,14 +87,14 @@ async fn read(link: &Link, names: &Names, job: &Job, with_data: bool) -> Result<
 }
 
 /// The job that holds a key; empty for none.
-async fn holder(link: &Link, names: &Names, key: &str) -> Result<String, Failure> {
+async fn holder(link: &Link, names: &Names, key: &str) -> Result<String, Error> {
     let mut question = Pipeline::new();
     question.cmd("GET").arg(names.owner(key));
     Ok(link.all(&question).await?.first().and_then(text).unwrap_or_default())
 }
 
 /// The version of BullMQ that opened the queue last.
-async fn version(link: &Link, names: &Names) -> Result<Option<(u64, u64, u64)>, Failure> {
+async fn version(link: &Link, names: &Names) -> Result<Option<(u64, u64, u64)>, Error> {
     let mut question = Pipeline::new();
     question.cmd("HMGET").arg(names.at("meta")).arg("version");
     let answers = link.all(&question).await?;

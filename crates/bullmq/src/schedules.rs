@@ -7,26 +7,26 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::owners::AT_ONCE;
 use crate::value::{list, text};
-use onceover_backend::{Answer, Failure, Part, Parts, Schedule};
+use onceover_backend::{Answer, Error, Page, Pages, Schedule};
 use redis::Pipeline;
 
 /// All schedules, queue by queue, in each the next one first.
 pub struct Schedules(pub Finder);
 
-impl Parts<Schedule> for Schedules {
-    fn next(&mut self) -> Answer<'_, Option<Part<Schedule>>> {
+impl Pages<Schedule> for Schedules {
+    fn next(&mut self) -> Answer<'_, Option<Page<Schedule>>> {
         Box::pin(async {
             let Some((link, found)) = self.0.next().await? else { return Ok(None) };
             let mut rows = Vec::new();
             for names in &found {
                 rows.extend(read(&link, names).await.inspect_err(|_| self.0.begin_anew(&found))?);
             }
-            Ok(Some(Part { rows, seen: self.0.seen, of: self.0.of }))
+            Ok(Some(Page { rows, scanned: self.0.seen, total: self.0.of }))
         })
     }
 }
 
-async fn read(link: &Link, names: &Names) -> Result<Vec<Schedule>, Failure> {
+async fn read(link: &Link, names: &Names) -> Result<Vec<Schedule>, Error> {
     let (mut rows, mut from) = (Vec::new(), 0);
     loop {
         let mut command = Pipeline::new();

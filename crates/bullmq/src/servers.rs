@@ -6,7 +6,7 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::ranges::EVAL_COMMANDS;
 use crate::value::{list, number, text};
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use redis::{Pipeline, Value};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -53,13 +53,13 @@ impl Servers {
     ///
     /// # Errors
     /// Nobody answers, the login is refused, or a Sentinel leaves a choice.
-    pub async fn open(address: Address) -> Result<Servers, Failure> {
+    pub async fn open(address: Address) -> Result<Servers, Error> {
         let found = find(&address).await?;
         Ok(Servers { address, about: found.about.clone(), found: Arc::new(Mutex::new(found)) })
     }
 
     /// Those that have queues. They are looked for anew after one was lost.
-    pub async fn all(&self) -> Result<Vec<Link>, Failure> {
+    pub async fn all(&self) -> Result<Vec<Link>, Error> {
         let known = self.known();
         if known.kind == Kind::Single || !known.links.iter().any(Link::is_lost) {
             return Ok(known.links);
@@ -71,9 +71,9 @@ impl Servers {
     }
 
     /// The one that has this queue.
-    pub async fn of(&self, names: &Names) -> Result<Link, Failure> {
+    pub async fn of(&self, names: &Names) -> Result<Link, Error> {
         let links = self.all().await?;
-        let first = links.first().ok_or_else(|| Failure::new(Cause::Other, "The cluster has no servers."))?;
+        let first = links.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
         if links.len() == 1 {
             return Ok(first.clone());
         }
@@ -93,7 +93,7 @@ impl Servers {
     }
 
     /// The same way to a queue as before, or a new one if the server was lost.
-    pub async fn still(&self, link: &Link, names: &Names) -> Result<Link, Failure> {
+    pub async fn still(&self, link: &Link, names: &Names) -> Result<Link, Error> {
         if link.is_lost() { self.of(names).await } else { Ok(link.clone()) }
     }
 
@@ -119,7 +119,7 @@ impl Servers {
     }
 }
 
-async fn find(address: &Address) -> Result<Found, Failure> {
+async fn find(address: &Address) -> Result<Found, Error> {
     let (link, info) = greet(address).await?;
     let kind = info.fact("redis_mode").or_else(|| info.fact("server_mode")).unwrap_or_default();
     match kind {
@@ -139,11 +139,11 @@ async fn find(address: &Address) -> Result<Found, Failure> {
 }
 
 /// The login in an address may be meant for the servers behind a Sentinel, which has none itself.
-async fn greet(address: &Address) -> Result<(Link, Info), Failure> {
+async fn greet(address: &Address) -> Result<(Link, Info), Error> {
     let link = Link::new(address.clone());
     match Info::of(&link).await {
         Ok(info) => Ok((link, info)),
-        Err(failure) if failure.cause == Cause::Password => {
+        Err(failure) if failure.kind == ErrorKind::Unauthenticated => {
             let open = Link::new(address.without_login());
             match Info::of(&open).await {
                 Ok(info) if info.fact("redis_mode") == Some("sentinel") => Ok((open, info)),
@@ -155,7 +155,7 @@ async fn greet(address: &Address) -> Result<(Link, Info), Failure> {
 }
 
 /// The address of the primary that a Sentinel watches.
-async fn primary(sentinel: &Link, address: &Address) -> Result<Address, Failure> {
+async fn primary(sentinel: &Link, address: &Address) -> Result<Address, Error> {
     let mut question = Pipeline::new();
     question.cmd("SENTINEL").arg("MASTERS");
     let masters = sentinel.all(&question).await?;
@@ -177,14 +177,14 @@ async fn primary(sentinel: &Link, address: &Address) -> Result<Address, Failure>
                 names[0]
             ),
         };
-        return Err(Failure::new(Cause::Name, text));
+        return Err(Error::new(ErrorKind::InvalidInput, text));
     };
     let port = fact(meant, "port").and_then(|port| port.parse().ok()).unwrap_or_default();
     Ok(address.at(&fact(meant, "ip").unwrap_or_default(), port))
 }
 
 /// The primaries of a cluster.
-async fn members(link: &Link) -> Result<Vec<Link>, Failure> {
+async fn members(link: &Link) -> Result<Vec<Link>, Error> {
     let mut question = Pipeline::new();
     question.cmd("CLUSTER").arg("SLOTS");
     let answer = link.all(&question).await?;
@@ -206,7 +206,7 @@ async fn members(link: &Link) -> Result<Vec<Link>, Failure> {
 struct Info(String);
 
 impl Info {
-    async fn of(link: &Link) -> Result<Info, Failure> {
+    async fn of(link: &Link) -> Result<Info, Error> {
         let mut commands = Pipeline::new();
         for section in ["server", "memory", "replication"] {
             commands.cmd("INFO").arg(section);

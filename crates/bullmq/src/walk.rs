@@ -7,7 +7,7 @@ use crate::link::Link;
 use crate::names::{Names, beginnings};
 use crate::owners::AT_ONCE;
 use crate::value::{self, list, number, text};
-use onceover_backend::Failure;
+use onceover_backend::Error;
 use redis::{Pipeline, Value};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -45,7 +45,7 @@ impl Walk {
     }
 
     /// Some names, which may have been told before; none at the end.
-    pub async fn next(&mut self) -> Result<Option<Vec<String>>, Failure> {
+    pub async fn next(&mut self) -> Result<Option<Vec<String>>, Error> {
         let Some(cursor) = self.cursor.clone() else { return Ok(None) };
         // What was asked of the names meanwhile took time, too.
         if let Some(left) = self.told_at.and_then(|told| PAUSE.checked_sub(told.elapsed())) {
@@ -71,7 +71,7 @@ impl Walk {
 }
 
 /// The queues that show at once, without a walk to the end.
-pub async fn glance(link: &Link) -> Result<Vec<Names>, Failure> {
+pub async fn glance(link: &Link) -> Result<Vec<Names>, Error> {
     let (mut walk, mut maybe) = (Walk::new(link.clone(), "*".to_owned()), BTreeSet::new());
     while walk.seen < GLANCE {
         let Some(names) = walk.next().await? else { break };
@@ -83,7 +83,7 @@ pub async fn glance(link: &Link) -> Result<Vec<Names>, Failure> {
 }
 
 /// Whether BullMQ keeps a queue under these beginnings. Other programs have names with `:de:` too, such as translations.
-pub async fn are_queues(link: &Link, beginnings: &[&str]) -> Result<Vec<bool>, Failure> {
+pub async fn are_queues(link: &Link, beginnings: &[&str]) -> Result<Vec<bool>, Error> {
     let mut found = Vec::with_capacity(beginnings.len());
     if beginnings.is_empty() {
         return Ok(found);
@@ -110,7 +110,7 @@ pub async fn are_queues(link: &Link, beginnings: &[&str]) -> Result<Vec<bool>, F
 }
 
 /// How many keys a server has, as far as it tells.
-pub async fn size(link: &Link) -> Result<Option<u64>, Failure> {
+pub async fn size(link: &Link) -> Result<Option<u64>, Error> {
     let mut command = Pipeline::new();
     command.cmd("DBSIZE");
     let answers = link.try_all(&command).await?;

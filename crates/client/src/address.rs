@@ -1,7 +1,7 @@
 //! Where a broker is asked, as somebody types it.
 
 use crate::link::Link;
-use onceover_backend::{Failure, HostPort, Server, ServerUrl};
+use onceover_backend::{Error, HostPort, Server, ServerUrl};
 
 /// The port for clients when an address names none.
 const PORT_DEFAULT: u16 = 6789;
@@ -27,7 +27,7 @@ impl Address {
     /// # Errors
     /// The text is not a valid address of any kind.
     #[must_use]
-    pub fn parse(text: &str) -> Option<Result<Address, Failure>> {
+    pub fn parse(text: &str) -> Option<Result<Address, Error>> {
         let url = match ServerUrl::parse(text) {
             Ok(url) => url,
             Err(error) => return Some(Err(error.into())),
@@ -53,10 +53,10 @@ impl Address {
 
     /// For people, without a secret.
     #[must_use]
-    pub fn place(&self) -> String {
+    pub fn endpoint(&self) -> String {
         match self {
             Address::Clients { at, .. } => at.clone(),
-            Address::Http(link) => link.place(),
+            Address::Http(link) => link.endpoint(),
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::Broker;
 use crate::cache::Row;
 use crate::job_list::JobList;
 use crate::read;
-use onceover_backend::{Answer, Decision, Failure, JobState, Key, Part, Parts, QueueName};
+use onceover_backend::{Answer, Decision, Error, JobState, Key, Page, Pages, QueueName};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 
@@ -42,7 +42,7 @@ impl KeysOfJobs {
         }
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Key>>, Failure> {
+    async fn step(&mut self) -> Result<Option<Page<Key>>, Error> {
         if self.jobs.is_empty() {
             self.lists.retain(|list| !list.is_at_end());
             if let Some(list) = self.lists.front_mut() {
@@ -52,11 +52,11 @@ impl KeysOfJobs {
                 return Ok(None);
             }
         }
-        Ok(Some(Part { rows: self.look_up_keys().await?, seen: self.seen, of: None }))
+        Ok(Some(Page { rows: self.look_up_keys().await?, scanned: self.seen, total: None }))
     }
 
     /// Returns false when no queue is left.
-    async fn start_next_queue(&mut self) -> Result<bool, Failure> {
+    async fn start_next_queue(&mut self) -> Result<bool, Error> {
         let queues = match &mut self.queues {
             Some(queues) => queues,
             None => self.queues.insert(match &self.queue {
@@ -69,13 +69,13 @@ impl KeysOfJobs {
         // One request for several states can make bunqueue load every job before the page from its database.
         let has_jobs =
             |state: &JobState| counts[state.as_str()] != 0 || (*state == JobState::Waiting && counts["paused"] != 0);
-        let states = JobState::LISTED.into_iter().filter(|state| state.is_live()).filter(has_jobs);
+        let states = JobState::LISTED.into_iter().filter(|state| state.is_unfinished()).filter(has_jobs);
         self.lists = states.map(|state| JobList::new(self.broker.clone(), queue.name.clone(), state, true)).collect();
         queues.pop_front();
         Ok(true)
     }
 
-    async fn look_up_keys(&mut self) -> Result<Vec<Key>, Failure> {
+    async fn look_up_keys(&mut self) -> Result<Vec<Key>, Error> {
         let (mut keys, mut names, mut clock) = (Vec::new(), HashSet::new(), None);
         for row in &self.jobs {
             let Some(key) = &row.job.key else { continue };
@@ -103,30 +103,30 @@ impl KeysOfJobs {
 
 fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
     // A job that was drained or has ended lets go of its key at the next add.
-    owner.job.state.is_live().then(|| read::key_of_job(&owner.job, owner.dedup, key, now))
+    owner.job.state.is_unfinished().then(|| read::key_of_job(&owner.job, owner.dedup, key, now))
 }
 
-impl Parts<Key> for KeysOfJobs {
-    fn next(&mut self) -> Answer<'_, Option<Part<Key>>> {
+impl Pages<Key> for KeysOfJobs {
+    fn next(&mut self) -> Answer<'_, Option<Page<Key>>> {
         Box::pin(self.step())
     }
 }
 
 impl Broker {
     /// A key with the job that holds it now.
-    pub(crate) async fn key_of_bunqueue(&self, queue: &str, key: &str) -> Result<Option<Key>, Failure> {
+    pub(crate) async fn key_of_bunqueue(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
         let Some(id) = self.owner_id(queue, key).await? else { return Ok(None) };
         let Some(owner) = self.row(&id).await? else { return Ok(None) };
         Ok(held_key(&owner, key, self.clock().await?))
     }
 
-    async fn owner_id(&self, queue: &str, key: &str) -> Result<Option<String>, Failure> {
+    async fn owner_id(&self, queue: &str, key: &str) -> Result<Option<String>, Error> {
         let request = json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key });
-        Ok(self.talk.ask(request).await?["data"]["jobId"].as_str().map(str::to_owned))
+        Ok(self.connection.query(request).await?["data"]["jobId"].as_str().map(str::to_owned))
     }
 
     /// What became of an add that was sent after `began`: its answer only names a job.
-    pub(crate) async fn decision_of_bunqueue(&self, answer: &Value, began: i64) -> Result<Decision, Failure> {
+    pub(crate) async fn decision_of_bunqueue(&self, answer: &Value, began: i64) -> Result<Decision, Error> {
         let job = self.record(answer["id"].as_str().unwrap_or_default()).await?.unwrap_or_default();
         Ok(match job["createdAt"].as_f64() {
             Some(created_at) if created_at >= began as f64 => Decision::Created,
@@ -136,8 +136,8 @@ impl Broker {
     }
 
     /// The broker's own time.
-    pub(crate) async fn clock(&self) -> Result<i64, Failure> {
-        let answer: Value = self.talk.ask(json!({ "cmd": "Ping" })).await?;
+    pub(crate) async fn clock(&self) -> Result<i64, Error> {
+        let answer: Value = self.connection.query(json!({ "cmd": "Ping" })).await?;
         Ok(answer["data"]["time"].as_f64().map_or(0, |time| time as i64))
     }
 }

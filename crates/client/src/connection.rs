@@ -12,7 +12,7 @@ use hyper::body::Body;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
-use onceover_backend::{Cause, Failure, format_bytes};
+use onceover_backend::{Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
 use onceover_wire::json::{read_answer, to_tree, write_json};
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 const ANY_SIZE: usize = usize::MAX;
 
 /// A way to a broker.
-pub struct Talk {
+pub struct Connection {
     address: Address,
     open: Mutex<Option<Line>>,
 }
@@ -40,24 +40,24 @@ enum Line {
     Http(SendRequest<Full<Bytes>>),
 }
 
-impl Talk {
+impl Connection {
     /// Nothing is opened yet.
-    pub fn new(address: Address) -> Talk {
-        Talk { address, open: Mutex::new(None) }
+    pub fn new(address: Address) -> Connection {
+        Connection { address, open: Mutex::new(None) }
     }
 
     /// Where the broker is, for people.
-    pub fn place(&self) -> String {
-        self.address.place()
+    pub fn endpoint(&self) -> String {
+        self.address.endpoint()
     }
 
     /// The answer to a question, which is asked anew if the connection turns out to have been closed.
-    pub async fn ask(&self, question: Value) -> Result<Value, Failure> {
-        self.ask_at_most(question, ANY_SIZE).await
+    pub async fn query(&self, question: Value) -> Result<Value, Error> {
+        self.query_at_most(question, ANY_SIZE).await
     }
 
-    /// Like [`Talk::ask`], but closes the connection and fails with [`Cause::TooLarge`] instead of reading more than `max_bytes`.
-    pub async fn ask_at_most(&self, question: Value, max_bytes: usize) -> Result<Value, Failure> {
+    /// Like [`Connection::ask`], but closes the connection and fails with [`ErrorKind::TooLarge`] instead of reading more than `max_bytes`.
+    pub async fn query_at_most(&self, question: Value, max_bytes: usize) -> Result<Value, Error> {
         let mut open = self.open.lock().await;
         if let Some(line) = open.take() {
             match self.exchange(line, &question, max_bytes).await {
@@ -73,8 +73,8 @@ impl Talk {
     }
 
     /// The answer to a command that changes something. It is sent once, on a connection that has just answered.
-    pub async fn change(&self, command: Value) -> Result<Value, Failure> {
-        self.ask(json!({ "cmd": "Ping" })).await?;
+    pub async fn execute(&self, command: Value) -> Result<Value, Error> {
+        self.query(json!({ "cmd": "Ping" })).await?;
         let mut open = self.open.lock().await;
         match open.take() {
             Some(line) => {
@@ -92,9 +92,10 @@ impl Talk {
         &self,
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Vec<Option<Result<Value, Failure>>>, Failure> {
-        let lost =
-            |error| Failure::new(Cause::Unreachable, format!("The connection to {} was lost: {error}.", self.place()));
+    ) -> Result<Vec<Option<Result<Value, Error>>>, Error> {
+        let lost = |error| {
+            Error::new(ErrorKind::Unreachable, format!("The connection to {} was lost: {error}.", self.endpoint()))
+        };
         let mut open = self.open.lock().await;
         let Some(Line::Frames(mut stream, mut frames)) = open.take() else {
             return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
@@ -108,7 +109,7 @@ impl Talk {
     }
 
     /// Has a bunqueue tell from now on what happens in a queue.
-    pub async fn listen(&self, queue: &str) -> Result<Subscription, Failure> {
+    pub async fn listen(&self, queue: &str) -> Result<Subscription, Error> {
         let Address::Clients { at, token } = &self.address else {
             return Err(self.lost(&io::ErrorKind::Unsupported.into()));
         };
@@ -122,7 +123,7 @@ impl Talk {
         }
     }
 
-    async fn anew(&self, open: &mut Option<Line>, question: &Value, max_bytes: usize) -> Result<Value, Failure> {
+    async fn anew(&self, open: &mut Option<Line>, question: &Value, max_bytes: usize) -> Result<Value, Error> {
         let line = match &self.address {
             Address::Clients { at, token } => self.greet(at, token.as_deref()).await?,
             Address::Http(link) => {
@@ -140,7 +141,7 @@ impl Talk {
     }
 
     /// Connects to the port for clients, and shows the token.
-    async fn greet(&self, address: &str, token: Option<&str>) -> Result<Line, Failure> {
+    async fn greet(&self, address: &str, token: Option<&str>) -> Result<Line, Error> {
         let connected = timeout(ANSWER_WITHIN, TcpStream::connect(address)).await;
         let connected = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(|error| {
             let text = match error.kind() {
@@ -149,7 +150,7 @@ impl Talk {
                 }
                 _ => format!("Cannot connect to {address}: {error}."),
             };
-            Failure::new(Cause::Unreachable, text)
+            Error::new(ErrorKind::Unreachable, text)
         })?;
         let line = Line::Frames(connected, FrameDecoder::new());
         let Some(token) = token else { return Ok(line) };
@@ -159,17 +160,17 @@ impl Talk {
         Ok(line)
     }
 
-    fn lost(&self, error: &io::Error) -> Failure {
+    fn lost(&self, error: &io::Error) -> Error {
         if error.kind() == io::ErrorKind::FileTooLarge {
-            return Failure::new(Cause::TooLarge, format!("Cannot read from {}: {error}.", self.place()));
+            return Error::new(ErrorKind::TooLarge, format!("Cannot read from {}: {error}.", self.endpoint()));
         }
         let hint = if matches!(self.address, Address::Clients { .. }) {
             " Check whether the server requires TLS."
         } else {
             ""
         };
-        let text = format!("{} did not return a valid broker response: {error}.{hint}", self.place());
-        Failure::new(Cause::Unreachable, text)
+        let text = format!("{} did not return a valid broker response: {error}.{hint}", self.endpoint());
+        Error::new(ErrorKind::Unreachable, text)
     }
 
     /// Sends a request, and sends it again while the rate limit refuses it. A refused request was not executed, so this is also
@@ -275,21 +276,24 @@ fn too_large(max_bytes: usize) -> io::Error {
 }
 
 /// The answer, or the failure that it is.
-fn refused(answer: Value) -> Result<Value, Failure> {
-    let failed = |cause, text: &str| Err(Failure::new(cause, text));
+fn refused(answer: Value) -> Result<Value, Error> {
+    let failed = |cause, text: &str| Err(Error::new(cause, text));
     match answer["error"].as_str() {
         _ if answer["ok"] == true => Ok(answer),
         _ if rate_limit::is_refusal(&answer) => Err(rate_limit::failure()),
         Some("Not authenticated") => {
-            failed(Cause::Password, "The broker requires a token. Set AUTH_TOKENS to the broker's token.")
+            failed(ErrorKind::Unauthenticated, "The broker requires a token. Set AUTH_TOKENS to the broker's token.")
         }
-        Some("Unauthorized") => {
-            failed(Cause::Password, "The token in this link is no longer valid. Copy the link from onceoverd again.")
-        }
+        Some("Unauthorized") => failed(
+            ErrorKind::Unauthenticated,
+            "The token in this link is no longer valid. Copy the link from onceoverd again.",
+        ),
         Some(text) if text.ends_with("is read-only") => failed(
-            Cause::Forbidden,
+            ErrorKind::Forbidden,
             "This link is read-only. To make changes, use the read-write link printed at startup.",
         ),
-        error => failed(Cause::Other, &format!("The broker returned an error: {}", error.unwrap_or("no reason given"))),
+        error => {
+            failed(ErrorKind::Other, &format!("The broker returned an error: {}", error.unwrap_or("no reason given")))
+        }
     }
 }

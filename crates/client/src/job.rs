@@ -5,7 +5,7 @@ use crate::cache::{Row, unload, values};
 use crate::page_size::PageSize;
 use crate::pages::rows;
 use crate::read;
-use onceover_backend::{Cause, Content, Failure, JobDetail, JobField, JobState};
+use onceover_backend::{Content, Error, ErrorKind, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
 
 /// Both servers keep this many lines of a job's log by default.
@@ -16,24 +16,24 @@ const LOG_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 impl Broker {
     /// Downloads the complete record of a job, if it exists, and drops the cached copy.
-    pub(crate) async fn record(&self, id: &str) -> Result<Option<Value>, Failure> {
+    pub(crate) async fn record(&self, id: &str) -> Result<Option<Value>, Error> {
         self.cache().forget(id);
-        match self.talk.ask(json!({ "cmd": "GetJob", "id": id })).await {
+        match self.connection.query(json!({ "cmd": "GetJob", "id": id })).await {
             Ok(mut response) => Ok(Some(response["job"].take())),
-            Err(failure) if failure.text.ends_with("Job not found") => Ok(None),
+            Err(failure) if failure.message.ends_with("Job not found") => Ok(None),
             Err(failure) => Err(failure),
         }
     }
 
     /// Returns the cached row of a job if the job is still in the same state.
-    pub(crate) async fn unchanged_row(&self, id: &str) -> Result<Option<Row>, Failure> {
+    pub(crate) async fn unchanged_row(&self, id: &str) -> Result<Option<Row>, Error> {
         let Some(row) = self.cache().row(id) else { return Ok(None) };
-        let response = self.talk.ask(json!({ "cmd": "GetState", "id": id })).await?;
+        let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
         Ok((response["state"] == row.job.state.as_str()).then_some(row))
     }
 
     /// Returns a job without its large values.
-    pub(crate) async fn row(&self, id: &str) -> Result<Option<Row>, Failure> {
+    pub(crate) async fn row(&self, id: &str) -> Result<Option<Row>, Error> {
         if let Some(row) = self.unchanged_row(id).await? {
             return Ok(Some(row));
         }
@@ -43,16 +43,16 @@ impl Broker {
     }
 
     /// Returns a job without its large values and without its log.
-    pub(crate) async fn detail(&self, id: &str) -> Result<Option<JobDetail>, Failure> {
+    pub(crate) async fn detail(&self, id: &str) -> Result<Option<JobDetail>, Error> {
         let cached = self.cache().detail(id);
         if let Some(mut detail) = cached
             && self.unchanged_row(id).await?.is_some()
         {
             if detail.job.state == JobState::Active {
-                match self.talk.ask(json!({ "cmd": "GetProgress", "id": id })).await {
+                match self.connection.query(json!({ "cmd": "GetProgress", "id": id })).await {
                     Ok(response) => detail.progress = Some(response["progress"].to_string().into()),
                     // The job has just finished, which the next read shows.
-                    Err(failure) if failure.cause == Cause::Other => {}
+                    Err(failure) if failure.kind == ErrorKind::Other => {}
                     Err(failure) => return Err(failure),
                 }
             }
@@ -63,12 +63,7 @@ impl Broker {
     }
 
     /// Returns a job of a queue with its log. The protocol cannot select fields, so requesting any loads the whole record.
-    pub(crate) async fn open_job(
-        &self,
-        queue: &str,
-        id: &str,
-        load: &[JobField],
-    ) -> Result<Option<JobDetail>, Failure> {
+    pub(crate) async fn open_job(&self, queue: &str, id: &str, load: &[JobField]) -> Result<Option<JobDetail>, Error> {
         let detail = if load.iter().all(|field| *field == JobField::Logs) {
             self.detail(id).await?
         } else {
@@ -92,16 +87,16 @@ impl Broker {
     }
 
     /// Returns the newest lines of a log, oldest first, and the number of all lines. Lines beyond the byte limit are not loaded.
-    async fn log(&self, id: &str, is_requested: bool) -> Result<(Vec<Content>, u64), Failure> {
+    async fn log(&self, id: &str, is_requested: bool) -> Result<(Vec<Content>, u64), Error> {
         // A range beyond the end returns only the count.
-        let counted = self.talk.ask(json!({ "cmd": "GetLogs", "id": id, "start": i32::MAX })).await?;
+        let counted = self.connection.query(json!({ "cmd": "GetLogs", "id": id, "start": i32::MAX })).await?;
         let total = counted["data"]["count"].as_u64().unwrap_or(0);
         let (first, mut end) = (total.saturating_sub(LOG_LINES_MAX), total);
         let (mut lines, mut size, mut bytes) = (Vec::new(), PageSize::new(LOG_LINES_MAX), 0);
         while end > first && bytes < if is_requested { LOG_BYTES_MAX } else { LOG_PREVIEW_BYTES } {
             let start = |limit| end.saturating_sub(limit).max(first);
             let request = |limit| json!({ "cmd": "GetLogs", "id": id, "start": start(limit), "end": end - 1 });
-            let page = size.fetch(&self.talk, request).await?;
+            let page = size.fetch(&self.connection, request).await?;
             end = start(page.limit);
             for mut line in rows(&page.response["data"]["logs"], |line| Some(read::log_line(line)))?.into_iter().rev() {
                 bytes += line.known_text().len();

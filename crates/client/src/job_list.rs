@@ -7,7 +7,7 @@ use crate::Broker;
 use crate::cache::{ListStart, Row};
 use crate::page_size::PageSize;
 use crate::pages::rows;
-use onceover_backend::{Failure, JobState};
+use onceover_backend::{Error, JobState};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -78,7 +78,7 @@ impl JobList {
     }
 
     /// Returns the next rows. After an error, the next call continues at the same position.
-    pub async fn next(&mut self) -> Result<Vec<Row>, Failure> {
+    pub async fn next(&mut self) -> Result<Vec<Row>, Error> {
         if self.uses_cache && !self.has_started {
             self.load_cache().await?;
             self.has_started = true;
@@ -94,7 +94,7 @@ impl JobList {
         Ok(rows)
     }
 
-    async fn load_cache(&mut self) -> Result<(), Failure> {
+    async fn load_cache(&mut self) -> Result<(), Error> {
         let previous = self.broker.cache().list(&self.queue, self.state);
         let Some(previous) = previous else {
             self.size.expect_small(self.broker.cache().small_rows(&self.queue, self.state));
@@ -110,7 +110,7 @@ impl JobList {
     }
 
     /// Returns the next run of cached rows, if it is confirmed to come next.
-    async fn reuse(&mut self) -> Result<Option<Vec<Row>>, Failure> {
+    async fn reuse(&mut self) -> Result<Option<Vec<Row>>, Error> {
         if self.cached.is_behind || self.cached.misses >= MISSES_MAX {
             return Ok(None);
         }
@@ -139,7 +139,7 @@ impl JobList {
         let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
         if self.offset as usize + last >= self.cached.unchanged_rows {
             let request = request(&self.queue, self.state, self.offset + last as u64, 1);
-            let found = rows(&self.broker.talk.ask(request).await?["jobs"], Row::new)?.pop();
+            let found = rows(&self.broker.connection.query(request).await?["jobs"], Row::new)?.pop();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
                 self.cached.misses += 1;
@@ -151,9 +151,9 @@ impl JobList {
         Ok(Some(std::mem::take(&mut self.cached.run)))
     }
 
-    async fn download(&mut self) -> Result<Vec<Row>, Failure> {
+    async fn download(&mut self) -> Result<Vec<Row>, Error> {
         let request = |limit| request(&self.queue, self.state, self.offset, limit);
-        let page = self.size.fetch(&self.broker.talk, request).await?;
+        let page = self.size.fetch(&self.broker.connection, request).await?;
         let rows = rows(&page.response["jobs"], Row::new)?;
         self.is_at_end = (rows.len() as u64) < page.limit;
         self.has_large_rows |= page.was_retried;

@@ -24,17 +24,17 @@ mod tunnel;
 
 pub use crate::address::Address;
 pub use crate::link::Link;
-pub use crate::tunnel::Page;
+pub use crate::tunnel::WebUi;
 
 use crate::bunqueue::KeysOfJobs;
 use crate::cache::Cache;
-use crate::connection::Talk;
+use crate::connection::Connection;
 use crate::live::LiveAdds;
 use crate::page_size::size_of_value;
 use crate::pages::{Adds, Jobs, Keys, Whole, rows};
 use onceover_backend::{
-    Add, AddsWay, Answer, Cause, Decision, Failure, Feature, Job, JobChange, JobDetail, JobField, JobState, JobsQuery,
-    Key, Outcome, Parts, Place, Queue, QueueName, Replayed, Schedule,
+    Add, AddsMode, Answer, Backend, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
+    JobState, JobsQuery, Key, Outcome, Pages, Queue, QueueName, Replayed, Schedule,
 };
 use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
 use serde_json::{Value, json};
@@ -68,7 +68,7 @@ const NO_ADDS_OF_BUNQUEUE: &str =
 /// A running broker. Clones share one connection.
 #[derive(Clone)]
 pub struct Broker {
-    talk: Arc<Talk>,
+    connection: Arc<Connection>,
     cache: Arc<Mutex<Cache>>,
     title: String,
     /// Whether it has no list of its keys.
@@ -80,22 +80,22 @@ impl Broker {
     ///
     /// # Errors
     /// Nobody answers, or the token is wrong.
-    pub async fn open(address: Address) -> Result<Broker, Failure> {
-        let talk = Talk::new(address);
-        let (hello, place) = (talk.ask(json!({ "cmd": "Hello" })).await?, talk.place());
+    pub async fn open(address: Address) -> Result<Broker, Error> {
+        let talk = Connection::new(address);
+        let (hello, place) = (talk.query(json!({ "cmd": "Hello" })).await?, talk.endpoint());
         let is_bunqueue = match (hello["implementation"].as_str(), hello["server"].as_str()) {
             (Some("onceover"), _) => false,
             (_, Some("bunqueue")) => true,
             _ => {
                 let text = format!("{place} is not an Onceover or bunqueue server.");
-                return Err(Failure::new(Cause::Forbidden, text));
+                return Err(Error::new(ErrorKind::Forbidden, text));
             }
         };
         let title = match is_bunqueue {
             true => format!("bunqueue {} at {place}", hello["version"].as_str().unwrap_or_default()),
             false => format!("Onceover at {place}"),
         };
-        Ok(Broker { talk: Arc::new(talk), cache: Arc::default(), title, is_bunqueue })
+        Ok(Broker { connection: Arc::new(talk), cache: Arc::default(), title, is_bunqueue })
     }
 
     /// Whether it is a bunqueue, and no Onceover.
@@ -105,7 +105,7 @@ impl Broker {
     }
 
     /// Sends MessagePack commands in one round trip, without reconnecting, and returns their responses in the same order. The broker
-    /// may execute them in any order. A command that the broker refuses has an error with [`Cause::Other`].
+    /// may execute them in any order. A command that the broker refuses has an error with [`ErrorKind::Other`].
     ///
     /// Waits for the broker's rate limit while `keep_waiting` returns true. After that, commands that were not executed have no
     /// response.
@@ -116,12 +116,12 @@ impl Broker {
         &self,
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Vec<Option<Result<Value, Failure>>>, Failure> {
-        self.talk.send_all(commands, keep_waiting).await
+    ) -> Result<Vec<Option<Result<Value, Error>>>, Error> {
+        self.connection.send_all(commands, keep_waiting).await
     }
 
-    async fn queue_names(&self) -> Result<Vec<QueueName>, Failure> {
-        let answer = self.talk.ask(json!({ "cmd": "ListQueues" })).await?;
+    async fn queue_names(&self) -> Result<Vec<QueueName>, Error> {
+        let answer = self.connection.query(json!({ "cmd": "ListQueues" })).await?;
         rows(&answer["queues"], |queue| queue.as_str().map(read::queue))
     }
 
@@ -130,15 +130,16 @@ impl Broker {
     }
 
     /// Returns the number of jobs in a queue, by the name of their state.
-    async fn job_counts(&self, queue: &str) -> Result<Value, Failure> {
-        Ok(self.talk.ask(json!({ "cmd": "GetJobCounts", "queue": queue })).await?["counts"].take())
+    async fn job_counts(&self, queue: &str) -> Result<Value, Error> {
+        Ok(self.connection.query(json!({ "cmd": "GetJobCounts", "queue": queue })).await?["counts"].take())
     }
 
-    async fn all_schedules(&self) -> Result<Vec<Schedule>, Failure> {
+    async fn all_schedules(&self) -> Result<Vec<Schedule>, Error> {
         if let Some(schedules) = self.cache().schedules() {
             return Ok(schedules);
         }
-        let response = self.talk.ask_at_most(json!({ "cmd": "CronList" }), FRAME_PAYLOAD_BYTES_MAX as usize).await?;
+        let response =
+            self.connection.query_at_most(json!({ "cmd": "CronList" }), FRAME_PAYLOAD_BYTES_MAX as usize).await?;
         let schedules = rows(&response["crons"], read::schedule)?;
         if size_of_value(&response) > LARGE_SCHEDULES_BYTES {
             self.cache().set_schedules(schedules.clone());
@@ -146,10 +147,10 @@ impl Broker {
         Ok(schedules)
     }
 
-    async fn read_queue(&self, name: QueueName) -> Result<Queue, Failure> {
+    async fn read_queue(&self, name: QueueName) -> Result<Queue, Error> {
         let counts = self.job_counts(&name.name).await?;
-        let paused = self.talk.ask(json!({ "cmd": "IsPaused", "queue": name.name })).await?;
-        let workers = self.talk.ask(json!({ "cmd": "ListWorkers" })).await?;
+        let paused = self.connection.query(json!({ "cmd": "IsPaused", "queue": name.name })).await?;
+        let workers = self.connection.query(json!({ "cmd": "ListWorkers" })).await?;
         let workers = workers["data"]["workers"].as_array().into_iter().flatten();
         let works =
             |worker: &&Value| worker["queues"].as_array().is_some_and(|queues| queues.contains(&json!(name.name)));
@@ -162,7 +163,7 @@ impl Broker {
         Ok(Queue { name, counts: found, is_paused: paused["paused"] == true, workers, written_by: None })
     }
 
-    async fn find(&self, queue: &str, key: &str) -> Result<Option<Key>, Failure> {
+    async fn find(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
         if self.is_bunqueue {
             return self.key_of_bunqueue(queue, key).await;
         }
@@ -175,7 +176,7 @@ impl Broker {
         Ok(None)
     }
 
-    async fn renew_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Failure> {
+    async fn renew_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
         let mut found: HashMap<_, Option<Key>> =
             keys.iter().map(|key| ((key.queue.clone(), key.key.clone()), None)).collect();
         if self.is_bunqueue {
@@ -198,22 +199,22 @@ impl Broker {
         Ok(keys.iter().map(|key| found[&(key.queue.clone(), key.key.clone())].clone()).collect())
     }
 
-    async fn release_one(&self, key: &Key) -> Result<Outcome, Failure> {
+    async fn release_one(&self, key: &Key) -> Result<Outcome, Error> {
         if let Some(owner) = &key.owner {
             self.cache().forget(&owner.id);
         }
         let now = self.find(&key.queue.name, &key.key).await?;
-        let Some(owner) = key.owner.as_ref().filter(|_| now.is_some_and(|now| now.is_as(key))) else {
-            return Ok(Outcome::Changed);
+        let Some(owner) = key.owner.as_ref().filter(|_| now.is_some_and(|now| now.is_unchanged_since(key))) else {
+            return Ok(Outcome::Stale);
         };
-        let answer = self.talk.change(json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id })).await?;
-        Ok(if answer["data"]["removed"] == true { Outcome::Done } else { Outcome::Changed })
+        let answer = self.connection.execute(json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id })).await?;
+        Ok(if answer["data"]["removed"] == true { Outcome::Applied } else { Outcome::Stale })
     }
 
-    async fn change_one(&self, job: &Job, change: JobChange) -> Result<Outcome, Failure> {
+    async fn change_one(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
         let now = self.record(&job.id).await?.as_ref().and_then(read::job);
-        if now.is_none_or(|now| now.mark != job.mark) {
-            return Ok(Outcome::Changed);
+        if now.is_none_or(|now| now.version != job.version) {
+            return Ok(Outcome::Stale);
         }
         let command = match (change, job.state) {
             (JobChange::Retry, _) => json!({ "cmd": "RetryDlq", "queue": job.queue.name, "jobId": job.id }),
@@ -223,22 +224,22 @@ impl Broker {
             }
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };
-        match self.talk.change(command).await {
-            Ok(answer) if answer["count"] == 0 || answer["data"]["removed"] == false => Ok(Outcome::Changed),
-            Ok(_) => Ok(Outcome::Done),
-            Err(failure) if failure.cause == Cause::Other => Ok(Outcome::Refused(failure.text)),
+        match self.connection.execute(command).await {
+            Ok(answer) if answer["count"] == 0 || answer["data"]["removed"] == false => Ok(Outcome::Stale),
+            Ok(_) => Ok(Outcome::Applied),
+            Err(failure) if failure.kind == ErrorKind::Other => Ok(Outcome::Refused(failure.message)),
             Err(failure) => Err(failure),
         }
     }
 
-    async fn send_again(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Failure> {
-        let gone = || Failure::new(Cause::Name, format!("Job {} and its payload no longer exist.", job.id));
+    async fn send_again(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+        let gone = || Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id));
         let record = self.record(&job.id).await?.ok_or_else(gone)?;
         let is_child =
             !record["parentId"].is_null() || record["childrenIds"].as_array().is_some_and(|all| !all.is_empty());
         if is_child || !record["repeat"].is_null() {
             let text = "The job belongs to a flow or is a repeating job, so it cannot be replayed individually.";
-            return Err(Failure::new(Cause::Forbidden, text));
+            return Err(Error::new(ErrorKind::Forbidden, text));
         }
         let record = match data {
             Some(data) => replay_data::with_data(record, data)?,
@@ -258,12 +259,12 @@ impl Broker {
             add["dedup"] = dedup;
         }
         let began = if self.is_bunqueue { Some(self.clock().await?) } else { None };
-        let answer = self.talk.change(add).await?;
+        let answer = self.connection.execute(add).await?;
         let decision = match (answer["duplicate"].as_str(), began) {
             (None, Some(began)) => self.decision_of_bunqueue(&answer, began).await?,
             (Some("jobId"), _) => Decision::ExistingJobId,
             (Some("extend"), _) => Decision::Extended,
-            (Some("keepLast"), _) => Decision::NextHeld,
+            (Some("keepLast"), _) => Decision::Deferred,
             (Some(_), _) => Decision::ExistingKey,
             (None, None) if !answer["replaced"].is_null() => Decision::Replaced,
             (None, None) => Decision::Created,
@@ -272,7 +273,7 @@ impl Broker {
     }
 }
 
-impl Place for Broker {
+impl Backend for Broker {
     fn title(&self) -> &str {
         &self.title
     }
@@ -281,25 +282,25 @@ impl Place for Broker {
         self.is_bunqueue.then(|| bunqueue::WARNING.to_owned()).into_iter().collect()
     }
 
-    fn lacks(&self, feature: Feature) -> Option<String> {
+    fn lacks(&self, feature: Capability) -> Option<String> {
         match feature {
-            Feature::Restore => Some("Released keys cannot be restored over this connection.".to_owned()),
-            Feature::PastAdds if self.is_bunqueue => Some(NO_ADDS_OF_BUNQUEUE.to_owned()),
-            Feature::AddClient if self.is_bunqueue => {
+            Capability::Restore => Some("Released keys cannot be restored over this connection.".to_owned()),
+            Capability::PastAdds if self.is_bunqueue => Some(NO_ADDS_OF_BUNQUEUE.to_owned()),
+            Capability::AddClient if self.is_bunqueue => {
                 Some("bunqueue does not report which client sent an add.".to_owned())
             }
-            Feature::AbsorbedData if self.is_bunqueue => {
+            Capability::DuplicatePayloads if self.is_bunqueue => {
                 Some("bunqueue does not store the payloads of duplicates.".to_owned())
             }
-            Feature::WatchClosely => Some("Live capture would show nothing more on this server.".to_owned()),
-            Feature::PastAdds
-            | Feature::LiveAdds
-            | Feature::AddClient
-            | Feature::AbsorbedData
-            | Feature::Schedules
-            | Feature::Release
-            | Feature::ChangeJobs
-            | Feature::Replay => None,
+            Capability::LiveCapture => Some("Live capture would show nothing more on this server.".to_owned()),
+            Capability::PastAdds
+            | Capability::LiveAdds
+            | Capability::AddClient
+            | Capability::DuplicatePayloads
+            | Capability::Schedules
+            | Capability::Release
+            | Capability::ChangeJobs
+            | Capability::Replay => None,
         }
     }
 
@@ -307,7 +308,7 @@ impl Place for Broker {
         Box::pin(self.clock())
     }
 
-    fn queues(&self) -> Box<dyn Parts<Queue>> {
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
         let broker = self.clone();
         Whole::new(move || {
             let broker = broker.clone();
@@ -325,7 +326,7 @@ impl Place for Broker {
         Box::pin(self.read_queue(read::queue(queue)))
     }
 
-    fn keys(&self, queue: Option<&str>) -> Box<dyn Parts<Key>> {
+    fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         let queue = queue.map(str::to_owned);
         match self.is_bunqueue {
             true => Box::new(KeysOfJobs::new(self.clone(), queue)),
@@ -337,11 +338,11 @@ impl Place for Broker {
         Box::pin(self.find(queue, key))
     }
 
-    fn renew<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
+    fn refresh_keys<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
         Box::pin(self.renew_keys(keys))
     }
 
-    fn jobs(&self, query: JobsQuery) -> Box<dyn Parts<Job>> {
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         Box::new(Jobs::new(self.clone(), query))
     }
 
@@ -353,13 +354,13 @@ impl Place for Broker {
         Box::pin(self.open_job(queue, id, fields))
     }
 
-    fn relative<'a>(&'a self, id: &'a str) -> Answer<'a, Option<JobDetail>> {
+    fn related_job<'a>(&'a self, id: &'a str) -> Answer<'a, Option<JobDetail>> {
         Box::pin(self.detail(id))
     }
 
-    fn adds(&self, queue: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>> {
-        if self.is_bunqueue && way == AddsWay::Back {
-            let why = Failure::new(Cause::Forbidden, NO_ADDS_OF_BUNQUEUE);
+    fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
+        if self.is_bunqueue && way == AddsMode::Past {
+            let why = Error::new(ErrorKind::Forbidden, NO_ADDS_OF_BUNQUEUE);
             return Whole::<Add>::new(move || Box::pin(std::future::ready(Err(why.clone()))));
         }
         if self.is_bunqueue {
@@ -368,7 +369,7 @@ impl Place for Broker {
         Box::new(Adds { broker: self.clone(), queue: queue.map(str::to_owned), way, at: None })
     }
 
-    fn schedules(&self, queue: Option<&str>) -> Box<dyn Parts<Schedule>> {
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         let (broker, queue) = (self.clone(), queue.map(str::to_owned));
         Whole::new(move || {
             let (broker, queue) = (broker.clone(), queue.clone());
@@ -391,11 +392,11 @@ impl Place for Broker {
     }
 
     fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>> {
-        let refused = Outcome::Refused(self.lacks(Feature::Restore).unwrap_or_default());
+        let refused = Outcome::Refused(self.lacks(Capability::Restore).unwrap_or_default());
         Box::pin(std::future::ready(Ok(vec![refused; keys.len()])))
     }
 
-    fn change<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
+    fn change_jobs<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
         Box::pin(async move {
             let mut outcomes = Vec::with_capacity(jobs.len());
             for job in jobs {
@@ -409,7 +410,7 @@ impl Place for Broker {
         Box::pin(self.send_again(job, data))
     }
 
-    fn nothing<'a>(&'a self, _queue: Option<&'a str>) -> Answer<'a, String> {
+    fn explain_empty<'a>(&'a self, _queue: Option<&'a str>) -> Answer<'a, String> {
         Box::pin(async { Ok("No keys are held.".to_owned()) })
     }
 }

@@ -1,7 +1,7 @@
 //! The link that `onceoverd` prints: where its HTTP interface is, and a token for it.
 
 use crate::trust::{Fingerprint, connector};
-use onceover_backend::{Cause, Failure, Server, ServerUrl};
+use onceover_backend::{Error, ErrorKind, Server, ServerUrl};
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -35,8 +35,8 @@ impl Link {
     ///
     /// # Errors
     /// It is no URL, or has no token.
-    pub fn parse(text: &str) -> Result<Link, Failure> {
-        let bad = |why: &str| Failure::new(Cause::Name, format!("Invalid Onceover link: {why}."));
+    pub fn parse(text: &str) -> Result<Link, Error> {
+        let bad = |why: &str| Error::new(ErrorKind::InvalidInput, format!("Invalid Onceover link: {why}."));
         let Server::Link(mut url) = ServerUrl::parse(text)?.server else {
             return Err(bad("it must start with http:// or https:// and a host"));
         };
@@ -57,7 +57,7 @@ impl Link {
 
     /// Where it leads, without the token.
     #[must_use]
-    pub fn place(&self) -> String {
+    pub fn endpoint(&self) -> String {
         self.url.as_str().trim_end_matches('/').to_owned()
     }
 
@@ -84,9 +84,9 @@ impl Link {
     ///
     /// # Errors
     /// Nobody answers, or it is not who the link says.
-    pub async fn connect(&self) -> Result<Box<dyn Stream>, Failure> {
+    pub async fn connect(&self) -> Result<Box<dyn Stream>, Error> {
         let failed =
-            |why: String| Failure::new(Cause::Unreachable, format!("Cannot connect to {}: {why}.", self.place()));
+            |why: String| Error::new(ErrorKind::Unreachable, format!("Cannot connect to {}: {why}.", self.endpoint()));
         let socket = self.socket().await.map_err(|error| {
             failed(match error.kind() {
                 io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),

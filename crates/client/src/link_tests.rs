@@ -8,7 +8,7 @@ fn a_link_is_read_as_it_was_printed_or_is_told_what_it_lacks() {
     let whole = format!(" https://queue.example:6790/#token=t0,cert={cert}\n");
     let link = Link::parse(&whole).unwrap();
     assert_eq!(
-        (link.place(), link.host(), &*link.token),
+        (link.endpoint(), link.host(), &*link.token),
         ("https://queue.example:6790".into(), "queue.example:6790".into(), "t0")
     );
     assert_eq!(link.cert, Fingerprint::parse(&cert));
@@ -19,7 +19,7 @@ fn a_link_is_read_as_it_was_printed_or_is_told_what_it_lacks() {
         ("redis://queue.example", "it must start with http:// or https://"),
         ("https://queue.example/#token=t,cert=abc", "cert= is incomplete"),
     ] {
-        let error = Link::parse(text).unwrap_err().text;
+        let error = Link::parse(text).unwrap_err().message;
         assert!(error.contains(why), "{error}");
     }
 }

@@ -4,7 +4,7 @@
 use crate::Broker;
 use crate::read;
 use crate::subscription::Subscription;
-use onceover_backend::{Add, Answer, Decision, Failure, Part, Parts};
+use onceover_backend::{Add, Answer, Decision, Error, Page, Pages};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -33,7 +33,7 @@ impl LiveAdds {
     }
 
     /// Listens to the queues that are new, and again to those whose connection was lost.
-    async fn listen(&mut self) -> Result<(), Failure> {
+    async fn listen(&mut self) -> Result<(), Error> {
         if self.queues_read_at.is_some_and(|at| at.elapsed() < QUEUES_EVERY) {
             return Ok(());
         }
@@ -43,7 +43,7 @@ impl LiveAdds {
         };
         for queue in queues.into_iter().take(QUEUES_MAX) {
             if !self.connections.contains_key(&queue) {
-                let events = self.broker.talk.listen(&queue).await?;
+                let events = self.broker.connection.listen(&queue).await?;
                 self.connections.insert(queue, events);
             }
         }
@@ -51,7 +51,7 @@ impl LiveAdds {
         Ok(())
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Add>>, Failure> {
+    async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
         self.listen().await?;
         let mut rows = Vec::new();
         self.connections.retain(|queue, connection| {
@@ -73,11 +73,11 @@ impl LiveAdds {
             }
         }
         rows.sort_by_key(|add| add.at);
-        Ok(Some(Part { rows, seen: self.adds_told, of: None }))
+        Ok(Some(Page { rows, scanned: self.adds_told, total: None }))
     }
 
     /// Adds what the job tells: its key, and of the add that made it name and data. Returns the bytes that this downloaded.
-    async fn describe(&self, add: &mut Add) -> Result<usize, Failure> {
+    async fn describe(&self, add: &mut Add) -> Result<usize, Error> {
         let (id, began) = (add.job.as_deref().unwrap_or_default(), Instant::now());
         if add.decision == Decision::Created {
             // A custom ID can be used again.
@@ -93,8 +93,8 @@ impl LiveAdds {
     }
 }
 
-impl Parts<Add> for LiveAdds {
-    fn next(&mut self) -> Answer<'_, Option<Part<Add>>> {
+impl Pages<Add> for LiveAdds {
+    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
         Box::pin(self.step())
     }
 }

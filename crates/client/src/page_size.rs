@@ -1,7 +1,7 @@
 //! Sizes the pages of a list by their bytes. The protocol limits a page only by rows, and never reports a size in advance.
 
-use crate::connection::Talk;
-use onceover_backend::{Cause, Failure};
+use crate::connection::Connection;
+use onceover_backend::{Error, ErrorKind};
 use serde_json::Value;
 
 /// What a page should weigh if its rows are like those of the previous page.
@@ -19,7 +19,7 @@ pub struct PageSize {
 }
 
 /// The response to one request.
-pub struct Page {
+pub struct SizedPage {
     pub response: Value,
     /// The number of rows requested. A page with fewer rows is the last.
     pub limit: u64,
@@ -43,21 +43,21 @@ impl PageSize {
     }
 
     /// Sends the request that `request` builds for a number of rows. Falls back to one row if the page is too large.
-    pub async fn fetch(&mut self, talk: &Talk, request: impl Fn(u64) -> Value) -> Result<Page, Failure> {
+    pub async fn fetch(&mut self, talk: &Connection, request: impl Fn(u64) -> Value) -> Result<SizedPage, Error> {
         let limit = self.rows;
         if limit > 1 {
-            match talk.ask_at_most(request(limit), PAGE_BYTES_MAX).await {
-                Ok(response) => return Ok(self.record(Page { response, limit, was_retried: false })),
-                Err(failure) if failure.cause == Cause::Password => return Err(failure),
+            match talk.query_at_most(request(limit), PAGE_BYTES_MAX).await {
+                Ok(response) => return Ok(self.record(SizedPage { response, limit, was_retried: false })),
+                Err(failure) if failure.kind == ErrorKind::Unauthenticated => return Err(failure),
                 // Faced with a page beyond its own limits, Onceover refuses and bunqueue closes the connection.
                 Err(_) => self.slow_down(limit),
             }
         }
-        let response = talk.ask(request(1)).await?;
-        Ok(self.record(Page { response, limit: 1, was_retried: limit > 1 }))
+        let response = talk.query(request(1)).await?;
+        Ok(self.record(SizedPage { response, limit: 1, was_retried: limit > 1 }))
     }
 
-    fn record(&mut self, page: Page) -> Page {
+    fn record(&mut self, page: SizedPage) -> SizedPage {
         self.single_rows = self.single_rows.saturating_sub(page.limit);
         let fitting = page.limit * PAGE_TARGET_BYTES as u64 / size_of_value(&page.response) as u64;
         self.rows = if self.single_rows > 0 { 1 } else { fitting.min(page.limit * GROWTH).clamp(1, self.max_rows) };

@@ -4,7 +4,9 @@ use crate::Broker;
 use crate::job_list::JobList;
 use crate::page_size::PageSize;
 use crate::read;
-use onceover_backend::{Add, AddsWay, Answer, Cause, Failure, Job, JobState, JobsQuery, Key, Part, Parts, QueueName};
+use onceover_backend::{
+    Add, AddsMode, Answer, Error, ErrorKind, Job, JobState, JobsQuery, Key, Page, Pages, QueueName,
+};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 
@@ -14,10 +16,13 @@ const PAGE_KEYS_MAX: u64 = 1_000;
 const PAGE_ADDS_MAX: u64 = 100;
 
 /// The rows of an answer, if each of them can be read.
-pub fn rows<T>(rows: &Value, read: impl Fn(&Value) -> Option<T>) -> Result<Vec<T>, Failure> {
+pub fn rows<T>(rows: &Value, read: impl Fn(&Value) -> Option<T>) -> Result<Vec<T>, Error> {
     let rows = rows.as_array().and_then(|rows| rows.iter().map(read).collect());
     rows.ok_or_else(|| {
-        Failure::new(Cause::Other, "Cannot read the broker's response. The broker may be running a different version.")
+        Error::new(
+            ErrorKind::Other,
+            "Cannot read the broker's response. The broker may be running a different version.",
+        )
     })
 }
 
@@ -37,20 +42,20 @@ impl Keys {
     }
 }
 
-impl Parts<Key> for Keys {
-    fn next(&mut self) -> Answer<'_, Option<Part<Key>>> {
+impl Pages<Key> for Keys {
+    fn next(&mut self) -> Answer<'_, Option<Page<Key>>> {
         Box::pin(async {
             if self.at_end {
                 return Ok(None);
             }
             let request = |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.seen, "limit": limit });
-            let page = self.size.fetch(&self.broker.talk, request).await?;
+            let page = self.size.fetch(&self.broker.connection, request).await?;
             let answer = page.response;
             let now = answer["data"]["now"].as_i64().unwrap_or_default();
             let rows = rows(&answer["data"]["keys"], |key| read::key(key, now))?;
             self.at_end = (rows.len() as u64) < page.limit;
             self.seen += rows.len() as u64;
-            Ok(Some(Part { rows, seen: self.seen, of: answer["data"]["total"].as_u64() }))
+            Ok(Some(Page { rows, scanned: self.seen, total: answer["data"]["total"].as_u64() }))
         })
     }
 }
@@ -73,7 +78,7 @@ impl Jobs {
         Jobs { broker, query, lists: None, list: None, told: HashSet::new(), seen: 0 }
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Job>>, Failure> {
+    async fn step(&mut self) -> Result<Option<Page<Job>>, Error> {
         let Some(lists) = &mut self.lists else {
             let queues = match &self.query.queue {
                 Some(queue) => vec![read::queue(queue)],
@@ -82,7 +87,7 @@ impl Jobs {
             let found = self.by_id().await?;
             let states = || JobState::LISTED.into_iter().filter(|state| self.query.wants(*state));
             self.lists = Some(queues.iter().flat_map(|queue| states().map(|state| (queue.clone(), state))).collect());
-            return Ok(Some(Part { rows: found, seen: 0, of: None }));
+            return Ok(Some(Page { rows: found, scanned: 0, total: None }));
         };
         if self.list.as_ref().is_none_or(JobList::is_at_end) {
             // A search needs complete values, which the cache does not have.
@@ -95,11 +100,15 @@ impl Jobs {
         let mut rows = list.next().await?;
         self.seen += rows.len() as u64;
         rows.retain(|row| self.query.has_words(&row.job) == Some(true) && self.told.insert(row.job.id.clone()));
-        Ok(Some(Part { rows: rows.into_iter().map(|row| row.unloaded().job).collect(), seen: self.seen, of: None }))
+        Ok(Some(Page {
+            rows: rows.into_iter().map(|row| row.unloaded().job).collect(),
+            scanned: self.seen,
+            total: None,
+        }))
     }
 
     /// Whoever searches for an id has it at once, however many jobs there are.
-    async fn by_id(&mut self) -> Result<Vec<Job>, Failure> {
+    async fn by_id(&mut self) -> Result<Vec<Job>, Error> {
         let id = self.query.words.trim();
         if id.is_empty() || id.contains(char::is_whitespace) {
             return Ok(Vec::new());
@@ -112,8 +121,8 @@ impl Jobs {
     }
 }
 
-impl Parts<Job> for Jobs {
-    fn next(&mut self) -> Answer<'_, Option<Part<Job>>> {
+impl Pages<Job> for Jobs {
+    fn next(&mut self) -> Answer<'_, Option<Page<Job>>> {
         Box::pin(self.step())
     }
 }
@@ -122,27 +131,27 @@ impl Parts<Job> for Jobs {
 pub struct Adds {
     pub broker: Broker,
     pub queue: Option<String>,
-    pub way: AddsWay,
+    pub way: AddsMode,
     /// The number up to which, or from which on, adds were told.
     pub at: Option<u64>,
 }
 
 impl Adds {
-    async fn page(&self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Failure> {
+    async fn page(&self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Error> {
         let question =
             json!({ "cmd": "ListAdds", "queue": self.queue, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
-        let answer = self.broker.talk.ask(question).await?;
+        let answer = self.broker.connection.query(question).await?;
         let rows = rows(&answer["data"]["adds"], read::add)?;
         Ok((rows, answer["data"]["newest"].as_u64()))
     }
 
-    async fn step(&mut self) -> Result<Option<Part<Add>>, Failure> {
-        let number = |add: &Add| add.mark.parse().ok();
+    async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
+        let number = |add: &Add| add.id.parse().ok();
         let (rows, newest) = match (self.way, self.at) {
-            (AddsWay::Back, before) => self.page(before, None).await?,
+            (AddsMode::Past, before) => self.page(before, None).await?,
             // Those from before are none of its business.
-            (AddsWay::Live | AddsWay::Closely, None) => (Vec::new(), self.page(Some(0), None).await?.1),
-            (AddsWay::Live | AddsWay::Closely, Some(after)) => {
+            (AddsMode::Live | AddsMode::Capture, None) => (Vec::new(), self.page(Some(0), None).await?.1),
+            (AddsMode::Live | AddsMode::Capture, Some(after)) => {
                 let (mut rows, newest) = self.page(None, Some(after)).await?;
                 while let Some(oldest) = rows.last().and_then(number) {
                     let (mut older, _) = self.page(Some(oldest), Some(after)).await?;
@@ -156,16 +165,16 @@ impl Adds {
             }
         };
         match self.way {
-            AddsWay::Back if rows.is_empty() => return Ok(None),
-            AddsWay::Back => self.at = rows.last().and_then(number),
-            AddsWay::Live | AddsWay::Closely => self.at = newest,
+            AddsMode::Past if rows.is_empty() => return Ok(None),
+            AddsMode::Past => self.at = rows.last().and_then(number),
+            AddsMode::Live | AddsMode::Capture => self.at = newest,
         }
-        Ok(Some(Part { rows, seen: 0, of: None }))
+        Ok(Some(Page { rows, scanned: 0, total: None }))
     }
 }
 
-impl Parts<Add> for Adds {
-    fn next(&mut self) -> Answer<'_, Option<Part<Add>>> {
+impl Pages<Add> for Adds {
+    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
         Box::pin(self.step())
     }
 }
@@ -183,8 +192,8 @@ impl<T> Whole<T> {
     }
 }
 
-impl<T: Send> Parts<T> for Whole<T> {
-    fn next(&mut self) -> Answer<'_, Option<Part<T>>> {
+impl<T: Send> Pages<T> for Whole<T> {
+    fn next(&mut self) -> Answer<'_, Option<Page<T>>> {
         if self.at_end {
             return Box::pin(async { Ok(None) });
         }
@@ -192,7 +201,7 @@ impl<T: Send> Parts<T> for Whole<T> {
         Box::pin(async {
             let rows = answer.await?;
             self.at_end = true;
-            Ok(Some(Part { seen: rows.len() as u64, of: Some(rows.len() as u64), rows }))
+            Ok(Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows }))
         })
     }
 }

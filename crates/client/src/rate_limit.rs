@@ -3,7 +3,7 @@
 //! By default, bunqueue accepts 10,000 requests per connection in a sliding window of one minute. It does not execute or count a
 //! request that it refuses, and it does not say when to retry.
 
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -17,12 +17,12 @@ pub fn is_refusal(response: &Value) -> bool {
 }
 
 /// Returns the error for a rate limit that did not lift.
-pub fn failure() -> Failure {
+pub fn failure() -> Error {
     let text = format!(
         "The server's rate limit refused all requests for {}s. Try again later, or raise RATE_LIMIT_MAX_REQUESTS on the server.",
         MAX_WAIT.as_secs()
     );
-    Failure::new(Cause::Unreachable, text)
+    Error::new(ErrorKind::Unreachable, text)
 }
 
 /// Growing delays between the retries of a request.

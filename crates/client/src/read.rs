@@ -27,7 +27,7 @@ pub fn key(key: &Value, now: i64) -> Option<Key> {
     let state = key["state"].as_str()?;
     let state = if state == JobState::Gone.as_str() { JobState::Gone } else { JobState::parse(state)? };
     let owner = Owner {
-        mark: key["registeredAt"].to_string(),
+        version: key["registeredAt"].to_string(),
         added_at: moment(&key["registeredAt"]),
         dedup: Some(Dedup { ttl_ms: key["ttl"].as_u64(), ..Dedup::default() }),
         ..Owner::new(key["jobId"].as_str()?, state)
@@ -37,8 +37,8 @@ pub fn key(key: &Value, now: i64) -> Option<Key> {
         key: text(&key["key"])?,
         owner: Some(owner),
         ttl_ms: key["remainingMs"].as_i64().map(|left| left.max(0) as u64),
-        next: false,
-        seen_at: now,
+        has_deferred_add: false,
+        read_at: now,
     })
 }
 
@@ -57,7 +57,7 @@ pub fn dedup(record: &Value) -> Dedup {
 pub fn key_of_job(job: &Job, dedup: Dedup, key: &str, now: i64) -> Key {
     let ends_at = job.added_at.zip(dedup.ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
     let owner = Owner {
-        mark: job.added_at.unwrap_or_default().to_string(),
+        version: job.added_at.unwrap_or_default().to_string(),
         added_at: job.added_at,
         runs_at: job.runs_at,
         dedup: Some(dedup),
@@ -68,8 +68,8 @@ pub fn key_of_job(job: &Job, dedup: Dedup, key: &str, now: i64) -> Key {
         key: key.to_owned(),
         owner: Some(owner),
         ttl_ms: ends_at.map(|end| u64::try_from(end - now).unwrap_or(0)),
-        next: false,
-        seen_at: now,
+        has_deferred_add: false,
+        read_at: now,
     }
 }
 
@@ -83,13 +83,13 @@ pub fn job(job: &Value) -> Option<Job> {
         id: text(&job["id"])?,
         name: text(&job["name"]).unwrap_or_default(),
         state,
-        mark: format!("{}/{}/{}", job["createdAt"], state.as_str(), job["attempts"]),
+        version: format!("{}/{}/{}", job["createdAt"], state.as_str(), job["attempts"]),
         key: text(&job["uniqueKey"]),
         attempts: job["attempts"].as_u64().unwrap_or(0),
         added_at: moment(&job["createdAt"]),
         runs_at: moment(&job["runAt"]).filter(|_| state == JobState::Delayed),
         started_at: moment(&job["startedAt"]),
-        ended_at,
+        finished_at: ended_at,
         error: text(&job["failedReason"]).map(Content::from),
         data: json(&job["data"]).unwrap_or_default().into(),
     })
@@ -131,19 +131,19 @@ pub fn add(add: &Value) -> Option<Add> {
     Some(Add {
         queue: queue(add["queue"].as_str().unwrap_or_default()),
         at: moment(&add["at"])?,
-        mark: add["seq"].to_string(),
+        id: add["seq"].to_string(),
         decision: Decision::parse(add["decision"].as_str()?),
         count: 1,
         job: text(&add["jobId"]),
         key: text(&add["deduplicationId"]),
         removed: text(&add["replaced"]),
-        put_off_until: None,
+        postponed_until: None,
         schedule: None,
         name: text(&add["name"]),
         data: json(&add["data"]).map(Content::from),
         client: text(&add["client"]),
         held: None,
-        why: text(&add["error"]),
+        explanation: text(&add["error"]),
         missing_rule_field: text(&add["missingRuleField"]),
         rounded_field: add["roundedField"].as_str().map(str::to_owned),
     })

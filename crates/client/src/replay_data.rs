@@ -1,6 +1,6 @@
 //! Other data for the replay of a job.
 
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use onceover_wire::json::from_json;
 use onceover_wire::long_integer::for_each_rounded;
 use serde_json::Value;
@@ -9,8 +9,8 @@ use serde_json::Value;
 ///
 /// # Errors
 /// The text is not JSON, or holds an integer that cannot be sent without rounding.
-pub(crate) fn with_data(mut record: Value, json: &str) -> Result<Value, Failure> {
-    let invalid = |error| Failure::new(Cause::Name, format!("The payload is not valid JSON: {error}."));
+pub(crate) fn with_data(mut record: Value, json: &str) -> Result<Value, Error> {
+    let invalid = |error| Error::new(ErrorKind::InvalidInput, format!("The payload is not valid JSON: {error}."));
     record["data"] = serde_json::from_str(json).map_err(invalid)?;
     let mut too_long = None;
     for_each_rounded(&from_json(json.as_bytes()).map_err(invalid)?, &mut |_, digits, _| {
@@ -19,7 +19,7 @@ pub(crate) fn with_data(mut record: Value, json: &str) -> Result<Value, Failure>
         }
     });
     if let Some(text) = too_long {
-        return Err(Failure::new(Cause::Name, text));
+        return Err(Error::new(ErrorKind::InvalidInput, text));
     }
     if record["uniqueKey"].as_str().is_some_and(|key| key.starts_with("rule:[") && key.ends_with(']')) {
         record["uniqueKey"] = Value::Null;

@@ -3,14 +3,14 @@
 use crate::Broker;
 use crate::address::Address;
 use crate::link::{Link, Stream};
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use std::net::Ipv4Addr;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
 
 /// Where the page is.
-pub struct Page {
+pub struct WebUi {
     /// With the token.
     pub url: String,
     /// The way there, if it needs one of its own. It ends when this is dropped.
@@ -26,22 +26,22 @@ impl Drop for Tunnel {
     }
 }
 
-impl Page {
+impl WebUi {
     /// Finds the page that a link leads to. Must be called inside a tokio runtime.
     ///
     /// # Errors
     /// Nobody answers there, or the token is wrong.
-    pub async fn open(link: Link) -> Result<Page, Failure> {
+    pub async fn open(link: Link) -> Result<WebUi, Error> {
         // A view would show an empty page instead of the reason.
         Broker::open(Address::Http(link.clone())).await?;
         if !link.names_certificate() {
-            return Ok(Page { url: link.page_at(&link.place()), _tunnel: None });
+            return Ok(WebUi { url: link.page_at(&link.endpoint()), _tunnel: None });
         }
-        let refused = |error| Failure::new(Cause::Other, format!("Cannot open a local port: {error}."));
+        let refused = |error| Error::new(ErrorKind::Other, format!("Cannot open a local port: {error}."));
         let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(refused)?;
         let place = format!("http://{}", socket.local_addr().map_err(refused)?);
         let url = link.page_at(&place);
-        Ok(Page { url, _tunnel: Some(Tunnel(tokio::spawn(lead(socket, link)))) })
+        Ok(WebUi { url, _tunnel: Some(Tunnel(tokio::spawn(lead(socket, link)))) })
     }
 }
 

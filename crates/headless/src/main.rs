@@ -14,7 +14,7 @@ use onceover_broker::move_out::Move;
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Interface, Outside, Right, Rules, Sockets};
-use onceover_inspect::{HttpHost, Inspector, Places, Settings as WindowSettings};
+use onceover_inspect::{Connections, HttpHost, Inspector, Settings as WindowSettings};
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use std::io::{self, IsTerminal, Write};
 use std::net::IpAddr;
@@ -154,7 +154,7 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
     let rules = Rules { opening, cors: settings.cors, read_only: settings.read_only };
-    let inspector = Inspector::new(handle.clone()).with_alarms(|title, text| tracing::warn!("{title}. {text}"));
+    let inspector = Inspector::new(handle.clone()).with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| open_ui(sockets, &handle, inspector, rules)).transpose()?;
     let ended = tokio::select! {
         () = asked_to_end(signals, handle.clone()) => Ok(()),
@@ -187,8 +187,8 @@ fn open_ui(
     rules: Rules,
 ) -> Result<Arc<Interface>, Failure> {
     let (settings, outside) = (WindowSettings::fixed(rules.read_only), rules.opening.outside);
-    let places = Places::new(onceover_connect::open, None);
-    let inspector = inspector.with_settings(settings.clone()).with_places(places);
+    let places = Connections::new(onceover_connect::open, None);
+    let inspector = inspector.with_settings(settings.clone()).with_connections(places);
     let port = sockets.addr().port();
     let interface = Interface::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;

@@ -15,7 +15,7 @@ mod table;
 mod words;
 
 use crate::terminal::asked::{Asked, Do, HELP, UsageError, Where};
-use onceover_backend::{Failure, Place};
+use onceover_backend::{Backend, Error};
 use onceover_bullmq::BullMq;
 use onceover_client::Broker;
 use serde::Serialize;
@@ -39,7 +39,7 @@ pub fn run(args: &[String], lookup: impl Fn(&str) -> Option<String>) -> Option<u
 }
 
 /// Does what was asked for; nothing = help.
-fn end<T, F: Future<Output = Result<u8, Failure>>>(
+fn end<T, F: Future<Output = Result<u8, Error>>>(
     command: &str,
     asked: Result<Option<T>, UsageError>,
     carry_out: impl FnOnce(T) -> F,
@@ -68,7 +68,7 @@ fn end<T, F: Future<Output = Result<u8, Failure>>>(
     })
 }
 
-async fn carry_out(asked: Asked) -> Result<u8, Failure> {
+async fn carry_out(asked: Asked) -> Result<u8, Error> {
     let place = open(asked.at).await?;
     for warning in place.warnings() {
         note(&warning);
@@ -85,7 +85,7 @@ async fn carry_out(asked: Asked) -> Result<u8, Failure> {
     }
 }
 
-async fn open(at: Where) -> Result<Box<dyn Place>, Failure> {
+async fn open(at: Where) -> Result<Box<dyn Backend>, Error> {
     Ok(match at {
         Where::Redis(address) => Box::new(BullMq::open(*address).await?),
         Where::Broker(address) => Box::new(Broker::open(address).await?),

@@ -22,7 +22,7 @@ use axum::routing::{get, post};
 use futures_util::stream;
 use onceover_broker::BrokerHandle;
 use onceover_inspect::Inspector;
-use onceover_inspect::api::view::{Failure, FailureCode};
+use onceover_inspect::api::view::{ApiError, ApiErrorCode};
 use serde_json::{Value, json};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ async fn guarded(State(server): State<Arc<Server>>, request: Request, next: Next
     } else {
         failure(
             StatusCode::FORBIDDEN,
-            FailureCode::Unauthorized,
+            ApiErrorCode::Unauthorized,
             "This origin or host is not allowed. Only the broker's web UI can use this address.",
         )
     };
@@ -144,34 +144,34 @@ fn json_body(headers: &HeaderMap, body: &[u8]) -> Result<Value, Box<Response>> {
     let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if !essence(media_type).eq_ignore_ascii_case("application/json") {
         let text = "The request must have the content type application/json.";
-        return Err(failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, FailureCode::BadRequest, text).into());
+        return Err(failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, ApiErrorCode::BadRequest, text).into());
     }
     serde_json::from_slice(body).map_err(|error| {
-        failure(StatusCode::BAD_REQUEST, FailureCode::BadRequest, &format!("The request is not valid JSON: {error}."))
+        failure(StatusCode::BAD_REQUEST, ApiErrorCode::BadRequest, &format!("The request is not valid JSON: {error}."))
             .into()
     })
 }
 
-fn status_of(code: FailureCode) -> StatusCode {
+fn status_of(code: ApiErrorCode) -> StatusCode {
     match code {
-        FailureCode::BadRequest | FailureCode::BadFilter => StatusCode::BAD_REQUEST,
-        FailureCode::NotFound => StatusCode::NOT_FOUND,
-        FailureCode::Unauthorized => StatusCode::UNAUTHORIZED,
-        FailureCode::ReadOnly => StatusCode::FORBIDDEN,
-        FailureCode::NotRunning => StatusCode::SERVICE_UNAVAILABLE,
-        FailureCode::NotOpen | FailureCode::Password | FailureCode::LookingOnly => StatusCode::CONFLICT,
-        FailureCode::Away | FailureCode::Refused => StatusCode::BAD_GATEWAY,
-        FailureCode::Internal => StatusCode::INTERNAL_SERVER_ERROR,
+        ApiErrorCode::BadRequest | ApiErrorCode::BadFilter => StatusCode::BAD_REQUEST,
+        ApiErrorCode::NotFound => StatusCode::NOT_FOUND,
+        ApiErrorCode::Unauthorized => StatusCode::UNAUTHORIZED,
+        ApiErrorCode::ReadOnly => StatusCode::FORBIDDEN,
+        ApiErrorCode::NotRunning => StatusCode::SERVICE_UNAVAILABLE,
+        ApiErrorCode::NotOpen | ApiErrorCode::Password | ApiErrorCode::LookingOnly => StatusCode::CONFLICT,
+        ApiErrorCode::Away | ApiErrorCode::Refused => StatusCode::BAD_GATEWAY,
+        ApiErrorCode::Internal => StatusCode::INTERNAL_SERVER_ERROR,
     }
 }
 
 fn unauthorized() -> Response {
     let text = "Not authorized. Open the link that onceoverd printed at startup.";
-    failure(StatusCode::UNAUTHORIZED, FailureCode::Unauthorized, text)
+    failure(StatusCode::UNAUTHORIZED, ApiErrorCode::Unauthorized, text)
 }
 
-fn failure(status: StatusCode, code: FailureCode, message: &str) -> Response {
-    json_answer(status, &Failure { code, message: message.to_owned() })
+fn failure(status: StatusCode, code: ApiErrorCode, message: &str) -> Response {
+    json_answer(status, &ApiError { code, message: message.to_owned() })
 }
 
 fn json_answer(status: StatusCode, answer: &impl serde::Serialize) -> Response {

@@ -8,9 +8,9 @@ use crate::admin::overview::{self, Closed};
 use crate::admin::queue_actions::clean;
 use crate::admin::settings::{self, Settings};
 use crate::admin::{self, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
-use crate::alerts::local::{Alarms, Announce};
+use crate::alerts::local::{Alerts, Announce};
 use crate::api::request::{OfQueue, Request};
-use crate::api::view::{Changed, Failure, FailureCode, Overview, Reply, SettingChange};
+use crate::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
 use crate::history::{curves, hotspots};
 use crate::jobs;
@@ -18,7 +18,7 @@ use crate::keys::health::HealthCache;
 use crate::keys::{self, bulk, causes, release};
 use crate::playground::{self, Playgrounds};
 use crate::query::core_access::{Outcome, read_core};
-use crate::remote::{Places, parse_address};
+use crate::remote::{Connections, parse_address};
 use crate::whatif;
 use onceover_broker::BrokerHandle;
 use serde_json::Value;
@@ -29,10 +29,10 @@ use std::time::Instant;
 pub struct Inspector {
     source: Source,
     health: HealthCache,
-    alarms: Alarms,
+    alerts: Alerts,
     playgrounds: Playgrounds,
     settings: Settings,
-    places: Places,
+    connections: Connections,
 }
 
 #[derive(Clone)]
@@ -58,10 +58,10 @@ impl Inspector {
         Inspector {
             source,
             health: HealthCache::default(),
-            alarms: Alarms::default(),
+            alerts: Alerts::default(),
             playgrounds: Playgrounds::default(),
             settings: Settings::default(),
-            places: Places::default(),
+            connections: Connections::default(),
         }
     }
 
@@ -73,15 +73,15 @@ impl Inspector {
 
     /// With places elsewhere that can be looked at.
     #[must_use]
-    pub fn with_places(self, places: Places) -> Inspector {
-        Inspector { places, ..self }
+    pub fn with_connections(self, places: Connections) -> Inspector {
+        Inspector { connections: places, ..self }
     }
 
     /// Looks for alarms from now on, whether a window is open or not. `announce` is called for each new one, and must not block.
     #[must_use]
-    pub fn with_alarms(self, announce: Announce) -> Inspector {
+    pub fn with_alerts(self, announce: Announce) -> Inspector {
         if let Source::Broker(broker) = &self.source {
-            self.alarms.watch(broker, announce);
+            self.alerts.watch(broker, announce);
         }
         self
     }
@@ -90,7 +90,7 @@ impl Inspector {
     ///
     /// # Errors
     /// It makes no sense, what it names is not there, or the broker or place does not answer.
-    pub async fn call(&self, mut request: Value) -> Result<Value, Failure> {
+    pub async fn call(&self, mut request: Value) -> Result<Value, ApiError> {
         let at = place_of(&mut request)?;
         let request = parsed(request)?;
         let mut reply = match &at {
@@ -100,7 +100,7 @@ impl Inspector {
         if let (None, Reply::Action(result), Source::Broker(broker)) = (at, &mut reply, &self.source) {
             result.revision = broker.revision();
         }
-        serde_json::to_value(&reply).map_err(|error| failure(FailureCode::Internal, error.to_string()))
+        serde_json::to_value(&reply).map_err(|error| failure(ApiErrorCode::Internal, error.to_string()))
     }
 
     /// What the app is told when the broker has reached a new revision.
@@ -113,23 +113,23 @@ impl Inspector {
         Changed { revision, now }
     }
 
-    async fn answer_at(&self, address: &str, request: Request) -> Result<Reply, Failure> {
+    async fn answer_at(&self, address: &str, request: Request) -> Result<Reply, ApiError> {
         if self.settings.read_only() {
             return Err(failure(
-                FailureCode::ReadOnly,
+                ApiErrorCode::ReadOnly,
                 "Cannot connect to remote servers in read-only mode.".to_owned(),
             ));
         }
-        self.places.at(address)?.answer(request).await
+        self.connections.at(address)?.answer(request).await
     }
 
     /// What is not listed here is an action, and needs the right to change something.
-    async fn answer(&self, request: Request) -> Result<Reply, Failure> {
+    async fn answer(&self, request: Request) -> Result<Reply, ApiError> {
         let (broker, now) = (self.broker(), Instant::now());
         Ok(match request {
-            Request::Places => Reply::Places(self.places.view(self.settings.read_only())),
+            Request::Places => Reply::Places(self.connections.view(self.settings.read_only())),
             Request::ParseAddress(typed) => Reply::ParsedAddress(parse_address(&typed.address)?),
-            Request::OpenPlace(asked) => self.places.open(asked, self.settings.read_only()).await?.into(),
+            Request::OpenPlace(asked) => self.connections.open(asked, self.settings.read_only()).await?.into(),
             Request::Look | Request::AllowChanges { .. } | Request::Watch { .. } | Request::ReplayJob(_) => no_place()?,
             Request::Scenarios => Reply::Scenarios(playground::scenarios()),
             Request::Playground { session, act } => Reply::Playground(self.playgrounds.act(&session, act, now)?),
@@ -202,24 +202,24 @@ impl Inspector {
             Request::ClearLog => adds::actions::clear_log(broker).await,
             Request::UsePort { port } => admin::listen::use_port(broker, port).await,
             Request::RetryPort => admin::listen::retry_port(broker).await,
-            Request::MuteAlarm { cause, muted } => Ok(self.alarms.mute(broker, cause, muted).await),
-            _ => Err(failure(FailureCode::Internal, "This request is not supported.".to_owned())),
+            Request::MuteAlarm { cause, muted } => Ok(self.alerts.mute(broker, cause, muted).await),
+            _ => Err(failure(ApiErrorCode::Internal, "This request is not supported.".to_owned())),
         }
     }
 
-    fn broker(&self) -> Result<&BrokerHandle, Failure> {
+    fn broker(&self) -> Result<&BrokerHandle, ApiError> {
         match &self.source {
             Source::Broker(broker) => Ok(broker),
-            Source::Closed(closed) => Err(failure(FailureCode::NotRunning, closed.message.clone())),
+            Source::Closed(closed) => Err(failure(ApiErrorCode::NotRunning, closed.message.clone())),
         }
     }
 
     /// The broker, if the request may change something.
-    fn acting(&self, request: &Request) -> Result<&BrokerHandle, Failure> {
+    fn acting(&self, request: &Request) -> Result<&BrokerHandle, ApiError> {
         let broker = self.broker()?;
         let unlocks = matches!(request, Request::ChangeSetting { change: SettingChange::ReadOnly { .. } });
         match self.settings.read_only() && !unlocks {
-            true => Err(failure(FailureCode::ReadOnly, "Cannot make changes in read-only mode.".to_owned())),
+            true => Err(failure(ApiErrorCode::ReadOnly, "Cannot make changes in read-only mode.".to_owned())),
             false => Ok(broker),
         }
     }
@@ -236,14 +236,14 @@ impl Inspector {
         Overview {
             read_only: self.settings.read_only(),
             http_url: self.settings.http_url(),
-            alarms: self.alarms.all(),
+            alarms: self.alerts.all(),
             ..found
         }
     }
 }
 
 /// The address of the place that a request is for; none for the own broker.
-fn place_of(request: &mut Value) -> Result<Option<String>, Failure> {
+fn place_of(request: &mut Value) -> Result<Option<String>, ApiError> {
     match request.as_object_mut().and_then(|members| members.remove("at")) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::String(address)) => Ok(Some(address).filter(|address| !address.is_empty())),
@@ -252,8 +252,8 @@ fn place_of(request: &mut Value) -> Result<Option<String>, Failure> {
 }
 
 /// The request in a JSON value, or what is wrong with it and where.
-fn parsed(value: Value) -> Result<Request, Failure> {
-    let bad = |message: String| failure(FailureCode::BadRequest, message);
+fn parsed(value: Value) -> Result<Request, ApiError> {
+    let bad = |message: String| failure(ApiErrorCode::BadRequest, message);
     let Value::Object(members) = &value else { return Err(bad("the request must be an object".to_owned())) };
     if !members.get("type").is_some_and(Value::is_string) {
         return Err(bad("type: must be a string that names the request".to_owned()));
@@ -276,12 +276,12 @@ fn changes_error(value: &Value, name: &str, text: &str) -> bool {
 }
 
 /// Some requests are for places elsewhere only.
-fn no_place<T>() -> Result<T, Failure> {
-    Err(failure(FailureCode::BadRequest, "at: must be a server address".to_owned()))
+fn no_place<T>() -> Result<T, ApiError> {
+    Err(failure(ApiErrorCode::BadRequest, "at: must be a server address".to_owned()))
 }
 
-fn failure(code: FailureCode, message: String) -> Failure {
-    Failure { code, message }
+fn failure(code: ApiErrorCode, message: String) -> ApiError {
+    ApiError { code, message }
 }
 
 #[cfg(test)]

@@ -24,11 +24,11 @@ fn a_request_that_makes_no_sense_is_refused_with_its_field() {
     ];
     for (request, message) in table {
         let failure = bench.refused(request);
-        assert_eq!((failure.code, failure.message.as_str()), (FailureCode::BadRequest, message));
+        assert_eq!((failure.code, failure.message.as_str()), (ApiErrorCode::BadRequest, message));
     }
     assert!(bench.refused(json!({ "type": "nonsense" })).message.contains("unknown variant `nonsense`"));
     for kind in ["adds", "keys", "jobs"] {
-        assert_eq!(bench.refused(json!({ "type": kind, "filter": "a\"" })).code, FailureCode::BadFilter);
+        assert_eq!(bench.refused(json!({ "type": kind, "filter": "a\"" })).code, ApiErrorCode::BadFilter);
     }
     let missing = [
         json!({ "type": "add", "seq": 7 }),
@@ -37,7 +37,7 @@ fn a_request_that_makes_no_sense_is_refused_with_its_field() {
         json!({ "type": "job", "id": "nobody" }),
     ];
     for request in missing {
-        assert_eq!(bench.refused(request).code, FailureCode::NotFound);
+        assert_eq!(bench.refused(request).code, ApiErrorCode::NotFound);
     }
 }
 
@@ -259,7 +259,7 @@ fn the_overview_says_how_the_broker_stands() {
     assert_eq!(bench.ask(json!({ "type": "clients" }))["processes"], json!([]));
     bench.broker.take().unwrap().stop();
     assert_eq!(bench.ask(json!({ "type": "overview" }))["broker"]["state"], "stopped");
-    assert_eq!(bench.refused(json!({ "type": "queues" })).code, FailureCode::NotRunning);
+    assert_eq!(bench.refused(json!({ "type": "queues" })).code, ApiErrorCode::NotRunning);
 }
 
 #[test]
@@ -276,7 +276,7 @@ fn a_draft_sent_unchanged_repeats_the_add_it_was_made_from() {
     assert_eq!(both[0]["asked"], both[1]["asked"]);
     assert_eq!(both[0]["data"], both[1]["data"]);
     assert_eq!(both[1]["row"]["replayOf"], json!(1));
-    assert_eq!(bench.refused(json!({ "type": "draft", "seq": 9 })).code, FailureCode::NotFound);
+    assert_eq!(bench.refused(json!({ "type": "draft", "seq": 9 })).code, ApiErrorCode::NotFound);
 }
 
 #[test]

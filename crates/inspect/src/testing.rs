@@ -1,7 +1,7 @@
 //! What tests of this crate share: adds and decisions built by hand, and a broker in memory.
 
 use crate::Inspector;
-use crate::api::view::Failure;
+use crate::api::view::ApiError;
 use onceover_broker::{Broker, BrokerConfig, DataPlace};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::{AddRecord, Decision, Facts};
@@ -172,7 +172,7 @@ impl Bench {
         self.wait(self.inspector.call(request)).unwrap()
     }
 
-    pub fn refused(&self, request: Value) -> Failure {
+    pub fn refused(&self, request: Value) -> ApiError {
         self.wait(self.inspector.call(request)).unwrap_err()
     }
 

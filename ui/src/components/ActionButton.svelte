@@ -2,12 +2,12 @@
   runs it cannot be pressed again. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
-  import type { Can } from '../bindings/Can';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import { live } from '../lib/live.svelte';
 
   interface Props {
     /** What the broker says; absent for an action that is always possible. */
-    can?: Can | undefined;
+    can?: ActionStatus | undefined;
     testid: string;
     kind?: 'primary' | 'danger' | undefined;
     title?: string;

@@ -1,6 +1,6 @@
 <!-- @component The actions of a row as buttons of its drawer: the same list as its menu and keys. -->
 <script lang="ts" generics="Row">
-  import type { Can } from '../bindings/Can';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import { forRow, offBecause, type RowAction } from '../lib/rowActions.svelte';
 
   interface Props {
@@ -8,7 +8,7 @@
     actions: RowAction<Row>[];
     row: Row;
     /** What the broker says is possible, where it was asked. */
-    can?: Can[];
+    can?: ActionStatus[];
   }
   let { testid, actions, row, can }: Props = $props();
 </script>

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { Popover } from 'bits-ui';
   import type { Snippet } from 'svelte';
-  import type { Can } from '../bindings/Can';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { live } from '../lib/live.svelte';
@@ -20,7 +20,7 @@
     risky?: boolean;
     /** Whether it destroys something. */
     danger?: boolean;
-    can?: Can | undefined;
+    can?: ActionStatus | undefined;
     testid: string;
     open?: boolean;
     /** Sends the request through `send`, which is bound to the server that the title names. */

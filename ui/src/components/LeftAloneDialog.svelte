@@ -3,13 +3,13 @@
   import { Dialog } from 'bits-ui';
   import { leftAlone } from '../lib/leftAlone.svelte';
   import { go, joinKey } from '../lib/route.svelte';
-  import type { LeftAlone } from '../bindings/LeftAlone';
+  import type { Skipped } from '../bindings/Skipped';
   import CopyButton from './CopyButton.svelte';
   import Ident from './Ident.svelte';
 
   const text = $derived(leftAlone.items.map((item) => `${item.id}\t${item.reason}`).join('\n'));
 
-  function show(item: LeftAlone) {
+  function show(item: Skipped) {
     leftAlone.open = false;
     if (item.queue) go('keys', { open: joinKey(item.queue, item.id) });
     else go('jobs', { open: item.id });

@@ -1,7 +1,7 @@
 <!-- @component A ⋯ button with the actions of a row, where its menu would otherwise only be behind a right click. -->
 <script lang="ts" generics="Row">
   import { DropdownMenu } from 'bits-ui';
-  import type { Can } from '../bindings/Can';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import { forRow, offBecause, type RowAction } from '../lib/rowActions.svelte';
   import Icon from './Icon.svelte';
 
@@ -10,7 +10,7 @@
     label: string;
     actions: RowAction<Row>[];
     row: Row;
-    can?: Can[];
+    can?: ActionStatus[];
   }
   let { testid, label, actions, row, can }: Props = $props();
 </script>

@@ -1,13 +1,13 @@
 <!-- @component An alarm that is raised: its queues, the way to each, and a button that mutes its cause. -->
 <script lang="ts">
-  import type { Alarm } from '../bindings/Alarm';
+  import type { Alert } from '../bindings/Alert';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { follow, mute } from './alarms';
 
-  let { alarm }: { alarm: Alarm } = $props();
+  let { alarm }: { alarm: Alert } = $props();
 </script>
 
 <section data-testid="alarm" data-cause={alarm.cause}>

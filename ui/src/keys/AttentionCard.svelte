@@ -1,7 +1,7 @@
 <!-- @component A warning about a key: what is wrong, since when, when it ends by itself, and what can be done. -->
 <script lang="ts">
   import type { Attention } from '../bindings/Attention';
-  import type { Can } from '../bindings/Can';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import type { KeyRow } from '../bindings/KeyRow';
   import ActionButtons from '../components/ActionButtons.svelte';
   import Icon from '../components/Icon.svelte';
@@ -16,7 +16,7 @@
   interface Props {
     item: Attention;
     row: KeyRow;
-    can?: Can[];
+    can?: ActionStatus[];
     /** Test id of the screen it is on. */
     testid: string;
     /** Ids of actions to leave out, because they have buttons beside the card. */

@@ -3,7 +3,7 @@
 <script lang="ts">
   import { Popover } from 'bits-ui';
   import { untrack } from 'svelte';
-  import type { Can } from '../bindings/Can';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import type { KeyRow } from '../bindings/KeyRow';
   import { perform } from '../lib/actions';
   import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
@@ -12,7 +12,7 @@
 
   interface Props {
     row: KeyRow;
-    can?: Can | undefined;
+    can?: ActionStatus | undefined;
     open?: boolean;
   }
   let { row, can, open = $bindable(false) }: Props = $props();

@@ -1,7 +1,7 @@
 // What can be done with a row. One list per screen feeds its keys, its context menu, the buttons of its drawer, the bar
 // over a selection and the palette, so that no action is called differently in two places.
 import type { Action } from '../bindings/Action';
-import type { Can } from '../bindings/Can';
+import type { ActionStatus } from '../bindings/ActionStatus';
 import type { IconName } from './icons';
 import { live } from './live.svelte';
 import type { Selection } from './selection.svelte';
@@ -28,7 +28,7 @@ export interface RowAction<Row> {
 }
 
 /** Why an action is off for a row: null when it is not. */
-export function offBecause<Row>(action: RowAction<Row>, row: Row, can?: Can[]): string | null {
+export function offBecause<Row>(action: RowAction<Row>, row: Row, can?: ActionStatus[]): string | null {
   if (action.changes && !live.canAct) return 'Not connected to the broker.';
   const said = (can ?? live.overview?.place?.can)?.find((one) => one.action === action.can);
   if (said && !said.allowed) return said.reason ?? 'This action is not available right now.';

@@ -2,7 +2,7 @@
 // gives once for the token in the printed link. The token leaves the address bar at once and is kept nowhere. The session is
 // kept where other tabs of this port find it: a browser sends a cookie to every port of the machine.
 import type { Changed } from '../bindings/Changed';
-import type { Failure } from '../bindings/Failure';
+import type { ApiError } from '../bindings/ApiError';
 import { HostError, type Host, type Link } from './types';
 
 /** Waits between attempts to reach the broker again, in ms; the last one repeats. */
@@ -78,7 +78,7 @@ async function post(path: string, body: unknown): Promise<Response> {
 }
 
 async function failureOf(response: Response): Promise<HostError> {
-  const failure = (await response.json().catch(() => null)) as Failure | null;
+  const failure = (await response.json().catch(() => null)) as ApiError | null;
   if (failure?.code) return new HostError(failure.code, failure.message);
   if (response.status === 401)
     return new HostError('unauthorized', 'Not authorized. Open the link that onceoverd printed.');

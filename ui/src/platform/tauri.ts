@@ -1,7 +1,7 @@
 // The desktop window's door: one command for requests, one channel for change hints. It cannot get lost while the window lives.
 import { Channel, invoke } from '@tauri-apps/api/core';
 import type { Changed } from '../bindings/Changed';
-import type { Failure } from '../bindings/Failure';
+import type { ApiError } from '../bindings/ApiError';
 import { HostError, type Host, type Shell, type ShellReply } from './types';
 
 export function tauriHost(): Host {
@@ -61,7 +61,7 @@ function theShell(): Shell {
 }
 
 function asHostError(reason: unknown): HostError {
-  const failure = reason as Partial<Failure> | null;
+  const failure = reason as Partial<ApiError> | null;
   if (failure && typeof failure === 'object' && failure.code && failure.message) {
     return new HostError(failure.code, failure.message);
   }

@@ -11,7 +11,7 @@ import type { DryRun } from '../bindings/DryRun';
 import type { ExportPart } from '../bindings/ExportPart';
 import type { RunView } from '../bindings/RunView';
 import type { AddRead } from '../bindings/AddRead';
-import type { Failure } from '../bindings/Failure';
+import type { ApiError } from '../bindings/ApiError';
 import type { FlowView } from '../bindings/FlowView';
 import type { HistoryView } from '../bindings/HistoryView';
 import type { HotspotsView } from '../bindings/HotspotsView';
@@ -22,11 +22,11 @@ import type { JobsPreview } from '../bindings/JobsPreview';
 import type { KeyDetail } from '../bindings/KeyDetail';
 import type { KeysPage } from '../bindings/KeysPage';
 import type { KeysPreview } from '../bindings/KeysPreview';
-import type { Looked } from '../bindings/Looked';
+import type { PollResult } from '../bindings/PollResult';
 import type { Overview } from '../bindings/Overview';
 import type { ParsedAddress } from '../bindings/ParsedAddress';
-import type { PlaceOpened } from '../bindings/PlaceOpened';
-import type { PlacesView } from '../bindings/PlacesView';
+import type { ConnectionOpened } from '../bindings/ConnectionOpened';
+import type { ConnectionsView } from '../bindings/ConnectionsView';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { QueuesView } from '../bindings/QueuesView';
 import type { ReleasePreview } from '../bindings/ReleasePreview';
@@ -71,10 +71,10 @@ interface Reads {
   clients: ClientsView;
   scenarios: ScenariosView;
   playground: PlaygroundView;
-  places: PlacesView;
-  openPlace: PlaceOpened;
+  places: ConnectionsView;
+  openPlace: ConnectionOpened;
   parseAddress: ParsedAddress;
-  look: Looked;
+  look: PollResult;
 }
 
 /** The answer to a request. Whatever is not a read is an action. */
@@ -143,7 +143,7 @@ export interface Host {
 /** A request that got no view. `unreachable` is the transport's own; all other codes are the broker's. */
 export class HostError extends Error {
   constructor(
-    readonly code: Failure['code'] | 'unreachable',
+    readonly code: ApiError['code'] | 'unreachable',
     message: string,
   ) {
     super(message);

@@ -12,7 +12,7 @@ import type { KeyDetail } from '../bindings/KeyDetail';
 import type { KeyRow } from '../bindings/KeyRow';
 import type { KeysPage } from '../bindings/KeysPage';
 import type { Overview } from '../bindings/Overview';
-import type { PlaceView } from '../bindings/PlaceView';
+import type { ConnectionView } from '../bindings/ConnectionView';
 import type { QueueRow } from '../bindings/QueueRow';
 import type { ReleasePreview } from '../bindings/ReleasePreview';
 import type { Text } from '../bindings/Text';
@@ -55,7 +55,7 @@ export function overview(over: Partial<Overview> = {}): Overview {
 }
 
 /** What an overview says of a place elsewhere. */
-export function placeView(over: Partial<PlaceView> = {}): PlaceView {
+export function placeView(over: Partial<ConnectionView> = {}): ConnectionView {
   return {
     address: 'redis://shop:6380',
     title: 'Redis 7.0.15 at shop:6380',

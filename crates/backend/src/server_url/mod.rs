@@ -159,9 +159,9 @@ impl fmt::Display for HostPort {
     }
 }
 
-impl From<AddressError> for crate::Failure {
-    fn from(error: AddressError) -> crate::Failure {
-        crate::Failure::new(crate::Cause::Name, format!("Invalid address: {error}"))
+impl From<AddressError> for crate::Error {
+    fn from(error: AddressError) -> crate::Error {
+        crate::Error::new(crate::ErrorKind::InvalidInput, format!("Invalid address: {error}"))
     }
 }
 

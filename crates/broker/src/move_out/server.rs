@@ -3,7 +3,7 @@
 use crate::common::error::DataError;
 use crate::common::progress::Progress;
 use bytes::BytesMut;
-use onceover_backend::{Cause, Failure, Place};
+use onceover_backend::{Backend, Error, ErrorKind};
 use onceover_client::{Address, Broker};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ impl Server {
         let invalid =
             || DataError::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
         let parsed = Address::parse(address).ok_or_else(invalid)?.map_err(failed)?.or_token(token);
-        let address = parsed.place();
+        let address = parsed.endpoint();
         let broker = Broker::open(parsed.clone()).await.map_err(failed)?;
         // It could be this very broker, which would confirm each job and then remove it.
         if !broker.is_bunqueue() {
@@ -63,7 +63,7 @@ impl Server {
             let is_rate_limited = received.iter().any(Option::is_none);
             for (index, response) in pending.into_iter().zip(received) {
                 responses[index] = match response {
-                    Some(Err(Failure { cause: Cause::Other, text })) => Some(Err(reason(&text))),
+                    Some(Err(Error { kind: ErrorKind::Other, message: text })) => Some(Err(reason(&text))),
                     other => other.transpose().map_err(failed)?.map(Ok),
                 };
             }
@@ -138,6 +138,6 @@ fn refused(reason: String) -> DataError {
     DataError::Move(format!("The server refused a request: {reason}"))
 }
 
-fn failed(failure: Failure) -> DataError {
-    DataError::Move(failure.text)
+fn failed(failure: Error) -> DataError {
+    DataError::Move(failure.message)
 }

@@ -4,7 +4,7 @@ use crate::terminal::asked::AddsWanted;
 use crate::terminal::{note, progress, write_json};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use onceover_backend::{Add, AddsWay, Cause, Failure, Feature, Place};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
 use onceover_inspect::backend::adds::sentence;
 use onceover_inspect::backend::shown;
 use serde::Serialize;
@@ -44,15 +44,16 @@ struct Line<'a> {
 }
 
 /// Prints the adds that are wanted.
-pub async fn list(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure> {
+pub async fn list(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
     if !wanted.json {
-        let unknown = [Feature::AddClient, Feature::AbsorbedData].into_iter().filter_map(|what| place.lacks(what));
+        let unknown =
+            [Capability::AddClient, Capability::DuplicatePayloads].into_iter().filter_map(|what| place.lacks(what));
         unknown.for_each(|text| note(&text));
     }
     if wanted.follow {
         return follow(place, wanted).await;
     }
-    let (mut adds, mut parts) = (Vec::new(), place.adds(wanted.queue.as_deref(), AddsWay::Back));
+    let (mut adds, mut parts) = (Vec::new(), place.adds(wanted.queue.as_deref(), AddsMode::Past));
     let mut bytes_left = if wanted.json { DATA_BYTES_MAX } else { 0 };
     while let Some(mut part) = parts.next().await? {
         for data in part.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
@@ -77,8 +78,8 @@ pub async fn list(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure>
 }
 
 /// Prints adds as they come. While the place cannot be reached, it keeps trying.
-async fn follow(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure> {
-    let mut parts = place.adds(wanted.queue.as_deref(), AddsWay::Live);
+async fn follow(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
+    let mut parts = place.adds(wanted.queue.as_deref(), AddsMode::Live);
     let mut was_away = false;
     loop {
         match parts.next().await {
@@ -91,9 +92,9 @@ async fn follow(place: &dyn Place, wanted: &AddsWanted) -> Result<u8, Failure> {
                     return Ok(0);
                 }
             }
-            Err(failure) if failure.cause == Cause::Unreachable => {
+            Err(failure) if failure.kind == ErrorKind::Unreachable => {
                 if !was_away {
-                    note(&failure.text);
+                    note(&failure.message);
                 }
                 was_away = true;
             }

@@ -1,7 +1,7 @@
 //! The command line of these commands.
 
 use crate::terminal::words::Words;
-use onceover_backend::{Failure, JobChange, JobState, JobsQuery, Server, ServerUrl};
+use onceover_backend::{Error, JobChange, JobState, JobsQuery, Server, ServerUrl};
 use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port, redact};
 use onceover_bullmq::{Address, AddressError};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -231,7 +231,7 @@ pub enum UsageError {
     Address(#[from] AddressError),
     /// No address of a broker.
     #[error(transparent)]
-    Broker(#[from] Failure),
+    Broker(#[from] Error),
     /// A value of no use.
     #[error(transparent)]
     Value(#[from] ConfigError),

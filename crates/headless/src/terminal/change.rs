@@ -3,7 +3,7 @@
 use crate::terminal::asked::ChangeWanted;
 use crate::terminal::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_backend::{Failure, Job, JobChange, JobState, JobsQuery, Outcome, Place};
+use onceover_backend::{Backend, Error, Job, JobChange, JobState, JobsQuery, Outcome};
 use onceover_inspect::backend::shown;
 use serde_json::json;
 
@@ -20,7 +20,7 @@ fn texts(change: JobChange) -> (Option<JobState>, &'static str, &'static str) {
 }
 
 /// Does it with one job, or with all of a queue for which it is meant.
-pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Failure> {
+pub async fn change(place: &dyn Backend, wanted: &ChangeWanted) -> Result<u8, Error> {
     let (state, question, done_word) = texts(wanted.change);
     let jobs = find(place, wanted, state).await?;
     let queue = shown(&wanted.queue);
@@ -42,16 +42,16 @@ pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Fail
     }
     let mut done = 0;
     for part in jobs.chunks(AT_ONCE) {
-        for (job, outcome) in part.iter().zip(place.change(part, wanted.change).await?) {
-            let is_done = outcome == Outcome::Done;
+        for (job, outcome) in part.iter().zip(place.change_jobs(part, wanted.change).await?) {
+            let is_done = outcome == Outcome::Applied;
             done += usize::from(is_done);
             tell(
                 wanted.json,
                 &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, done_word: is_done }),
             );
             match outcome {
-                Outcome::Done => {}
-                Outcome::Changed => note(&format!("Skipped job {}: it has changed since it was read.", shown(&job.id))),
+                Outcome::Applied => {}
+                Outcome::Stale => note(&format!("Skipped job {}: it has changed since it was read.", shown(&job.id))),
                 Outcome::Refused(reason) => note(&format!("Skipped job {}: {reason}", shown(&job.id))),
             }
         }
@@ -60,7 +60,7 @@ pub async fn change(place: &dyn Place, wanted: &ChangeWanted) -> Result<u8, Fail
     Ok(if done == jobs.len() { 0 } else { CHANGED })
 }
 
-async fn find(place: &dyn Place, wanted: &ChangeWanted, state: Option<JobState>) -> Result<Vec<Job>, Failure> {
+async fn find(place: &dyn Backend, wanted: &ChangeWanted, state: Option<JobState>) -> Result<Vec<Job>, Error> {
     if let Some(id) = &wanted.id {
         let found = place.job(&wanted.queue, id).await?.map(|found| found.job);
         return Ok(found.into_iter().filter(|job| state.is_none_or(|state| state == job.state)).collect());

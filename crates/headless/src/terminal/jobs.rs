@@ -3,7 +3,7 @@
 use crate::terminal::adds::time;
 use crate::terminal::asked::{JobWanted, JobsWanted};
 use crate::terminal::{CHANGED, note, table, write_json};
-use onceover_backend::{Cause, Content, Failure, Job, JobDetail, JobField, Place};
+use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField};
 use onceover_inspect::backend::{shown, text_or_size, unsearched_note};
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -55,7 +55,7 @@ struct More<'a> {
 }
 
 /// Prints the jobs that are wanted.
-pub async fn list(place: &dyn Place, wanted: &JobsWanted) -> Result<u8, Failure> {
+pub async fn list(place: &dyn Backend, wanted: &JobsWanted) -> Result<u8, Error> {
     let (mut parts, mut rows, mut found) = (place.jobs(wanted.query.clone()), Vec::new(), 0);
     let mut too_large = None;
     while found <= wanted.limit
@@ -97,7 +97,7 @@ pub async fn list(place: &dyn Place, wanted: &JobsWanted) -> Result<u8, Failure>
 
 /// Loads a row's large payload and error, one per round trip, because scripts export jobs with `--json`. Returns the reason if
 /// the server has no room to send one of them.
-async fn load_row(place: &dyn Place, job: &mut Job) -> Result<Option<String>, Failure> {
+async fn load_row(place: &dyn Backend, job: &mut Job) -> Result<Option<String>, Error> {
     let large = [(JobField::Data, Some(&job.data)), (JobField::Errors, job.error.as_ref())];
     let fields = large.map(|(field, value)| value.is_some_and(|value| !value.is_loaded()).then_some(field));
     let mut too_large = None;
@@ -109,7 +109,7 @@ async fn load_row(place: &dyn Place, job: &mut Job) -> Result<Option<String>, Fa
             },
             // The job was removed meanwhile, or its ID was reused.
             Ok(_) => break,
-            Err(failure) if failure.cause == Cause::TooLarge => too_large = Some(failure.text),
+            Err(failure) if failure.kind == ErrorKind::TooLarge => too_large = Some(failure.message),
             Err(failure) => return Err(failure),
         }
     }
@@ -117,7 +117,7 @@ async fn load_row(place: &dyn Place, job: &mut Job) -> Result<Option<String>, Fa
 }
 
 /// Prints one job, including those of its large values that the server has room to send.
-pub async fn show(place: &dyn Place, wanted: &JobWanted) -> Result<u8, Failure> {
+pub async fn show(place: &dyn Backend, wanted: &JobWanted) -> Result<u8, Error> {
     let Some(found) = load(place, wanted).await? else {
         note(&format!("Job {} was not found in {}.", shown(&wanted.id), shown(&wanted.queue)));
         return Ok(CHANGED);
@@ -132,12 +132,12 @@ pub async fn show(place: &dyn Place, wanted: &JobWanted) -> Result<u8, Failure> 
 }
 
 /// Reads a job and then its large values. One that the server has no room to send stays unloaded, with a note that says why.
-async fn load(place: &dyn Place, wanted: &JobWanted) -> Result<Option<JobDetail>, Failure> {
+async fn load(place: &dyn Backend, wanted: &JobWanted) -> Result<Option<JobDetail>, Error> {
     let Some(mut job) = place.job(&wanted.queue, &wanted.id).await? else { return Ok(None) };
     for (field, _) in job.not_loaded() {
         let loaded = match place.load_job(&wanted.queue, &wanted.id, &[field]).await {
-            Err(failure) if failure.cause == Cause::TooLarge => {
-                note(&failure.text);
+            Err(failure) if failure.kind == ErrorKind::TooLarge => {
+                note(&failure.message);
                 continue;
             }
             loaded => loaded?,
@@ -168,7 +168,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         added_at: job.added_at,
         runs_at: job.runs_at,
         started_at: job.started_at,
-        ended_at: job.ended_at,
+        ended_at: job.finished_at,
         error: job.error.as_ref().and_then(Content::text),
         data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
         not_loaded: not_loaded(job, detail),
@@ -243,7 +243,7 @@ pub fn as_text(out: &mut impl Write, found: &JobDetail) -> io::Result<()> {
         ("added", moment(job.added_at)),
         ("run at", moment(job.runs_at)),
         ("started", moment(job.started_at)),
-        ("finished", moment(job.ended_at)),
+        ("finished", moment(job.finished_at)),
         ("attempts", Some(job.attempts.to_string())),
         ("worker", found.worker.clone()),
         ("parent", found.parent.clone()),

@@ -2,7 +2,7 @@
 
 use crate::terminal::asked::KeysWanted;
 use crate::terminal::{note, progress, table, write_json};
-use onceover_backend::{Failure, Key, Place, Verdict};
+use onceover_backend::{Backend, Error, Key, Verdict};
 use onceover_inspect::backend::{holder, shown, summary, time_left};
 use serde::Serialize;
 use std::io::{self, BufWriter, Write};
@@ -21,25 +21,25 @@ struct Line<'a> {
 }
 
 /// Prints the keys that are wanted.
-pub async fn list(place: &dyn Place, wanted: &KeysWanted) -> Result<u8, Failure> {
+pub async fn list(place: &dyn Backend, wanted: &KeysWanted) -> Result<u8, Error> {
     let mut keys = Vec::new();
     let mut parts = place.keys(wanted.queue.as_deref());
     while let Some(part) = parts.next().await? {
         if wanted.json && wanted.stray {
             // Stuck keys need no order among themselves, and whoever waits for them has them at once.
-            let stuck: Vec<Key> = part.rows.iter().filter(|key| key.verdict() == Verdict::Stray).cloned().collect();
+            let stuck: Vec<Key> = part.rows.iter().filter(|key| key.verdict() == Verdict::Stuck).cloned().collect();
             if as_json(&mut io::stdout().lock(), &stuck).is_err() {
                 return Ok(0);
             }
         }
         keys.extend(part.rows);
-        if let Some(of) = part.of {
-            progress(&format!("Checked {} of {of}. {}", part.seen.min(of), summary(&keys)));
+        if let Some(of) = part.total {
+            progress(&format!("Checked {} of {of}. {}", part.scanned.min(of), summary(&keys)));
         }
     }
     progress("");
     if keys.is_empty() {
-        note(&place.nothing(wanted.queue.as_deref()).await?);
+        note(&place.explain_empty(wanted.queue.as_deref()).await?);
         return Ok(0);
     }
     if wanted.json && wanted.stray {
@@ -48,7 +48,7 @@ pub async fn list(place: &dyn Place, wanted: &KeysWanted) -> Result<u8, Failure>
     keys.sort_by(|a, b| (a.verdict(), &a.queue, &a.key).cmp(&(b.verdict(), &b.queue, &b.key)));
     let all = summary(&keys);
     if wanted.stray {
-        keys.retain(|key| key.verdict() == Verdict::Stray);
+        keys.retain(|key| key.verdict() == Verdict::Stuck);
     }
     let mut out = BufWriter::new(io::stdout().lock());
     let written = match wanted.json {

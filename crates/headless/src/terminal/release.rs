@@ -2,12 +2,12 @@
 
 use crate::terminal::asked::ReleaseWanted;
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_backend::{Failure, Outcome, Place};
+use onceover_backend::{Backend, Error, Outcome};
 use onceover_inspect::backend::{holder, release as consequence, shown};
 use serde_json::json;
 
 /// Releases a key.
-pub async fn release(place: &dyn Place, wanted: &ReleaseWanted) -> Result<u8, Failure> {
+pub async fn release(place: &dyn Backend, wanted: &ReleaseWanted) -> Result<u8, Error> {
     let text = shown(&wanted.key);
     let Some(key) = place.key(&wanted.queue, &wanted.key).await? else {
         note(&format!("Key {text} is not held in {}.", shown(&wanted.queue)));
@@ -29,14 +29,14 @@ pub async fn release(place: &dyn Place, wanted: &ReleaseWanted) -> Result<u8, Fa
         return Ok(FAILURE);
     }
     let outcome = place.release(std::slice::from_ref(&key), wanted.drop_kept).await?.pop();
-    let is_done = outcome == Some(Outcome::Done);
+    let is_done = outcome == Some(Outcome::Applied);
     let owner = key.owner.as_ref().map(|owner| &owner.id);
     tell(
         wanted.json,
         &json!({ "prefix": key.queue.prefix, "queue": key.queue.name, "key": key.key, "owner": owner, "released": is_done }),
     );
     match outcome {
-        Some(Outcome::Done) => note("Released."),
+        Some(Outcome::Applied) => note("Released."),
         Some(Outcome::Refused(reason)) => note(&format!("Nothing was changed: {reason}")),
         _ => note("Nothing was changed: the key has changed since it was read."),
     }

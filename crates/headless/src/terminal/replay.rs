@@ -3,13 +3,13 @@
 use crate::terminal::asked::ReplayWanted;
 use crate::terminal::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
-use onceover_backend::{Content, Decision, Failure, Place};
+use onceover_backend::{Backend, Content, Decision, Error};
 use onceover_inspect::backend::adds::replayed;
 use onceover_inspect::backend::shown;
 use serde_json::json;
 
 /// Adds what a job was made of.
-pub async fn replay(place: &dyn Place, wanted: &ReplayWanted) -> Result<u8, Failure> {
+pub async fn replay(place: &dyn Backend, wanted: &ReplayWanted) -> Result<u8, Error> {
     let Some(found) = place.job(&wanted.queue, &wanted.id).await? else {
         note(&format!(
             "Job {} was not found in {}, so its add cannot be replayed.",
@@ -32,7 +32,9 @@ pub async fn replay(place: &dyn Place, wanted: &ReplayWanted) -> Result<u8, Fail
         }),
     );
     note(&replayed(&done));
-    let is_added =
-        matches!(done.decision, Decision::Created | Decision::Replaced | Decision::NextHeld | Decision::NextUpdated);
+    let is_added = matches!(
+        done.decision,
+        Decision::Created | Decision::Replaced | Decision::Deferred | Decision::DeferredUpdated
+    );
     Ok(if is_added { 0 } else { CHANGED })
 }

@@ -3,7 +3,7 @@
 use crate::terminal::asked::{UsageError, Where, place};
 use crate::terminal::words::Words;
 use crate::terminal::{CHANGED, note, write_json};
-use onceover_backend::{Cause, Failure};
+use onceover_backend::{Error, ErrorKind};
 use onceover_client::Broker;
 use onceover_inspect::backend::shown;
 use onceover_inspect::duration::{DurationError, parse_duration};
@@ -40,10 +40,10 @@ pub fn parse(args: &[String], lookup: impl Fn(&str) -> Option<String>) -> Result
 }
 
 /// Lists rules, sets one, or stops it.
-pub async fn carry_out(Asked { at, wish, json }: Asked) -> Result<u8, Failure> {
+pub async fn carry_out(Asked { at, wish, json }: Asked) -> Result<u8, Error> {
     let Where::Broker(address) = at else {
         let text = "Rules are available only on Onceover. With BullMQ, set a deduplication key on each add.";
-        return Err(Failure::new(Cause::Forbidden, text));
+        return Err(Error::new(ErrorKind::Forbidden, text));
     };
     let broker = Broker::open(address).await?;
     match wish {

@@ -6,7 +6,7 @@
 use crate::adds::row::{client, row};
 use crate::adds::search::{Search, question};
 use crate::api::request::{AddsQuery, ExportAdds, ExportFormat};
-use crate::api::view::{AddRow, ExportPart, Failure, IdKind};
+use crate::api::view::{AddRow, ApiError, ExportPart, IdKind};
 use crate::compose::{draft, send};
 use crate::payload;
 use crate::query::core_access::run_search;
@@ -45,11 +45,11 @@ const COLUMNS: [&str; 17] = [
 ///
 /// # Errors
 /// The filter has a mistake, or the broker does not run.
-pub async fn export(broker: &BrokerHandle, asked: &ExportAdds) -> Result<ExportPart, Failure> {
+pub async fn export(broker: &BrokerHandle, asked: &ExportAdds) -> Result<ExportPart, ApiError> {
     Ok(part(run_search(broker, search(asked)?, Search::step, Search::is_done).await?, asked))
 }
 
-fn search(asked: &ExportAdds) -> Result<Search, Failure> {
+fn search(asked: &ExportAdds) -> Result<Search, ApiError> {
     // Where a page goes on, only the number matters here: what was counted before it is not requested.
     let after = asked.after.map(|seq| format!("{seq}.0.0"));
     let query = AddsQuery { after, limit: PART_ROWS_MAX, since: None, grouped: false, ..asked.query.clone() };

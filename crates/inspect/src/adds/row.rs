@@ -1,6 +1,6 @@
 //! The log of adds: what its entries are found by, their rows, and one add in full. Pages are made by `search.rs`.
 
-use crate::api::view::{AddDetail, AddRow, BulkPlace, Failure, IdKind};
+use crate::api::view::{AddDetail, AddRow, ApiError, BulkPlace, IdKind};
 use crate::payload::{self, Needle};
 use crate::query::core_access::{no_add, read_core};
 use crate::query::data::{can_replay, job_data, searched, shown, whole_data};
@@ -225,7 +225,7 @@ fn identity(record: &AddRecord) -> (IdKind, String) {
 ///
 /// # Errors
 /// It is not in the log any more, or the broker does not run.
-pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<AddDetail, Failure> {
+pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<AddDetail, ApiError> {
     read_core(broker, move |core| find_one(core, seq)).await?.map(detail).ok_or_else(|| no_add(seq))
 }
 

@@ -7,7 +7,7 @@
 use crate::adds::lost;
 use crate::adds::row::{FIELDS, Field, Logged, short_row};
 use crate::api::request::{AddsChip, AddsQuery, Exactly};
-use crate::api::view::{AddCounts, AddGroup, AddRow, AddsPage, Failure, FailureCode};
+use crate::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, ApiErrorCode};
 use crate::query::core_access::run_search;
 use crate::query::filter::Filter;
 use crate::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
@@ -24,7 +24,7 @@ use std::collections::HashMap;
 ///
 /// # Errors
 /// The query has a mistake, or the broker does not run.
-pub async fn page(broker: &BrokerHandle, query: &AddsQuery) -> Result<AddsPage, Failure> {
+pub async fn page(broker: &BrokerHandle, query: &AddsQuery) -> Result<AddsPage, ApiError> {
     let step = |search: Search, core: &CoreView<'_>| search.step(core).with_kept(core);
     Ok(run_search(broker, Search::new(question(query)?), step, Search::is_done).await?.page())
 }
@@ -68,9 +68,9 @@ impl Cursor {
 ///
 /// # Errors
 /// The filter has a mistake, or the cursor is none of ours.
-pub fn question(query: &AddsQuery) -> Result<Question, Failure> {
+pub fn question(query: &AddsQuery) -> Result<Question, ApiError> {
     let message = "after: invalid cursor for this list".to_owned();
-    let bad = || Failure { code: FailureCode::BadRequest, message };
+    let bad = || ApiError { code: ApiErrorCode::BadRequest, message };
     let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(bad)).transpose()?;
     Ok(Question {
         filter: filter(query)?,
@@ -87,7 +87,7 @@ pub fn question(query: &AddsQuery) -> Result<Question, Failure> {
 ///
 /// # Errors
 /// The filter has a mistake.
-pub fn filter(query: &AddsQuery) -> Result<Filter<Field>, Failure> {
+pub fn filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
     let filter = Filter::parse(&query.filter, FIELDS)?;
     Ok(match &query.exactly {
         Some(Exactly::Key { queue, key }) => filter.with_exactly(Field::Key, key).with_exactly(Field::Queue, queue),

@@ -1,6 +1,6 @@
 //! The port on which clients connect.
 
-use crate::api::view::{Failure, FailureCode, RefusalCode};
+use crate::api::view::{ApiError, ApiErrorCode, RefusalCode};
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use onceover_broker::{BrokerHandle, BrokerStatus};
 use std::net::SocketAddr;
@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 pub async fn use_port(broker: &BrokerHandle, port: u16) -> Outcome {
     if port == 0 {
         let message = "port: must be between 1 and 65535".to_owned();
-        return Err(Failure { code: FailureCode::BadRequest, message });
+        return Err(ApiError { code: ApiErrorCode::BadRequest, message });
     }
     match wanted(broker) {
         Some(addr) => listen(broker, SocketAddr::new(addr.ip(), port)).await,

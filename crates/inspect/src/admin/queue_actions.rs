@@ -1,6 +1,6 @@
 //! Actions on a whole queue, on the path that clients' commands take.
 
-use crate::api::view::{ActionResult, Failure, FailureCode, JobState, QueueConfigured, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, QueueConfigured, RefusalCode};
 use crate::query::core_access::{Done, Outcome, act, act_for, done, read_core, refused};
 use crate::text::words::{code, plural};
 use onceover_broker::BrokerHandle;
@@ -35,7 +35,7 @@ async fn switch(broker: &BrokerHandle, queue: String, message: String, command: 
 }
 
 /// Only of a queue that is there: a client may pause one that is to come, but the app shows what is.
-pub(crate) async fn gone(broker: &BrokerHandle, name: &Arc<str>) -> Result<Option<ActionResult>, Failure> {
+pub(crate) async fn gone(broker: &BrokerHandle, name: &Arc<str>) -> Result<Option<ActionResult>, ApiError> {
     let asked = Arc::clone(name);
     let known = read_core(broker, move |core| core.engine.queues().iter().any(|queue| queue.name == asked)).await?;
     let refusal = || refused(RefusalCode::Gone, format!("Queue {} no longer exists.", code(name)));
@@ -81,7 +81,7 @@ pub async fn clean(broker: &BrokerHandle, queue: String, state: JobState, older_
     Ok(result)
 }
 
-fn clean_state(state: JobState) -> Result<CleanState, Failure> {
+fn clean_state(state: JobState) -> Result<CleanState, ApiError> {
     match state {
         JobState::Completed => Ok(CleanState::Completed),
         JobState::Failed => Ok(CleanState::Failed),
@@ -90,7 +90,7 @@ fn clean_state(state: JobState) -> Result<CleanState, Failure> {
         JobState::Delayed => Ok(CleanState::Delayed),
         JobState::Active | JobState::WaitingChildren | JobState::Gone => {
             let message = "state: must be completed, failed, waiting, prioritized or delayed".to_owned();
-            Err(Failure { code: FailureCode::BadRequest, message })
+            Err(ApiError { code: ApiErrorCode::BadRequest, message })
         }
     }
 }
@@ -103,7 +103,7 @@ pub async fn configure(broker: &BrokerHandle, asked: QueueConfigured) -> Outcome
     let QueueConfigured { queue, config } = asked;
     if config.dead_max == 0 {
         let message = "config.deadMax: must be at least 1".to_owned();
-        return Err(Failure { code: FailureCode::BadRequest, message });
+        return Err(ApiError { code: ApiErrorCode::BadRequest, message });
     }
     let name: Arc<str> = Arc::from(queue);
     if let Some(gone) = gone(broker, &name).await? {

@@ -2,7 +2,7 @@
 
 use crate::admin::queue_actions::gone;
 use crate::api::request::{GroupPause, LimitChange, OfQueue};
-use crate::api::view::{Failure, FailureCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
+use crate::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
 use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
 use crate::query::limits::GROUPS_SHOWN_MAX;
 use crate::text::words::{code, left, plural, span};
@@ -20,7 +20,7 @@ const SAFE_MAX: u64 = 9_007_199_254_740_991;
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn view(broker: &BrokerHandle, OfQueue { queue }: OfQueue) -> Result<GroupsView, Failure> {
+pub async fn view(broker: &BrokerHandle, OfQueue { queue }: OfQueue) -> Result<GroupsView, ApiError> {
     read_core(broker, move |core| groups(core, &queue)).await
 }
 
@@ -82,7 +82,7 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
     if let Some((field, _)) = wrong {
         let message =
             format!("{field}: values must be integers up to {SAFE_MAX}, and the duration must be at least 1ms");
-        return Err(Failure { code: FailureCode::BadRequest, message });
+        return Err(ApiError { code: ApiErrorCode::BadRequest, message });
     }
     let name: Arc<str> = Arc::from(queue);
     if let Some(gone) = gone(broker, &name).await? {

@@ -1,7 +1,7 @@
 //! The queues in numbers, with what each can be asked to do.
 
 use crate::admin::{queue_limits, rules};
-use crate::api::view::{Action, Can, QueueConfig, QueueRow, QueuesView};
+use crate::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
 use crate::jobs::row::counts_of;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
@@ -74,6 +74,6 @@ fn ms(time: Millis) -> u64 {
     time.0.max(0).unsigned_abs()
 }
 
-fn can(action: Action, refused: bool, reason: &str) -> Can {
-    Can { action, allowed: !refused, reason: refused.then(|| reason.to_owned()) }
+fn can(action: Action, refused: bool, reason: &str) -> ActionStatus {
+    ActionStatus { action, allowed: !refused, reason: refused.then(|| reason.to_owned()) }
 }

@@ -1,7 +1,7 @@
 //! The deduplication rules of queues: which there are, and their change, on the path that clients' commands take.
 
 use crate::api::request::{Request, RuleAsked, RuleUse};
-use crate::api::view::{ActionResult, Failure, FailureCode, RefusalCode, RuleInForce};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RuleInForce};
 use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
 use crate::text::rule::sentence;
 use crate::text::words::code;
@@ -15,12 +15,12 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// It cannot be; the text names the field.
-pub fn meant(queue: &str, asked: RuleAsked, mark: bool) -> Result<DeduplicationRule, Failure> {
+pub fn meant(queue: &str, asked: RuleAsked, mark: bool) -> Result<DeduplicationRule, ApiError> {
     let RuleAsked { same, ttl_ms, extend, replace } = asked;
     let same = same.map(|parts| parts.into_iter().map(Into::into).collect());
     let ttl = ttl_ms.map(|ttl| Millis(i64::try_from(ttl).unwrap_or(i64::MAX)));
     let rule = DeduplicationRule { queue: queue.into(), same, ttl, extend, replace, mark };
-    rule.checked().map_err(|why| Failure { code: FailureCode::BadRequest, message: format!("rule.{why}") })
+    rule.checked().map_err(|why| ApiError { code: ApiErrorCode::BadRequest, message: format!("rule.{why}") })
 }
 
 /// A rule as the app asks for it.

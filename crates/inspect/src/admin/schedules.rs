@@ -1,7 +1,7 @@
 //! Schedules as the app shows them, and what it can do with one.
 
 use crate::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
-use crate::api::view::{Failure, FailureCode, RefusalCode, ScheduleRow, SchedulesView};
+use crate::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
 use crate::payload::Needle;
 use crate::query::core_access::{Outcome, act_for, done, read_core, refused};
 use crate::text::words::{code, span};
@@ -15,9 +15,9 @@ use std::sync::Arc;
 const ROWS_MAX: usize = 200;
 
 /// Where a schedule stands in an order: by number, then text, then name.
-type Place = (i64, String, String);
+type SortKey = (i64, String, String);
 
-fn place(schedule: &Schedule, sort: SchedulesSort) -> Place {
+fn place(schedule: &Schedule, sort: SchedulesSort) -> SortKey {
     let name = schedule.rule.name.to_string();
     match sort {
         SchedulesSort::Name => (0, String::new(), name),
@@ -31,16 +31,16 @@ fn place(schedule: &Schedule, sort: SchedulesSort) -> Place {
 ///
 /// # Errors
 /// The filter is too long, the cursor is none of ours, or the broker does not run.
-pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<SchedulesView, Failure> {
-    let after: Option<Place> =
+pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
+    let after: Option<SortKey> =
         query.after.as_deref().map(serde_json::from_str).transpose().map_err(|_| bad_cursor())?;
     let SchedulesQuery { filter, sort, reverse, after: _, limit } = query;
     let (word, limit) = (Needle::new(&filter)?, (limit as usize).min(ROWS_MAX));
     let found = read_core(broker, move |core| {
         let is_wanted = |text: &str| word.is_in(text.as_bytes());
-        let order = |a: &Place, b: &Place| if reverse { b.cmp(a) } else { a.cmp(b) };
+        let order = |a: &SortKey, b: &SortKey| if reverse { b.cmp(a) } else { a.cmp(b) };
         let (mut all, mut total) = (0, 0);
-        let mut places: Vec<(Place, &Schedule)> = Vec::new();
+        let mut places: Vec<(SortKey, &Schedule)> = Vec::new();
         for schedule in core.engine.schedules() {
             all += 1;
             if !is_wanted(&schedule.rule.name) && !is_wanted(&schedule.rule.spec.queue) {
@@ -81,8 +81,8 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
     Ok(SchedulesView { rows, next, ..view })
 }
 
-fn bad_cursor() -> Failure {
-    Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() }
+fn bad_cursor() -> ApiError {
+    ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() }
 }
 
 fn row(schedule: &Schedule, own: &Arc<str>) -> ScheduleRow {

@@ -6,7 +6,7 @@
 
 use crate::admin::http::{self, HttpHost};
 use crate::api::view::{
-    ActionResult, DataChoice, DataKind, DedupWindow, Failure, FailureCode, RefusalCode, SettingChange, SettingsView,
+    ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
 };
 use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
@@ -135,7 +135,7 @@ impl Settings {
 }
 
 /// All settings as they are.
-pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<SettingsView, Failure> {
+pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<SettingsView, ApiError> {
     let in_core = |core: &onceover_broker::CoreView<'_>| {
         let window = crate::admin::overview::dedup_window(core.engine.config().dedup_window);
         (core.revision, core.now.0, core.store_bytes, window)
@@ -244,8 +244,8 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
     read_core(broker, |_| result).await
 }
 
-fn bad(message: &str) -> Failure {
-    Failure { code: FailureCode::BadRequest, message: message.to_owned() }
+fn bad(message: &str) -> ApiError {
+    ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
 }
 
 /// Makes a sentence of an error of the broker, which begins in lower case for the log.
@@ -254,7 +254,7 @@ fn sentence(text: &str) -> String {
     chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
 }
 
-fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16) -> Result<ActionResult, Failure> {
+fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16) -> Result<ActionResult, ApiError> {
     let ip: IpAddr = match host.trim() {
         "localhost" => IpAddr::from([127, 0, 0, 1]),
         other => other.parse().map_err(|_| bad("host: must be an IP address or localhost"))?,
@@ -272,7 +272,7 @@ fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16
     })
 }
 
-fn whole_path(text: &str) -> Result<PathBuf, Failure> {
+fn whole_path(text: &str) -> Result<PathBuf, ApiError> {
     let expanded = parse_path("path", text.trim(), &|name| std::env::var(name).ok());
     match expanded.map_err(|error| bad(&error.to_string()))? {
         path if path.as_os_str().is_empty() => Err(bad("path: must name a file or a folder")),
@@ -294,7 +294,7 @@ fn exchanged(result: Result<String, DataError>) -> ActionResult {
     }
 }
 
-async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice) -> Result<ActionResult, Failure> {
+async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice) -> Result<ActionResult, ApiError> {
     let place = match &data {
         DataChoice::File { path } => {
             let path = whole_path(path)?;
@@ -325,7 +325,7 @@ async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice)
 }
 
 /// Removes every queue with everything in it.
-async fn empty(broker: &BrokerHandle) -> Result<ActionResult, Failure> {
+async fn empty(broker: &BrokerHandle) -> Result<ActionResult, ApiError> {
     let names = |core: &onceover_broker::CoreView<'_>| {
         core.engine.queues().into_iter().map(|queue| queue.name).collect::<Vec<_>>()
     };

@@ -132,12 +132,12 @@ fn a_window_that_only_looks_refuses_every_action_but_the_way_back() {
     let refused = bench.refused(json!({ "type": "pauseQueue", "queue": "q" }));
     assert_eq!(
         (refused.code, refused.message.as_str()),
-        (FailureCode::ReadOnly, "Cannot make changes in read-only mode.")
+        (ApiErrorCode::ReadOnly, "Cannot make changes in read-only mode.")
     );
     for setting in ["empty", "backUp", "restore", "startAfresh"] {
         let change = json!({ "setting": setting, "path": "/tmp/none.db" });
         let refused = bench.refused(json!({ "type": "changeSetting", "change": change }));
-        assert_eq!(refused.code, FailureCode::ReadOnly, "{setting}");
+        assert_eq!(refused.code, ApiErrorCode::ReadOnly, "{setting}");
     }
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": false }))["ok"], true);
     bench.add(json!({}));
@@ -149,7 +149,7 @@ fn a_window_that_only_looks_refuses_every_action_but_the_way_back() {
         (&still["ok"], locked.ask(json!({ "type": "settings" }))["readOnlyLocked"].clone()),
         (&json!(false), json!(true))
     );
-    assert_eq!(locked.refused(json!({ "type": "pauseQueue", "queue": "q" })).code, FailureCode::ReadOnly);
+    assert_eq!(locked.refused(json!({ "type": "pauseQueue", "queue": "q" })).code, ApiErrorCode::ReadOnly);
     locked.broker.as_ref().unwrap().handle().set_auth_tokens(&["secret".to_owned()]).unwrap();
     let seen = locked.ask(json!({ "type": "settings" }));
     assert_eq!((&seen["authTokenCount"], &seen["authTokens"]), (&json!(1), &json!([])), "who may only look knows none");

@@ -2,7 +2,7 @@
 //! judge it.
 
 use crate::api::request::{NewWebhook, WebhookAct, WebhookVerb};
-use crate::api::view::{Failure, RefusalCode, WebhookRow, WebhooksView};
+use crate::api::view::{ApiError, RefusalCode, WebhookRow, WebhooksView};
 use crate::compose::http_frame::Call;
 use crate::query::core_access::{Outcome, act_for, done, read_core, refused};
 use onceover_broker::BrokerHandle;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn view(broker: &BrokerHandle) -> Result<WebhooksView, Failure> {
+pub async fn view(broker: &BrokerHandle) -> Result<WebhooksView, ApiError> {
     let found = read_core(broker, |core| {
         let rows = core.engine.webhooks().map(|hook| row(hook, core.engine.webhook_error(&hook.id))).collect();
         WebhooksView { revision: core.revision, most: WEBHOOKS_MAX as u64, rows }

@@ -1,7 +1,7 @@
 //! Alarms of the own broker: looked for all the time, and told to its windows, its webhooks and its host.
 
 use crate::alerts::watch::{Vitals, Watch};
-use crate::api::view::{ActionResult, Alarm, AlarmCause, AttentionCode, RefusalCode};
+use crate::api::view::{ActionResult, Alert, AlertCause, AttentionCode, RefusalCode};
 use crate::query::attention::{KeyInspector, has_worker};
 use crate::query::core_access::{done, refused};
 use crate::text::words::plural;
@@ -22,20 +22,20 @@ pub type Announce = fn(title: &str, text: &str);
 
 /// Shared by all copies of an inspector.
 #[derive(Clone, Default)]
-pub struct Alarms(Arc<Mutex<Watch>>);
+pub struct Alerts(Arc<Mutex<Watch>>);
 
-impl Alarms {
+impl Alerts {
     /// Looks for alarms from now on, for as long as the broker is there.
     pub fn watch(&self, broker: &BrokerHandle, announce: Announce) {
         let (alarms, watched) = (self.clone(), broker.clone());
         broker.repeat(LOOK_EVERY, move || alarms.clone().look(watched.clone(), announce));
     }
 
-    pub fn all(&self) -> Vec<Alarm> {
+    pub fn all(&self) -> Vec<Alert> {
         self.locked().alarms()
     }
 
-    pub async fn mute(&self, broker: &BrokerHandle, cause: AlarmCause, muted: bool) -> ActionResult {
+    pub async fn mute(&self, broker: &BrokerHandle, cause: AlertCause, muted: bool) -> ActionResult {
         if let Err(error) = broker.mute_alarm(cause.as_str(), muted).await {
             return refused(RefusalCode::NotPossible, format!("Cannot save the alert setting: {error}"));
         }
@@ -49,8 +49,8 @@ impl Alarms {
         let looked = broker.view(move |core| {
             // The file may be another one by now. Taken over on this thread, so that it is never older than a press.
             let muted = core.muted_alarms();
-            let is_muted = |cause: &AlarmCause| muted.iter().any(|word| word == cause.as_str());
-            shared.locked().muted = AlarmCause::ALL.into_iter().filter(is_muted).collect();
+            let is_muted = |cause: &AlertCause| muted.iter().any(|word| word == cause.as_str());
+            shared.locked().muted = AlertCause::ALL.into_iter().filter(is_muted).collect();
             (core.now.0, vitals(core))
         });
         let Ok((now, queues)) = looked.await else { return };

@@ -1,6 +1,6 @@
 //! Finds alarms in the queues of any place, from looks at them every few seconds. It reads no clock.
 
-use crate::api::view::{Alarm, AlarmCause, AlarmedQueue};
+use crate::api::view::{Alert, AlertCause, AlertedQueue};
 use crate::text::words::{code, plural, span};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -20,26 +20,26 @@ const QUIET: i64 = 15 * MINUTE;
 /// Queues that are named with one alarm in the app.
 const NAMED_MAX: usize = 10;
 
-impl AlarmCause {
-    pub(crate) const ALL: [AlarmCause; 4] =
-        [AlarmCause::StuckKeys, AlarmCause::NoWorker, AlarmCause::FailuresRise, AlarmCause::LongWait];
+impl AlertCause {
+    pub(crate) const ALL: [AlertCause; 4] =
+        [AlertCause::StuckKeys, AlertCause::NoWorker, AlertCause::FailuresRise, AlertCause::LongWait];
 
     /// As webhooks and the data file have it.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
-            AlarmCause::StuckKeys => "stuck_keys",
-            AlarmCause::NoWorker => "no_worker",
-            AlarmCause::FailuresRise => "failures_rise",
-            AlarmCause::LongWait => "long_wait",
+            AlertCause::StuckKeys => "stuck_keys",
+            AlertCause::NoWorker => "no_worker",
+            AlertCause::FailuresRise => "failures_rise",
+            AlertCause::LongWait => "long_wait",
         }
     }
 
     pub(crate) fn title(self) -> &'static str {
         match self {
-            AlarmCause::StuckKeys => "Stuck keys",
-            AlarmCause::NoWorker => "No workers",
-            AlarmCause::FailuresRise => "High failure rate",
-            AlarmCause::LongWait => "Long wait time",
+            AlertCause::StuckKeys => "Stuck keys",
+            AlertCause::NoWorker => "No workers",
+            AlertCause::FailuresRise => "High failure rate",
+            AlertCause::LongWait => "Long wait time",
         }
     }
 }
@@ -69,11 +69,11 @@ struct Past {
     /// When so many had failed since the look before, oldest first.
     failures: VecDeque<(i64, u64)>,
     /// When each cause held last.
-    held_at: BTreeMap<AlarmCause, i64>,
+    held_at: BTreeMap<AlertCause, i64>,
 }
 
 /// Queues by cause.
-pub type Raised = BTreeMap<AlarmCause, Vec<AlarmedQueue>>;
+pub type Raised = BTreeMap<AlertCause, Vec<AlertedQueue>>;
 
 #[derive(Debug, Default)]
 pub struct Watch {
@@ -81,7 +81,7 @@ pub struct Watch {
     looks: Option<(i64, i64)>,
     queues: BTreeMap<String, Past>,
     standing: Raised,
-    pub muted: BTreeSet<AlarmCause>,
+    pub muted: BTreeSet<AlertCause>,
 }
 
 impl Watch {
@@ -96,9 +96,9 @@ impl Watch {
             let first = || Past { taken: vitals.taken, failed: vitals.failed, ..Past::default() };
             let mut past = known.remove(&vitals.queue).filter(|_| since.is_some()).unwrap_or_else(first);
             past.learn(now, &vitals);
-            for cause in AlarmCause::ALL {
+            for cause in AlertCause::ALL {
                 let Some(text) = past.says(cause, &vitals, now, now - since.unwrap_or(now)) else { continue };
-                let queue = AlarmedQueue { queue: vitals.queue.clone(), text };
+                let queue = AlertedQueue { queue: vitals.queue.clone(), text };
                 if !self.muted.contains(&cause) && past.held_at.insert(cause, now).is_none_or(|last| now - last > QUIET)
                 {
                     new.entry(cause).or_default().push(queue.clone());
@@ -118,22 +118,22 @@ impl Watch {
     }
 
     /// Returns a sentence that confirms it.
-    pub fn mute(&mut self, cause: AlarmCause, muted: bool) -> String {
+    pub fn mute(&mut self, cause: AlertCause, muted: bool) -> String {
         self.muted.retain(|other| *other != cause);
         self.muted.extend(muted.then_some(cause));
         format!("The “{}” alert is {}.", cause.title(), if muted { "muted" } else { "enabled" })
     }
 
     /// One for each cause, as of the last look.
-    pub fn alarms(&self) -> Vec<Alarm> {
+    pub fn alarms(&self) -> Vec<Alert> {
         let alarm = |cause| {
             let queues =
                 self.standing.get(&cause).filter(|_| !self.muted.contains(&cause)).map_or(&[][..], Vec::as_slice);
             let (named, more) = queues.split_at(queues.len().min(NAMED_MAX));
             let (title, muted) = (cause.title().to_owned(), self.muted.contains(&cause));
-            Alarm { cause, title, muted, queues: named.to_vec(), more: more.len() as u64, unknown: None }
+            Alert { cause, title, muted, queues: named.to_vec(), more: more.len() as u64, unknown: None }
         };
-        AlarmCause::ALL.map(alarm).into()
+        AlertCause::ALL.map(alarm).into()
     }
 }
 
@@ -149,14 +149,14 @@ impl Past {
     }
 
     /// The sentence of a cause, if it holds. The place has been `watched` for so long.
-    fn says(&self, cause: AlarmCause, vitals: &Vitals, now: i64, watched: i64) -> Option<String> {
+    fn says(&self, cause: AlertCause, vitals: &Vitals, now: i64, watched: i64) -> Option<String> {
         let queue = || code(&vitals.queue);
         match cause {
-            AlarmCause::StuckKeys => (vitals.stuck_keys > 0)
+            AlertCause::StuckKeys => (vitals.stuck_keys > 0)
                 .then(|| format!("{} has {} blocking new jobs.", queue(), plural(vitals.stuck_keys, "stuck key"))),
-            AlarmCause::NoWorker => (now - self.unserved_since? >= UNSERVED_MAX)
+            AlertCause::NoWorker => (now - self.unserved_since? >= UNSERVED_MAX)
                 .then(|| format!("{} has {} ready to run but no workers.", queue(), plural(vitals.ready, "job"))),
-            AlarmCause::FailuresRise => {
+            AlertCause::FailuresRise => {
                 let within =
                     |time| self.failures.iter().filter(|(at, _)| now - at < time).map(|(_, jobs)| jobs).sum::<u64>();
                 let (lately, before) = (within(LATELY), (watched - LATELY).clamp(1, BEFORE));
@@ -171,7 +171,7 @@ impl Past {
                 })
             }
             // Without a worker that is no news.
-            AlarmCause::LongWait => {
+            AlertCause::LongWait => {
                 (vitals.ready > 0 && self.unserved_since.is_none() && now - vitals.ready_since? >= WAIT_MAX)
                     .then(|| format!("A job in {} has been waiting for more than {}.", queue(), span(Millis(WAIT_MAX))))
             }
@@ -184,7 +184,7 @@ mod watch_tests {
     use super::*;
 
     /// What is told at which minute of two hours in which a queue is looked at once a minute.
-    fn told(vitals: impl Fn(i64) -> Vitals) -> Vec<(i64, AlarmCause)> {
+    fn told(vitals: impl Fn(i64) -> Vitals) -> Vec<(i64, AlertCause)> {
         let mut watch = Watch::default();
         (0..120)
             .flat_map(|at| watch.look(at * MINUTE, [vitals(at)]).into_keys().map(move |cause| (at, cause)))
@@ -195,14 +195,14 @@ mod watch_tests {
     fn a_missing_worker_is_told_once_and_again_only_after_a_quiet_time() {
         let has_worker = |at| at == 10 || (30..60).contains(&at);
         let told = told(|at| Vitals { ready: 1, has_worker: has_worker(at), ..Vitals::default() });
-        assert_eq!(told, [(2, AlarmCause::NoWorker), (62, AlarmCause::NoWorker)]);
+        assert_eq!(told, [(2, AlertCause::NoWorker), (62, AlertCause::NoWorker)]);
     }
 
     #[test]
     fn a_long_wait_is_told_where_jobs_are_taken_and_not_where_nobody_works() {
         let waiting = Vitals { ready: 1, ready_since: Some(0), ..Vitals::default() };
-        assert_eq!(told(|at| Vitals { taken: at.unsigned_abs(), ..waiting.clone() }), [(15, AlarmCause::LongWait)]);
-        assert_eq!(told(|_| waiting.clone()), [(2, AlarmCause::NoWorker)]);
+        assert_eq!(told(|at| Vitals { taken: at.unsigned_abs(), ..waiting.clone() }), [(15, AlertCause::LongWait)]);
+        assert_eq!(told(|_| waiting.clone()), [(2, AlertCause::NoWorker)]);
         assert_eq!(told(|_| Vitals { ready: 0, ..waiting.clone() }), []);
     }
 
@@ -210,7 +210,7 @@ mod watch_tests {
     fn failures_are_measured_by_what_is_usual() {
         let failed = |at: i64| 1_000 + 2 * at + if at >= 50 { 15 } else { 0 } + if at >= 100 { 40 } else { 0 };
         let told = told(|at| Vitals { failed: failed(at).unsigned_abs(), ..Vitals::default() });
-        assert_eq!(told, [(3, AlarmCause::FailuresRise), (100, AlarmCause::FailuresRise)]);
+        assert_eq!(told, [(3, AlertCause::FailuresRise), (100, AlertCause::FailuresRise)]);
     }
 
     #[test]

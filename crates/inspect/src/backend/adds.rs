@@ -21,7 +21,7 @@ pub fn sentence(add: &Add) -> String {
 }
 
 fn decision(add: &Add) -> String {
-    if let Some(why) = &add.why {
+    if let Some(why) = &add.explanation {
         return shown(why);
     }
     let job = add.job.as_deref().map_or_else(|| "a job".to_owned(), |job| format!("job {}", code(job)));
@@ -38,11 +38,11 @@ fn decision(add: &Add) -> String {
                 add.removed.as_deref().map_or_else(|| "the delayed job".to_owned(), |job| format!("job {}", code(job)));
             format!("Replaced {removed} with {job}, which has the new payload.")
         }
-        Decision::NextHeld => {
+        Decision::Deferred => {
             format!("Deferred: this add becomes a job when {job} (active) finishes, unless a newer add replaces it.")
         }
-        Decision::NextUpdated => format!("Deferred: {job} was active. This add replaced an earlier deferred add."),
-        Decision::Untold => {
+        Decision::DeferredUpdated => format!("Deferred: {job} was active. This add replaced an earlier deferred add."),
+        Decision::Unknown => {
             let adds = plural(add.count, "more add");
             format!("Deduplicated {adds}. Only the count was recorded.")
         }
@@ -56,7 +56,7 @@ pub fn replayed(replayed: &Replayed) -> String {
     match &replayed.decision {
         Decision::Created => format!("Created job {job}."),
         Decision::Replaced => format!("Replaced a delayed job with job {job}."),
-        Decision::NextHeld | Decision::NextUpdated => {
+        Decision::Deferred | Decision::DeferredUpdated => {
             format!(
                 "Deferred: this add becomes a job when job {job} (active) finishes, unless a newer add replaces it."
             )
@@ -67,14 +67,14 @@ pub fn replayed(replayed: &Replayed) -> String {
 }
 
 fn existing(add: &Add, job: &str) -> String {
-    if let Some(until) = add.put_off_until {
+    if let Some(until) = add.postponed_until {
         let later = duration(Millis(until - add.at));
         return format!("Deduplicated: {job} holds {}. The job was postponed by {later}.", key(add));
     }
     let Some(held) = &add.held else { return format!("Deduplicated: {job} held {}.", key(add)) };
     let state = held.owner.as_ref().map_or("gone", |owner| owner.state.as_str());
     let how_long = match (held.verdict(), held.ttl_ms) {
-        (Verdict::Stray, _) => {
+        (Verdict::Stuck, _) => {
             return format!("Deduplicated: {job} ({state}) never released {}. The key is stuck.", key(add));
         }
         (_, Some(_)) => format!("for another {}", time_left(held)),

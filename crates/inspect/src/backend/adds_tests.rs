@@ -12,7 +12,14 @@ fn add(decision: Decision) -> Add {
 fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
     let add = add(Decision::ExistingKey);
     let owner = Some(Owner::new("7", state));
-    let held = Key { queue: add.queue.clone(), key: "order-42".to_owned(), owner, ttl_ms, next: false, seen_at: 0 };
+    let held = Key {
+        queue: add.queue.clone(),
+        key: "order-42".to_owned(),
+        owner,
+        ttl_ms,
+        has_deferred_add: false,
+        read_at: 0,
+    };
     Add { held: Some(held), ..add }
 }
 
@@ -27,7 +34,7 @@ fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
         ),
         (held(JobState::Gone, None), "Deduplicated: job `7` (gone) never released `order-42`. The key is stuck."),
         (
-            Add { put_off_until: Some(61_000), ..add(Decision::ExistingKey) },
+            Add { postponed_until: Some(61_000), ..add(Decision::ExistingKey) },
             "Deduplicated: job `7` holds `order-42`. The job was postponed by 1m.",
         ),
     ];
@@ -51,10 +58,10 @@ fn every_other_decision_has_its_sentence() {
             "Replaced job `6` with job `7`, which has the new payload.",
         ),
         (
-            add(Decision::NextHeld),
+            add(Decision::Deferred),
             "Deferred: this add becomes a job when job `7` (active) finishes, unless a newer add replaces it.",
         ),
-        (Add { count: 3, ..add(Decision::Untold) }, "Deduplicated 3 more adds. Only the count was recorded."),
+        (Add { count: 3, ..add(Decision::Unknown) }, "Deduplicated 3 more adds. Only the count was recorded."),
         (add(Decision::Other("created.twin".to_owned())), "Created job `7`."),
         (add(Decision::Other("rejected.limit".to_owned())), "Rejected (rejected.limit)."),
     ];

@@ -6,7 +6,7 @@ use onceover_backend::QueueName;
 fn key(state: JobState, ttl_ms: Option<u64>) -> Key {
     let owner = Owner::new("7", state);
     let queue = QueueName { prefix: None, name: "orders".to_owned() };
-    Key { queue, key: "order-42".to_owned(), owner: Some(owner), ttl_ms, next: false, seen_at: 0 }
+    Key { queue, key: "order-42".to_owned(), owner: Some(owner), ttl_ms, has_deferred_add: false, read_at: 0 }
 }
 
 #[test]
@@ -32,7 +32,7 @@ fn a_row_says_what_ends_the_key() {
 #[test]
 fn remarks_are_added() {
     let mut active = key(JobState::Active, None);
-    active.next = true;
+    active.has_deferred_add = true;
     active.owner.as_mut().expect("it has one").abandoned = true;
     let text = "Held by job 7 (active) until it finishes. No worker is processing the job. A deferred add becomes a job when it finishes.";
     assert_eq!(holder(&active), text);
@@ -53,7 +53,7 @@ fn a_release_is_told_as_for_the_own_broker() {
         "Job `7` has completed. The next add with key `order-42` creates a new job immediately instead of after 41s.";
     assert_eq!(told, text);
     let mut kept = key(JobState::Active, None);
-    kept.next = true;
+    kept.has_deferred_add = true;
     assert!(release(&kept, false).ends_with("a deferred add also becomes a job and takes the key back."));
     assert!(release(&kept, true).ends_with("is discarded."));
     kept.owner = None;

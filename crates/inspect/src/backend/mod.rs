@@ -41,7 +41,7 @@ pub fn holder(key: &Key) -> String {
     };
     let job = format!("job {}", shown(&owner.id));
     let ended = |what: &str| match key.verdict() {
-        Verdict::Stray => format!("Stuck: {job} {what}."),
+        Verdict::Stuck => format!("Stuck: {job} {what}."),
         _ => format!("{}{} {what}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
     };
     match owner.state {
@@ -59,10 +59,10 @@ pub fn holder(key: &Key) -> String {
 
 /// What is worth a word about a job that rightly holds its key.
 fn remarks(key: &Key, owner: &Owner) -> String {
-    let runs_later = matches!((key.ends_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
+    let runs_later = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
     let remarks = [
         (owner.abandoned, " No worker is processing the job."),
-        (key.next, " A deferred add becomes a job when it finishes."),
+        (key.has_deferred_add, " A deferred add becomes a job when it finishes."),
         (runs_later, " The key expires before the job runs."),
     ];
     remarks.iter().filter(|(holds, _)| *holds).map(|(_, remark)| *remark).collect()
@@ -73,7 +73,7 @@ pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {
         (Verdict::LeftOver, _) => String::new(),
         (_, Some(ttl)) => left(millis(ttl)),
-        (Verdict::Stray, None) => "never expires".to_owned(),
+        (Verdict::Stuck, None) => "never expires".to_owned(),
         (_, None) => "no TTL".to_owned(),
     }
 }
@@ -105,7 +105,7 @@ pub fn release(key: &Key, with_next: bool) -> String {
             "Job {id} is not in any state list and will still never run. The next add with key {text} creates a new job immediately."
         ),
     };
-    match (key.next, with_next) {
+    match (key.has_deferred_add, with_next) {
         (false, _) => consequence,
         (true, true) => format!("{consequence} The add deferred until job {id} finishes is discarded."),
         (true, false) => {
@@ -116,7 +116,7 @@ pub fn release(key: &Key, with_next: bool) -> String {
 
 /// What all keys come to.
 pub fn summary(keys: &[Key]) -> String {
-    let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stray).count() as u64;
+    let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stuck).count() as u64;
     let all = plural(keys.len() as u64, "key");
     match stuck {
         0 => format!("{all}, none stuck."),

@@ -1,6 +1,6 @@
 //! The composer against a broker: drafts, dry runs, runs of many adds over TCP, the log as a file.
 
-use crate::api::view::FailureCode;
+use crate::api::view::ApiErrorCode;
 use crate::testing::Bench;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Payload;
@@ -232,5 +232,5 @@ fn the_whole_log_becomes_a_file_and_can_be_forgotten() {
     let add = crate::testing::keyed(None);
     bench.wait(broker.act(Command::Push { add, replay_of: None })).unwrap();
     assert_eq!(bench.ask(json!({ "type": "adds", "limit": 1 }))["rows"][0]["seq"], json!(452), "numbers go on");
-    assert_eq!(bench.refused(json!({ "type": "addData", "seq": 1 })).code, FailureCode::NotFound);
+    assert_eq!(bench.refused(json!({ "type": "addData", "seq": 1 })).code, ApiErrorCode::NotFound);
 }

@@ -9,7 +9,7 @@ pub(crate) mod runs;
 pub(crate) mod send;
 
 use crate::api::new_add::NewAdd;
-use crate::api::view::{AddRead, DraftView, DryRun, Failure, Text};
+use crate::api::view::{AddRead, ApiError, DraftView, DryRun, Text};
 use crate::compose::send::OPTIONS;
 use crate::payload;
 use crate::query::core_access::{no_add, not_found, read_core};
@@ -30,7 +30,7 @@ const DATA_TEXT_BYTES_MAX: usize = 30 * 1024 * 1024;
 ///
 /// # Errors
 /// It is not in the log any more or cannot be sent again, or the broker does not run.
-pub async fn draft(broker: &BrokerHandle, seq: u64) -> Result<DraftView, Failure> {
+pub async fn draft(broker: &BrokerHandle, seq: u64) -> Result<DraftView, ApiError> {
     let found = read_core(broker, move |core| drafted(core, seq)).await?;
     found.ok_or_else(|| no_add(seq))?.map_err(not_found)
 }
@@ -78,7 +78,7 @@ fn notes(record: &AddRecord) -> Vec<String> {
 ///
 /// # Errors
 /// It is not in the log any more or was kept in part, or the broker does not run.
-pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<Text, Failure> {
+pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<Text, ApiError> {
     let data = read_core(broker, move |core| origin(core, seq)).await?.map_err(not_found)?.unwrap_or_default();
     let text = if plain { payload::json(&data) } else { payload::edit(&data) };
     Ok(Text { complete: text.is_some() || data.is_empty(), text: text.unwrap_or_default(), bytes: data.len() as u64 })
@@ -118,7 +118,7 @@ pub fn read(text: &str, origin: Option<u64>) -> AddRead {
 ///
 /// # Errors
 /// The broker could not be asked.
-pub async fn dry_run(broker: &BrokerHandle, new: &NewAdd) -> Result<DryRun, Failure> {
+pub async fn dry_run(broker: &BrokerHandle, new: &NewAdd) -> Result<DryRun, ApiError> {
     match add(broker, new).await? {
         Ok(add) => {
             let add = broker.under_rule(add);
@@ -136,7 +136,7 @@ pub async fn dry_run(broker: &BrokerHandle, new: &NewAdd) -> Result<DryRun, Fail
 ///
 /// # Errors
 /// The broker could not be asked for the payload that the add was made from.
-pub async fn add(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Add, String>, Failure> {
+pub async fn add(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Add, String>, ApiError> {
     Ok(data(broker, new).await?.and_then(|data| send::add(new, data.as_deref())))
 }
 
@@ -144,7 +144,7 @@ pub async fn add(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Add, Stri
 ///
 /// # Errors
 /// The broker could not be asked for the payload that it was made from.
-pub async fn data(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Option<Payload>, String>, Failure> {
+pub async fn data(broker: &BrokerHandle, new: &NewAdd) -> Result<Result<Option<Payload>, String>, ApiError> {
     let origin = match new.origin {
         Some(seq) => read_core(broker, move |core| origin(core, seq)).await?,
         None => Ok(None),

@@ -1,7 +1,7 @@
 //! Runs of many adds: their bounds, their start, and their figures in words.
 
 use crate::api::request::{NewAdd, StartRun};
-use crate::api::view::{ActionResult, Failure, FailureCode, RefusalCode, RunProgress, RunView};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
 use crate::compose::{self, send};
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::text::words::{count, duration, plural};
@@ -32,7 +32,7 @@ pub async fn start(broker: &BrokerHandle, asked: StartRun) -> Outcome {
 }
 
 /// The frame of an add that can be sent.
-async fn command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Vec<u8>, String>, Failure> {
+async fn command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Vec<u8>, String>, ApiError> {
     let data = match compose::data(broker, add).await? {
         Ok(data) => data,
         Err(text) => return Ok(Err(text)),
@@ -40,11 +40,11 @@ async fn command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Vec<u8>, 
     Ok(send::add(add, data.as_deref()).map(|_| send::frame(add, data.as_deref()).to_vec()))
 }
 
-fn bounded<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max: T) -> Result<(), Failure> {
+fn bounded<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max: T) -> Result<(), ApiError> {
     if value >= min && value <= max {
         return Ok(());
     }
-    Err(Failure { code: FailureCode::BadRequest, message: format!("{field}: must be between {min} and {max}") })
+    Err(ApiError { code: ApiErrorCode::BadRequest, message: format!("{field}: must be between {min} and {max}") })
 }
 
 /// Ends a run before its time.
@@ -61,7 +61,7 @@ pub async fn stop(broker: &BrokerHandle, id: u64) -> Outcome {
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn view(broker: &BrokerHandle) -> Result<RunView, Failure> {
+pub async fn view(broker: &BrokerHandle) -> Result<RunView, ApiError> {
     let revision = read_core(broker, |core| core.revision).await?;
     Ok(RunView { revision, run: broker.run().as_ref().map(progress) })
 }

@@ -1,7 +1,7 @@
 //! Curves of a period, beside those of the one before.
 
 use crate::api::request::{HistoryPeriod, HistoryQuery};
-use crate::api::view::{Failure, FailureCode, HistoryPoint, HistoryView};
+use crate::api::view::{ApiError, ApiErrorCode, HistoryPoint, HistoryView};
 use crate::query::core_access::read_core;
 use onceover_broker::{BrokerHandle, StoreError};
 use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, Period, Tally};
@@ -11,12 +11,12 @@ use onceover_engine::time::Timestamp;
 ///
 /// # Errors
 /// The file cannot be read, or the broker does not run.
-pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryView, Failure> {
+pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryView, ApiError> {
     let read = read_core(broker, move |core| {
         let curve = core.history(query.queue.as_deref().unwrap_or(ALL_QUEUES), period(query.period))?;
         Ok((core.queues_since(curve.from)?, curve, core.now))
     });
-    let unread = |error: StoreError| Failure { code: FailureCode::Internal, message: error.to_string() };
+    let unread = |error: StoreError| ApiError { code: ApiErrorCode::Internal, message: error.to_string() };
     let (queues, curve, now) = read.await?.map_err(unread)?;
     let note = (queues.len() >= HISTORY_QUEUES_MAX).then(|| {
         format!(

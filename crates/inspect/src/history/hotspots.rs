@@ -2,7 +2,7 @@
 //! jobs that are kept and the adds of the log, so each leads to rows that one can open.
 
 use crate::api::request::HotspotsQuery;
-use crate::api::view::{AbsorbingKey, ErrorGroup, Failure, HotspotsView, SlowName};
+use crate::api::view::{AbsorbingKey, ApiError, ErrorGroup, HotspotsView, SlowName};
 use crate::query::attention::ended_at;
 use crate::query::core_access::read_core;
 use crate::query::job_errors::error;
@@ -134,7 +134,7 @@ impl Hotspots {
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn view(broker: &BrokerHandle, query: HotspotsQuery) -> Result<HotspotsView, Failure> {
+pub async fn view(broker: &BrokerHandle, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
     let mut found = Hotspots::new(query);
     for state in [JobState::Failed, JobState::Completed] {
         let queue = found.query.queue.as_deref().map(Into::into);

@@ -121,7 +121,7 @@ pub async fn return_to_waiting(broker: &BrokerHandle, id: String) -> Outcome {
 }
 
 /// The right to a job that a worker has, so that a delivery that came after the one on the screen is left alone.
-async fn claim_of(broker: &BrokerHandle, id: &JobId) -> Result<Claim, crate::api::view::Failure> {
+async fn claim_of(broker: &BrokerHandle, id: &JobId) -> Result<Claim, crate::api::view::ApiError> {
     let id = id.clone();
     read_core(broker, move |core| {
         let delivery = core.engine.job_by_id(&id).and_then(|job| job.delivery.as_deref());

@@ -1,6 +1,6 @@
 //! Actions on one job and on many, as the app asks for them.
 
-use crate::api::view::FailureCode;
+use crate::api::view::ApiErrorCode;
 use crate::testing::Bench;
 use serde_json::{Value, json};
 
@@ -140,7 +140,7 @@ fn many_jobs_are_acted_on_one_by_one_and_the_refused_are_named() {
     let refused = bench.refused(json!({ "type": "bulkJobs", "action": "pause", "jobs": all }));
     assert_eq!(
         (refused.code, refused.message.as_str()),
-        (FailureCode::BadRequest, "action: must be retry, remove or promote")
+        (ApiErrorCode::BadRequest, "action: must be retry, remove or promote")
     );
 }
 

@@ -1,6 +1,6 @@
 //! What can be done with a job now, and why not. Buttons, keys, bulk actions and refused actions all read it here.
 
-use crate::api::view::{Action, Can};
+use crate::api::view::{Action, ActionStatus};
 use crate::jobs::detail::made_by;
 use crate::query::attention::KeyInspector;
 use crate::query::data::{can_replay, whole_data};
@@ -10,7 +10,7 @@ use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
 
 /// Every action on a job.
-pub fn all(core: &CoreView<'_>, job: &Job) -> Vec<Can> {
+pub fn all(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
     let refusals = [
         (Action::Retry, retry_refusal(core, job)),
         (Action::Promote, promote_refusal(core, job)),
@@ -20,7 +20,7 @@ pub fn all(core: &CoreView<'_>, job: &Job) -> Vec<Can> {
         (Action::Remove, remove_refusal(job)),
         (Action::Replay, replay_refusal(core, job)),
     ];
-    refusals.into_iter().map(|(action, reason)| Can { action, allowed: reason.is_none(), reason }).collect()
+    refusals.into_iter().map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
 }
 
 /// Why a job cannot come back to waiting now.

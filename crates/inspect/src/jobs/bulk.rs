@@ -2,13 +2,13 @@
 //! the reason; nothing is undone because of them.
 
 use crate::api::request::{JobsChosen, JobsQuery};
-use crate::api::view::{Action, ActionResult, Failure, FailureCode, JobCounts, JobsPreview, LeftAlone, RefusalCode};
+use crate::api::view::{Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::actions::gone;
 use crate::jobs::allowed::{promote_refusal, remove_refusal, retry_refusal};
 use crate::jobs::row::{self, Matching, Question};
 use crate::query::attention::KeyInspector;
 use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::query::limits::{BULK_AT_ONCE, BULK_JOBS_MAX, LEFT_ALONE_MAX, SAMPLE_ROWS};
+use crate::query::limits::{BULK_AT_ONCE, BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::text::words::{count, plural};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
@@ -34,7 +34,7 @@ pub enum Chosen {
 impl BulkAction {
     /// # Errors
     /// Not an action on many jobs.
-    pub fn of(action: Action) -> Result<BulkAction, Failure> {
+    pub fn of(action: Action) -> Result<BulkAction, ApiError> {
         match action {
             Action::Retry => Ok(BulkAction::Retry),
             Action::Remove => Ok(BulkAction::Remove),
@@ -84,7 +84,7 @@ impl BulkAction {
 ///
 /// # Errors
 /// Too many ids, or a filter with a mistake.
-pub fn chosen(jobs: JobsChosen) -> Result<Chosen, Failure> {
+pub fn chosen(jobs: JobsChosen) -> Result<Chosen, ApiError> {
     match jobs {
         JobsChosen::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
             Err(bad(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))))
@@ -98,12 +98,12 @@ pub fn chosen(jobs: JobsChosen) -> Result<Chosen, Failure> {
 }
 
 /// The request makes no sense.
-pub fn bad(message: &str) -> Failure {
-    Failure { code: FailureCode::BadRequest, message: message.to_owned() }
+pub fn bad(message: &str) -> ApiError {
+    ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
 }
 
 /// The ids of the chosen jobs, and whether more than [`BULK_JOBS_MAX`] match.
-async fn resolve(broker: &BrokerHandle, chosen: Chosen) -> Result<(Vec<JobId>, bool), Failure> {
+async fn resolve(broker: &BrokerHandle, chosen: Chosen) -> Result<(Vec<JobId>, bool), ApiError> {
     let question = match chosen {
         Chosen::Ids(ids) => return Ok((ids.iter().map(|id| JobId::parse(id)).collect(), false)),
         Chosen::Matching(question) => question,
@@ -124,7 +124,7 @@ async fn resolve(broker: &BrokerHandle, chosen: Chosen) -> Result<(Vec<JobId>, b
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn preview(broker: &BrokerHandle, action: Action, jobs: JobsChosen) -> Result<JobsPreview, Failure> {
+pub async fn preview(broker: &BrokerHandle, action: Action, jobs: JobsChosen) -> Result<JobsPreview, ApiError> {
     let (action, jobs) = (BulkAction::of(action)?, chosen(jobs)?);
     let (ids, more) = resolve(broker, jobs).await?;
     read_core(broker, move |core| seen(core, action, &ids, more)).await
@@ -197,13 +197,13 @@ pub fn were(number: u64) -> String {
     format!("{} {}", count(number), if number == 1 { "was" } else { "were" })
 }
 
-fn left_alone(core: &CoreView<'_>, action: BulkAction, ids: &[JobId]) -> Vec<LeftAlone> {
+fn left_alone(core: &CoreView<'_>, action: BulkAction, ids: &[JobId]) -> Vec<Skipped> {
     let why = |id: &JobId| match core.engine.job_by_id(id) {
         None => gone(id).message,
         Some(job) => action.refusal(core, job).unwrap_or_else(|| "The job changed before the action ran.".to_owned()),
     };
-    let first = ids.iter().take(LEFT_ALONE_MAX);
-    first.map(|id| LeftAlone { id: id.to_string(), queue: String::new(), reason: why(id) }).collect()
+    let first = ids.iter().take(SKIPPED_ROWS_MAX);
+    first.map(|id| Skipped { id: id.to_string(), queue: String::new(), reason: why(id) }).collect()
 }
 
 fn partly(action: BulkAction, changed: u64, error: &str) -> ActionResult {

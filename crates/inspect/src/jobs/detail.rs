@@ -1,7 +1,7 @@
 //! One job in full: its payload and result as text, its times, errors, timeline, logs, and what can be done with it now.
 
 use crate::api::request::JobPart;
-use crate::api::view::{Failure, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
+use crate::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
 use crate::jobs::allowed;
 use crate::jobs::family::family;
 use crate::jobs::life::life;
@@ -26,7 +26,7 @@ use onceover_engine::model::job_state::JobState;
 ///
 /// # Errors
 /// There is no such job, or the broker does not run.
-pub async fn open(broker: &BrokerHandle, id: String) -> Result<JobDetail, Failure> {
+pub async fn open(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
     let gone = no_job(&id);
     read_core(broker, move |core| find(core, &id)).await?.ok_or(gone)
 }
@@ -35,12 +35,12 @@ pub async fn open(broker: &BrokerHandle, id: String) -> Result<JobDetail, Failur
 ///
 /// # Errors
 /// There is no such job, or the broker does not run.
-pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool) -> Result<Text, Failure> {
+pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool) -> Result<Text, ApiError> {
     let gone = no_job(&id);
     read_core(broker, move |core| whole(core, &id, part, plain)).await?.ok_or(gone)
 }
 
-pub fn no_job(id: &str) -> Failure {
+pub fn no_job(id: &str) -> ApiError {
     not_found(format!("Job {} no longer exists.", words::code(id)))
 }
 

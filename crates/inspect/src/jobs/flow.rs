@@ -1,6 +1,6 @@
 //! The tree that a job belongs to: who waits for whom, and what holds each up.
 
-use crate::api::view::{Failure, FlowJob, FlowView, JobState};
+use crate::api::view::{ApiError, FlowJob, FlowView, JobState};
 use crate::jobs::detail::no_job;
 use crate::jobs::life::first_line;
 use crate::query::core_access::read_core;
@@ -95,7 +95,7 @@ fn waits(open: usize, all: usize, culprit: Option<&FlowJob>) -> String {
 ///
 /// # Errors
 /// There is no such job, or the broker does not run.
-pub async fn view(broker: &BrokerHandle, id: String) -> Result<FlowView, Failure> {
+pub async fn view(broker: &BrokerHandle, id: String) -> Result<FlowView, ApiError> {
     let gone = no_job(&id);
     let read = move |core: &CoreView<'_>| Some(tree(core, root(core, core.engine.job_by_id(&JobId::parse(&id))?)));
     Ok(read_core(broker, read).await?.ok_or(gone)?.view())

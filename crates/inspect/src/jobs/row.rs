@@ -3,7 +3,7 @@
 //! Order and bounds of a page are the engine's: active, ready, delayed, waiting-children, failed, completed.
 
 use crate::api::request::{Exactly, JobsQuery};
-use crate::api::view::{Failure, FailureCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
+use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
 use crate::jobs::found;
 use crate::payload::Needle;
 use crate::query::attention::{KeyInspector, ended_at};
@@ -65,7 +65,7 @@ const FIELDS: Fields<Field> = &[
 ///
 /// # Errors
 /// The query has a mistake, or the broker does not run.
-pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, Failure> {
+pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, ApiError> {
     Ok(run_search(broker, Search::new(question(query)?), Search::step, Search::is_done).await?.page())
 }
 
@@ -81,8 +81,8 @@ pub struct Question {
 ///
 /// # Errors
 /// The filter has a mistake, or no job can ever be in the state.
-pub fn question(query: &JobsQuery) -> Result<Question, Failure> {
-    let bad = |message: &str| Failure { code: FailureCode::BadRequest, message: message.to_owned() };
+pub fn question(query: &JobsQuery) -> Result<Question, ApiError> {
+    let bad = |message: &str| ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() };
     if query.state == Some(JobState::Gone) {
         return Err(bad("state: gone applies only to key owners, not to jobs"));
     }
@@ -106,7 +106,7 @@ pub fn question(query: &JobsQuery) -> Result<Question, Failure> {
 ///
 /// # Errors
 /// The filter has a mistake.
-pub fn filter(query: &JobsQuery) -> Result<Filter<Field>, Failure> {
+pub fn filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
     let filter = Filter::parse(&query.filter, FIELDS)?;
     Ok(match &query.exactly {
         Some(Exactly::Key { queue, key }) => filter.with_exactly(Field::Key, key).with_exactly(Field::Queue, queue),

@@ -2,7 +2,7 @@
 //! outcome in words. Actions on many keys are in `bulk.rs`.
 
 use crate::api::request::{KeyRef, KeyWindow, Request};
-use crate::api::view::{ActionResult, Failure, FailureCode, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
 use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
 use crate::query::limits::WINDOW_MS_MAX;
 use crate::text::words::{ago, code, left, short_id, span};
@@ -34,11 +34,11 @@ impl KeyRef {
 }
 
 /// An action on a key names the key, so that an empty form releases nothing.
-fn named(key: KeyRef) -> Result<KeyRef, Failure> {
+fn named(key: KeyRef) -> Result<KeyRef, ApiError> {
     let missing = [("queue", &key.queue), ("key", &key.key)].into_iter().find(|(_, text)| text.is_empty());
     match missing {
         Some((field, _)) => {
-            Err(Failure { code: FailureCode::BadRequest, message: format!("{field}: must not be empty") })
+            Err(ApiError { code: ApiErrorCode::BadRequest, message: format!("{field}: must not be empty") })
         }
         None => Ok(key),
     }
@@ -104,8 +104,8 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
 
 /// Gives a key another window.
 pub async fn set_window(broker: &BrokerHandle, wanted: KeyWindow) -> Outcome {
-    let out_of_range = |field: &str| Failure {
-        code: FailureCode::BadRequest,
+    let out_of_range = |field: &str| ApiError {
+        code: ApiErrorCode::BadRequest,
         message: format!("{field}: must be between 1ms and 365 days from now"),
     };
     if wanted.ttl_ms.is_some_and(|ttl| !(1..=WINDOW_MS_MAX).contains(&ttl)) {

@@ -2,14 +2,14 @@
 //! listed with the reason; nothing is undone because of them.
 
 use crate::api::request::{KeyRef, KeysChosen, KeysQuery, Request};
-use crate::api::view::{ActionResult, Failure, FailureCode, KeyGroup, KeysPreview, LeftAlone, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::actions::{self, not_as_seen, restore_refused};
 use crate::keys::health::HealthCache;
 use crate::keys::row::{self, Held, Question};
 use crate::keys::search::Matching;
 use crate::query::attention::KeyInspector;
 use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::query::limits::{BULK_AT_ONCE, BULK_KEYS_MAX, LEFT_ALONE_MAX, SAMPLE_ROWS};
+use crate::query::limits::{BULK_AT_ONCE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::text::words::{count, plural, state_view, state_word};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
@@ -29,7 +29,7 @@ pub enum Chosen {
 ///
 /// # Errors
 /// Too many keys, or a filter with a mistake.
-fn chosen(keys: KeysChosen) -> Result<Chosen, Failure> {
+fn chosen(keys: KeysChosen) -> Result<Chosen, ApiError> {
     match keys {
         KeysChosen::Refs { keys } => Ok(Chosen::Refs(bounded(keys)?)),
         KeysChosen::Matching { filter, chip } => {
@@ -41,11 +41,11 @@ fn chosen(keys: KeysChosen) -> Result<Chosen, Failure> {
 
 /// # Errors
 /// More keys than one action takes.
-pub fn bounded(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, Failure> {
+pub fn bounded(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
     match keys.len() {
         0..=BULK_KEYS_MAX => Ok(keys),
-        _ => Err(Failure {
-            code: FailureCode::BadRequest,
+        _ => Err(ApiError {
+            code: ApiErrorCode::BadRequest,
             message: format!("keys: at most {} per request", count(BULK_KEYS_MAX as u64)),
         }),
     }
@@ -60,7 +60,7 @@ fn as_seen<'a>(core: &CoreView<'a>, seen: &KeyRef) -> Option<&'a KeyEntry> {
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn preview(broker: &BrokerHandle, keys: KeysChosen, health: &HealthCache) -> Result<KeysPreview, Failure> {
+pub async fn preview(broker: &BrokerHandle, keys: KeysChosen, health: &HealthCache) -> Result<KeysPreview, ApiError> {
     let question = match chosen(keys)? {
         Chosen::Refs(keys) => {
             return read_core(broker, move |core| {
@@ -239,7 +239,7 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, leave_out_active:
     let message = told.message();
     let left_alone = read_core(broker, move |core| {
         let why = |(seen, text): &(KeyRef, String)| left(seen, not_as_seen(core, seen, text.clone()).message);
-        changed.iter().take(LEFT_ALONE_MAX).map(why).collect()
+        changed.iter().take(SKIPPED_ROWS_MAX).map(why).collect()
     })
     .await?;
     let nothing = released.is_empty() && error.is_none() && !keys.is_empty();
@@ -261,7 +261,7 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
     let message = restored(number, not.len() as u64, error.as_deref());
     let left_alone = read_core(broker, move |core| {
         let why = |(seen, text): &(KeyRef, String)| left(seen, restore_refused(core, seen, text).message);
-        not.iter().take(LEFT_ALONE_MAX).map(why).collect()
+        not.iter().take(SKIPPED_ROWS_MAX).map(why).collect()
     })
     .await?;
     let result = match error.is_some() || number == 0 {
@@ -276,8 +276,8 @@ fn is_active(core: &CoreView<'_>, entry: &KeyEntry) -> bool {
 }
 
 /// One that was left alone.
-pub fn left(seen: &KeyRef, reason: String) -> LeftAlone {
-    LeftAlone { id: seen.key.clone(), queue: seen.queue.clone(), reason }
+pub fn left(seen: &KeyRef, reason: String) -> Skipped {
+    Skipped { id: seen.key.clone(), queue: seen.queue.clone(), reason }
 }
 
 fn were(number: u64) -> &'static str {

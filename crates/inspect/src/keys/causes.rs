@@ -1,6 +1,6 @@
 //! What needs attention, by cause: one reason in one queue is one thing, however many keys it concerns.
 
-use crate::api::view::{Attention, AttentionCause, AttentionCode, AttentionView, Failure};
+use crate::api::view::{ApiError, Attention, AttentionCause, AttentionCode, AttentionView};
 use crate::keys::health::{Health, HealthCache};
 use crate::keys::row::{Held, row};
 use crate::query::attention::{Codes, KeyInspector, adds_were, code_place, severity};
@@ -52,7 +52,7 @@ impl Causes {
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn view(broker: &BrokerHandle, health: &HealthCache) -> Result<AttentionView, Failure> {
+pub async fn view(broker: &BrokerHandle, health: &HealthCache) -> Result<AttentionView, ApiError> {
     let health = health.get(broker).await?;
     read_core(broker, move |core| seen(core, &health)).await
 }

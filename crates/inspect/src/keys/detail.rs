@@ -1,6 +1,6 @@
 //! One key in full: its row, who works on its owner, its newest adds, and what a release would do.
 
-use crate::api::view::{Action, Can, Failure, KeyDetail};
+use crate::api::view::{Action, ActionStatus, ApiError, KeyDetail};
 use crate::keys::job_ids;
 use crate::keys::release::{self, preview};
 use crate::keys::row::{Held, row};
@@ -20,12 +20,12 @@ use onceover_engine::model::key::{DedupWindow, KeyEntry};
 ///
 /// # Errors
 /// Neither a key nor an unfinished job's custom id is called so, or the broker does not run.
-pub async fn open(broker: &BrokerHandle, queue: String, key: String) -> Result<KeyDetail, Failure> {
+pub async fn open(broker: &BrokerHandle, queue: String, key: String) -> Result<KeyDetail, ApiError> {
     let gone = no_key(&key);
     read_core(broker, move |core| find(core, &queue, &key)).await?.ok_or(gone)
 }
 
-pub fn no_key(key: &str) -> Failure {
+pub fn no_key(key: &str) -> ApiError {
     not_found(format!("Key {} is no longer held by any job.", code(key)))
 }
 
@@ -49,8 +49,8 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
 }
 
 /// What can be done with a key, its owner and its last add. `fixed` says why the key itself cannot be changed.
-fn can(core: &CoreView<'_>, fixed: Option<&str>, owner: Option<&Job>, add: Option<&AddEntry>) -> Vec<Can> {
-    let of_key = |action| Can { action, allowed: fixed.is_none(), reason: fixed.map(str::to_owned) };
+fn can(core: &CoreView<'_>, fixed: Option<&str>, owner: Option<&Job>, add: Option<&AddEntry>) -> Vec<ActionStatus> {
+    let of_key = |action| ActionStatus { action, allowed: fixed.is_none(), reason: fixed.map(str::to_owned) };
     let replay = |entry| query::data::can_replay(entry, query::data::whole_data(core, entry).is_some());
     let mut can = vec![of_key(Action::Release), of_key(Action::Window), add.map_or_else(no_replay, replay)];
     let about_owner = [Action::Retry, Action::Remove, Action::Return, Action::Promote];
@@ -90,9 +90,9 @@ fn find_job_id(core: &CoreView<'_>, queue: &str, id: &str) -> Option<KeyDetail> 
     })
 }
 
-fn no_replay() -> Can {
+fn no_replay() -> ActionStatus {
     let reason = Some("The add log no longer has an add with this key.".to_owned());
-    Can { action: Action::Replay, allowed: false, reason }
+    ActionStatus { action: Action::Replay, allowed: false, reason }
 }
 
 /// What the setting of the broker means for this window, where that is not plain.

@@ -4,7 +4,7 @@
 //! serves its clients, and its result is used again for a while. With fewer it is one step, repeated whenever something
 //! has changed.
 
-use crate::api::view::Failure;
+use crate::api::view::ApiError;
 use crate::keys::causes::Causes;
 use crate::keys::row::is_hot;
 use crate::query::attention::{Codes, KeyInspector};
@@ -142,7 +142,7 @@ impl HealthCache {
     ///
     /// # Errors
     /// The broker does not run.
-    pub async fn get(&self, broker: &BrokerHandle) -> Result<Arc<Health>, Failure> {
+    pub async fn get(&self, broker: &BrokerHandle) -> Result<Arc<Health>, ApiError> {
         let mut pass = None;
         loop {
             let cache = self.clone();

@@ -1,6 +1,6 @@
 //! What a release would do now, told before it is done (docs/ui.md, "Keys"), from the state of the key's owner.
 
-use crate::api::view::{Failure, ReleasePreview};
+use crate::api::view::{ApiError, ReleasePreview};
 use crate::keys::detail::{named_job, no_key};
 use crate::query::attention::KeyInspector;
 use crate::query::core_access::read_core;
@@ -16,7 +16,7 @@ use onceover_engine::time::{Millis, Timestamp};
 ///
 /// # Errors
 /// Neither a key nor an unfinished job's custom id is called so, or the broker does not run.
-pub async fn view(broker: &BrokerHandle, queue: String, key: String) -> Result<ReleasePreview, Failure> {
+pub async fn view(broker: &BrokerHandle, queue: String, key: String) -> Result<ReleasePreview, ApiError> {
     let gone = no_key(&key);
     read_core(broker, move |core| find(core, &queue, &key)).await?.ok_or(gone)
 }

@@ -3,13 +3,13 @@
 //! Pages are made by `search.rs`, custom job ids are listed by `job_ids.rs`, one key in full by `detail.rs`.
 
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
-use crate::api::view::{EndedKey, Failure, KeyKind, KeyRow, LastDecision, Strategy};
+use crate::api::view::{ApiError, EndedKey, KeyKind, KeyRow, LastDecision, Strategy};
 use crate::keys::health;
 use crate::payload::Needle;
 use crate::query::attention::{Codes, KeyInspector, code_word};
 use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_is};
 use crate::query::limits::PAGE_ROWS_MAX;
-use crate::query::paging::{Page, Place, Rank};
+use crate::query::paging::{Page, Rank, SortKey};
 use crate::text::words;
 use onceover_broker::CoreView;
 use onceover_engine::model::ids::ConnId;
@@ -71,9 +71,9 @@ pub struct Question {
 ///
 /// # Errors
 /// The filter has a mistake, or the cursor is none of ours.
-pub fn question(query: &KeysQuery) -> Result<Question, Failure> {
+pub fn question(query: &KeysQuery) -> Result<Question, ApiError> {
     let page = Page {
-        after: query.after.as_deref().map(Place::parse).transpose()?,
+        after: query.after.as_deref().map(SortKey::parse).transpose()?,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
         reverse: query.reverse,
     };

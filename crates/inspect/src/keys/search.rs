@@ -5,14 +5,14 @@
 //! way.
 
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
-use crate::api::view::{Failure, KeyCounts, KeysPage};
+use crate::api::view::{ApiError, KeyCounts, KeysPage};
 use crate::keys::health::{Health, HealthCache};
 use crate::keys::job_ids;
 use crate::keys::row::{EXPIRING, Held, Question, ended, question, row};
 use crate::query::attention::KeyInspector;
 use crate::query::core_access::read_core;
 use crate::query::limits::KEY_STEP_MAX;
-use crate::query::paging::Place;
+use crate::query::paging::SortKey;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::EntryId;
 use onceover_engine::model::key::KeyEntry;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 ///
 /// # Errors
 /// The query has a mistake, or the broker does not run.
-pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache) -> Result<KeysPage, Failure> {
+pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache) -> Result<KeysPage, ApiError> {
     let mut search = Search::new(question(query)?, health.get(broker).await?);
     loop {
         search = read_core(broker, move |core| search.step(core)).await?;
@@ -40,7 +40,7 @@ pub struct Search {
     /// The last key that was checked.
     looked: Option<EntryId>,
     /// The best rows so far, in order.
-    kept: Vec<(Place, EntryId)>,
+    kept: Vec<(SortKey, EntryId)>,
     /// Whether there are rows behind those.
     more: bool,
     total: u64,

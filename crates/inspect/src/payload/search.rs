@@ -2,7 +2,7 @@
 //! Reads the bytes as they are and copies nothing, so that a page can search thousands of payloads.
 
 use super::read::{Item, Reader};
-use crate::api::view::Failure;
+use crate::api::view::ApiError;
 use crate::text::fold;
 use regex::bytes::Regex;
 use std::io::Write as _;
@@ -23,7 +23,7 @@ impl Needle {
     ///
     /// # Errors
     /// It is too long to be searched for.
-    pub fn new(text: &str) -> Result<Needle, Failure> {
+    pub fn new(text: &str) -> Result<Needle, ApiError> {
         let lower = text.to_lowercase();
         let digit = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'-' | b'.');
         let number = !lower.is_empty() && lower.bytes().all(digit);

@@ -12,7 +12,7 @@ mod title;
 
 use crate::api::request::PlaygroundAct;
 use crate::api::scenario::Scenario;
-use crate::api::view::{Failure, FailureCode, PlaygroundView, ScenariosView};
+use crate::api::view::{ApiError, ApiErrorCode, PlaygroundView, ScenariosView};
 use limits::{FILE_BYTES_MAX, SESSION_IDLE_MAX, SESSION_NAME_MAX, SESSIONS_MAX};
 use session::Session;
 use std::collections::HashMap;
@@ -30,7 +30,7 @@ impl Playgrounds {
     ///
     /// # Errors
     /// What was requested makes no sense; the text names the field.
-    pub fn act(&self, name: &str, act: PlaygroundAct, at: Instant) -> Result<PlaygroundView, Failure> {
+    pub fn act(&self, name: &str, act: PlaygroundAct, at: Instant) -> Result<PlaygroundView, ApiError> {
         if name.is_empty() || name.len() > SESSION_NAME_MAX {
             return Err(bad(format!("session: must be 1 to {SESSION_NAME_MAX} characters long")));
         }
@@ -115,8 +115,8 @@ fn make_room(sessions: &mut HashMap<String, Session>, name: &str, at: Instant) {
     }
 }
 
-fn bad(message: String) -> Failure {
-    Failure { code: FailureCode::BadRequest, message }
+fn bad(message: String) -> ApiError {
+    ApiError { code: ApiErrorCode::BadRequest, message }
 }
 
 #[cfg(test)]

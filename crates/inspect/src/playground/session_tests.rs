@@ -5,7 +5,7 @@ use super::session::Session;
 use super::{Playgrounds, scenarios};
 use crate::api::request::PlaygroundAct;
 use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, WorkerMove, WorkerSpec};
-use crate::api::view::{FailureCode, JobState, LaneEnding, PlayClock, PlayRun, PlaygroundView};
+use crate::api::view::{ApiErrorCode, JobState, LaneEnding, PlayClock, PlayRun, PlaygroundView};
 use onceover_engine::model::key::DecisionCode;
 use std::time::{Duration, Instant};
 
@@ -30,7 +30,7 @@ impl Window {
 
     fn refused(&mut self, act: PlaygroundAct) -> String {
         let failure = self.all.act("w", act, self.at).unwrap_err();
-        assert_eq!(failure.code, FailureCode::BadRequest);
+        assert_eq!(failure.code, ApiErrorCode::BadRequest);
         failure.message
     }
 

@@ -1,8 +1,8 @@
 //! Questions and commands to the core, and their outcome in words.
 //!
-//! A refusal that must be expected is an `ActionResult` with `ok: false`; `Failure` is for requests that got no answer.
+//! A refusal that must be expected is an `ActionResult` with `ok: false`; `ApiError` is for requests that got no answer.
 
-use crate::api::view::{ActionResult, Failure, FailureCode, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
 use crate::query::limits::SEARCH_TIME_MAX;
 use onceover_broker::{BrokerDown, BrokerHandle, BrokerStatus, CoreView};
 use onceover_engine::api::command::Command;
@@ -10,13 +10,13 @@ use onceover_engine::api::reply::Reply;
 use std::time::Instant;
 
 /// What became of an action, or that nobody could be asked.
-pub type Outcome = Result<ActionResult, Failure>;
+pub type Outcome = Result<ActionResult, ApiError>;
 
 /// The failure to show for a question or action that got no answer from the core.
-pub fn down(broker: &BrokerHandle, error: &BrokerDown) -> Failure {
+pub fn down(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
     let ended = matches!(broker.status(), BrokerStatus::Stopped | BrokerStatus::Failed { .. });
-    let code = if ended { FailureCode::NotRunning } else { FailureCode::Internal };
-    Failure { code, message: error.to_string() }
+    let code = if ended { ApiErrorCode::NotRunning } else { ApiErrorCode::Internal };
+    ApiError { code, message: error.to_string() }
 }
 
 /// What became of a command.
@@ -28,7 +28,7 @@ pub enum Done {
 }
 
 /// Runs a command.
-pub async fn act(broker: &BrokerHandle, command: Command) -> Result<Done, Failure> {
+pub async fn act(broker: &BrokerHandle, command: Command) -> Result<Done, ApiError> {
     Ok(match act_for(broker, command).await? {
         Ok(_) => Done::Yes,
         Err(text) => Done::No(text),
@@ -36,12 +36,12 @@ pub async fn act(broker: &BrokerHandle, command: Command) -> Result<Done, Failur
 }
 
 /// Runs a command whose answer matters; a refusal is its text.
-pub async fn act_for(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, Failure> {
+pub async fn act_for(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
     reply_of(broker, broker.act(command).await)
 }
 
 /// A reply, or the text of a refusal.
-pub fn reply_of(broker: &BrokerHandle, reply: Result<Reply, BrokerDown>) -> Result<Result<Reply, String>, Failure> {
+pub fn reply_of(broker: &BrokerHandle, reply: Result<Reply, BrokerDown>) -> Result<Result<Reply, String>, ApiError> {
     match reply {
         Ok(Reply::Rejected(why)) => Ok(Err(why.to_string())),
         Ok(reply) => Ok(Ok(reply)),
@@ -54,7 +54,7 @@ pub fn reply_of(broker: &BrokerHandle, reply: Result<Reply, BrokerDown>) -> Resu
 pub async fn read_core<T: Send + 'static>(
     broker: &BrokerHandle,
     question: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
-) -> Result<T, Failure> {
+) -> Result<T, ApiError> {
     broker.view(question).await.map_err(|error| down(broker, &error))
 }
 
@@ -65,7 +65,7 @@ pub async fn run_search<S: Send + 'static>(
     mut search: S,
     step: fn(S, &CoreView<'_>) -> S,
     is_done: fn(&S) -> bool,
-) -> Result<S, Failure> {
+) -> Result<S, ApiError> {
     let began = Instant::now();
     loop {
         search = read_core(broker, move |core| step(search, core)).await?;
@@ -76,12 +76,12 @@ pub async fn run_search<S: Send + 'static>(
 }
 
 /// The failure for something that does not exist, or not any more.
-pub fn not_found(message: String) -> Failure {
-    Failure { code: FailureCode::NotFound, message }
+pub fn not_found(message: String) -> ApiError {
+    ApiError { code: ApiErrorCode::NotFound, message }
 }
 
 /// The failure for an add that has left the log to make room for newer ones.
-pub fn no_add(seq: u64) -> Failure {
+pub fn no_add(seq: u64) -> ApiError {
     not_found(format!("Add #{seq} is no longer in the add log."))
 }
 

@@ -1,6 +1,6 @@
 //! Payloads of logged adds and of jobs, wherever they still are.
 
-use crate::api::view::{Action, Can, Text};
+use crate::api::view::{Action, ActionStatus, Text};
 use crate::payload::{self, Needle};
 use crate::query::limits::TEXT_BYTES_MAX;
 use crate::text::words;
@@ -44,7 +44,7 @@ pub fn shown(data: &[u8], bytes: usize) -> Text {
 }
 
 /// Whether the add can be sent again, and why not.
-pub fn can_replay(entry: &AddEntry, data_is_there: bool) -> Can {
+pub fn can_replay(entry: &AddEntry, data_is_there: bool) -> ActionStatus {
     let reason = match &entry.add {
         LoggedAdd::Refused(_) => Some("This add was invalid and cannot be replayed."),
         LoggedAdd::Decided(_) if entry.data_is_cut() && !data_is_there => {
@@ -52,5 +52,5 @@ pub fn can_replay(entry: &AddEntry, data_is_there: bool) -> Can {
         }
         LoggedAdd::Decided(_) => None,
     };
-    Can { action: Action::Replay, allowed: reason.is_none(), reason: reason.map(str::to_owned) }
+    ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason: reason.map(str::to_owned) }
 }

@@ -5,7 +5,7 @@
 //! A table names its fields and says what a row has in them; parsing and matching are here. Words and values match whatever
 //! their case, but for `=`. Conditions on the data by path are refused by name.
 
-use crate::api::view::{Failure, FailureCode};
+use crate::api::view::{ApiError, ApiErrorCode};
 use crate::payload::Needle;
 use crate::text::duration::{DurationError, parse_duration, ungrouped};
 use crate::text::fold;
@@ -114,7 +114,7 @@ impl<F: Copy + 'static> Filter<F> {
     ///
     /// # Errors
     /// `BadFilter`, which names the part that cannot be understood and what would be.
-    pub fn parse(text: &str, fields: Fields<F>) -> Result<Filter<F>, Failure> {
+    pub fn parse(text: &str, fields: Fields<F>) -> Result<Filter<F>, ApiError> {
         let terms = tokens(text)?.iter().map(|token| term(token, fields)).collect::<Result<_, _>>()?;
         Ok(Filter { terms })
     }
@@ -194,7 +194,7 @@ impl Comparison {
 
 impl Wanted {
     /// What a value means: `*` stands for any text where it is not quoted, `=` in front for exactly this text.
-    fn parse(value: &[Character], ends: bool) -> Result<Wanted, Failure> {
+    fn parse(value: &[Character], ends: bool) -> Result<Wanted, ApiError> {
         if let [('=', false), exactly @ ..] = value {
             return Ok(Wanted::Exactly(text(exactly)));
         }
@@ -243,7 +243,7 @@ impl Token {
     }
 }
 
-fn tokens(text: &str) -> Result<Vec<Token>, Failure> {
+fn tokens(text: &str) -> Result<Vec<Token>, ApiError> {
     let mut tokens = vec![Token::default()];
     let mut quoted = false;
     let mut characters = text.chars().peekable();
@@ -269,7 +269,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, Failure> {
     Ok(tokens)
 }
 
-fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
+fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.characters.len() > 1 && token.characters[0] == ('-', false);
     let from = usize::from(negated);
     let Some((name, values)) = token.field(from) else {
@@ -292,7 +292,7 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
         return Err(bad(&format!("{name}: missing value.")));
     }
     let (field, ends) = (*field, *kind == Kind::Id);
-    let compare = |parse| -> Result<Vec<Comparison>, Failure> {
+    let compare = |parse| -> Result<Vec<Comparison>, ApiError> {
         let values = rejoin_numbers(&name, *kind, values.clone().map(text))?;
         values.iter().map(|value| comparison(&name, value, parse)).collect()
     };
@@ -308,7 +308,7 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, Failure> {
 }
 
 /// Joins list items where the comma between them belongs to a number, as in `>1,000` or `<1,5s`.
-fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -> Result<Vec<String>, Failure> {
+fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -> Result<Vec<String>, ApiError> {
     let mut values: Vec<String> = Vec::new();
     for item in items {
         let Some(last) = values.last_mut().filter(|last| last.ends_with(|one: char| one.is_ascii_digit())) else {
@@ -332,7 +332,7 @@ fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -
     Ok(values)
 }
 
-fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, Failure>) -> Result<Comparison, Failure> {
+fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, ApiError>) -> Result<Comparison, ApiError> {
     const OPERATORS: [(&str, Operator); 5] = [
         ("<=", Operator::AtMost),
         (">=", Operator::AtLeast),
@@ -345,7 +345,7 @@ fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, Fail
     Ok(Comparison { operator, value: parse(name, rest)? })
 }
 
-fn number(name: &str, text: &str) -> Result<i64, Failure> {
+fn number(name: &str, text: &str) -> Result<i64, ApiError> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
     // A point may be a decimal point, so it is not accepted as a thousands separator.
     let grouped = || Some(sign * ungrouped(digits).filter(|_| !text.contains('.'))?.parse::<i64>().ok()?);
@@ -353,7 +353,7 @@ fn number(name: &str, text: &str) -> Result<i64, Failure> {
     number.ok_or_else(|| bad(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
 }
 
-fn duration(name: &str, text: &str) -> Result<i64, Failure> {
+fn duration(name: &str, text: &str) -> Result<i64, ApiError> {
     parse_duration(text).map(u64::cast_signed).map_err(|error| match error {
         DurationError::Syntax => {
             bad(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
@@ -363,13 +363,13 @@ fn duration(name: &str, text: &str) -> Result<i64, Failure> {
 }
 
 /// In milliseconds since 1970.
-fn moment(name: &str, text: &str) -> Result<i64, Failure> {
+fn moment(name: &str, text: &str) -> Result<i64, ApiError> {
     let mistake = || bad(&format!("{name}: {text:?} is not a timestamp. Example: {name}:>=2026-12-24T03:00:00+01:00"));
     onceover_wire::moment::from_text(text.as_bytes()).ok_or_else(mistake)
 }
 
-fn bad(message: &str) -> Failure {
-    Failure { code: FailureCode::BadFilter, message: message.to_owned() }
+fn bad(message: &str) -> ApiError {
+    ApiError { code: ApiErrorCode::BadFilter, message: message.to_owned() }
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ fn accepts(text: &str) -> bool {
 
 fn error(text: &str) -> String {
     let failure = Filter::parse(text, FIELDS).unwrap_err();
-    assert_eq!(failure.code, FailureCode::BadFilter);
+    assert_eq!(failure.code, ApiErrorCode::BadFilter);
     failure.message
 }
 

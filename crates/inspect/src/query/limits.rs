@@ -34,7 +34,7 @@ pub const BULK_JOBS_MAX: usize = 10_000;
 /// Commands of such an action that are sent together, so that they share a commit.
 pub const BULK_AT_ONCE: usize = 500;
 /// Jobs or keys that an action on many names as left alone.
-pub const LEFT_ALONE_MAX: usize = 100;
+pub const SKIPPED_ROWS_MAX: usize = 100;
 /// Jobs shown before an action on many.
 pub const SAMPLE_ROWS: usize = 5;
 /// Children or dependencies shown with a job.
@@ -50,22 +50,22 @@ pub const WINDOW_MS_MAX: i64 = Millis::YEAR.0;
 /// Groups of a queue shown with its limits.
 pub const GROUPS_SHOWN_MAX: usize = 200;
 /// Keys of a place elsewhere that are remembered: some 60 MB. Stuck ones are remembered beyond that.
-pub const PLACE_KEYS_MAX: usize = 200_000;
+pub const REMOTE_KEYS_MAX: usize = 200_000;
 /// Adds of a place elsewhere that are remembered.
-pub const PLACE_ADDS_MAX: usize = 50_000;
+pub const REMOTE_ADDS_MAX: usize = 50_000;
 /// Bytes of data that are remembered of each; the job has all of it.
-pub const PLACE_ADD_BYTES_MAX: usize = 1_024;
+pub const REMOTE_ADD_BYTES_MAX: usize = 1_024;
 /// Bytes of data and of the error that are kept of each job in a list.
-pub const PLACE_ROW_BYTES_MAX: usize = 1_024;
+pub const REMOTE_ROW_BYTES_MAX: usize = 1_024;
 /// Keys that a place reads anew or changes in one go.
-pub const PLACE_AT_ONCE: usize = 100;
+pub const REMOTE_BATCH_SIZE: usize = 100;
 /// So long a place is read for one request, so that its answer is never far.
-pub const PLACE_LOOK_MAX: Duration = Duration::from_millis(400);
+pub const REMOTE_POLL_TIME_MAX: Duration = Duration::from_millis(400);
 /// Jobs shown of a flow: two milliseconds or three.
 pub const FLOW_JOBS_MAX: usize = 5_000;
 /// The same at a place elsewhere, where each is a few questions.
-pub const PLACE_FLOW_JOBS_MAX: usize = 200;
+pub const REMOTE_FLOW_JOBS_MAX: usize = 200;
 /// Queues of a place elsewhere whose ended jobs are read for the history of all, the largest first.
-pub const PLACE_HISTORY_QUEUES_MAX: usize = 25;
+pub const REMOTE_HISTORY_QUEUES_MAX: usize = 25;
 /// Completed jobs that are read of them together, and as many failed ones.
-pub const PLACE_HISTORY_JOBS_MAX: usize = 2_500;
+pub const REMOTE_HISTORY_JOBS_MAX: usize = 2_500;

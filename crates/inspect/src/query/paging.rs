@@ -1,7 +1,7 @@
 //! Pages of a list that is put in order on the spot: rank, cut, continue. Only the page is sorted, not the list, so that a
 //! page of 100,000 keys stays a short pause for the core.
 
-use crate::api::view::{Failure, FailureCode};
+use crate::api::view::{ApiError, ApiErrorCode};
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 
@@ -15,7 +15,7 @@ pub struct Rank<'a> {
 
 /// The last row of a page, as its cursor holds it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Place {
+pub struct SortKey {
     numbers: (i64, i64),
     texts: (String, String),
     own: u64,
@@ -23,25 +23,25 @@ pub struct Place {
 
 impl Rank<'_> {
     /// Whether it comes behind a place.
-    pub fn is_after(&self, place: &Place) -> bool {
+    pub fn is_after(&self, place: &SortKey) -> bool {
         *self > place.rank()
     }
 
     /// It as a cursor holds it.
-    pub fn place(&self) -> Place {
+    pub fn place(&self) -> SortKey {
         let (first, second) = self.texts;
-        Place { numbers: self.numbers, texts: (first.to_owned(), second.to_owned()), own: self.own }
+        SortKey { numbers: self.numbers, texts: (first.to_owned(), second.to_owned()), own: self.own }
     }
 }
 
-impl Place {
+impl SortKey {
     /// The place in a cursor.
     ///
     /// # Errors
     /// It is none of ours.
-    pub fn parse(cursor: &str) -> Result<Place, Failure> {
+    pub fn parse(cursor: &str) -> Result<SortKey, ApiError> {
         let message = "after: invalid cursor for this list".to_owned();
-        serde_json::from_str(cursor).map_err(|_| Failure { code: FailureCode::BadRequest, message })
+        serde_json::from_str(cursor).map_err(|_| ApiError { code: ApiErrorCode::BadRequest, message })
     }
 
     /// The cursor for this place.
@@ -68,7 +68,7 @@ impl Place {
 #[derive(Clone, Debug)]
 pub struct Page {
     /// Behind this place; none = from the start.
-    pub after: Option<Place>,
+    pub after: Option<SortKey>,
     /// At most so many rows.
     pub limit: usize,
     /// The other way round.
@@ -81,7 +81,7 @@ impl Page {
     }
 
     /// Puts the best rows of several cuts in order and drops the others. Whether any were dropped.
-    pub fn keep<T>(&self, rows: &mut Vec<(Place, T)>) -> bool {
+    pub fn keep<T>(&self, rows: &mut Vec<(SortKey, T)>) -> bool {
         rows.sort_unstable_by(|one, other| self.compare(&one.0.rank(), &other.0.rank()));
         let dropped = rows.len() > self.limit;
         rows.truncate(self.limit);
@@ -89,7 +89,7 @@ impl Page {
     }
 
     /// The rows of the page in order, and the place where the next one goes on.
-    pub fn cut<'a, T>(&self, mut rows: Vec<(Rank<'a>, T)>) -> (Vec<(Rank<'a>, T)>, Option<Place>) {
+    pub fn cut<'a, T>(&self, mut rows: Vec<(Rank<'a>, T)>) -> (Vec<(Rank<'a>, T)>, Option<SortKey>) {
         if let Some(after) = &self.after {
             rows.retain(|(rank, _)| self.compare(rank, &after.rank()) == Ordering::Greater);
         }

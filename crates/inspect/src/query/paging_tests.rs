@@ -12,7 +12,7 @@ fn all_pages(numbers: &[i64], limit: usize, reverse: bool) -> Vec<i64> {
         assert!(page.len() <= limit);
         seen.extend(page.iter().map(|(_, number)| *number));
         let Some(next) = next else { return seen };
-        window.after = Some(Place::parse(&next.cursor()).unwrap());
+        window.after = Some(SortKey::parse(&next.cursor()).unwrap());
     }
 }
 
@@ -27,5 +27,5 @@ fn pages_give_every_row_once_in_order() {
 
 #[test]
 fn a_foreign_cursor_is_refused() {
-    assert_eq!(Place::parse("nonsense").unwrap_err().code, FailureCode::BadRequest);
+    assert_eq!(SortKey::parse("nonsense").unwrap_err().code, ApiErrorCode::BadRequest);
 }

@@ -3,18 +3,18 @@
 use crate::adds::row::Field;
 use crate::adds::search::filter;
 use crate::api::request::{AddsChip, AddsQuery};
-use crate::api::view::{AddCounts, AddDetail, AddRow, AddsPage, Chip, Fact, Failure, FailureCode, IdKind, Text};
+use crate::api::view::{AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Text};
 use crate::backend as sentences;
 use crate::payload::{self, Needle};
 use crate::query::core_access::no_add;
 use crate::query::data::shown;
 use crate::query::filter::Row;
 use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
-use crate::remote::cache::{Known, Name, aged};
-use crate::remote::connection::Attached;
+use crate::remote::cache::{Cache, Name, aged};
+use crate::remote::connection::Connection;
 use crate::remote::names::job_name;
 use crate::text::words::{chip, decision_is, is_deduplicated, visible};
-use onceover_backend::{Add, Content, Decision, Feature, Place, Verdict};
+use onceover_backend::{Add, Backend, Capability, Content, Decision, Verdict};
 use onceover_engine::model::key::DecisionCode;
 
 /// An add with what its row needs.
@@ -29,12 +29,13 @@ struct Seen<'a> {
 ///
 /// # Errors
 /// The query has a mistake.
-pub fn page(at: &Attached, query: &AddsQuery) -> Result<AddsPage, Failure> {
+pub fn page(at: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
     let filter = filter(query)?;
-    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
+    let bad =
+        |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
-    let known = at.known();
+    let known = at.cache();
     let (mut counts, mut rows, mut next) = (AddCounts::default(), Vec::new(), None);
     let (mut total, mut newer, mut unsearched) = (0, 0, 0);
     for seen in known.adds() {
@@ -66,12 +67,12 @@ pub fn page(at: &Attached, query: &AddsQuery) -> Result<AddsPage, Failure> {
         hidden: (known.log.len() as u64).saturating_sub(total),
         counts,
         note: sentences::unsearched_note(unsearched, "add"),
-        gap: at.place.lacks(Feature::PastAdds),
+        gap: at.backend.lacks(Capability::PastAdds),
     })
 }
 
 /// The newest adds of a key.
-pub fn of_key(known: &Known, name: &Name, max: usize) -> Vec<AddRow> {
+pub fn of_key(known: &Cache, name: &Name, max: usize) -> Vec<AddRow> {
     let is_its = |seen: &Seen<'_>| seen.add.queue == name.0 && seen.add.key.as_ref() == Some(&name.1);
     known.adds().filter(is_its).take(max).map(|seen| known.add_row(&seen)).collect()
 }
@@ -80,18 +81,18 @@ pub fn of_key(known: &Known, name: &Name, max: usize) -> Vec<AddRow> {
 ///
 /// # Errors
 /// It is not in the log any more, or the place does not answer.
-pub async fn open(at: &Attached, seq: u64) -> Result<AddDetail, Failure> {
+pub async fn open(at: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
     let (queue, job, absorbed) = {
-        let known = at.known();
+        let known = at.cache();
         let add = known.log.get(seq).ok_or_else(|| no_add(seq))?;
         (add.queue.to_string(), add.job.clone(), is_deduplicated(code(&add.decision)))
     };
     let job = match job {
-        Some(id) => at.place.job(&queue, &id).await?,
+        Some(id) => at.backend.job(&queue, &id).await?,
         None => None,
     };
     let data = job.map(|job| text(&job.job.data));
-    let known = at.known();
+    let known = at.cache();
     let add = known.log.get(seq).ok_or_else(|| no_add(seq))?;
     let row = known.add_row(&Seen { seq, add, queue: known.names.of(&add.queue), now: known.now() });
     let kept = add.data.as_ref().map(text);
@@ -149,14 +150,14 @@ pub fn code(decision: &Decision) -> DecisionCode {
         Decision::ExistingJobId => DecisionCode::ExistingJobId,
         Decision::Extended => DecisionCode::Extended,
         Decision::Replaced => DecisionCode::Replaced,
-        Decision::NextHeld => DecisionCode::NextHeld,
-        Decision::NextUpdated => DecisionCode::NextUpdated,
-        Decision::ExistingKey | Decision::Untold => DecisionCode::ExistingKey,
+        Decision::Deferred => DecisionCode::NextHeld,
+        Decision::DeferredUpdated => DecisionCode::NextUpdated,
+        Decision::ExistingKey | Decision::Unknown => DecisionCode::ExistingKey,
         Decision::Other(word) => serde_json::from_value(word.as_str().into()).unwrap_or(DecisionCode::ExistingKey),
     }
 }
 
-impl Known {
+impl Cache {
     fn adds(&self) -> impl Iterator<Item = Seen<'_>> {
         let now = self.now();
         self.log.before(u64::MAX).map(move |(seq, add)| Seen { seq, add, queue: self.names.of(&add.queue), now })
@@ -168,7 +169,7 @@ impl Known {
         let held = add.key.as_ref().and_then(|key| self.keys.get(&(add.queue.clone(), key.clone())));
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
         let held = held.map(|held| aged(&held.key, now));
-        let is_stuck = held.as_ref().is_some_and(|key| key.verdict() == Verdict::Stray);
+        let is_stuck = held.as_ref().is_some_and(|key| key.verdict() == Verdict::Stuck);
         let why = sentences::adds::sentence(&Add { held, data: None, ..add.clone() });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {

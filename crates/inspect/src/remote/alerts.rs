@@ -1,15 +1,15 @@
 //! Alarms of a place, found in what was read of it while a window looks.
 
 use crate::alerts::watch::Vitals;
-use crate::api::view::{Alarm, AlarmCause};
-use crate::remote::cache::Known;
+use crate::api::view::{Alert, AlertCause};
+use crate::remote::cache::Cache;
 use onceover_backend::{JobState, Queue, QueueName, Verdict};
 use std::collections::HashMap;
 
-impl Known {
+impl Cache {
     pub fn look_for_alarms(&mut self) {
         let mut stuck: HashMap<&QueueName, u64> = HashMap::new();
-        for held in self.keys.values().filter(|held| held.key.verdict() == Verdict::Stray) {
+        for held in self.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck) {
             *stuck.entry(&held.key.queue).or_default() += 1;
         }
         let vitals = |queue: &Queue| {
@@ -27,14 +27,14 @@ impl Known {
         self.watch.look(self.now(), self.queues.values().map(vitals));
     }
 
-    pub fn alarms(&self) -> Vec<Alarm> {
+    pub fn alarms(&self) -> Vec<Alert> {
         let unknown = |cause| match cause {
-            AlarmCause::LongWait => Some("This server does not report when its jobs became ready to run.".to_owned()),
-            AlarmCause::FailuresRise => {
+            AlertCause::LongWait => Some("This server does not report when its jobs became ready to run.".to_owned()),
+            AlertCause::FailuresRise => {
                 Some("Detected only while the number of retained failed jobs is growing.".to_owned())
             }
-            AlarmCause::StuckKeys | AlarmCause::NoWorker => None,
+            AlertCause::StuckKeys | AlertCause::NoWorker => None,
         };
-        self.watch.alarms().into_iter().map(|alarm| Alarm { unknown: unknown(alarm.cause), ..alarm }).collect()
+        self.watch.alarms().into_iter().map(|alarm| Alert { unknown: unknown(alarm.cause), ..alarm }).collect()
     }
 }

@@ -2,11 +2,11 @@
 
 use crate::alerts::watch::Watch;
 use crate::api::request::KeyRef;
-use crate::query::limits::{BULK_KEYS_MAX, PLACE_KEYS_MAX};
+use crate::query::limits::{BULK_KEYS_MAX, REMOTE_KEYS_MAX};
 use crate::remote::log::Log;
 use crate::remote::names::Names;
 use crate::text::words::duration;
-use onceover_backend::{Add, Cause, Decision, Failure, Key, Part, Queue, QueueName, Verdict};
+use onceover_backend::{Add, Decision, Error, ErrorKind, Key, Page, Queue, QueueName, Verdict};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -28,13 +28,13 @@ pub fn name_of(key: &Key) -> Name {
 /// The same key with the time that is left now.
 pub fn aged(key: &Key, now: i64) -> Key {
     let left = |end: i64| u64::try_from(end.saturating_sub(now)).unwrap_or_default();
-    Key { ttl_ms: key.ends_at().map(left), seen_at: now, ..key.clone() }
+    Key { ttl_ms: key.expires_at().map(left), read_at: now, ..key.clone() }
 }
 
 /// Stands for the job that holds a key, as [`KeyRef`] has it. A number that JavaScript can hold.
 pub fn generation(key: &Key) -> u64 {
     let mut hasher = DefaultHasher::new();
-    key.owner.as_ref().map(|owner| (&owner.id, &owner.mark)).hash(&mut hasher);
+    key.owner.as_ref().map(|owner| (&owner.id, &owner.version)).hash(&mut hasher);
     hasher.finish() >> 11
 }
 
@@ -76,7 +76,7 @@ pub struct Ended {
 pub struct Trouble {
     /// Since when, by the place's clock.
     pub since: i64,
-    pub failure: Failure,
+    pub failure: Error,
 }
 
 /// How far a pass over all keys is.
@@ -92,7 +92,7 @@ pub struct Pass {
 
 /// Everything that is known of a place.
 #[derive(Debug, Default)]
-pub struct Known {
+pub struct Cache {
     /// Grows with each change.
     pub revision: u64,
     clock: Option<(i64, Instant)>,
@@ -118,7 +118,7 @@ pub struct Known {
     numbers: u64,
 }
 
-impl Known {
+impl Cache {
     /// The place's clock, from when it was asked last.
     pub fn now(&self) -> i64 {
         let since = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
@@ -134,7 +134,7 @@ impl Known {
     }
 
     /// It did not.
-    pub fn failed(&mut self, failure: Failure) {
+    pub fn failed(&mut self, failure: Error) {
         let since = self.trouble.as_ref().map_or_else(|| self.now(), |before| before.since);
         self.trouble = Some(Trouble { since, failure });
         self.revision += 1;
@@ -148,7 +148,7 @@ impl Known {
             let silence = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));
             Trouble {
                 since,
-                failure: Failure::new(Cause::Unreachable, format!("The server has not responded for {silence}.")),
+                failure: Error::new(ErrorKind::Unreachable, format!("The server has not responded for {silence}.")),
             }
         });
         self.trouble.clone().or(silent)
@@ -160,8 +160,8 @@ impl Known {
     }
 
     /// Takes keys of a pass.
-    pub fn take_keys(&mut self, part: Part<Key>) {
-        (self.pass.seen, self.pass.of) = (part.seen, part.of);
+    pub fn take_keys(&mut self, part: Page<Key>) {
+        (self.pass.seen, self.pass.of) = (part.scanned, part.total);
         for key in part.rows {
             self.take_key(key);
         }
@@ -186,14 +186,14 @@ impl Known {
     /// Takes a key as it is now.
     pub fn take_key(&mut self, key: Key) {
         self.names.meet(&key.queue);
-        let (pass, read_at, is_full) = (self.pass.number, Instant::now(), self.keys.len() >= PLACE_KEYS_MAX);
+        let (pass, read_at, is_full) = (self.pass.number, Instant::now(), self.keys.len() >= REMOTE_KEYS_MAX);
         let name = name_of(&key);
         if let Some(held) = self.keys.get_mut(&name) {
-            if !key.is_as(&held.key) {
+            if !key.is_unchanged_since(&held.key) {
                 self.revision += 1;
             }
             (held.key, held.read_at, held.pass) = (key, read_at, pass);
-        } else if !is_full || key.verdict() == Verdict::Stray {
+        } else if !is_full || key.verdict() == Verdict::Stuck {
             self.numbers += 1;
             self.revision += 1;
             self.keys.insert(name, Held { own: self.numbers, key, read_at, pass });

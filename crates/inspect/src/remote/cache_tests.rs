@@ -4,13 +4,13 @@ use super::*;
 use crate::remote::testing::{NOW, add, key, queue};
 use onceover_backend::JobState;
 
-fn part(rows: Vec<Key>) -> Part<Key> {
-    Part { rows, seen: 1, of: None }
+fn part(rows: Vec<Key>) -> Page<Key> {
+    Page { rows, scanned: 1, total: None }
 }
 
 #[test]
 fn a_pass_forgets_what_did_not_come_up_again() {
-    let mut known = Known::default();
+    let mut known = Cache::default();
     known.begin_pass();
     known.take_keys(part(vec![key("a", JobState::Waiting, None), key("b", JobState::Waiting, None)]));
     known.end_pass(None);
@@ -25,7 +25,7 @@ fn a_pass_forgets_what_did_not_come_up_again() {
 fn another_owner_is_another_generation() {
     let (one, mut other) = (key("a", JobState::Waiting, None), key("a", JobState::Active, None));
     assert_eq!(generation(&one), generation(&other), "a state may change");
-    other.owner.as_mut().expect("it has one").mark = "2".to_owned();
+    other.owner.as_mut().expect("it has one").version = "2".to_owned();
     assert_ne!(generation(&one), generation(&other));
     assert!(generation(&one) < 1 << 53);
 }
@@ -39,7 +39,7 @@ fn time_goes_on_between_two_readings() {
 
 #[test]
 fn adds_count_for_their_key_once() {
-    let mut known = Known::default();
+    let mut known = Cache::default();
     let absorbed = Add { decision: Decision::ExistingKey, key: Some("a".to_owned()), ..add(NOW, "7") };
     known.take_adds(vec![absorbed.clone()], false);
     known.take_adds(vec![absorbed], true);

@@ -4,17 +4,17 @@
 use crate::admin::overview;
 use crate::api::request::Request;
 use crate::api::view::{
-    Action, ActionResult, BrokerState, Can, Closely, Failure, FailureCode, KeyPass, Looked, NavCounts, Overview,
-    PlaceList, PlaceTrouble, PlaceView, Reply, StuckKeys,
+    Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, BrokerState, CaptureStatus, ConnectionList,
+    ConnectionProblem, ConnectionView, KeyScan, NavCounts, Overview, PollResult, Reply, StuckKeys,
 };
 use crate::query::core_access::done;
-use crate::query::limits::PLACE_AT_ONCE;
-use crate::remote::cache::{Known, name_of};
+use crate::query::limits::REMOTE_BATCH_SIZE;
+use crate::remote::cache::{Cache, name_of};
 use crate::remote::jobs::Search;
-use crate::remote::poller::{Reading, is_away};
+use crate::remote::poller::{Poller, is_away};
 use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release};
 use crate::text::words::{count, duration, plural};
-use onceover_backend::{Allowed, Cause, Feature, Guarded, Key, Place, Verdict};
+use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, Verdict, WriteAccess};
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -27,39 +27,39 @@ const CLOSELY_MAX_MS: u64 = 1_800_000;
 const RATE_MS: i64 = 10_000;
 
 /// A place that is open.
-pub struct Attached {
+pub struct Connection {
     address: String,
-    pub place: Guarded,
-    known: Mutex<Known>,
+    pub backend: Guarded,
+    cache: Mutex<Cache>,
     /// None while somebody reads.
-    reading: Mutex<Option<Reading>>,
+    reading: Mutex<Option<Poller>>,
     /// Lists of jobs whose pages are asked for, newest first.
     pub searches: Mutex<Vec<Search>>,
     /// What the history was made of last.
     pub sample: Mutex<Option<Arc<history::Sample>>>,
 }
 
-impl Attached {
+impl Connection {
     /// Nothing is known yet, and nothing may be changed.
-    pub fn new(address: String, place: Arc<dyn Place>) -> Attached {
-        Attached {
+    pub fn new(address: String, place: Arc<dyn Backend>) -> Connection {
+        Connection {
             address,
-            place: Guarded::new(place),
-            known: Mutex::default(),
-            reading: Mutex::new(Some(Reading::default())),
+            backend: Guarded::new(place),
+            cache: Mutex::default(),
+            reading: Mutex::new(Some(Poller::default())),
             searches: Mutex::default(),
             sample: Mutex::default(),
         }
     }
 
     /// What is known. Never held while a question is under way.
-    pub fn known(&self) -> MutexGuard<'_, Known> {
-        locked(&self.known)
+    pub fn cache(&self) -> MutexGuard<'_, Cache> {
+        locked(&self.cache)
     }
 
     /// Somebody comes back: what was allowed before does not count, and keys may have come meanwhile.
     pub fn begin_visit(&self) {
-        self.place.allow(Allowed::No);
+        self.backend.allow(WriteAccess::Denied);
         if let Some(reading) = locked(&self.reading).as_mut() {
             reading.renew_pass();
         }
@@ -69,15 +69,15 @@ impl Attached {
     ///
     /// # Errors
     /// The request makes no sense here, or the place does not answer.
-    pub async fn answer(&self, request: Request) -> Result<Reply, Failure> {
+    pub async fn answer(&self, request: Request) -> Result<Reply, ApiError> {
         let mut reply = self.reply(request).await?;
         if let Reply::Action(result) = &mut reply {
-            result.revision = self.known().revision;
+            result.revision = self.cache().revision;
         }
         Ok(reply)
     }
 
-    async fn reply(&self, request: Request) -> Result<Reply, Failure> {
+    async fn reply(&self, request: Request) -> Result<Reply, ApiError> {
         Ok(match request {
             Request::Look => Reply::Looked(self.look().await),
             Request::Overview => Reply::Overview(Box::new(self.overview())),
@@ -108,30 +108,30 @@ impl Attached {
             Request::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
             Request::History(query) => Reply::History(Box::new(history::curves(self, query).await?)),
             Request::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
-            Request::MuteAlarm { cause, muted } => done(self.known().watch.mute(cause, muted)).into(),
+            Request::MuteAlarm { cause, muted } => done(self.cache().watch.mute(cause, muted)).into(),
             Request::Queues => Reply::Queues(queues::view(self)),
             Request::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
             _ => {
-                let message = format!("This action is not supported on {}.", self.place.title());
-                return Err(Failure { code: FailureCode::Refused, message });
+                let message = format!("This action is not supported on {}.", self.backend.title());
+                return Err(ApiError { code: ApiErrorCode::Refused, message });
             }
         })
     }
 
-    async fn look(&self) -> Looked {
+    async fn look(&self) -> PollResult {
         let again_ms = match Turn::take(self) {
             Some(turn) => turn.read().await,
             None => OTHERS_MS,
         };
-        let known = self.known();
-        Looked { revision: known.revision, now: known.now(), again_ms }
+        let known = self.cache();
+        PollResult { revision: known.revision, now: known.now(), again_ms }
     }
 
     /// Reads keys anew that were read before.
-    pub async fn renew(&self, keys: Vec<Key>) -> Result<(), onceover_backend::Failure> {
-        for part in keys.chunks(PLACE_AT_ONCE) {
-            let fresh = self.place.renew(part).await?;
-            let mut known = self.known();
+    pub async fn renew(&self, keys: Vec<Key>) -> Result<(), onceover_backend::Error> {
+        for part in keys.chunks(REMOTE_BATCH_SIZE) {
+            let fresh = self.backend.refresh_keys(part).await?;
+            let mut known = self.cache();
             for (before, now) in part.iter().zip(fresh) {
                 match now {
                     Some(key) => known.take_key(key),
@@ -144,21 +144,21 @@ impl Attached {
 
     fn allow(&self, allowed: bool, for_ms: Option<u64>) -> ActionResult {
         let (allowed, message) = match (allowed, for_ms) {
-            (false, _) => (Allowed::No, "The connection is now read-only.".to_owned()),
-            (true, None) => (Allowed::Always, "Changes are allowed.".to_owned()),
+            (false, _) => (WriteAccess::Denied, "The connection is now read-only.".to_owned()),
+            (true, None) => (WriteAccess::Always, "Changes are allowed.".to_owned()),
             (true, Some(ms)) => {
                 let until = Instant::now() + Duration::from_millis(ms);
                 let ms = i64::try_from(ms).unwrap_or(i64::MAX);
-                (Allowed::Until(until), format!("Changes are allowed for {}.", duration(Millis(ms))))
+                (WriteAccess::Until(until), format!("Changes are allowed for {}.", duration(Millis(ms))))
             }
         };
-        self.place.allow(allowed);
-        self.known().revision += 1;
+        self.backend.allow(allowed);
+        self.cache().revision += 1;
         done(message)
     }
 
     fn watch_closely(&self, for_ms: Option<u64>) -> ActionResult {
-        let mut known = self.known();
+        let mut known = self.cache();
         known.closely_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CLOSELY_MAX_MS)));
         known.closely_trouble = None;
         known.revision += 1;
@@ -166,7 +166,7 @@ impl Attached {
     }
 
     fn overview(&self) -> Overview {
-        let known = self.known();
+        let known = self.cache();
         let now = known.now();
         let jobs = known.queues.values().flat_map(|queue| queue.counts.values()).sum();
         let lately: u64 = known.log.since(now - RATE_MS).map(|add| add.count).sum();
@@ -194,31 +194,31 @@ impl Attached {
         }
     }
 
-    fn view(&self, known: &Known) -> PlaceView {
-        let change_ms_left = match self.place.allowed() {
-            Allowed::Until(end) => {
+    fn view(&self, known: &Cache) -> ConnectionView {
+        let change_ms_left = match self.backend.allowed() {
+            WriteAccess::Until(end) => {
                 Some(u64::try_from(end.saturating_duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX))
             }
-            Allowed::No | Allowed::Always => None,
+            WriteAccess::Denied | WriteAccess::Always => None,
         };
-        PlaceView {
+        ConnectionView {
             address: self.address.clone(),
-            title: self.place.title().to_owned(),
-            may_change: self.place.allowed() != Allowed::No,
+            title: self.backend.title().to_owned(),
+            may_change: self.backend.allowed() != WriteAccess::Denied,
             change_ms_left,
             can: self.can(),
             lists: self.lists(),
             unknown: self.unknown(),
-            closely: self.place.lacks(Feature::WatchClosely).is_none().then(|| Closely {
+            closely: self.backend.lacks(Capability::LiveCapture).is_none().then(|| CaptureStatus {
                 ms_left: known.closely_left().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
                 trouble: known.closely_trouble.clone(),
             }),
-            warnings: self.place.warnings(),
-            trouble: known.trouble().map(|trouble| PlaceTrouble {
+            warnings: self.backend.warnings(),
+            trouble: known.trouble().map(|trouble| ConnectionProblem {
                 since: trouble.since,
                 away: is_away(&trouble.failure),
-                password: trouble.failure.cause == Cause::Password,
-                text: trouble.failure.text,
+                password: trouble.failure.kind == ErrorKind::Unauthenticated,
+                text: trouble.failure.message,
             }),
             stuck: stuck(known),
             pass: pass(known),
@@ -226,42 +226,42 @@ impl Attached {
     }
 
     /// Actions that there are in other places too, and why one is not possible in this one.
-    pub fn can(&self) -> Vec<Can> {
+    pub fn can(&self) -> Vec<ActionStatus> {
         let can = |action, feature| {
-            let reason = self.place.lacks(feature);
-            Can { action, allowed: reason.is_none(), reason }
+            let reason = self.backend.lacks(feature);
+            ActionStatus { action, allowed: reason.is_none(), reason }
         };
         vec![
-            can(Action::Release, Feature::Release),
-            can(Action::Retry, Feature::ChangeJobs),
-            can(Action::Promote, Feature::ChangeJobs),
-            can(Action::Remove, Feature::ChangeJobs),
+            can(Action::Release, Capability::Release),
+            can(Action::Retry, Capability::ChangeJobs),
+            can(Action::Promote, Capability::ChangeJobs),
+            can(Action::Remove, Capability::ChangeJobs),
         ]
     }
 
-    fn lists(&self) -> Vec<PlaceList> {
-        let tells = |feature| self.place.lacks(feature).is_none();
-        let mut lists = vec![PlaceList::Keys, PlaceList::Jobs, PlaceList::Queues];
-        if tells(Feature::PastAdds) || tells(Feature::LiveAdds) {
-            lists.push(PlaceList::Adds);
+    fn lists(&self) -> Vec<ConnectionList> {
+        let tells = |feature| self.backend.lacks(feature).is_none();
+        let mut lists = vec![ConnectionList::Keys, ConnectionList::Jobs, ConnectionList::Queues];
+        if tells(Capability::PastAdds) || tells(Capability::LiveAdds) {
+            lists.push(ConnectionList::Adds);
         }
-        if tells(Feature::Schedules) {
-            lists.push(PlaceList::Schedules);
+        if tells(Capability::Schedules) {
+            lists.push(ConnectionList::Schedules);
         }
         lists
     }
 
     /// What the rows of adds lack, once for all of them.
     fn unknown(&self) -> Option<String> {
-        let features = [Feature::AddClient, Feature::AbsorbedData, Feature::LiveAdds];
-        let reasons: Vec<String> = features.into_iter().filter_map(|feature| self.place.lacks(feature)).collect();
+        let features = [Capability::AddClient, Capability::DuplicatePayloads, Capability::LiveAdds];
+        let reasons: Vec<String> = features.into_iter().filter_map(|feature| self.backend.lacks(feature)).collect();
         (!reasons.is_empty()).then(|| reasons.join(" "))
     }
 }
 
 /// What the stuck keys come to.
-fn stuck(known: &Known) -> Option<StuckKeys> {
-    let stuck = known.keys.iter().filter(|(_, held)| held.key.verdict() == Verdict::Stray);
+fn stuck(known: &Cache) -> Option<StuckKeys> {
+    let stuck = known.keys.iter().filter(|(_, held)| held.key.verdict() == Verdict::Stuck);
     let (mut keys, mut absorbed, mut since) = (0, 0, i64::MAX);
     for (name, _) in stuck {
         let stats = known.stats(name);
@@ -285,7 +285,7 @@ fn stuck(known: &Known) -> Option<StuckKeys> {
     Some(StuckKeys { keys, title, text })
 }
 
-fn pass(known: &Known) -> KeyPass {
+fn pass(known: &Cache) -> KeyScan {
     let (pass, keys) = (&known.pass, known.keys.len() as u64);
     let percent = pass.of.filter(|of| *of > 0).map(|of| u8::try_from((pass.seen * 100 / of).min(100)).unwrap_or(100));
     let text = match (&pass.note, pass.is_done, pass.of) {
@@ -300,19 +300,19 @@ fn pass(known: &Known) -> KeyPass {
         }
         (None, false, _) => "Scanning for keys…".to_owned(),
     };
-    KeyPass { done: pass.is_done, percent: percent.filter(|_| !pass.is_done), text }
+    KeyScan { done: pass.is_done, percent: percent.filter(|_| !pass.is_done), text }
 }
 
 /// The right to read on. When the window goes away in the middle of it, the next one begins anew.
 struct Turn<'a> {
-    at: &'a Attached,
-    reading: Option<Reading>,
+    at: &'a Connection,
+    reading: Option<Poller>,
 }
 
 impl<'a> Turn<'a> {
-    fn take(at: &'a Attached) -> Option<Turn<'a>> {
+    fn take(at: &'a Connection) -> Option<Turn<'a>> {
         let reading = locked(&at.reading).take()?;
-        at.known().asking = Some(Instant::now());
+        at.cache().asking = Some(Instant::now());
         Some(Turn { at, reading: Some(reading) })
     }
 
@@ -326,7 +326,7 @@ impl<'a> Turn<'a> {
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        self.at.known().asking = None;
+        self.at.cache().asking = None;
         *locked(&self.at.reading) = Some(self.reading.take().unwrap_or_default());
     }
 }
@@ -337,16 +337,16 @@ pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// A place's failure for the window.
-impl From<onceover_backend::Failure> for Failure {
-    fn from(failure: onceover_backend::Failure) -> Failure {
-        let code = match failure.cause {
-            Cause::Unreachable => FailureCode::Away,
-            Cause::Password => FailureCode::Password,
-            Cause::LookingOnly => FailureCode::LookingOnly,
-            Cause::Name => FailureCode::NotFound,
-            Cause::Forbidden | Cause::TooLarge | Cause::Other => FailureCode::Refused,
+impl From<onceover_backend::Error> for ApiError {
+    fn from(failure: onceover_backend::Error) -> ApiError {
+        let code = match failure.kind {
+            ErrorKind::Unreachable => ApiErrorCode::Away,
+            ErrorKind::Unauthenticated => ApiErrorCode::Password,
+            ErrorKind::ReadOnly => ApiErrorCode::LookingOnly,
+            ErrorKind::InvalidInput => ApiErrorCode::NotFound,
+            ErrorKind::Forbidden | ErrorKind::TooLarge | ErrorKind::Other => ApiErrorCode::Refused,
         };
-        Failure { code, message: failure.text }
+        ApiError { code, message: failure.message }
     }
 }
 

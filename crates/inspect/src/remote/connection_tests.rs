@@ -6,7 +6,7 @@ use crate::api::view::{KeyRow, KeysPage, RefusalCode};
 use crate::remote::testing::{Content, Fake, NOW, add, key, queue};
 use onceover_backend::{Add, Decision, JobState};
 
-async fn keys(at: &Attached, chip: KeysChip) -> KeysPage {
+async fn keys(at: &Connection, chip: KeysChip) -> KeysPage {
     let query = KeysQuery { chip, limit: 100, ..KeysQuery::default() };
     match at.answer(Request::Keys(query)).await {
         Ok(Reply::Keys(page)) => page,
@@ -14,14 +14,14 @@ async fn keys(at: &Attached, chip: KeysChip) -> KeysPage {
     }
 }
 
-async fn done_of(at: &Attached, request: Request) -> ActionResult {
+async fn done_of(at: &Connection, request: Request) -> ActionResult {
     match at.answer(request).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
 }
 
-fn view(at: &Attached) -> PlaceView {
+fn view(at: &Connection) -> ConnectionView {
     *at.overview().place.expect("it is about a place")
 }
 
@@ -30,14 +30,14 @@ fn reference(row: &KeyRow) -> KeyRef {
     KeyRef { queue, key, owner_id, generation }
 }
 
-async fn allowed(at: &Attached) {
+async fn allowed(at: &Connection) {
     assert!(done_of(at, Request::AllowChanges { allowed: true, for_ms: None }).await.ok);
 }
 
 #[tokio::test]
 async fn stuck_keys_come_first_and_are_told() {
     let absorbed = |at, mark: &str| Add {
-        mark: mark.to_owned(),
+        id: mark.to_owned(),
         decision: Decision::ExistingKey,
         key: Some("stuck".to_owned()),
         ..add(at, "7")
@@ -69,7 +69,7 @@ async fn a_release_needs_leave_and_can_be_undone() {
     at.look().await;
     let seen = reference(&keys(&at, KeysChip::All).await.rows[0]);
     let refused = at.answer(Request::ReleaseKey(seen.clone())).await.expect_err("it is only looked at");
-    assert_eq!(refused.code, FailureCode::LookingOnly);
+    assert_eq!(refused.code, ApiErrorCode::LookingOnly);
     allowed(&at).await;
     let released = done_of(&at, Request::ReleaseKey(seen)).await;
     assert_eq!((released.ok, released.message.as_str()), (true, "Released `held`."));
@@ -154,7 +154,7 @@ async fn what_a_place_has_not_is_refused_by_name() {
     let refused = at.answer(Request::ClearLog).await.expect_err("the log is the broker's");
     assert_eq!(
         (refused.code, refused.message.as_str()),
-        (FailureCode::Refused, "This action is not supported on Somewhere.")
+        (ApiErrorCode::Refused, "This action is not supported on Somewhere.")
     );
-    assert_eq!(at.known().names.full(&queue().name), "orders");
+    assert_eq!(at.cache().names.full(&queue().name), "orders");
 }

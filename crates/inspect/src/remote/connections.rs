@@ -1,26 +1,26 @@
 //! The places that were opened from this program, by address. Passwords are kept here and nowhere else.
 
-use crate::api::request::OpenPlace;
-use crate::api::view::{Failure, FailureCode, ParsedAddress, PlaceOpened, PlacesView};
-use crate::remote::connection::{Attached, locked};
-use onceover_backend::{Answer, Place, Server, ServerUrl};
+use crate::api::request::OpenConnection;
+use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, ParsedAddress};
+use crate::remote::connection::{Connection, locked};
+use onceover_backend::{Answer, Backend, Server, ServerUrl};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 /// Opens the place at an address, with a password if there is one beside it. The host of the window knows which kinds there are.
-pub type Opener = fn(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Place>>;
+pub type Opener = fn(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Backend>>;
 
 /// Stands for a startup address that cannot be parsed and may contain a password.
 const INVALID: &str = "(invalid address)";
 
 /// All of them. Copies share them.
 #[derive(Clone, Default)]
-pub struct Places(Arc<Shared>);
+pub struct Connections(Arc<Shared>);
 
 #[derive(Default)]
 struct Shared {
     opener: Option<Opener>,
-    open: Mutex<BTreeMap<String, Arc<Attached>>>,
+    open: Mutex<BTreeMap<String, Arc<Connection>>>,
     /// What opened a place, password included, by its address without one.
     logins: Mutex<BTreeMap<String, Login>>,
     /// Where a window is to begin.
@@ -33,12 +33,12 @@ struct Login {
     password: Option<String>,
 }
 
-impl Places {
+impl Connections {
     /// None is open. `asked`: the address that the program was started with.
     #[must_use]
-    pub fn new(opener: Opener, asked: Option<String>) -> Places {
+    pub fn new(opener: Opener, asked: Option<String>) -> Connections {
         let shared = Shared { opener: Some(opener), ..Shared::default() };
-        let places = Places(Arc::new(shared));
+        let places = Connections(Arc::new(shared));
         if let Some(address) = asked {
             places.begin_at(address);
         }
@@ -54,20 +54,20 @@ impl Places {
     }
 
     /// Where a window is to begin. Told once.
-    pub fn view(&self, read_only: bool) -> PlacesView {
+    pub fn view(&self, read_only: bool) -> ConnectionsView {
         let allowed = self.0.opener.is_some() && !read_only;
-        PlacesView { asked: locked(&self.0.asked).take().filter(|_| allowed), allowed }
+        ConnectionsView { asked: locked(&self.0.asked).take().filter(|_| allowed), allowed }
     }
 
     /// Opens a place, or goes on with it if it is open and answers.
     ///
     /// # Errors
     /// It cannot be reached, or refuses the login.
-    pub async fn open(&self, asked: OpenPlace, read_only: bool) -> Result<PlaceOpened, Failure> {
-        let OpenPlace { address, password } = asked;
+    pub async fn open(&self, asked: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
+        let OpenConnection { address, password } = asked;
         let Some(opener) = self.0.opener.filter(|_| !read_only) else {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
-            return Err(Failure { code: FailureCode::ReadOnly, message });
+            return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
         };
         let startup = locked(&self.0.logins).get(INVALID).filter(|_| address == INVALID).cloned();
         let url = parse(startup.as_ref().map_or(&address, |login| &login.address))?;
@@ -78,24 +78,24 @@ impl Places {
         let is_new = login.is_none();
         let login = login.unwrap_or(Login { address, password });
         let known = locked(&self.0.open).get(&shown).cloned();
-        if let Some(open) = known.filter(|open| !is_new && open.known().trouble().is_none()) {
+        if let Some(open) = known.filter(|open| !is_new && open.cache().trouble().is_none()) {
             open.begin_visit();
-            return Ok(PlaceOpened { address: shown, title: open.place.title().to_owned() });
+            return Ok(ConnectionOpened { address: shown, title: open.backend.title().to_owned() });
         }
         let place = opener(login.address.clone(), login.password.clone()).await?;
         let title = place.title().to_owned();
         locked(&self.0.logins).insert(shown.clone(), login);
-        locked(&self.0.open).insert(shown.clone(), Arc::new(Attached::new(shown.clone(), place)));
-        Ok(PlaceOpened { address: shown, title })
+        locked(&self.0.open).insert(shown.clone(), Arc::new(Connection::new(shown.clone(), place)));
+        Ok(ConnectionOpened { address: shown, title })
     }
 
     /// An open place.
     ///
     /// # Errors
     /// It was not opened since the program started.
-    pub fn at(&self, address: &str) -> Result<Arc<Attached>, Failure> {
-        locked(&self.0.open).get(address).cloned().ok_or_else(|| Failure {
-            code: FailureCode::NotOpen,
+    pub fn at(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
+        locked(&self.0.open).get(address).cloned().ok_or_else(|| ApiError {
+            code: ApiErrorCode::NotOpen,
             message: format!("No connection to {address} has been opened since Onceover started."),
         })
     }
@@ -105,14 +105,14 @@ impl Places {
 ///
 /// # Errors
 /// The text is not a valid address.
-pub fn parse_address(text: &str) -> Result<ParsedAddress, Failure> {
+pub fn parse_address(text: &str) -> Result<ParsedAddress, ApiError> {
     let url = parse(text)?;
     let link = if let Server::Link(link) = &url.server { Some(link.to_string()) } else { None };
     Ok(ParsedAddress { address: url.to_string(), has_secret: url.has_secret(), link })
 }
 
-fn parse(text: &str) -> Result<ServerUrl, Failure> {
-    ServerUrl::parse(text).map_err(|error| onceover_backend::Failure::from(error).into())
+fn parse(text: &str) -> Result<ServerUrl, ApiError> {
+    ServerUrl::parse(text).map_err(|error| onceover_backend::Error::from(error).into())
 }
 
 #[cfg(test)]

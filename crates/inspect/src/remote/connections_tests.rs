@@ -2,18 +2,18 @@
 
 use super::*;
 use crate::remote::testing::Fake;
-use onceover_backend::{Allowed, Cause};
+use onceover_backend::{ErrorKind, WriteAccess};
 
 /// A place that wants the password `right`.
-fn opener(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Place>> {
+fn opener(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Backend>> {
     let knows = address.contains(":right@") || password.as_deref() == Some("right");
-    let place: Arc<dyn Place> = Arc::new(Fake::default());
-    let wrong = onceover_backend::Failure::new(Cause::Password, "The password is wrong.");
+    let place: Arc<dyn Backend> = Arc::new(Fake::default());
+    let wrong = onceover_backend::Error::new(ErrorKind::Unauthenticated, "The password is wrong.");
     Box::pin(std::future::ready(if knows { Ok(place) } else { Err(wrong) }))
 }
 
-fn asked(address: &str, password: Option<&str>) -> OpenPlace {
-    OpenPlace { address: address.to_owned(), password: password.map(str::to_owned) }
+fn asked(address: &str, password: Option<&str>) -> OpenConnection {
+    OpenConnection { address: address.to_owned(), password: password.map(str::to_owned) }
 }
 
 #[test]
@@ -34,25 +34,25 @@ fn addresses_are_shown_without_their_password() {
 
 #[tokio::test]
 async fn a_password_is_remembered_while_the_program_runs() {
-    let places = Places::new(opener, None);
+    let places = Connections::new(opener, None);
     let refused = places.open(asked("shop", None), false).await.expect_err("it wants a password");
-    assert_eq!(refused.code, FailureCode::Password);
-    assert_eq!(places.at("shop").map(|_| ()).expect_err("it is not open").code, FailureCode::NotOpen);
+    assert_eq!(refused.code, ApiErrorCode::Password);
+    assert_eq!(places.at("shop").map(|_| ()).expect_err("it is not open").code, ApiErrorCode::NotOpen);
     assert_eq!(
         places.open(asked("shop", Some("right")), false).await.map(|opened| opened.address),
         Ok("shop".to_owned())
     );
     let Ok(open) = places.at("shop") else { panic!("it is open") };
-    open.place.allow(Allowed::Always);
+    open.backend.allow(WriteAccess::Always);
     assert!(places.open(asked("shop", None), false).await.is_ok());
-    assert_eq!(open.place.allowed(), Allowed::No, "each visit only looks at first");
+    assert_eq!(open.backend.allowed(), WriteAccess::Denied, "each visit only looks at first");
     assert!(places.open(asked("shop", Some("wrong")), false).await.is_err());
     assert!(places.at("shop").is_ok(), "it stays open with the one that works");
 }
 
 #[tokio::test]
 async fn a_window_begins_where_the_program_was_sent_to() {
-    let places = Places::new(opener, Some("redis://:right@shop".to_owned()));
+    let places = Connections::new(opener, Some("redis://:right@shop".to_owned()));
     let address = places.view(false).asked.expect("there is one");
     assert_eq!((address.as_str(), places.view(false).asked), ("redis://shop", None));
     assert!(places.open(asked(&address, None), false).await.is_ok());
@@ -60,15 +60,15 @@ async fn a_window_begins_where_the_program_was_sent_to() {
 
 #[tokio::test]
 async fn a_window_that_may_only_look_stays_at_home() {
-    let places = Places::new(opener, None);
+    let places = Connections::new(opener, None);
     assert!(!places.view(true).allowed);
     let refused = places.open(asked("redis://:right@shop", None), true).await.expect_err("it may not");
-    assert_eq!(refused.code, FailureCode::ReadOnly);
+    assert_eq!(refused.code, ApiErrorCode::ReadOnly);
 }
 
 #[tokio::test]
 async fn an_invalid_startup_address_is_reported_but_not_shown() {
-    let places = Places::new(opener, Some("redis+tls://:right@shop".to_owned()));
+    let places = Connections::new(opener, Some("redis+tls://:right@shop".to_owned()));
     let address = places.view(false).asked.expect("there is one");
     let refused = places.open(asked(&address, None), false).await.expect_err("it is invalid");
     assert!(refused.message.contains("scheme is not supported") && !address.contains("right"), "{refused:?}");

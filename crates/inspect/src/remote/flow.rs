@@ -1,25 +1,25 @@
 //! The tree that a job of a place belongs to.
 
-use crate::api::view::{Failure, FlowView, JobState};
+use crate::api::view::{ApiError, FlowView, JobState};
 use crate::backend::text_or_size;
 use crate::jobs::flow::{Tree, node};
-use crate::query::limits::PLACE_FLOW_JOBS_MAX;
-use crate::remote::connection::Attached;
+use crate::query::limits::REMOTE_FLOW_JOBS_MAX;
+use crate::remote::connection::Connection;
 use crate::remote::job::read;
 use crate::remote::keys::state;
 use crate::remote::names::job_name;
-use onceover_backend::{Cause, JobDetail, Place};
+use onceover_backend::{Backend, ErrorKind, JobDetail};
 
 /// # Errors
 /// The job does not exist, or the place does not answer.
-pub async fn view(at: &Attached, name: &str) -> Result<FlowView, Failure> {
+pub async fn view(at: &Connection, name: &str) -> Result<FlowView, ApiError> {
     let mut root = read(at, name).await?;
-    for _ in 0..PLACE_FLOW_JOBS_MAX {
+    for _ in 0..REMOTE_FLOW_JOBS_MAX {
         let Some(parent) = &root.parent else { break };
         let Some(parent) = relative(at, parent).await? else { break };
         root = parent;
     }
-    let (mut tree, mut is_whole) = (Tree::new(PLACE_FLOW_JOBS_MAX), !root.has_more_children);
+    let (mut tree, mut is_whole) = (Tree::new(REMOTE_FLOW_JOBS_MAX), !root.has_more_children);
     take(at, &mut tree, root);
     while let Some(name) = tree.wanted() {
         match relative(at, &name).await? {
@@ -38,16 +38,16 @@ pub async fn view(at: &Attached, name: &str) -> Result<FlowView, Failure> {
     Ok(FlowView { note, ..view })
 }
 
-async fn relative(at: &Attached, name: &str) -> Result<Option<JobDetail>, Failure> {
-    match at.place.relative(name).await {
+async fn relative(at: &Connection, name: &str) -> Result<Option<JobDetail>, ApiError> {
+    match at.backend.related_job(name).await {
         // Its whole queue is gone.
-        Err(failure) if failure.cause == Cause::Name => Ok(None),
+        Err(failure) if failure.kind == ErrorKind::InvalidInput => Ok(None),
         found => Ok(found?),
     }
 }
 
-fn take(at: &Attached, tree: &mut Tree<String>, found: JobDetail) {
-    let (mut known, job) = (at.known(), &found.job);
+fn take(at: &Connection, tree: &mut Tree<String>, found: JobDetail) {
+    let (mut known, job) = (at.cache(), &found.job);
     known.names.meet(&job.queue);
     let (queue, state) = (known.names.of(&job.queue), state(job.state));
     let excused = state == JobState::Failed && found.may_fail;

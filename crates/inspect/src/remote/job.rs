@@ -2,8 +2,8 @@
 
 use crate::api::request::JobPart;
 use crate::api::view::{
-    Action, Can, Failure, FailureCode, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine, Named,
-    NotLoaded, Text, TimeEntry, TimelineEntry,
+    Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine,
+    Named, NotLoaded, Text, TimeEntry, TimelineEntry,
 };
 use crate::backend::adds::sentence;
 use crate::backend::text_or_size;
@@ -11,12 +11,12 @@ use crate::jobs::life::{held_back, outcome, waited};
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
 use crate::remote::adds::{chip_of, text};
-use crate::remote::cache::Known;
-use crate::remote::connection::Attached;
+use crate::remote::cache::Cache;
+use crate::remote::connection::Connection;
 use crate::remote::keys::state;
 use crate::remote::names::job_of;
 use crate::text::words::{chip_label, count};
-use onceover_backend::{Add, Content, Feature, Job, JobDetail as Found, JobField, JobState, Place};
+use onceover_backend::{Add, Backend, Capability, Content, Job, JobDetail as Found, JobField, JobState};
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.
@@ -27,13 +27,13 @@ const RECORD_FIELDS: [JobField; 5] =
 ///
 /// # Errors
 /// It does not exist, or the place does not answer.
-pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
+pub async fn open(at: &Connection, name: &str) -> Result<JobDetail, ApiError> {
     let found = read(at, name).await?;
-    let known = at.known();
+    let known = at.cache();
     let (job, options) = (&found.job, parsed(&found.options));
     let row = known.job_row(job, &options);
     let times =
-        [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.ended_at)];
+        [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.finished_at)];
     let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));
     let made = known.log.before(u64::MAX).find(|(_, add)| add.job.as_ref() == Some(&job.id) && add.queue == job.queue);
     Ok(JobDetail {
@@ -66,16 +66,16 @@ pub async fn open(at: &Attached, name: &str) -> Result<JobDetail, Failure> {
 }
 
 /// The job behind a name that the window has.
-pub async fn read(at: &Attached, name: &str) -> Result<Found, Failure> {
+pub async fn read(at: &Connection, name: &str) -> Result<Found, ApiError> {
     load(at, name, &[]).await
 }
 
 /// Reads a job, with these fields even if they are large.
-async fn load(at: &Attached, name: &str, fields: &[JobField]) -> Result<Found, Failure> {
+async fn load(at: &Connection, name: &str, fields: &[JobField]) -> Result<Found, ApiError> {
     let gone = || not_found("Job not found.".to_owned());
     let (queue, id) = job_of(name).ok_or_else(gone)?;
-    let queue = at.known().names.full(&queue);
-    let found = if fields.is_empty() { at.place.job(&queue, id) } else { at.place.load_job(&queue, id, fields) };
+    let queue = at.cache().names.full(&queue);
+    let found = if fields.is_empty() { at.backend.job(&queue, id) } else { at.backend.load_job(&queue, id, fields) };
     found.await?.ok_or_else(gone)
 }
 
@@ -83,7 +83,7 @@ async fn load(at: &Attached, name: &str, fields: &[JobField]) -> Result<Found, F
 ///
 /// # Errors
 /// The job does not exist, the server does not respond, or it has no room to send the text.
-pub async fn data(at: &Attached, name: &str, part: JobPart) -> Result<Text, Failure> {
+pub async fn data(at: &Connection, name: &str, part: JobPart) -> Result<Text, ApiError> {
     let fields: &[JobField] = match part {
         JobPart::Data => &[JobField::Data],
         JobPart::Result => &[JobField::Result],
@@ -95,8 +95,8 @@ pub async fn data(at: &Attached, name: &str, part: JobPart) -> Result<Text, Fail
     };
     let found = load(at, name, fields).await?;
     if found.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
-        let message = format!("This value is too large for {} to send.", at.place.title());
-        return Err(Failure { code: FailureCode::Refused, message });
+        let message = format!("This value is too large for {} to send.", at.backend.title());
+        return Err(ApiError { code: ApiErrorCode::Refused, message });
     }
     let values = match part {
         JobPart::Data => vec![found.job.data],
@@ -149,16 +149,16 @@ pub fn refusal(action: Action, job: &Job) -> Option<String> {
     }
 }
 
-fn can(at: &Attached, job: &Job) -> Vec<Can> {
+fn can(at: &Connection, job: &Job) -> Vec<ActionStatus> {
     let can = |action, feature| {
-        let reason = at.place.lacks(feature).or_else(|| refusal(action, job));
-        Can { action, allowed: reason.is_none(), reason }
+        let reason = at.backend.lacks(feature).or_else(|| refusal(action, job));
+        ActionStatus { action, allowed: reason.is_none(), reason }
     };
     vec![
-        can(Action::Retry, Feature::ChangeJobs),
-        can(Action::Promote, Feature::ChangeJobs),
-        can(Action::Remove, Feature::ChangeJobs),
-        can(Action::Replay, Feature::Replay),
+        can(Action::Retry, Capability::ChangeJobs),
+        can(Action::Promote, Capability::ChangeJobs),
+        can(Action::Remove, Capability::ChangeJobs),
+        can(Action::Replay, Capability::Replay),
     ]
 }
 
@@ -201,7 +201,7 @@ fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
     let job = &found.job;
     let Some(from) = job.added_at else { return Vec::new() };
     let has_run = matches!(job.state, JobState::Active | JobState::Completed | JobState::Failed);
-    let to = job.started_at.filter(|_| has_run).or(job.ended_at);
+    let to = job.started_at.filter(|_| has_run).or(job.finished_at);
     let before = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
     let delay = options["delay"].as_i64().unwrap_or_default();
     let is_known = found.errors.iter().all(Content::is_loaded);
@@ -221,7 +221,7 @@ fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
     };
     if let Some(from) = job.started_at.filter(|_| has_run) {
         let (state, text) = outcome(state(job.state), job.error.as_ref().map(text_or_size).as_deref());
-        spans.push(LifeSpan { from, to: job.ended_at, state, text, worker: found.worker.clone() });
+        spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: found.worker.clone() });
     }
     spans
 }
@@ -265,17 +265,17 @@ fn record(found: &Found) -> Value {
     json!({
         "id": job.id, "name": job.name, "queue": job.queue.to_string(), "state": job.state.as_str(), "key": job.key,
         "attempts": job.attempts, "addedAt": job.added_at, "runsAt": job.runs_at, "startedAt": job.started_at,
-        "endedAt": job.ended_at, "worker": found.worker, "progress": found.progress.as_ref().map(parsed),
+        "endedAt": job.finished_at, "worker": found.worker, "progress": found.progress.as_ref().map(parsed),
         "options": parsed(&found.options), "data": parsed(&job.data), "result": found.result.as_ref().map(parsed),
         "errors": found.errors.iter().map(text_or_size).collect::<Vec<_>>(),
     })
 }
 
-impl Known {
+impl Cache {
     /// The adds that had to do with a job, and what is known of its life.
     fn timeline(&self, job: &Job) -> Vec<TimelineEntry> {
         let mut entries = self.adds_of(job);
-        let steps = [("active", job.started_at), (job.state.as_str(), job.ended_at)];
+        let steps = [("active", job.started_at), (job.state.as_str(), job.finished_at)];
         let steps = steps.into_iter().filter_map(|(label, at)| {
             Some(TimelineEntry { at: at?, label: label.to_owned(), text: String::new(), add_seq: None })
         });

@@ -1,19 +1,19 @@
 //! The jobs of a place, as the list of the own broker's jobs shows them.
 
 use crate::api::request::JobsQuery;
-use crate::api::view::{Failure, FailureCode, Found, JobCounts, JobKey, JobRow, JobsPage, Strategy};
+use crate::api::view::{ApiError, ApiErrorCode, Found, JobCounts, JobKey, JobRow, JobsPage, Strategy};
 use crate::backend::{text_or_size, unsearched_note};
 use crate::jobs::found::around;
 use crate::jobs::row::{Field, count_of, filter};
 use crate::payload::Needle;
 use crate::query::filter::{Filter, Row};
-use crate::query::limits::{PAGE_ROWS_MAX, PLACE_ROW_BYTES_MAX, SEARCH_TIME_MAX};
-use crate::remote::cache::Known;
-use crate::remote::connection::{Attached, locked};
+use crate::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, SEARCH_TIME_MAX};
+use crate::remote::cache::Cache;
+use crate::remote::connection::{Connection, locked};
 use crate::remote::keys::state;
 use crate::remote::names::job_name;
 use crate::text::words::count;
-use onceover_backend::{Content, Job, JobState, JobsQuery as Wanted, Key, LARGE_BYTES, Parts, Place};
+use onceover_backend::{Backend, Content, Job, JobState, JobsQuery as Wanted, Key, LARGE_BYTES, Pages};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
@@ -34,15 +34,16 @@ pub struct Search {
     looked: u64,
     /// Jobs that were left out because a value that could match was not loaded.
     unsearched: u64,
-    rest: Option<Box<dyn Parts<Job>>>,
+    rest: Option<Box<dyn Pages<Job>>>,
 }
 
 /// A page of jobs, as far as it is found in time.
 ///
 /// # Errors
 /// The query has a mistake, or the place does not answer.
-pub async fn page(at: &Attached, query: &JobsQuery) -> Result<JobsPage, Failure> {
-    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
+pub async fn page(at: &Connection, query: &JobsQuery) -> Result<JobsPage, ApiError> {
+    let bad =
+        |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let filter = filter(query)?;
@@ -54,13 +55,13 @@ pub async fn page(at: &Attached, query: &JobsQuery) -> Result<JobsPage, Failure>
             search.rest = None;
             break;
         };
-        let known = at.known();
+        let known = at.cache();
         search.looked += part.rows.len() as u64;
         for job in part.rows {
             match filter.decide(&Seen::new(&known, &job)) {
                 Some(true) => {
                     search.found.push(found(&job, &filter, &known));
-                    search.rows.push(job.truncated(PLACE_ROW_BYTES_MAX));
+                    search.rows.push(job.truncated(REMOTE_ROW_BYTES_MAX));
                 }
                 Some(false) => {}
                 None => search.unsearched += 1,
@@ -71,7 +72,7 @@ pub async fn page(at: &Attached, query: &JobsQuery) -> Result<JobsPage, Failure>
             break;
         }
     }
-    let page = at.known().jobs_page(query, &search, &filter, from..from + limit);
+    let page = at.cache().jobs_page(query, &search, &filter, from..from + limit);
     let mut searches = locked(&at.searches);
     searches.retain(|other| other.question != search.question);
     searches.insert(0, search);
@@ -80,7 +81,7 @@ pub async fn page(at: &Attached, query: &JobsQuery) -> Result<JobsPage, Failure>
 }
 
 /// What was found before, unless it is too old, or a search from the beginning.
-fn search(at: &Attached, query: &JobsQuery, filter: &Filter<Field>) -> Search {
+fn search(at: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> Search {
     let question = JobsQuery { after: None, limit: 0, ..query.clone() };
     let fresh = if filter.is_empty() { LIST_FRESH } else { SEARCH_FRESH };
     let mut searches = locked(&at.searches);
@@ -89,7 +90,7 @@ fn search(at: &Attached, query: &JobsQuery, filter: &Filter<Field>) -> Search {
     {
         return searches.remove(found);
     }
-    let rest = at.place.jobs(wanted(at, query, filter));
+    let rest = at.backend.jobs(wanted(at, query, filter));
     Search {
         question,
         began: Instant::now(),
@@ -102,17 +103,17 @@ fn search(at: &Attached, query: &JobsQuery, filter: &Filter<Field>) -> Search {
 }
 
 /// Queue and state of a question as the place understands them. What else is wanted is sorted out here.
-pub fn wanted(at: &Attached, query: &JobsQuery, filter: &Filter<Field>) -> Wanted {
+pub fn wanted(at: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> Wanted {
     let is_wanted = |one: &JobState| Some(state(*one)) == query.state;
     Wanted {
-        queue: query.queue.as_ref().map(|queue| at.known().names.full(queue)),
+        queue: query.queue.as_ref().map(|queue| at.cache().names.full(queue)),
         states: JobState::LISTED.into_iter().filter(is_wanted).collect(),
         words: String::new(),
         skip_data: !filter.has_words(),
     }
 }
 
-impl Known {
+impl Cache {
     /// Jobs by state, of one queue or of all.
     pub fn job_counts(&self, queue: Option<&str>) -> JobCounts {
         let queue = queue.map(|queue| self.names.full(queue));
@@ -184,7 +185,7 @@ impl Known {
             created_at: job.added_at,
             run_at: job.runs_at.filter(|_| job.state == JobState::Delayed),
             started_at: job.started_at,
-            finished_at: job.ended_at,
+            finished_at: job.finished_at,
             error: job.error.as_ref().and_then(|error| text_or_size(error).lines().next().map(str::to_owned)),
             stalls: 0,
             holder: None,
@@ -204,7 +205,7 @@ impl Known {
             held: is_its,
             holder_id: owner.filter(|_| !is_its).map(|owner| job_name(self.names.of(&job.queue), &owner.id)),
             ttl_ms: None,
-            expires_at: held.filter(|_| is_its).and_then(Key::ends_at),
+            expires_at: held.filter(|_| is_its).and_then(Key::expires_at),
             strategy: Strategy::Plain,
             absorbed: if is_its { self.stats(&name).absorbed } else { 0 },
         }
@@ -220,13 +221,13 @@ pub struct Seen<'a> {
 
 impl<'a> Seen<'a> {
     /// As it is known.
-    pub fn new(known: &'a Known, job: &'a Job) -> Seen<'a> {
+    pub fn new(known: &'a Cache, job: &'a Job) -> Seen<'a> {
         Seen { job, queue: known.names.of(&job.queue), now: known.now() }
     }
 }
 
 /// Where a searched word stands, when no other part of the row has it.
-fn found(job: &Job, filter: &Filter<Field>, known: &Known) -> Option<Found> {
+fn found(job: &Job, filter: &Filter<Field>, known: &Cache) -> Option<Found> {
     let queue = known.names.of(&job.queue);
     let is_shown = |word: &Needle| {
         [&job.name, &job.id].iter().any(|text| word.is_in(text.as_bytes())) || word.is_in(queue.as_bytes())
@@ -262,9 +263,9 @@ impl Row<Field> for Seen<'_> {
         match field {
             Field::Attempts => i64::try_from(self.job.attempts).ok(),
             Field::Added => self.job.added_at,
-            Field::Ended => self.job.ended_at,
+            Field::Ended => self.job.finished_at,
             Field::Age => since(self.job.added_at),
-            Field::Failed => since(self.job.ended_at.filter(|_| self.job.state == JobState::Failed)),
+            Field::Failed => since(self.job.finished_at.filter(|_| self.job.state == JobState::Failed)),
             Field::Priority | Field::Queue | Field::State | Field::Id => None,
             Field::Name | Field::Key | Field::Error | Field::Reason => None,
         }

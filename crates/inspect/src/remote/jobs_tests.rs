@@ -12,13 +12,13 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         id: id.to_owned(),
         name: "ship".to_owned(),
         state,
-        mark: "1".to_owned(),
+        version: "1".to_owned(),
         key: None,
         attempts: 1,
         added_at: Some(NOW - 5_000),
         runs_at: None,
         started_at: None,
-        ended_at: None,
+        finished_at: None,
         error: (state == JobState::Failed).then(|| "no stock\n  at ship".into()),
         data: data.into(),
     };
@@ -39,7 +39,7 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
     }
 }
 
-async fn open() -> (Fake, Attached) {
+async fn open() -> (Fake, Connection) {
     let fake = Fake::default();
     fake.change(|content| {
         content.jobs = vec![
@@ -52,11 +52,11 @@ async fn open() -> (Fake, Attached) {
     (fake, at)
 }
 
-async fn listed(at: &Attached, text: &str) -> JobsPage {
+async fn listed(at: &Connection, text: &str) -> JobsPage {
     page(at, &JobsQuery { filter: text.to_owned(), limit: 10, ..JobsQuery::default() }).await.expect("it is a query")
 }
 
-async fn done(at: &Attached, request: Request) -> ActionResult {
+async fn done(at: &Connection, request: Request) -> ActionResult {
     match at.answer(request).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),

@@ -2,7 +2,7 @@
 
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{
-    Attention, AttentionCode, EndedKey, Failure, JobState, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage,
+    ApiError, Attention, AttentionCode, EndedKey, JobState, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage,
     ReleasePreview, Severity, Strategy,
 };
 use crate::backend as sentences;
@@ -14,12 +14,12 @@ use crate::query::filter::Row;
 use crate::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use crate::query::paging::Rank;
 use crate::remote::adds;
-use crate::remote::cache::{Ended, Held, Known, Name, Stats, aged, generation, name_of};
-use crate::remote::connection::Attached;
+use crate::remote::cache::{Cache, Ended, Held, Name, Stats, aged, generation, name_of};
+use crate::remote::connection::Connection;
 use crate::remote::names::job_name;
 use crate::remote::release::{can_undo, drops_kept};
 use crate::text::words::plural;
-use onceover_backend::{Feature, JobState as PlaceState, Key, Owner, Place, Verdict};
+use onceover_backend::{Backend, Capability, JobState as PlaceState, Key, Owner, Verdict};
 use std::time::Duration;
 
 /// A row on the screen is read anew when it is older.
@@ -40,10 +40,10 @@ pub struct Seen<'a> {
 ///
 /// # Errors
 /// The query has a mistake.
-pub async fn page(at: &Attached, query: &KeysQuery) -> Result<KeysPage, Failure> {
+pub async fn page(at: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
     let question = question(query)?;
     let old: Vec<Key> = {
-        let known = at.known();
+        let known = at.cache();
         let (rows, _, _) = known.found(&question);
         let mut old: Vec<&Held> =
             rows.iter().map(|seen| seen.held).filter(|held| held.read_at.elapsed() > FRESH).collect();
@@ -54,9 +54,9 @@ pub async fn page(at: &Attached, query: &KeysQuery) -> Result<KeysPage, Failure>
     if !old.is_empty()
         && let Err(failure) = at.renew(old).await
     {
-        at.known().failed(failure);
+        at.cache().failed(failure);
     }
-    let known = at.known();
+    let known = at.cache();
     let (rows, next, total) = known.found(&question);
     let counts = known.counts();
     Ok(KeysPage {
@@ -75,25 +75,25 @@ pub async fn page(at: &Attached, query: &KeysQuery) -> Result<KeysPage, Failure>
 ///
 /// # Errors
 /// Nobody holds it, or the place does not answer.
-pub async fn open(at: &Attached, queue: &str, key: &str) -> Result<KeyDetail, Failure> {
+pub async fn open(at: &Connection, queue: &str, key: &str) -> Result<KeyDetail, ApiError> {
     let (full, before) = {
-        let known = at.known();
+        let known = at.cache();
         let held = known.names.find(queue).and_then(|queue| known.keys.get(&(queue.clone(), key.to_owned())));
         (known.names.full(queue), held.map(|held| held.key.clone()))
     };
     let now = match before {
-        Some(before) => at.place.renew(&[before]).await?.pop().flatten(),
-        None => at.place.key(&full, key).await?,
+        Some(before) => at.backend.refresh_keys(&[before]).await?.pop().flatten(),
+        None => at.backend.key(&full, key).await?,
     };
     let Some(now) = now else {
-        let mut known = at.known();
+        let mut known = at.cache();
         if let Some(name) = known.names.find(queue).map(|queue| (queue.clone(), key.to_owned())) {
             known.lose(&name, "no longer held");
         }
         return Err(no_key(key));
     };
     let name = name_of(&now);
-    let mut known = at.known();
+    let mut known = at.cache();
     known.take_key(now.clone());
     let row = known.row(&name).ok_or_else(|| no_key(key))?;
     Ok(KeyDetail {
@@ -109,8 +109,8 @@ pub async fn open(at: &Attached, queue: &str, key: &str) -> Result<KeyDetail, Fa
     })
 }
 
-fn preview(at: &Attached, key: &Key, row: &KeyRow) -> ReleasePreview {
-    let reason = at.place.lacks(Feature::Release);
+fn preview(at: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
+    let reason = at.backend.lacks(Capability::Release);
     ReleasePreview {
         queue: row.queue.clone(),
         key: row.key.clone(),
@@ -125,7 +125,7 @@ fn preview(at: &Attached, key: &Key, row: &KeyRow) -> ReleasePreview {
     }
 }
 
-fn ended(known: &Known) -> Vec<EndedKey> {
+fn ended(known: &Cache) -> Vec<EndedKey> {
     let one = |ended: &Ended| EndedKey {
         queue: known.names.of(&ended.name.0).to_owned(),
         key: ended.name.1.clone(),
@@ -135,7 +135,7 @@ fn ended(known: &Known) -> Vec<EndedKey> {
     known.ended().take(PAGE_ROWS_MAX).map(one).collect()
 }
 
-impl Known {
+impl Cache {
     fn seen(&self) -> impl Iterator<Item = Seen<'_>> {
         let now = self.now();
         self.keys.iter().map(move |(name, held)| Seen {
@@ -190,13 +190,13 @@ impl<'a> Seen<'a> {
     }
 
     fn left(&self) -> Option<i64> {
-        self.held.key.ends_at().map(|end| end.saturating_sub(self.now))
+        self.held.key.expires_at().map(|end| end.saturating_sub(self.now))
     }
 
     fn is_in(&self, chip: KeysChip) -> bool {
         match chip {
             KeysChip::All => true,
-            KeysChip::Attention => self.held.key.verdict() == Verdict::Stray,
+            KeysChip::Attention => self.held.key.verdict() == Verdict::Stuck,
             KeysChip::Expiring => self.left().is_some_and(|left| left < EXPIRING.0),
             KeysChip::NoTtl => self.held.key.ttl_ms.is_none(),
             KeysChip::Hot | KeysChip::JobIds => false,
@@ -214,11 +214,11 @@ impl<'a> Seen<'a> {
 
     fn rank(&self, sort: KeysSort) -> Rank<'a> {
         let key = &self.held.key;
-        let end = key.ends_at().unwrap_or(i64::MAX);
+        let end = key.expires_at().unwrap_or(i64::MAX);
         let most = |number: u64| -i64::try_from(number).unwrap_or(i64::MAX);
         let (numbers, texts) = match sort {
             KeysSort::Attention => {
-                let second = if key.verdict() == Verdict::Stray { most(self.stats.absorbed) } else { end };
+                let second = if key.verdict() == Verdict::Stuck { most(self.stats.absorbed) } else { end };
                 ((key.verdict() as i64, second), ("", ""))
             }
             KeysSort::TimeLeft => ((end, 0), ("", "")),
@@ -246,7 +246,7 @@ impl<'a> Seen<'a> {
             generation: generation(&key),
             registered_at: owner.and_then(|owner| owner.added_at),
             ttl_ms: owner.and_then(|owner| owner.dedup?.ttl_ms).and_then(|ttl| i64::try_from(ttl).ok()),
-            expires_at: self.held.key.ends_at(),
+            expires_at: self.held.key.expires_at(),
             strategy: self.strategy(),
             collapsed: self.stats.absorbed,
             data_differs: 0,
@@ -262,7 +262,7 @@ impl<'a> Seen<'a> {
     /// What there is to look at.
     fn attention(&self, key: &Key) -> Option<Attention> {
         let owner = self.owner()?;
-        if key.verdict() != Verdict::Stray {
+        if key.verdict() != Verdict::Stuck {
             return owner.abandoned.then(|| Attention {
                 code: AttentionCode::WorkerGone,
                 severity: Severity::Warn,
@@ -283,7 +283,7 @@ impl<'a> Seen<'a> {
             severity: Severity::Error,
             title: "Stuck key".to_owned(),
             text: format!("{} The key never expires.{absorbed}", sentences::holder(key)),
-            since: owner.ended_at,
+            since: owner.finished_at,
             heals_at: None,
         })
     }

@@ -1,7 +1,7 @@
 //! The adds that were read of a place. Each has a number that tells its moment, so that what is read backwards finds its place
 //! among what came meanwhile.
 
-use crate::query::limits::{PLACE_ADD_BYTES_MAX, PLACE_ADDS_MAX};
+use crate::query::limits::{REMOTE_ADD_BYTES_MAX, REMOTE_ADDS_MAX};
 use onceover_backend::Add;
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -20,7 +20,7 @@ pub struct Log {
 impl Log {
     /// Keeps an add that is new. `back`: it is older than those that came before it. Says whether it was kept.
     pub fn take(&mut self, mut add: Add, back: bool) -> bool {
-        let is_old = back && self.adds.len() >= PLACE_ADDS_MAX;
+        let is_old = back && self.adds.len() >= REMOTE_ADDS_MAX;
         let mark = mark(&add);
         if is_old || self.marks.contains_key(&mark) {
             return false;
@@ -33,7 +33,7 @@ impl Log {
         let seq = before.or_else(|| (middle..).find(is_free)).unwrap_or(middle);
         self.adds.insert(seq, add);
         self.marks.insert(mark, seq);
-        while self.adds.len() > PLACE_ADDS_MAX {
+        while self.adds.len() > REMOTE_ADDS_MAX {
             if let Some((_, dropped)) = self.adds.pop_first() {
                 self.marks.remove(&self::mark(&dropped));
             }
@@ -83,19 +83,19 @@ impl Log {
 
     /// Whether older ones find no room.
     pub fn is_full(&self) -> bool {
-        self.adds.len() >= PLACE_ADDS_MAX
+        self.adds.len() >= REMOTE_ADDS_MAX
     }
 }
 
 fn shorten(add: &mut Add) {
     if let Some(data) = add.data.as_mut() {
-        data.truncate(PLACE_ADD_BYTES_MAX);
+        data.truncate(REMOTE_ADD_BYTES_MAX);
     }
 }
 
 fn mark(add: &Add) -> u64 {
     let mut hasher = DefaultHasher::new();
-    (&add.queue, &add.mark).hash(&mut hasher);
+    (&add.queue, &add.id).hash(&mut hasher);
     hasher.finish()
 }
 

@@ -6,16 +6,16 @@ use crate::remote::testing::add;
 #[test]
 fn what_is_read_backwards_stands_before_what_came_meanwhile() {
     let mut log = Log::default();
-    let named = |at, mark: &str| Add { mark: mark.to_owned(), ..add(at, "1") };
+    let named = |at, mark: &str| Add { id: mark.to_owned(), ..add(at, "1") };
     for (at, mark, back) in [(20, "d", false), (20, "e", false), (20, "c", true), (20, "b", true), (10, "a", true)] {
         assert!(log.take(named(at, mark), back));
     }
     assert!(!log.take(named(20, "d"), true), "it was there already");
-    let marks: Vec<&str> = log.before(u64::MAX).map(|(_, add)| add.mark.as_str()).collect();
+    let marks: Vec<&str> = log.before(u64::MAX).map(|(_, add)| add.id.as_str()).collect();
     assert_eq!(marks, ["e", "d", "c", "b", "a"]);
     assert_eq!((log.since(20).count(), log.oldest().map(|add| add.at), log.len()), (4, Some(10), 5));
     let middle = log.before(u64::MAX).nth(2).expect("there are five").0;
-    assert_eq!((log.before(middle).count(), log.get(middle).map(|add| add.mark.as_str())), (2, Some("c")));
+    assert_eq!((log.before(middle).count(), log.get(middle).map(|add| add.id.as_str())), (2, Some("c")));
 }
 
 #[test]
@@ -31,15 +31,15 @@ fn a_closer_look_tells_more_of_the_same_add() {
 #[test]
 fn only_the_newest_are_kept_and_long_data_in_part() {
     let mut log = Log::default();
-    let long = Some("ü".repeat(PLACE_ADD_BYTES_MAX).into());
+    let long = Some("ü".repeat(REMOTE_ADD_BYTES_MAX).into());
     log.take(Add { data: long, ..add(0, "1") }, false);
     assert_eq!(
         log.oldest().and_then(|add| add.data.as_ref()).map(|data| data.known_text().len()),
-        Some(PLACE_ADD_BYTES_MAX)
+        Some(REMOTE_ADD_BYTES_MAX)
     );
-    for at in 1..=PLACE_ADDS_MAX as i64 {
-        log.take(Add { mark: at.to_string(), ..add(at, "1") }, false);
+    for at in 1..=REMOTE_ADDS_MAX as i64 {
+        log.take(Add { id: at.to_string(), ..add(at, "1") }, false);
     }
-    assert_eq!((log.len(), log.oldest().map(|add| add.at)), (PLACE_ADDS_MAX, Some(1)));
-    assert!(!log.take(Add { mark: "old".to_owned(), ..add(0, "1") }, true));
+    assert_eq!((log.len(), log.oldest().map(|add| add.at)), (REMOTE_ADDS_MAX, Some(1)));
+    assert!(!log.take(Add { id: "old".to_owned(), ..add(0, "1") }, true));
 }

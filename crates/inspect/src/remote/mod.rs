@@ -21,7 +21,7 @@ mod poller;
 mod queues;
 mod release;
 
-pub use connections::{Opener, Places, parse_address};
+pub use connections::{Connections, Opener, parse_address};
 
 #[cfg(test)]
 mod testing;

@@ -1,8 +1,10 @@
 //! Reads a place part by part: what is new, then older adds and all keys by turns. Goes on where it was after a failure.
 
-use crate::query::limits::{PLACE_AT_ONCE, PLACE_LOOK_MAX};
-use crate::remote::connection::Attached;
-use onceover_backend::{Add, AddsWay, Cause, Failure, Feature, Key, Part, Parts, Place, Queue, QueueName, Verdict};
+use crate::query::limits::{REMOTE_BATCH_SIZE, REMOTE_POLL_TIME_MAX};
+use crate::remote::connection::Connection;
+use onceover_backend::{
+    Add, AddsMode, Backend, Capability, Error, ErrorKind, Key, Page, Pages, Queue, QueueName, Verdict,
+};
 use std::time::{Duration, Instant};
 
 /// All keys are looked at again so long after a pass has ended: it asks something of a server with millions of names.
@@ -20,11 +22,11 @@ const AGAIN_MS: u32 = 20;
 const CALM_MS: u32 = 1_000;
 const HELPLESS_MS: u32 = 5_000;
 
-type Open<T> = Option<Box<dyn Parts<T>>>;
+type Open<T> = Option<Box<dyn Pages<T>>>;
 
 /// What is being read, and when it is due again.
 #[derive(Default)]
-pub struct Reading {
+pub struct Poller {
     began: bool,
     new: Open<Add>,
     old: Open<Add>,
@@ -40,19 +42,19 @@ pub struct Reading {
     queue_read: Option<QueueName>,
 }
 
-impl Reading {
+impl Poller {
     /// Reads for a moment. Answers when to go on, in ms.
-    pub async fn go_on(&mut self, at: &Attached) -> u32 {
+    pub async fn go_on(&mut self, at: &Connection) -> u32 {
         match self.read(at).await {
             Ok(()) if self.is_busy() => AGAIN_MS,
             Ok(()) => CALM_MS,
             Err(failure) => {
-                let helpless = failure.cause != Cause::Unreachable;
+                let helpless = failure.kind != ErrorKind::Unreachable;
                 if is_away(&failure) {
                     // It may come back with other data.
                     self.renew_pass();
                 }
-                at.known().failed(failure);
+                at.cache().failed(failure);
                 if helpless { HELPLESS_MS } else { CALM_MS }
             }
         }
@@ -67,18 +69,18 @@ impl Reading {
         self.old.is_some() || self.keys.is_some() || self.queues.is_some()
     }
 
-    async fn read(&mut self, at: &Attached) -> Result<(), Failure> {
+    async fn read(&mut self, at: &Connection) -> Result<(), Error> {
         let began = Instant::now();
-        let now = at.place.now().await?;
-        at.known().heard(now);
+        let now = at.backend.now().await?;
+        at.cache().heard(now);
         self.begin(at);
         if let Some(part) = part(&mut self.new).await? {
-            at.known().take_adds(part.rows, false);
+            at.cache().take_adds(part.rows, false);
         }
         self.watch_closely(at).await?;
         self.see_to_stuck(at).await?;
         self.count(at).await?;
-        while self.is_busy() && began.elapsed() < PLACE_LOOK_MAX {
+        while self.is_busy() && began.elapsed() < REMOTE_POLL_TIME_MAX {
             self.read_keys(at).await?;
             if self.keys.is_none() || self.others < OTHERS_FIRST {
                 self.read_others(at).await?;
@@ -87,13 +89,13 @@ impl Reading {
         Ok(())
     }
 
-    async fn read_others(&mut self, at: &Attached) -> Result<(), Failure> {
+    async fn read_others(&mut self, at: &Connection) -> Result<(), Error> {
         self.others = self.others.saturating_add(1);
         if let Some(part) = part(&mut self.queues).await? {
-            at.known().take_queues(part.rows);
+            at.cache().take_queues(part.rows);
         }
         if let Some(part) = part(&mut self.old).await? {
-            let mut known = at.known();
+            let mut known = at.cache();
             known.take_adds(part.rows, true);
             if known.log.is_full() {
                 self.old = None;
@@ -103,92 +105,92 @@ impl Reading {
     }
 
     /// Opens what is due.
-    fn begin(&mut self, at: &Attached) {
+    fn begin(&mut self, at: &Connection) {
         if !self.began {
             self.began = true;
-            let tells = |feature| at.place.lacks(feature).is_none();
-            self.new = tells(Feature::LiveAdds).then(|| at.place.adds(None, AddsWay::Live));
-            self.old = tells(Feature::PastAdds).then(|| at.place.adds(None, AddsWay::Back));
-            self.queues = Some(at.place.queues());
+            let tells = |feature| at.backend.lacks(feature).is_none();
+            self.new = tells(Capability::LiveAdds).then(|| at.backend.adds(None, AddsMode::Live));
+            self.old = tells(Capability::PastAdds).then(|| at.backend.adds(None, AddsMode::Past));
+            self.queues = Some(at.backend.queues());
         }
         if self.keys.is_none() && self.pass_ended.is_none_or(|ended| ended.elapsed() >= PASS_EVERY) {
-            at.known().begin_pass();
-            self.keys = Some(at.place.keys(None));
+            at.cache().begin_pass();
+            self.keys = Some(at.backend.keys(None));
             self.pass_ended = None;
         }
     }
 
     /// Reads once more what came, with all that programs sent. What is open costs the place, even if nobody reads it.
-    async fn watch_closely(&mut self, at: &Attached) -> Result<(), Failure> {
-        if at.known().closely_left().is_none() {
+    async fn watch_closely(&mut self, at: &Connection) -> Result<(), Error> {
+        if at.cache().closely_left().is_none() {
             self.closely = None;
             return Ok(());
         }
-        let adds = self.closely.get_or_insert_with(|| at.place.adds(None, AddsWay::Closely));
+        let adds = self.closely.get_or_insert_with(|| at.backend.adds(None, AddsMode::Capture));
         match adds.next().await {
-            Ok(part) => at.known().take_adds(part.map(|part| part.rows).unwrap_or_default(), false),
+            Ok(part) => at.cache().take_adds(part.map(|part| part.rows).unwrap_or_default(), false),
             Err(failure) if is_away(&failure) => return Err(failure),
             Err(failure) => {
-                let mut known = at.known();
-                (known.closely_until, known.closely_trouble) = (None, Some(failure.text));
+                let mut known = at.cache();
+                (known.closely_until, known.closely_trouble) = (None, Some(failure.message));
                 known.revision += 1;
             }
         }
         Ok(())
     }
 
-    async fn read_keys(&mut self, at: &Attached) -> Result<(), Failure> {
+    async fn read_keys(&mut self, at: &Connection) -> Result<(), Error> {
         let Some(keys) = &mut self.keys else { return Ok(()) };
         let note = match keys.next().await {
             Ok(Some(part)) => {
-                at.known().take_keys(part);
+                at.cache().take_keys(part);
                 return Ok(());
             }
             Ok(None) => {
-                let is_empty = at.known().keys.is_empty();
-                if is_empty { Some(at.place.nothing(None).await?) } else { None }
+                let is_empty = at.cache().keys.is_empty();
+                if is_empty { Some(at.backend.explain_empty(None).await?) } else { None }
             }
             // Nothing that comes back by itself, such as a right that is missing.
-            Err(failure) if !is_away(&failure) => Some(failure.text),
+            Err(failure) if !is_away(&failure) => Some(failure.message),
             Err(failure) => return Err(failure),
         };
-        at.known().end_pass(note);
+        at.cache().end_pass(note);
         (self.keys, self.pass_ended) = (None, Some(Instant::now()));
         Ok(())
     }
 
-    async fn see_to_stuck(&mut self, at: &Attached) -> Result<(), Failure> {
+    async fn see_to_stuck(&mut self, at: &Connection) -> Result<(), Error> {
         if self.stuck_read.is_some_and(|read| read.elapsed() < STUCK_EVERY) {
             return Ok(());
         }
         self.stuck_read = Some(Instant::now());
         let stuck: Vec<Key> = {
-            let known = at.known();
+            let known = at.cache();
             // Those first that were not read for the longest time.
-            let mut stuck: Vec<_> = known.keys.values().filter(|held| held.key.verdict() == Verdict::Stray).collect();
+            let mut stuck: Vec<_> = known.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck).collect();
             stuck.sort_unstable_by_key(|held| held.read_at);
-            stuck.into_iter().take(PLACE_AT_ONCE).map(|held| held.key.clone()).collect()
+            stuck.into_iter().take(REMOTE_BATCH_SIZE).map(|held| held.key.clone()).collect()
         };
         at.renew(stuck).await?;
-        at.known().look_for_alarms();
+        at.cache().look_for_alarms();
         Ok(())
     }
 
     /// Reads the numbers of some queues, in turn.
-    async fn count(&mut self, at: &Attached) -> Result<(), Failure> {
+    async fn count(&mut self, at: &Connection) -> Result<(), Error> {
         if self.counted.is_some_and(|counted| counted.elapsed() < COUNT_EVERY) {
             return Ok(());
         }
         self.counted = Some(Instant::now());
         let due: Vec<QueueName> = {
-            let known = at.known();
+            let known = at.cache();
             let behind = known.queues.keys().filter(|queue| self.queue_read.as_ref().is_none_or(|last| *queue > last));
             behind.take(QUEUES_AT_ONCE).cloned().collect()
         };
         for queue in &due {
-            match at.place.queue(&queue.to_string()).await {
-                Ok(row) => at.known().take_queues(vec![row]),
-                Err(failure) if failure.cause == Cause::Name => at.known().lose_queue(queue),
+            match at.backend.queue(&queue.to_string()).await {
+                Ok(row) => at.cache().take_queues(vec![row]),
+                Err(failure) if failure.kind == ErrorKind::InvalidInput => at.cache().lose_queue(queue),
                 Err(failure) if is_away(&failure) => return Err(failure),
                 Err(_) => {}
             }
@@ -200,12 +202,12 @@ impl Reading {
 }
 
 /// Whether nothing else will be answered either.
-pub fn is_away(failure: &Failure) -> bool {
-    matches!(failure.cause, Cause::Unreachable | Cause::Password)
+pub fn is_away(failure: &Error) -> bool {
+    matches!(failure.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated)
 }
 
 /// The next part of what is open, which is closed at its end or when it is refused.
-async fn part<T>(open: &mut Open<T>) -> Result<Option<Part<T>>, Failure> {
+async fn part<T>(open: &mut Open<T>) -> Result<Option<Page<T>>, Error> {
     let Some(parts) = open else { return Ok(None) };
     match parts.next().await {
         Ok(Some(part)) => Ok(Some(part)),

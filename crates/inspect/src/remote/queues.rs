@@ -2,13 +2,13 @@
 
 use crate::api::request::{SchedulesQuery, SchedulesSort};
 use crate::api::view::{
-    Failure, FailureCode, QueueConfig, QueueLimits, QueueRow, QueuesView, ScheduleRow, SchedulesView,
+    ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, ScheduleRow, SchedulesView,
 };
 use crate::payload::Needle;
-use crate::remote::cache::Known;
-use crate::remote::connection::Attached;
+use crate::remote::cache::Cache;
+use crate::remote::connection::Connection;
 use crate::text::words::span;
-use onceover_backend::{JobState, Place, Queue, Schedule};
+use onceover_backend::{Backend, JobState, Queue, Schedule};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 const SCHEDULES_MAX: usize = 10_000;
 
 /// All queues, by name.
-pub fn view(at: &Attached) -> QueuesView {
-    let known = at.known();
+pub fn view(at: &Connection) -> QueuesView {
+    let known = at.cache();
     let mut keys: BTreeMap<_, u64> = BTreeMap::new();
     for (queue, _) in known.keys.keys() {
         *keys.entry(queue).or_default() += 1;
@@ -29,7 +29,7 @@ pub fn view(at: &Attached) -> QueuesView {
     QueuesView { revision: known.revision, now: known.now(), rows }
 }
 
-fn row(known: &Known, queue: &Queue, keys: u64) -> QueueRow {
+fn row(known: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let of = |state| queue.counts.get(&state).copied().unwrap_or_default();
     let waiting = of(JobState::Waiting) + of(JobState::Prioritized);
     let is_idle = waiting > 0 && queue.workers == Some(0) && of(JobState::Active) == 0;
@@ -61,19 +61,20 @@ fn row(known: &Known, queue: &Queue, keys: u64) -> QueueRow {
 ///
 /// # Errors
 /// The query has a mistake, or the place does not answer.
-pub async fn schedules(at: &Attached, query: SchedulesQuery) -> Result<SchedulesView, Failure> {
-    let bad = |_| Failure { code: FailureCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
+pub async fn schedules(at: &Connection, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
+    let bad =
+        |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let word = Needle::new(&query.filter)?;
     let mut found: Vec<Schedule> = Vec::new();
-    let mut parts = at.place.schedules(None);
+    let mut parts = at.backend.schedules(None);
     while let Some(part) = parts.next().await? {
         found.extend(part.rows);
         if found.len() >= SCHEDULES_MAX {
             break;
         }
     }
-    let known = at.known();
+    let known = at.cache();
     let all = found.len() as u64;
     let mut rows: Vec<ScheduleRow> = found.iter().map(|schedule| schedule_row(&known, schedule)).collect();
     rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));
@@ -100,7 +101,7 @@ pub async fn schedules(at: &Attached, query: SchedulesQuery) -> Result<Schedules
     })
 }
 
-fn schedule_row(known: &Known, schedule: &Schedule) -> ScheduleRow {
+fn schedule_row(known: &Cache, schedule: &Schedule) -> ScheduleRow {
     let every = schedule.every_ms.and_then(|every| i64::try_from(every).ok());
     ScheduleRow {
         name: schedule.id.clone(),

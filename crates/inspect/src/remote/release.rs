@@ -2,36 +2,36 @@
 //! alone, which the place checks once more in the same step.
 
 use crate::api::request::{KeyRef, KeysChosen, KeysQuery, Request};
-use crate::api::view::{ActionResult, Failure, KeyGroup, KeysPreview, LeftAlone, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::bulk::{Released, bounded, group, left, restored};
 use crate::keys::row::question;
 use crate::query::core_access::{done, refused};
-use crate::query::limits::{BULK_KEYS_MAX, LEFT_ALONE_MAX, PLACE_AT_ONCE, SAMPLE_ROWS};
-use crate::remote::cache::{Known, generation, name_of};
-use crate::remote::connection::Attached;
+use crate::query::limits::{BULK_KEYS_MAX, REMOTE_BATCH_SIZE, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::remote::cache::{Cache, generation, name_of};
+use crate::remote::connection::Connection;
 use crate::remote::keys::state;
 use crate::text::words::{code, count, plural, state_name};
-use onceover_backend::{Cause, Feature, JobState, Key, Outcome, Place, Verdict};
+use onceover_backend::{Backend, Capability, ErrorKind, JobState, Key, Outcome, Verdict};
 use std::collections::{BTreeMap, HashSet};
 
 const HOUR_MS: i64 = 3_600_000;
 
 /// Whether what is kept for the end of a key's owner goes with the key: an owner that is still to end makes a job of it.
 pub fn drops_kept(key: &Key) -> bool {
-    key.owner.as_ref().is_none_or(|owner| !owner.state.is_live())
+    key.owner.as_ref().is_none_or(|owner| !owner.state.is_unfinished())
 }
 
 /// Whether a release can be undone. A stuck key would be stuck again.
-pub fn can_undo(at: &Attached, key: &Key) -> bool {
-    at.place.lacks(Feature::Restore).is_none() && matches!(key.verdict(), Verdict::Rightful | Verdict::Window)
+pub fn can_undo(at: &Connection, key: &Key) -> bool {
+    at.backend.lacks(Capability::Restore).is_none() && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
 }
 
 /// What a release of many keys would do.
 ///
 /// # Errors
 /// Too many keys, or a filter with a mistake.
-pub async fn preview(at: &Attached, chosen: KeysChosen) -> Result<KeysPreview, Failure> {
-    let known = at.known();
+pub async fn preview(at: &Connection, chosen: KeysChosen) -> Result<KeysPreview, ApiError> {
+    let known = at.cache();
     let (keys, refs, more) = match chosen {
         KeysChosen::Refs { keys } => {
             let refs = bounded(keys)?;
@@ -61,7 +61,7 @@ pub async fn preview(at: &Attached, chosen: KeysChosen) -> Result<KeysPreview, F
     })
 }
 
-fn reference(known: &Known, key: &Key) -> KeyRef {
+fn reference(known: &Cache, key: &Key) -> KeyRef {
     KeyRef {
         queue: known.names.of(&key.queue).to_owned(),
         key: key.key.clone(),
@@ -79,7 +79,7 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
     let mut by_state: BTreeMap<(bool, Option<JobState>), u64> = BTreeMap::new();
     for key in keys {
         let state = key.owner.as_ref().map(|owner| owner.state);
-        *by_state.entry((state.is_some_and(JobState::is_live), state)).or_default() += 1;
+        *by_state.entry((state.is_some_and(JobState::is_unfinished), state)).or_default() += 1;
     }
     by_state.into_iter().map(|((_, state), keys)| in_state(state, keys)).collect()
 }
@@ -101,7 +101,7 @@ fn in_state(owner: Option<JobState>, keys: u64) -> KeyGroup {
 }
 
 /// How many jobs are to be expected, from what programs did in the last hour. Nothing is said when less than that is known.
-fn outlook(known: &Known, keys: &[Key]) -> Option<String> {
+fn outlook(known: &Cache, keys: &[Key]) -> Option<String> {
     let stuck: HashSet<_> = keys.iter().filter(|key| drops_kept(key)).map(name_of).collect();
     let since = known.now() - HOUR_MS;
     if stuck.is_empty() || known.log.oldest().is_none_or(|oldest| oldest.at > since) {
@@ -134,24 +134,24 @@ struct Told {
     done: Vec<Key>,
     left: Vec<(KeyRef, String)>,
     /// Why it ended early.
-    error: Option<onceover_backend::Failure>,
+    error: Option<onceover_backend::Error>,
 }
 
 impl Told {
     /// Nothing was done because nothing may be done yet: that is for the window to ask about, not for a message.
-    fn checked(self) -> Result<Told, Failure> {
+    fn checked(self) -> Result<Told, ApiError> {
         match self.error {
-            Some(failure) if self.done.is_empty() && failure.cause == Cause::LookingOnly => Err(failure.into()),
+            Some(failure) if self.done.is_empty() && failure.kind == ErrorKind::ReadOnly => Err(failure.into()),
             error => Ok(Told { error, ..self }),
         }
     }
 
-    fn left_alone(&self) -> Vec<LeftAlone> {
-        self.left.iter().take(LEFT_ALONE_MAX).map(|(seen, reason)| left(seen, reason.clone())).collect()
+    fn left_alone(&self) -> Vec<Skipped> {
+        self.left.iter().take(SKIPPED_ROWS_MAX).map(|(seen, reason)| left(seen, reason.clone())).collect()
     }
 
     fn error(&self) -> Option<&str> {
-        self.error.as_ref().map(|failure| failure.text.as_str())
+        self.error.as_ref().map(|failure| failure.message.as_str())
     }
 }
 
@@ -159,11 +159,11 @@ impl Told {
 ///
 /// # Errors
 /// Nothing may be changed yet.
-pub async fn one(at: &Attached, seen: KeyRef) -> Result<ActionResult, Failure> {
+pub async fn one(at: &Connection, seen: KeyRef) -> Result<ActionResult, ApiError> {
     let told = release(at, vec![seen.clone()]).await?;
     if let Some((_, reason)) = told.left.first() {
-        let is_there = at.known().names.find(&seen.queue).cloned().map(|queue| (queue, seen.key.clone()));
-        let is_there = is_there.is_some_and(|name| at.known().keys.contains_key(&name));
+        let is_there = at.cache().names.find(&seen.queue).cloned().map(|queue| (queue, seen.key.clone()));
+        let is_there = is_there.is_some_and(|name| at.cache().keys.contains_key(&name));
         let code = if is_there { RefusalCode::Changed } else { RefusalCode::Gone };
         return Ok(refused(code, reason.clone()));
     }
@@ -179,11 +179,11 @@ pub async fn one(at: &Attached, seen: KeyRef) -> Result<ActionResult, Failure> {
 ///
 /// # Errors
 /// Too many, or nothing may be changed yet.
-pub async fn many(at: &Attached, keys: Vec<KeyRef>, leave_out_active: bool) -> Result<ActionResult, Failure> {
+pub async fn many(at: &Connection, keys: Vec<KeyRef>, leave_out_active: bool) -> Result<ActionResult, ApiError> {
     let mut keys = bounded(keys)?;
     let asked = keys.len();
     if leave_out_active {
-        let known = at.known();
+        let known = at.cache();
         keys.retain(|seen| !known.as_seen(seen).is_some_and(|held| is_active(&held.key)));
     }
     let active = (asked - keys.len()) as u64;
@@ -191,7 +191,7 @@ pub async fn many(at: &Attached, keys: Vec<KeyRef>, leave_out_active: bool) -> R
     let (done_keys, changed) = (told.done.len() as u64, told.left.len() as u64);
     let message = Released { keys: done_keys, active, changed, error: told.error() }.message();
     let undo: Vec<KeyRef> = {
-        let known = at.known();
+        let known = at.cache();
         told.done.iter().filter(|key| can_undo(at, key)).map(|key| reference(&known, key)).collect()
     };
     let nothing = told.done.is_empty() && changed > 0;
@@ -200,11 +200,11 @@ pub async fn many(at: &Attached, keys: Vec<KeyRef>, leave_out_active: bool) -> R
     Ok(ActionResult { left_alone: told.left_alone(), undo, ..result })
 }
 
-async fn release(at: &Attached, keys: Vec<KeyRef>) -> Result<Told, Failure> {
+async fn release(at: &Connection, keys: Vec<KeyRef>) -> Result<Told, ApiError> {
     let mut told = Told::default();
     let mut found: [Vec<(KeyRef, Key)>; 2] = Default::default();
     {
-        let known = at.known();
+        let known = at.cache();
         for seen in keys {
             match known.as_seen(&seen).map(|held| held.key.clone()) {
                 Some(key) => found[usize::from(drops_kept(&key))].push((seen, key)),
@@ -216,12 +216,12 @@ async fn release(at: &Attached, keys: Vec<KeyRef>) -> Result<Told, Failure> {
         }
     }
     for (drops, keys) in [false, true].into_iter().zip(found) {
-        for part in keys.chunks(PLACE_AT_ONCE) {
+        for part in keys.chunks(REMOTE_BATCH_SIZE) {
             if told.error.is_some() {
                 break;
             }
             let asked: Vec<Key> = part.iter().map(|(_, key)| key.clone()).collect();
-            match at.place.release(&asked, drops).await {
+            match at.backend.release(&asked, drops).await {
                 Ok(outcomes) => sort(at, part, outcomes, &mut told).await,
                 Err(failure) => told.error = Some(failure),
             }
@@ -231,30 +231,30 @@ async fn release(at: &Attached, keys: Vec<KeyRef>) -> Result<Told, Failure> {
 }
 
 /// Notes what became of each of these keys. Those that had changed are read anew, to say what they are now.
-async fn sort(at: &Attached, part: &[(KeyRef, Key)], outcomes: Vec<Outcome>, told: &mut Told) {
-    let changed_keys = part.iter().zip(&outcomes).filter(|(_, outcome)| **outcome == Outcome::Changed);
+async fn sort(at: &Connection, part: &[(KeyRef, Key)], outcomes: Vec<Outcome>, told: &mut Told) {
+    let changed_keys = part.iter().zip(&outcomes).filter(|(_, outcome)| **outcome == Outcome::Stale);
     // Without what was known of their owners: some of it is wrong.
     let changed_keys: Vec<Key> = changed_keys.map(|((_, key), _)| Key { owner: None, ..key.clone() }).collect();
     if !changed_keys.is_empty()
         && let Err(failure) = at.renew(changed_keys).await
     {
-        at.known().failed(failure);
+        at.cache().failed(failure);
     }
-    let mut known = at.known();
+    let mut known = at.cache();
     for ((seen, key), outcome) in part.iter().zip(outcomes) {
         match outcome {
-            Outcome::Done => {
+            Outcome::Applied => {
                 known.release(key.clone());
                 told.done.push(key.clone());
             }
-            Outcome::Changed => told.left.push((seen.clone(), changed(&known, seen))),
+            Outcome::Stale => told.left.push((seen.clone(), changed(&known, seen))),
             Outcome::Refused(reason) => told.left.push((seen.clone(), reason)),
         }
     }
 }
 
 /// What became of a key since somebody saw it.
-fn changed(known: &Known, seen: &KeyRef) -> String {
+fn changed(known: &Cache, seen: &KeyRef) -> String {
     let now = known.names.find(&seen.queue).and_then(|queue| known.keys.get(&(queue.clone(), seen.key.clone())));
     match now.map(|held| held.key.owner.as_ref()) {
         None => format!("Key {} is already free. Nothing was changed.", code(&seen.key)),
@@ -270,18 +270,18 @@ fn changed(known: &Known, seen: &KeyRef) -> String {
 ///
 /// # Errors
 /// Too many, or nothing may be changed any more.
-pub async fn restore(at: &Attached, keys: Vec<KeyRef>) -> Result<ActionResult, Failure> {
+pub async fn restore(at: &Connection, keys: Vec<KeyRef>) -> Result<ActionResult, ApiError> {
     let mut told = Told::default();
     let mut found = Vec::new();
     for seen in bounded(keys)? {
-        match at.known().released(&seen).cloned() {
+        match at.cache().released(&seen).cloned() {
             Some(key) => found.push((seen, key)),
             None => told.left.push((seen, "The key was not recently released from this connection.".to_owned())),
         }
     }
-    for part in found.chunks(PLACE_AT_ONCE) {
+    for part in found.chunks(REMOTE_BATCH_SIZE) {
         let asked: Vec<Key> = part.iter().map(|(_, key)| key.clone()).collect();
-        let outcomes = match at.place.restore(&asked).await {
+        let outcomes = match at.backend.restore(&asked).await {
             Ok(outcomes) => outcomes,
             Err(failure) => {
                 told.error = Some(failure);
@@ -290,8 +290,8 @@ pub async fn restore(at: &Attached, keys: Vec<KeyRef>) -> Result<ActionResult, F
         };
         for ((seen, key), outcome) in part.iter().zip(outcomes) {
             match outcome {
-                Outcome::Done => told.done.push(key.clone()),
-                Outcome::Changed => {
+                Outcome::Applied => told.done.push(key.clone()),
+                Outcome::Stale => {
                     let reason = format!(
                         "Cannot restore key {}: the key or its owner has changed since the release.",
                         code(&key.key)
@@ -304,7 +304,7 @@ pub async fn restore(at: &Attached, keys: Vec<KeyRef>) -> Result<ActionResult, F
     }
     let told = told.checked()?;
     if let Err(failure) = at.renew(told.done.clone()).await {
-        at.known().failed(failure);
+        at.cache().failed(failure);
     }
     let message = match &told.left[..] {
         [(_, reason)] if told.done.is_empty() => reason.clone(),

@@ -1,9 +1,9 @@
 //! A place made by hand, for tests: it has what they put into it, and counts what it is asked.
 
-use crate::remote::connection::Attached;
+use crate::remote::connection::Connection;
 use onceover_backend::{
-    Add, AddsWay, Answer, Cause, Decision, Feature, Job, JobChange, JobDetail, JobState, JobsQuery, Key, Outcome,
-    Owner, Part, Parts, Place, Queue, QueueName, Replayed, Schedule,
+    Add, AddsMode, Answer, Backend, Capability, Decision, ErrorKind, Job, JobChange, JobDetail, JobState, JobsQuery,
+    Key, Outcome, Owner, Page, Pages, Queue, QueueName, Replayed, Schedule,
 };
 use std::sync::{Arc, Mutex};
 
@@ -17,8 +17,8 @@ pub fn queue() -> QueueName {
 
 /// A key whose owner is in this state.
 pub fn key(text: &str, state: JobState, ttl_ms: Option<u64>) -> Key {
-    let owner = Owner { mark: "1".to_owned(), ..Owner::new("7", state) };
-    Key { queue: queue(), key: text.to_owned(), owner: Some(owner), ttl_ms, next: false, seen_at: NOW }
+    let owner = Owner { version: "1".to_owned(), ..Owner::new("7", state) };
+    Key { queue: queue(), key: text.to_owned(), owner: Some(owner), ttl_ms, has_deferred_add: false, read_at: NOW }
 }
 
 /// An add that made this job.
@@ -52,8 +52,8 @@ impl Fake {
     }
 
     /// The same, open.
-    pub fn open(&self) -> Attached {
-        Attached::new("here".to_owned(), Arc::new(self.clone()))
+    pub fn open(&self) -> Connection {
+        Connection::new("here".to_owned(), Arc::new(self.clone()))
     }
 
     /// Changes what is there.
@@ -64,12 +64,12 @@ impl Fake {
     fn answer<'a, T: Send + 'a>(&self, of: impl FnOnce(&mut Content) -> T) -> Answer<'a, T> {
         let mut content = self.0.lock().expect("no test panics with it");
         content.asked += 1;
-        let away = onceover_backend::Failure::new(Cause::Unreachable, "Nothing listens there.");
+        let away = onceover_backend::Error::new(ErrorKind::Unreachable, "Nothing listens there.");
         let answer = if content.is_away { Err(away) } else { Ok(of(&mut content)) };
         Box::pin(std::future::ready(answer))
     }
 
-    fn rows<T: Send + 'static>(&self, rows: fn(&mut Content) -> Vec<T>, ends: bool) -> Box<dyn Parts<T>> {
+    fn rows<T: Send + 'static>(&self, rows: fn(&mut Content) -> Vec<T>, ends: bool) -> Box<dyn Pages<T>> {
         Box::new(Rows { fake: self.clone(), rows, ends, told: false })
     }
 }
@@ -81,12 +81,12 @@ struct Rows<T> {
     told: bool,
 }
 
-impl<T: Send + 'static> Parts<T> for Rows<T> {
-    fn next(&mut self) -> Answer<'_, Option<Part<T>>> {
+impl<T: Send + 'static> Pages<T> for Rows<T> {
+    fn next(&mut self) -> Answer<'_, Option<Page<T>>> {
         let (rows, at_end) = (self.rows, self.ends && self.told);
         let answer = self.fake.answer(|content| {
             let rows = if at_end { return None } else { rows(content) };
-            Some(Part { seen: rows.len() as u64, of: Some(rows.len() as u64), rows })
+            Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows })
         });
         Box::pin(async move {
             let part = answer.await?;
@@ -96,7 +96,7 @@ impl<T: Send + 'static> Parts<T> for Rows<T> {
     }
 }
 
-impl Place for Fake {
+impl Backend for Fake {
     fn title(&self) -> &str {
         "Somewhere"
     }
@@ -105,26 +105,26 @@ impl Place for Fake {
         Vec::new()
     }
 
-    fn lacks(&self, feature: Feature) -> Option<String> {
-        (feature == Feature::AddClient).then(|| "Nobody keeps who added.".to_owned())
+    fn lacks(&self, feature: Capability) -> Option<String> {
+        (feature == Capability::AddClient).then(|| "Nobody keeps who added.".to_owned())
     }
 
     fn now(&self) -> Answer<'_, i64> {
         self.answer(|_| NOW)
     }
 
-    fn queues(&self) -> Box<dyn Parts<Queue>> {
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
         self.rows(|content| content.queues.clone(), true)
     }
 
     fn queue<'a>(&'a self, queue: &'a str) -> Answer<'a, Queue> {
         let found = self.answer(|content| content.queues.iter().find(|one| one.name.to_string() == queue).cloned());
         Box::pin(async {
-            found.await?.ok_or_else(|| onceover_backend::Failure::new(Cause::Name, "There is no such queue."))
+            found.await?.ok_or_else(|| onceover_backend::Error::new(ErrorKind::InvalidInput, "There is no such queue."))
         })
     }
 
-    fn keys(&self, _: Option<&str>) -> Box<dyn Parts<Key>> {
+    fn keys(&self, _: Option<&str>) -> Box<dyn Pages<Key>> {
         self.rows(|content| content.keys.clone(), true)
     }
 
@@ -132,7 +132,7 @@ impl Place for Fake {
         self.answer(|content| content.keys.iter().find(|one| one.key == key).cloned())
     }
 
-    fn jobs(&self, query: JobsQuery) -> Box<dyn Parts<Job>> {
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         assert!(query.words.is_empty(), "filters are the window's own");
         self.rows(|content| content.jobs.iter().map(|job| job.job.clone()).collect(), true)
     }
@@ -141,19 +141,19 @@ impl Place for Fake {
         self.answer(|content| content.jobs.iter().find(|one| one.job.id == id).cloned())
     }
 
-    fn relative<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
+    fn related_job<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
         let (queue, id) = name.rsplit_once(':').unwrap_or_default();
         self.job(queue, id)
     }
 
-    fn adds(&self, _: Option<&str>, way: AddsWay) -> Box<dyn Parts<Add>> {
+    fn adds(&self, _: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
         match way {
-            AddsWay::Back => self.rows(|content| content.old.clone(), true),
-            AddsWay::Live | AddsWay::Closely => self.rows(|content| std::mem::take(&mut content.new), false),
+            AddsMode::Past => self.rows(|content| content.old.clone(), true),
+            AddsMode::Live | AddsMode::Capture => self.rows(|content| std::mem::take(&mut content.new), false),
         }
     }
 
-    fn schedules(&self, _: Option<&str>) -> Box<dyn Parts<Schedule>> {
+    fn schedules(&self, _: Option<&str>) -> Box<dyn Pages<Schedule>> {
         self.rows(|_| Vec::new(), true)
     }
 
@@ -162,9 +162,9 @@ impl Place for Fake {
             let mut outcome = |key: &Key| match content.keys.iter().position(|held| held == key) {
                 Some(at) => {
                     content.keys.remove(at);
-                    Outcome::Done
+                    Outcome::Applied
                 }
-                None => Outcome::Changed,
+                None => Outcome::Stale,
             };
             keys.iter().map(&mut outcome).collect()
         })
@@ -173,14 +173,14 @@ impl Place for Fake {
     fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>> {
         self.answer(|content| {
             content.keys.extend(keys.iter().cloned());
-            keys.iter().map(|_| Outcome::Done).collect()
+            keys.iter().map(|_| Outcome::Applied).collect()
         })
     }
 
-    fn change<'a>(&'a self, jobs: &'a [Job], _: JobChange) -> Answer<'a, Vec<Outcome>> {
+    fn change_jobs<'a>(&'a self, jobs: &'a [Job], _: JobChange) -> Answer<'a, Vec<Outcome>> {
         self.answer(|content| {
             content.jobs.retain(|held| !jobs.contains(&held.job));
-            jobs.iter().map(|_| Outcome::Done).collect()
+            jobs.iter().map(|_| Outcome::Applied).collect()
         })
     }
 
@@ -188,7 +188,7 @@ impl Place for Fake {
         self.answer(|_| Replayed { decision: Decision::Created, job: format!("{}0", job.id) })
     }
 
-    fn nothing<'a>(&'a self, _: Option<&'a str>) -> Answer<'a, String> {
+    fn explain_empty<'a>(&'a self, _: Option<&'a str>) -> Answer<'a, String> {
         self.answer(|_| "Nothing is here.".to_owned())
     }
 }

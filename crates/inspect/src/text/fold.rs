@@ -1,6 +1,6 @@
 //! Texts in which upper and lower case are one, in every alphabet.
 
-use crate::api::view::{Failure, FailureCode};
+use crate::api::view::{ApiError, ApiErrorCode};
 use regex::bytes::{Regex, RegexBuilder};
 
 /// The pattern of a text as it stands.
@@ -14,9 +14,9 @@ pub fn literal(text: &str) -> String {
 ///
 /// # Errors
 /// It is too long to be searched for.
-pub fn compiled(pattern: &str) -> Result<Regex, Failure> {
-    let bad = |_| Failure {
-        code: FailureCode::BadFilter,
+pub fn compiled(pattern: &str) -> Result<Regex, ApiError> {
+    let bad = |_| ApiError {
+        code: ApiErrorCode::BadFilter,
         message: "The filter is too long. Shorten it and try again.".to_owned(),
     };
     RegexBuilder::new(pattern).case_insensitive(true).build().map_err(bad)

@@ -12,7 +12,7 @@ mod scenario;
 use crate::admin::rules;
 use crate::api::request::WhatIfQuery;
 use crate::api::scenario::Scenario;
-use crate::api::view::{Failure, WhatIfPart, WhatIfQueue, WhatIfView};
+use crate::api::view::{ApiError, WhatIfPart, WhatIfQueue, WhatIfView};
 use crate::query::core_access::{down, not_found};
 use crate::query::limits::PAGE_ROWS_MAX;
 use crate::text::rule::sentence;
@@ -29,7 +29,7 @@ const PROGRAMS_MAX: usize = 6;
 ///
 /// # Errors
 /// The rule cannot be meant; the text names the field. Or the broker does not run.
-pub async fn view(broker: &BrokerHandle, query: WhatIfQuery) -> Result<WhatIfView, Failure> {
+pub async fn view(broker: &BrokerHandle, query: WhatIfQuery) -> Result<WhatIfView, ApiError> {
     let queues = read::queues(broker).await?;
     let first = queues.first().map_or_else(String::new, |queue| queue.name.clone());
     let query = WhatIfQuery { queue: Some(query.queue.unwrap_or(first)), ..query };
@@ -40,7 +40,7 @@ pub async fn view(broker: &BrokerHandle, query: WhatIfQuery) -> Result<WhatIfVie
 ///
 /// # Errors
 /// As of [`view`], or there is nothing to play.
-pub async fn scenario(broker: &BrokerHandle, query: WhatIfQuery) -> Result<Scenario, Failure> {
+pub async fn scenario(broker: &BrokerHandle, query: WhatIfQuery) -> Result<Scenario, ApiError> {
     let played = judge(broker, query, |judged, _| scenario::of(judged)).await?;
     played.ok_or_else(|| not_found("The add log has no adds that this rule applies to.".to_owned()))
 }
@@ -50,7 +50,7 @@ async fn judge<T: Send + 'static>(
     broker: &BrokerHandle,
     query: WhatIfQuery,
     make: impl FnOnce(&Judgement, &WhatIfQuery) -> T + Send + 'static,
-) -> Result<T, Failure> {
+) -> Result<T, ApiError> {
     let queue = query.queue.clone().unwrap_or_default();
     let rule = query.rule.clone().map(|asked| rules::meant(&queue, asked, false)).transpose()?;
     let copied = read::adds_of(broker, queue, query.with_own).await?;

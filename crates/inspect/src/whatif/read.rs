@@ -1,7 +1,7 @@
 //! The adds of one queue, copied out of the log: what each brought, who sent it, and how its job fared. The core only copies;
 //! everything else is done with the copies, on another thread.
 
-use crate::api::view::{Failure, WhatIfQueue};
+use crate::api::view::{ApiError, WhatIfQueue};
 use crate::query::attention::ended_at;
 use crate::query::core_access::run_search;
 use crate::query::limits::LOG_STEP_MAX;
@@ -115,7 +115,7 @@ impl Copied {
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn adds_of(broker: &BrokerHandle, queue: String, wants_own: bool) -> Result<Copied, Failure> {
+pub async fn adds_of(broker: &BrokerHandle, queue: String, wants_own: bool) -> Result<Copied, ApiError> {
     let (now, window) = (Timestamp::default(), DedupWindow::default());
     let (with_own, cut, jobs, bytes) = (0, 0, 0, 0);
     let below = Some(u64::MAX);
@@ -156,7 +156,7 @@ impl Counted {
 ///
 /// # Errors
 /// The broker does not run.
-pub async fn queues(broker: &BrokerHandle) -> Result<Vec<WhatIfQueue>, Failure> {
+pub async fn queues(broker: &BrokerHandle) -> Result<Vec<WhatIfQueue>, ApiError> {
     let step = |mut counted: Counted, core: &CoreView<'_>| {
         let below = counted.below.take().unwrap_or_default();
         for (at, entry) in core.activity.before(below).enumerate() {

@@ -2,7 +2,7 @@
 
 use crate::terminal::adds::time;
 use crate::terminal::jobs::{as_text, excerpt};
-use onceover_backend::{Add, Failure, Job, JobDetail, Key, LARGE_BYTES, Part, Parts, Queue, format_bytes};
+use onceover_backend::{Add, Error, Job, JobDetail, Key, LARGE_BYTES, Page, Pages, Queue, format_bytes};
 use onceover_inspect::backend::adds::sentence;
 use onceover_inspect::backend::{holder, shown, time_left, unsearched_note};
 use std::time::{Duration, Instant};
@@ -25,13 +25,13 @@ const LOOK_FOR: Duration = Duration::from_secs(20);
 pub type Answer = Result<String, String>;
 
 /// What people read of a failure.
-pub fn failed(failure: Failure) -> String {
-    failure.text
+pub fn failed(failure: Error) -> String {
+    failure.message
 }
 
 /// The first rows that are wanted, each as a line of `write`, and how far that is from all of them.
 pub async fn list<T>(
-    mut parts: Box<dyn Parts<T>>,
+    mut parts: Box<dyn Pages<T>>,
     limit: Option<usize>,
     wanted: impl Fn(&T) -> bool,
     write: impl Fn(&T) -> String,
@@ -39,7 +39,7 @@ pub async fn list<T>(
     let (limit, end) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + LOOK_FOR);
     let (mut lines, mut looked) = (Vec::new(), None);
     while lines.len() <= limit && Instant::now() < end {
-        let Some(Part { rows, seen, of }) = parts.next().await.map_err(failed)? else {
+        let Some(Page { rows, scanned: seen, total: of }) = parts.next().await.map_err(failed)? else {
             looked = None;
             break;
         };

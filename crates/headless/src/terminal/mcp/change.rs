@@ -3,7 +3,7 @@
 use crate::terminal::mcp::Assistant;
 use crate::terminal::mcp::answer::{Answer, failed};
 use crate::terminal::mcp::look::JobAsked;
-use onceover_backend::{JobChange, Outcome, Place};
+use onceover_backend::{Backend, JobChange, Outcome};
 use onceover_inspect::backend::adds::replayed;
 use onceover_inspect::backend::{holder, shown};
 use rmcp::handler::server::wrapper::Parameters;
@@ -75,15 +75,15 @@ impl Assistant {
 impl Assistant {
     async fn change(&self, asked: &JobAsked, change: JobChange, done: &str) -> Answer {
         let found = self.found(&asked.queue, &asked.id).await?;
-        told(self.place.change(&[found.job], change).await.map_err(failed)?.pop(), done)
+        told(self.place.change_jobs(&[found.job], change).await.map_err(failed)?.pop(), done)
     }
 }
 
 fn told(outcome: Option<Outcome>, done: &str) -> Answer {
     match outcome {
-        Some(Outcome::Done) => Ok(done.to_owned()),
+        Some(Outcome::Applied) => Ok(done.to_owned()),
         Some(Outcome::Refused(reason)) => Err(format!("Nothing was changed: {reason}")),
-        Some(Outcome::Changed) | None => {
+        Some(Outcome::Stale) | None => {
             Err("Nothing was changed: the key or job has changed since it was read.".to_owned())
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::terminal::mcp::Assistant;
 use crate::terminal::mcp::answer::{self, Answer, failed, list};
-use onceover_backend::{Add, AddsWay, Job, JobDetail, JobState, JobsQuery, Key, Place, Queue, Verdict};
+use onceover_backend::{Add, AddsMode, Backend, Job, JobDetail, JobState, JobsQuery, Key, Queue, Verdict};
 use onceover_inspect::backend::{release, shown};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
@@ -70,7 +70,7 @@ impl Assistant {
         annotations(read_only_hint = true)
     )]
     async fn list_keys(&self, Parameters(asked): Parameters<KeysAsked>) -> Answer {
-        let wanted = |key: &Key| !asked.stuck || key.verdict() == Verdict::Stray;
+        let wanted = |key: &Key| !asked.stuck || key.verdict() == Verdict::Stuck;
         list(self.place.keys(asked.queue.as_deref()), asked.limit, wanted, answer::key).await
     }
 
@@ -89,7 +89,7 @@ impl Assistant {
         };
         let of_key = |add: &Add| add.key.as_ref() == Some(&asked.key);
         let adds =
-            list(self.place.adds(Some(&asked.queue), AddsWay::Back), Some(ADDS_OF_KEY), of_key, answer::add).await?;
+            list(self.place.adds(Some(&asked.queue), AddsMode::Past), Some(ADDS_OF_KEY), of_key, answer::add).await?;
         Ok(format!("{held}\nRecent adds, newest first:\n{adds}"))
     }
 
@@ -100,7 +100,7 @@ impl Assistant {
     async fn list_adds(&self, Parameters(asked): Parameters<AddsAsked>) -> Answer {
         let is = |wanted: &Option<String>, have: &Option<String>| wanted.is_none() || wanted == have;
         let wanted = |add: &Add| is(&asked.key, &add.key) && is(&asked.job, &add.job);
-        list(self.place.adds(asked.queue.as_deref(), AddsWay::Back), asked.limit, wanted, answer::add).await
+        list(self.place.adds(asked.queue.as_deref(), AddsMode::Past), asked.limit, wanted, answer::add).await
     }
 
     #[tool(

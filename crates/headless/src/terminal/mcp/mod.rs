@@ -6,7 +6,7 @@ mod answer;
 mod change;
 mod look;
 
-use onceover_backend::{Allowed, Cause, Failure, Guarded, Place};
+use onceover_backend::{Backend, Error, ErrorKind, Guarded, WriteAccess};
 use rmcp::handler::server::router::tool::ToolRouter;
 use rmcp::model::{Implementation, ServerCapabilities, ServerConfig};
 use rmcp::transport::stdio;
@@ -37,15 +37,16 @@ impl ServerHandler for Assistant {
 }
 
 /// Answers until the assistant hangs up.
-pub async fn serve(place: Box<dyn Place>, allow_changes: bool) -> Result<u8, Failure> {
+pub async fn serve(place: Box<dyn Backend>, allow_changes: bool) -> Result<u8, Error> {
     let place = Guarded::new(Arc::from(place));
     let mut tools = Assistant::looking();
     if allow_changes {
-        place.allow(Allowed::Always);
+        place.allow(WriteAccess::Always);
         tools += Assistant::changing();
     }
     let assistant = Assistant { place: Arc::new(place), tools };
-    let failed = |error: &dyn std::fmt::Display| Failure::new(Cause::Other, format!("MCP connection failed: {error}"));
+    let failed =
+        |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
     let service = assistant.serve(stdio()).await.map_err(|error| failed(&error))?;
     service.waiting().await.map_err(|error| failed(&error))?;
     Ok(0)

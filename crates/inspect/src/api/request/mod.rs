@@ -6,7 +6,7 @@
 //!
 //! Beside its type a request may have `at`, the address of an opened place elsewhere: then it is for that place, not for the broker.
 
-use crate::api::view::{Action, AlarmCause, JobState, SettingChange};
+use crate::api::view::{Action, AlertCause, JobState, SettingChange};
 use serde::{Deserialize, Serialize};
 
 pub(crate) mod compose;
@@ -136,7 +136,7 @@ pub enum Request {
     Webhooks,
 
     /// Alarms of a cause are not told any more, or again. Answer: `ActionResult`.
-    MuteAlarm { cause: AlarmCause, muted: bool },
+    MuteAlarm { cause: AlertCause, muted: bool },
     /// Runs or deletes a schedule. Answer: `ActionResult`.
     ActOnSchedule(ScheduleAct),
     /// Adds a webhook, by the rules of a client's command. Answer: `ActionResult`.
@@ -267,9 +267,9 @@ pub enum Request {
     /// Whether other places can be looked at, and where to begin. Answer: `PlacesView`. Works without a running broker.
     Places,
     /// Opens a place elsewhere, which may only be looked at. Answer: `PlaceOpened`. Works without a running broker.
-    OpenPlace(OpenPlace),
+    OpenPlace(OpenConnection),
     /// Parses an address without connecting. Answer: `ParsedAddress`. Works without a running broker.
-    ParseAddress(OpenPlace),
+    ParseAddress(OpenConnection),
     /// Reads what is new at a place elsewhere, for as long as its windows go on asking. Answer: `Looked`.
     Look,
     /// Sends the add of a job at a place elsewhere again. Answer: `ActionResult`.
@@ -303,14 +303,14 @@ pub enum Request {
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct OpenPlace {
+pub struct OpenConnection {
     /// As it is typed; the empty text stands for this machine.
     pub address: String,
     /// Absent for the one in the address, or the one that worked before.
     pub password: Option<String>,
 }
 
-impl std::fmt::Debug for OpenPlace {
+impl std::fmt::Debug for OpenConnection {
     /// Without what logs in.
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.debug_struct("OpenPlace").finish_non_exhaustive()

@@ -3,7 +3,7 @@
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
-use super::{Can, Chip, Fact, JobState, Named, Text};
+use super::{ActionStatus, Chip, Fact, JobState, Named, Text};
 
 /// A page of the log, newest first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -168,7 +168,7 @@ pub struct AddDetail {
     /// The answer as sent, as text.
     pub answered: String,
     /// Possible actions.
-    pub can: Vec<Can>,
+    pub can: Vec<ActionStatus>,
 }
 
 /// A key at one moment.

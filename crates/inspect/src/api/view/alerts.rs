@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-pub enum AlarmCause {
+pub enum AlertCause {
     StuckKeys,
     NoWorker,
     FailuresRise,
@@ -17,14 +17,14 @@ pub enum AlarmCause {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct Alarm {
-    pub cause: AlarmCause,
+pub struct Alert {
+    pub cause: AlertCause,
     /// The cause in a few words.
     pub title: String,
     /// Whether nobody is told of it.
     pub muted: bool,
     /// The first of them; none while all is well, or it is muted.
-    pub queues: Vec<AlarmedQueue>,
+    pub queues: Vec<AlertedQueue>,
     /// How many more there are.
     pub more: u64,
     /// Why it cannot be found at this place.
@@ -35,7 +35,7 @@ pub struct Alarm {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct AlarmedQueue {
+pub struct AlertedQueue {
     pub queue: String,
     /// One sentence.
     pub text: String,

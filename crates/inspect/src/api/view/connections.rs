@@ -1,13 +1,13 @@
 //! Views of places elsewhere: queue systems that belong to somebody else, looked at with the same lists as the own broker.
 
-use super::Can;
+use super::ActionStatus;
 use serde::{Deserialize, Serialize};
 
 /// What an overview says of a place elsewhere.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct PlaceView {
+pub struct ConnectionView {
     /// Names it in requests. Never with a password.
     pub address: String,
     /// What it is and where.
@@ -17,28 +17,28 @@ pub struct PlaceView {
     /// For how long still, in ms; absent without an end.
     pub change_ms_left: Option<u64>,
     /// Actions that exist here. What is not among them is not offered.
-    pub can: Vec<Can>,
+    pub can: Vec<ActionStatus>,
     /// Lists that can be had here.
-    pub lists: Vec<PlaceList>,
+    pub lists: Vec<ConnectionList>,
     /// What it does not tell about adds, in a sentence.
     pub unknown: Option<String>,
     /// Whether adds are watched closely; absent where that is not possible.
-    pub closely: Option<Closely>,
+    pub closely: Option<CaptureStatus>,
     /// What is wrong with the place itself, such as memory that runs over.
     pub warnings: Vec<String>,
     /// Why the last question was not answered.
-    pub trouble: Option<PlaceTrouble>,
+    pub trouble: Option<ConnectionProblem>,
     /// What the stuck keys come to; absent without any.
     pub stuck: Option<StuckKeys>,
     /// How far all keys have been looked at.
-    pub pass: KeyPass,
+    pub pass: KeyScan,
 }
 
 /// A list of the window that a place can fill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub enum PlaceList {
+pub enum ConnectionList {
     /// What became of adds.
     Adds,
     /// Deduplication keys.
@@ -55,7 +55,7 @@ pub enum PlaceList {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct PlaceTrouble {
+pub struct ConnectionProblem {
     /// Since when, in ms by the place's clock.
     pub since: i64,
     /// What happened and what helps.
@@ -70,7 +70,7 @@ pub struct PlaceTrouble {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct Closely {
+pub struct CaptureStatus {
     /// For how long still, in ms; absent when it is not done.
     pub ms_left: Option<u64>,
     /// Why it ended early.
@@ -94,7 +94,7 @@ pub struct StuckKeys {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct KeyPass {
+pub struct KeyScan {
     /// Whether all were looked at.
     pub done: bool,
     /// Share that was, 0 to 100, where it is known.
@@ -107,7 +107,7 @@ pub struct KeyPass {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct PlaceOpened {
+pub struct ConnectionOpened {
     /// Names it in requests. Never with a password.
     pub address: String,
     /// What it is and where.
@@ -131,7 +131,7 @@ pub struct ParsedAddress {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct PlacesView {
+pub struct ConnectionsView {
     /// The address that the program was started with, without its password; told once.
     pub asked: Option<String>,
     /// Whether places elsewhere can be looked at from this window.
@@ -142,7 +142,7 @@ pub struct PlacesView {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct Looked {
+pub struct PollResult {
     /// Grows with each change that was read.
     pub revision: u64,
     /// The place's clock, in ms.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Can, JobState, LifeSpan, Named, Strategy, Text};
+use super::{ActionStatus, JobState, LifeSpan, Named, Strategy, Text};
 use crate::api::request::JobPart;
 
 /// A page of jobs: active, ready (next to run first), delayed (soonest first), waiting for children, failed and completed
@@ -195,7 +195,7 @@ pub struct JobDetail {
     /// Parts that a remote server has, but that are too large to load without being asked for with `JobData`.
     pub not_loaded: Vec<NotLoaded>,
     /// Possible actions.
-    pub can: Vec<Can>,
+    pub can: Vec<ActionStatus>,
 }
 
 /// A part of a job that was not loaded.

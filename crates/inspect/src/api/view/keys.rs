@@ -1,6 +1,6 @@
 //! Views of the keys: who holds which, for how long, and what a release would do.
 
-use super::{AddRow, Can, Chip, JobState};
+use super::{ActionStatus, AddRow, Chip, JobState};
 use crate::api::request::KeyRef;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
@@ -222,7 +222,7 @@ pub struct KeyDetail {
     /// Newest adds of this key, at most 20.
     pub last_adds: Vec<AddRow>,
     /// Possible actions.
-    pub can: Vec<Can>,
+    pub can: Vec<ActionStatus>,
 }
 
 /// The worker that has a key's owner.

@@ -25,10 +25,11 @@ use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPlace, IdKind, KeyFace};
-pub use alerts::{Alarm, AlarmCause, AlarmedQueue};
+pub use alerts::{Alert, AlertCause, AlertedQueue};
 pub use compose::{AddRead, DraftView, DryRun, ExportPart, RunProgress, RunView};
 pub use connections::{
-    Closely, KeyPass, Looked, ParsedAddress, PlaceList, PlaceOpened, PlaceTrouble, PlaceView, PlacesView, StuckKeys,
+    CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView, KeyScan,
+    ParsedAddress, PollResult, StuckKeys,
 };
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{AbsorbingKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
@@ -120,13 +121,13 @@ pub enum Reply {
     /// To `WhatIfScenario`.
     Scenario(Box<Scenario>),
     /// To `Places`.
-    Places(PlacesView),
+    Places(ConnectionsView),
     /// To `OpenPlace`.
-    PlaceOpened(PlaceOpened),
+    PlaceOpened(ConnectionOpened),
     /// To `ParseAddress`.
     ParsedAddress(ParsedAddress),
     /// To `Look`.
-    Looked(Looked),
+    Looked(PollResult),
 }
 
 impl From<JobsPreview> for Reply {
@@ -135,8 +136,8 @@ impl From<JobsPreview> for Reply {
     }
 }
 
-impl From<PlaceOpened> for Reply {
-    fn from(opened: PlaceOpened) -> Reply {
+impl From<ConnectionOpened> for Reply {
+    fn from(opened: ConnectionOpened) -> Reply {
         Reply::PlaceOpened(opened)
     }
 }
@@ -152,9 +153,9 @@ impl From<ActionResult> for Reply {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 #[error("{message}")]
-pub struct Failure {
+pub struct ApiError {
     /// For the program.
-    pub code: FailureCode,
+    pub code: ApiErrorCode,
     /// For the reader: cause, consequence, next step.
     pub message: String,
 }
@@ -163,7 +164,7 @@ pub struct Failure {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub enum FailureCode {
+pub enum ApiErrorCode {
     /// The request itself makes no sense.
     BadRequest,
     /// The filter text has a mistake; the window marks it and keeps the last good result.
@@ -190,7 +191,7 @@ pub enum FailureCode {
     Internal,
 }
 
-/// What became of an action. `ok: false` is an expected refusal, not a `Failure`.
+/// What became of an action. `ok: false` is an expected refusal, not a `ApiError`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
@@ -210,7 +211,7 @@ pub struct ActionResult {
     /// The action that undoes it, to be sent within 10 s.
     pub undo: Option<Box<Request>>,
     /// Of an action on many: those that were left alone, at most the first 100, with the reason of each.
-    pub left_alone: Vec<LeftAlone>,
+    pub left_alone: Vec<Skipped>,
     /// State after the action.
     pub revision: u64,
 }
@@ -219,7 +220,7 @@ pub struct ActionResult {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct LeftAlone {
+pub struct Skipped {
     /// The job's id, or the key.
     pub id: String,
     /// The key's queue; empty for a job.
@@ -251,7 +252,7 @@ pub enum RefusalCode {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct Can {
+pub struct ActionStatus {
     pub action: Action,
     /// Whether it is possible now.
     pub allowed: bool,
@@ -259,7 +260,7 @@ pub struct Can {
     pub reason: Option<String>,
 }
 
-/// Names of the actions in `Can`.
+/// Names of the actions in `ActionStatus`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Can, PlaceView};
+use super::{ActionStatus, ConnectionView};
 
 /// State of the broker and the counts beside the navigation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -54,11 +54,11 @@ pub struct Overview {
     /// What happened to the data file or the clock, oldest first, at most 8.
     pub notices: Vec<Notice>,
     /// One for each cause, raised or not.
-    pub alarms: Vec<super::Alarm>,
+    pub alarms: Vec<super::Alert>,
     /// The place elsewhere that this is about; absent for the own broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
-    pub place: Option<Box<PlaceView>>,
+    pub place: Option<Box<ConnectionView>>,
 }
 
 /// Something that happened while the broker went on.
@@ -189,7 +189,7 @@ pub struct QueueRow {
     /// What is set about stalled jobs and dead letters.
     pub config: QueueConfig,
     /// Possible actions.
-    pub can: Vec<Can>,
+    pub can: Vec<ActionStatus>,
 }
 
 /// What becomes of a queue's stalled jobs and dead letters. Times in ms.

@@ -3,7 +3,7 @@
 /**
  * A place that was opened.
  */
-export type PlaceOpened = { 
+export type ConnectionOpened = { 
 /**
  * Names it in requests. Never with a password.
  */

@@ -3,7 +3,7 @@
 /**
  * How far all keys of a place have been looked at.
  */
-export type KeyPass = { 
+export type KeyScan = { 
 /**
  * Whether all were looked at.
  */

@@ -3,7 +3,7 @@
 /**
  * A place was looked at a little further.
  */
-export type Looked = { 
+export type PollResult = { 
 /**
  * Grows with each change that was read.
  */

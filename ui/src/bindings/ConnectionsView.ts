@@ -3,7 +3,7 @@
 /**
  * Where a window is to begin.
  */
-export type PlacesView = { 
+export type ConnectionsView = { 
 /**
  * The address that the program was started with, without its password; told once.
  */

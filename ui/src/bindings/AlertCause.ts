@@ -3,4 +3,4 @@
 /**
  * What an alarm is about, the worst first.
  */
-export type AlarmCause = "stuck_keys" | "no_worker" | "failures_rise" | "long_wait";
+export type AlertCause = "stuck_keys" | "no_worker" | "failures_rise" | "long_wait";

@@ -3,7 +3,7 @@
 /**
  * What is wrong in one queue.
  */
-export type AlarmedQueue = { queue: string, 
+export type AlertedQueue = { queue: string, 
 /**
  * One sentence.
  */

@@ -3,7 +3,7 @@
 /**
  * Why a place does not answer.
  */
-export type PlaceTrouble = { 
+export type ConnectionProblem = { 
 /**
  * Since when, in ms by the place's clock.
  */

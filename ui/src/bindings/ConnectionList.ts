@@ -3,4 +3,4 @@
 /**
  * A list of the window that a place can fill.
  */
-export type PlaceList = "adds" | "keys" | "jobs" | "queues" | "schedules";
+export type ConnectionList = "adds" | "keys" | "jobs" | "queues" | "schedules";

@@ -3,7 +3,7 @@
 /**
  * A place elsewhere, and how to log in there.
  */
-export type OpenPlace = { 
+export type OpenConnection = { 
 /**
  * As it is typed; the empty text stands for this machine.
  */

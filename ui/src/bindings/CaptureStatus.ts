@@ -3,7 +3,7 @@
 /**
  * Seeing client and data of every add as it comes.
  */
-export type Closely = { 
+export type CaptureStatus = { 
 /**
  * For how long still, in ms; absent when it is not done.
  */

@@ -4,7 +4,7 @@ import type { Action } from "./Action";
 /**
  * An action the window may offer, with the reason when it is not possible now.
  */
-export type Can = { action: Action, 
+export type ActionStatus = { action: Action, 
 /**
  * Whether it is possible now.
  */

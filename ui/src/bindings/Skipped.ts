@@ -3,7 +3,7 @@
 /**
  * One of many that an action left as it was.
  */
-export type LeftAlone = { 
+export type Skipped = { 
 /**
  * The job's id, or the key.
  */
