@@ -27,7 +27,8 @@ OURS = {
     "onceover-http": {"onceover-inspect", "onceover-broker"},
     "onceover-maintenance": {"onceover-broker", "onceover-store"},
     "onceover-version": {"onceover-broker"},
-    "onceover-headless": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},
+    "onceover-cli": {"onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},
+    "onceover-headless": {"onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
@@ -36,7 +37,7 @@ OURS = {
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store"},
-    "tokio": {"onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-maintenance", "onceover-headless", "onceover"},
+    "tokio": {"onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover"},
     "redis": {"onceover-bullmq"},
     "axum": {"onceover-http"},
     "tauri": {"onceover"},

@@ -3,11 +3,10 @@
 //! Prints when it is ready where clients connect, and the links to the app in a browser. Everything else goes to stderr. A signal such as SIGTERM makes it stop in order.
 //!
 //! With `backup`, `restore`, `reset`, `import` or `move` it works on the data file instead. With `keys`, `adds` and the like it asks a
-//! place where queues are (`terminal`).
+//! place where queues are (`onceover-cli`).
 
 mod args;
 mod health;
-mod terminal;
 
 use crate::args::{Action, HELP, Settings, Ui};
 use onceover_broker::move_out::Move;
@@ -33,7 +32,7 @@ const INTERRUPTED: u8 = 130;
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let lookup = |name: &str| std::env::var(name).ok();
-    if let Some(code) = terminal::run(&args, lookup) {
+    if let Some(code) = onceover_cli::run(&args, lookup) {
         return ExitCode::from(code);
     }
     match args::parse(args, lookup) {
@@ -69,7 +68,7 @@ fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &Broke
     };
     let Maintenance::Move(request) = &command else { return run(command) };
     match run(Maintenance::Move(Move { dry_run: true, ..request.clone() })) {
-        ExitCode::SUCCESS if yes || terminal::is_confirmed("Move?") => run(command),
+        ExitCode::SUCCESS if yes || onceover_cli::is_confirmed("Move?") => run(command),
         ExitCode::SUCCESS => ExitCode::from(FAILURE),
         failed => failed,
     }

@@ -1,8 +1,8 @@
 //! `onceoverd rule`: what queues take for a repeat where programs name no key.
 
-use crate::terminal::asked::{UsageError, Where, place};
-use crate::terminal::words::Words;
-use crate::terminal::{CHANGED, note, write_json};
+use crate::asked::{UsageError, Where, place};
+use crate::words::Words;
+use crate::{CHANGED, note, write_json};
 use onceover_backend::{Error, ErrorKind};
 use onceover_client::Broker;
 use onceover_inspect::backend::shown;

@@ -1,7 +1,7 @@
 //! `onceoverd adds`: what became of each add, oldest first, one sentence an add.
 
-use crate::terminal::asked::AddsWanted;
-use crate::terminal::{note, progress, write_json};
+use crate::asked::AddsWanted;
+use crate::{note, progress, write_json};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};

@@ -1,7 +1,7 @@
 //! `onceoverd release`: says what would happen, asks, and does it if all is still so.
 
-use crate::terminal::asked::ReleaseWanted;
-use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
+use crate::asked::ReleaseWanted;
+use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
 use onceover_backend::{Backend, Error, Outcome};
 use onceover_inspect::backend::{holder, release as consequence, shown};
 use serde_json::json;

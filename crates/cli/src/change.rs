@@ -1,8 +1,8 @@
 //! `onceoverd retry`, `promote` and `remove`: what can be done with jobs.
 
-use crate::terminal::asked::ChangeWanted;
-use crate::terminal::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
-use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
+use crate::asked::ChangeWanted;
+use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
+use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
 use onceover_backend::{Backend, Error, Job, JobChange, JobState, JobsQuery, Outcome};
 use onceover_inspect::backend::shown;
 use serde_json::json;

@@ -1,8 +1,8 @@
 //! `onceoverd jobs`: jobs as a list, or one with all that is known of it.
 
-use crate::terminal::adds::time;
-use crate::terminal::asked::{JobWanted, JobsWanted};
-use crate::terminal::{CHANGED, note, table, write_json};
+use crate::adds::time;
+use crate::asked::{JobWanted, JobsWanted};
+use crate::{CHANGED, note, table, write_json};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField};
 use onceover_inspect::backend::{shown, text_or_size, unsearched_note};
 use serde::Serialize;

@@ -1,7 +1,7 @@
 //! Answers as text: one fact a line.
 
-use crate::terminal::adds::time;
-use crate::terminal::jobs::{as_text, excerpt};
+use crate::adds::time;
+use crate::jobs::{as_text, excerpt};
 use onceover_backend::{Add, Error, Job, JobDetail, Key, LARGE_BYTES, Page, Pages, Queue, format_bytes};
 use onceover_inspect::backend::adds::sentence;
 use onceover_inspect::backend::{holder, shown, time_left, unsearched_note};

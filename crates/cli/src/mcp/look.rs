@@ -1,7 +1,7 @@
 //! Tools that only look.
 
-use crate::terminal::mcp::Assistant;
-use crate::terminal::mcp::answer::{self, Answer, failed, list};
+use crate::mcp::Assistant;
+use crate::mcp::answer::{self, Answer, failed, list};
 use onceover_backend::{Add, AddsMode, Backend, Job, JobDetail, JobState, JobsQuery, Key, Queue, Verdict};
 use onceover_inspect::backend::{release, shown};
 use rmcp::handler::server::wrapper::Parameters;

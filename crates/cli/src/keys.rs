@@ -1,7 +1,7 @@
 //! `onceoverd keys`: every held key, the stuck ones first.
 
-use crate::terminal::asked::KeysWanted;
-use crate::terminal::{note, progress, table, write_json};
+use crate::asked::KeysWanted;
+use crate::{note, progress, table, write_json};
 use onceover_backend::{Backend, Error, Key, Verdict};
 use onceover_inspect::backend::{holder, shown, summary, time_left};
 use serde::Serialize;

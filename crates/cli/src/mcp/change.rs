@@ -1,8 +1,8 @@
 //! Tools that change something.
 
-use crate::terminal::mcp::Assistant;
-use crate::terminal::mcp::answer::{Answer, failed};
-use crate::terminal::mcp::look::JobAsked;
+use crate::mcp::Assistant;
+use crate::mcp::answer::{Answer, failed};
+use crate::mcp::look::JobAsked;
 use onceover_backend::{Backend, JobChange, Outcome};
 use onceover_inspect::backend::adds::replayed;
 use onceover_inspect::backend::{holder, shown};

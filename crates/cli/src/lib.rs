@@ -14,7 +14,7 @@ mod rule;
 mod table;
 mod words;
 
-use crate::terminal::asked::{Asked, Do, HELP, UsageError, Where};
+use crate::asked::{Asked, Do, HELP, UsageError, Where};
 use onceover_backend::{Backend, Error};
 use onceover_bullmq::BullMq;
 use onceover_client::Broker;

@@ -1,6 +1,6 @@
 //! The words of a command line, sorted into flags and others.
 
-use crate::terminal::asked::UsageError;
+use crate::asked::UsageError;
 use onceover_backend::ServerUrl;
 
 /// Flags with a value.

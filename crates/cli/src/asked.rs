@@ -1,6 +1,6 @@
 //! The command line of these commands.
 
-use crate::terminal::words::Words;
+use crate::words::Words;
 use onceover_backend::{Error, JobChange, JobState, JobsQuery, Server, ServerUrl};
 use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port, redact};
 use onceover_bullmq::{Address, AddressError};

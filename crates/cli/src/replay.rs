@@ -1,8 +1,8 @@
 //! `onceoverd replay`: sends the add of a job again.
 
-use crate::terminal::asked::ReplayWanted;
-use crate::terminal::jobs::{PROMPT_BYTES_MAX, excerpt};
-use crate::terminal::{CHANGED, FAILURE, is_confirmed, note, tell};
+use crate::asked::ReplayWanted;
+use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
+use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
 use onceover_backend::{Backend, Content, Decision, Error};
 use onceover_inspect::backend::adds::replayed;
 use onceover_inspect::backend::shown;
