@@ -5,11 +5,11 @@ import sys
 import urllib.parse
 
 from bunqueue_servers import TOKEN, Server
-from counting_proxy import CountingProxy
 from servers import onceoverd, rows
 
 from kit.broker import Broker
 from kit.checks import Checks, same, until
+from kit.proxy import Proxy
 
 checks = Checks("bounded reads")
 MB = 1_000_000
@@ -180,7 +180,7 @@ def adds(remote):
 
 def run(name, wire, port, address, large_jobs):
     checks.area = f"bounded reads, {name}"
-    with CountingProxy(port) as proxy:
+    with Proxy(port) as proxy:
         return checks.run(Remote(name, wire, proxy, address.format(f"127.0.0.1:{proxy.port}"), large_jobs))
 
 

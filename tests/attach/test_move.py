@@ -9,11 +9,11 @@ import sys
 import msgpack
 from playwright.sync_api import sync_playwright
 
-from bunqueue_relay import Disconnect, Relay
 from bunqueue_servers import TOKEN, Postgres, Server
 from servers import onceoverd
 from kit.broker import Broker, closed_port
 from kit.checks import Checks, contains, same, until
+from kit.proxy import Disconnect, Relay
 from kit.scenes import CHROMIUM, FLAGS, Stage
 
 checks = Checks("move")

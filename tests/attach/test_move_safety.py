@@ -9,12 +9,12 @@ import sys
 from urllib.parse import quote
 
 import msgpack
-from bunqueue_relay import Disconnect, Relay
 from bunqueue_servers import TOKEN, Postgres, Server
 from servers import onceoverd, rows
 
 from kit.broker import Broker, program
 from kit.checks import PATIENCE_S, Checks, contains, same
+from kit.proxy import Disconnect, Relay
 
 checks = Checks("move safety")
 
@@ -223,9 +223,9 @@ def canceled():
 
         def hook(command, forward):
             if not limited and relay.requests[name] == first + number:
-                limited.add(relay.connections)
+                limited.add(len(relay.clients))
                 process.send_signal(signal.SIGINT)
-            return {"ok": False, "error": "Rate limit exceeded"} if relay.connections in limited else forward(command)
+            return {"ok": False, "error": "Rate limit exceeded"} if len(relay.clients) in limited else forward(command)
 
         relay.hook = hook
         command = [program(), "move", relay.url.replace("//", f"//{quote(TOKEN)}@"), "--data", broker.data, "--yes"]
@@ -290,7 +290,7 @@ def bounded_reads():
             local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": "x" * size}] * count)
         relay = Relay(server.port)
         contains(result_of(move(broker, relay.url)), ": 2028 jobs.")
-        assert 1_000_000 < relay.most_response_bytes < 1_200_000, relay.most_response_bytes
+        assert 1_000_000 < relay.largest < 1_200_000, relay.largest
         assert relay.requests.total() < 150, relay.requests
 
 

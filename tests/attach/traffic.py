@@ -6,41 +6,18 @@ import time
 
 from servers import Redis
 
+from kit.proxy import Proxy
 
-class Meter:
-    """A TCP proxy on 127.0.0.1 that counts the bytes which Redis sends, in total and in the largest round trip."""
+
+class Meter(Proxy):
+    """A proxy in front of Redis."""
 
     def __init__(self, redis: Redis):
-        self.redis, self.total, self.largest = redis, 0, 0
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self._accept, daemon=True).start()
+        super().__init__(redis.port)
 
     def url(self, user=None):
         login = f"{user}:secret@" if user else ""
         return f"redis://{login}127.0.0.1:{self.port}"
-
-    def reset(self):
-        self.total = self.largest = 0
-
-    def _accept(self):
-        while True:
-            client, _ = self.listener.accept()
-            server, round_trip = socket.create_connection(("127.0.0.1", self.redis.port)), [0]
-            for source, target in ((client, server), (server, client)):
-                target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                threading.Thread(target=self._copy, args=(source, target, round_trip, source is server), daemon=True).start()
-
-    def _copy(self, source, target, round_trip, is_response):
-        with contextlib.suppress(OSError):
-            while chunk := source.recv(1 << 18):
-                round_trip[0] = round_trip[0] + len(chunk) if is_response else 0
-                if is_response:
-                    self.total += len(chunk)
-                    self.largest = max(self.largest, round_trip[0])
-                target.sendall(chunk)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
 
 
 def info(redis: Redis, name: str) -> int:

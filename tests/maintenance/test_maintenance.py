@@ -21,6 +21,7 @@ from bunqueue_servers import TOKEN, Server  # noqa: E402
 from kit.broker import NAMES, Broker, closed_port, program  # noqa: E402
 from kit.certificates import authority  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.proxy import Proxy  # noqa: E402
 
 checks = Checks("maintenance")
 USAGE, INTERRUPTED = 2, 130
@@ -75,29 +76,17 @@ def waiting(broker, queue):
         return wire.call("Count", queue=queue)["count"]
 
 
-class Gate:
-    """Forwards connections to a port, and holds the first batch of jobs back until `opened` is set."""
+class Gate(Proxy):
+    """Holds the first batch of jobs back until `opened` is set."""
 
     def __init__(self, port):
-        self.port, self.reached, self.opened = port, threading.Event(), threading.Event()
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.url = f"bunqueue://127.0.0.1:{self.listener.getsockname()[1]}"
-        threading.Thread(target=self._accept, daemon=True).start()
+        super().__init__(port, self._hold)
+        self.url, self.reached, self.opened = f"bunqueue://127.0.0.1:{self.port}", threading.Event(), threading.Event()
 
-    def _accept(self):
-        while True:
-            near, far = self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.port))
-            for ends in ((near, far), (far, near)):
-                threading.Thread(target=self._copy, args=ends, daemon=True).start()
-
-    def _copy(self, source, target):
-        with contextlib.suppress(OSError), source:
-            while data := source.recv(65536):
-                if b"PUSHB" in data:
-                    self.reached.set()
-                    self.opened.wait()
-                target.sendall(data)
-            target.shutdown(socket.SHUT_RDWR)
+    def _hold(self, chunk):
+        if b"PUSHB" in chunk:
+            self.reached.set()
+            self.opened.wait()
 
 
 class Terminal:

@@ -1,0 +1,135 @@
+"""TCP proxies on 127.0.0.1 between the code under test and a test's own server."""
+import collections
+import contextlib
+import select
+import socket
+import threading
+import time
+
+import msgpack
+
+CHUNK_BYTES = 256 * 1024
+
+
+class Disconnect(Exception):
+    """Raised by a hook to close the connection without a response."""
+
+
+class Proxy:
+    """Forwards bytes. `total` is the number of bytes that the server sent, and `largest` the most that followed one request.
+
+    `on_request(chunk)` runs before a client's bytes are forwarded, and can block or raise `Disconnect`. `latency` delays them, in seconds.
+    """
+
+    def __init__(self, server_port, on_request=None, latency=0):
+        self.server_port, self.on_request, self.latency = server_port, on_request, latency
+        self.listener, self.lock, self.clients = socket.create_server(("127.0.0.1", 0)), threading.Lock(), []
+        self.port, self.is_down = self.listener.getsockname()[1], False
+        self.total = self.largest = 0
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        _shut_down(self.listener, *self.clients)
+        self.listener.close()
+
+    def reset(self):
+        with self.lock:
+            self.total = self.largest = 0
+
+    @contextlib.contextmanager
+    def outage(self):
+        """Cuts all connections, and closes new ones until the end of the block."""
+        self.is_down = True
+        _shut_down(*self.clients)
+        yield
+        self.is_down = False
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                self.clients.append(self.listener.accept()[0])
+                threading.Thread(target=self._connect, args=(self.clients[-1],), daemon=True).start()
+
+    def _connect(self, client):
+        with client, contextlib.suppress(Disconnect, OSError), socket.create_connection(("127.0.0.1", self.server_port)) as server:
+            for end in (client, server):
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            # A small buffer keeps the count close to what the client has really read.
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, CHUNK_BYTES)
+            if not self.is_down:
+                self._serve(client, server)
+
+    def _serve(self, client, server):
+        response_bytes = 0
+
+        def request(chunk):
+            nonlocal response_bytes
+            response_bytes = 0
+            if self.on_request:
+                self.on_request(chunk)
+            time.sleep(self.latency)
+
+        def response(chunk):
+            nonlocal response_bytes
+            with self.lock:
+                response_bytes += len(chunk)
+                self.total, self.largest = self.total + len(chunk), max(self.largest, response_bytes)
+
+        threading.Thread(target=_copy, args=(server, client, response), daemon=True).start()
+        _copy(client, server, request)
+
+
+class Relay(Proxy):
+    """Forwards and counts bunqueue commands. `hook(command, forward)` returns the response, which `forward(command)` gets from the server."""
+
+    def __init__(self, server_port, hook=None):
+        self.hook, self.requests = hook, collections.Counter()
+        super().__init__(server_port)
+        self.url = f"bunqueue://127.0.0.1:{self.port}"
+
+    def _serve(self, client, server):
+        def forward(command):
+            server.sendall(_frame(command))
+            return _read(server)
+
+        response_bytes = 0
+        while True:
+            command = _read(client)
+            self.requests[command["cmd"]] += 1
+            response = self.hook(command, forward) if self.hook else forward(command)
+            frame = _frame({**response, "reqId": command.get("reqId")})
+            response_bytes += len(frame)
+            self.total, self.largest = self.total + len(frame), max(self.largest, response_bytes)
+            # Requests that were sent before this response belong to the same round trip.
+            if not select.select([client], [], [], 0)[0]:
+                response_bytes = 0
+            client.sendall(frame)
+
+
+def _copy(source, target, observe):
+    with contextlib.suppress(Disconnect, OSError):
+        while chunk := source.recv(CHUNK_BYTES):
+            observe(chunk)
+            target.sendall(chunk)
+    _shut_down(target)
+
+
+def _shut_down(*sockets):
+    for end in sockets:
+        with contextlib.suppress(OSError):
+            end.shutdown(socket.SHUT_RDWR)
+
+
+def _frame(message):
+    packed = msgpack.packb(message)
+    return len(packed).to_bytes(4, "big") + packed
+
+
+def _read(connection):
+    length = connection.recv(4, socket.MSG_WAITALL)
+    if not length:
+        raise Disconnect
+    return msgpack.unpackb(connection.recv(int.from_bytes(length, "big"), socket.MSG_WAITALL))
