@@ -119,6 +119,8 @@ STAGES = [
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"),
     ], ("build",)),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording", [python("tests/cli/test_recorded.py")], ("build",)),
+    Stage("conformance", "The same cases pass on BullMQ 5, BullMQ 6, bunqueue and a remote Onceover",
+          [python("tests/conformance/test_conformance.py")], ("build",)),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
         python("tests/attach/test_import_values.py"), python("tests/attach/test_import_flows.py"), python("tests/attach/test_import_repeat.py"),

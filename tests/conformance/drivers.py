@@ -84,6 +84,9 @@ class BullMq(Driver):
     def pause(self, queue):
         self._call("pause", queue)
 
+    def clear(self):
+        self.redis("FLUSHALL")
+
     def state(self, queue, job):
         return self._call("state", queue, id=job)
 
@@ -150,6 +153,15 @@ class Protocol(Driver):
 
     def pause(self, queue):
         self._call("Pause", queue=queue)
+
+    def clear(self):
+        for schedule in self._call("CronList")["crons"]:
+            self._call("CronDelete", name=schedule["name"])
+        for job, token in self.locks.items():
+            self.wire.call("ACK", id=job, token=token)
+        self.locks.clear()
+        for queue in self._call("ListQueues")["queues"]:
+            self._call("Obliterate", queue=queue)
 
     def state(self, queue, job):
         state = self._call("GetState", id=job)["state"]

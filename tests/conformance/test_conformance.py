@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""Runs the same cases against every kind of server: `test_conformance.py [CASE [SERVER]]`, where each argument is part of a name.
+
+To add a case, write a function with `@case` in a `cases_*.py` file. To add a server or a variant of one, add an entry to `SERVERS`.
+"""
+import collections
+import contextlib
+import importlib
+import sys
+import traceback
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+from drivers import BullMq, Bunqueue, Driver, Onceover, OnceoverLink
+from session import CASES, Session, Skipped
+
+from kit.broker import Broker
+from kit.proxy import Proxy
+
+
+@dataclass
+class Server:
+    """`start` gets an ExitStack that stops the server. `latency` delays each of the product's requests, in seconds."""
+
+    name: str
+    start: Callable[[contextlib.ExitStack], Driver]
+    latency: float = 0
+
+
+SERVERS = [
+    Server("bullmq5", lambda stack: BullMq(stack, "bullmq5")),
+    Server("bullmq6", lambda stack: BullMq(stack, "bullmq6")),
+    Server("bunqueue", Bunqueue),
+    Server("onceover-link", OnceoverLink),
+    Server("onceover-tcp", Onceover),
+]
+# Cases that fail because of a defect: (case, servers, part of the failure). They still run, and an entry that no longer applies is a failure.
+KNOWN_DEFECTS = [
+    # The tool fails as a whole when the server has no add log.
+    ("explain_key", ("bunqueue",), "no add log"),
+    # An invalid token is reported as a general error.
+    ("password_error_code", ("bunqueue", "onceover-tcp"), "got 'refused'"),
+    # The action is offered, but the Cancel command does not remove completed jobs.
+    ("remove_completed", ("bunqueue", "onceover-link", "onceover-tcp"), "cannot be cancelled"),
+    # The queue name is empty if the server does not list the queue.
+    ("schedule_without_jobs", ("bunqueue", "onceover-link", "onceover-tcp"), "got ['']"),
+]
+
+
+def run_case(case, host, server, driver):
+    """Returns the outcome and its explanation."""
+    defect = next((text for name, servers, text in KNOWN_DEFECTS if name == case.__name__ and server.name in servers), None)
+    try:
+        driver.clear()
+        with Proxy(driver.port, latency=server.latency) as proxy:
+            case(Session(host, driver, proxy, f"q{CASES.index(case):03}"))
+    except Skipped as reason:
+        return "skip", f" ({reason})"
+    except Exception as error:
+        lines = ", ".join(f"{frame.name}:{frame.lineno}" for frame in traceback.extract_tb(error.__traceback__)[1:])
+        return "known" if defect and defect in str(error) else "FAIL", f": {type(error).__name__}: {str(error)[:1000]} ({lines})"
+    return ("FAIL", ": passes, so remove it from KNOWN_DEFECTS") if defect else ("ok", "")
+
+
+def run_cases(cases, server, driver, host):
+    outcomes = collections.Counter()
+    for case in cases:
+        outcome, explanation = run_case(case, host, server, driver)
+        outcomes[outcome] += 1
+        print(f"{outcome:<6}{server.name}, {case.__name__}: {case.__doc__}{explanation}\n", end="", flush=True)
+    outcomes["FAIL"] += host.judge(0)
+    return outcomes
+
+
+def main():
+    for path in sorted(Path(__file__).parent.glob("cases_*.py")):
+        importlib.import_module(path.stem)
+    case_name, server_name = [*sys.argv[1:], "", ""][:2]
+    cases = [case for case in CASES if case_name in case.__name__]
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(len(SERVERS)) as pool:
+        # Everything starts first, because a case's connection could take a port that was picked for a server.
+        started = [(server, server.start(stack), stack.enter_context(Broker())) for server in SERVERS if server_name in server.name]
+        # Cases mostly wait for the next poll, so the servers are tested side by side.
+        outcomes = sum(pool.map(lambda entry: run_cases(cases, *entry), started), collections.Counter())
+    print(f"{outcomes['skip']} not supported by the backend, {outcomes['known']} known defects")
+    print(f"{outcomes['ok']} passed, {outcomes['FAIL']} failed")
+    return 1 if outcomes["FAIL"] or not outcomes else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
