@@ -116,8 +116,8 @@ class Keys:
 @checks
 def screens(keys):
     """G and a letter reach every screen, Ctrl and comma the settings"""
-    for letter, screen in (("a", "adds"), ("k", "keys"), ("j", "jobs"), ("q", "queues"), ("s", "schedules"), ("c", "clients"), ("p", "playground")):
-        keys.go(letter, screen)
+    for screen in ("adds", "keys", "jobs", "queues", "schedules", "clients", "history", "whatif", "playground"):
+        keys.go(screen[0], screen)
     keys.press("Control+,")
     keys.on("settings")
     keys.reach("settings.singleKeys")

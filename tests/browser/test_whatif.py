@@ -18,7 +18,6 @@ def send(page, invoice, amount):
     return page.wire.call("PUSH", queue=QUEUE, name="sync", data={"invoice": invoice, "amount": amount})["id"]
 
 
-@checks
 def asks(page):
     """each press is answered: how many adds would have been absorbed, and which data lost"""
     for invoice, amount in (("A-1", 10), ("A-1", 12), ("A-2", 5), ("A-1", 12)):
@@ -38,7 +37,6 @@ def asks(page):
     page.at("whatif.repeat", repeat="ignored").check()
 
 
-@checks
 def marks(page):
     """a rule that only marks changes no answer, and Adds says what it would have done"""
     page.at("whatif.use").click()
@@ -49,7 +47,6 @@ def marks(page):
     expect(page.at("adds.row", decision="created.marked")).to_contain_text("(dry run): the invoices rule would treat this as a duplicate")
 
 
-@checks
 def absorbs(page):
     """the same rule absorbs from one press on; the program gets the first job, and the sentence names the rule"""
     page.show("whatif", queue=QUEUE)
@@ -62,7 +59,6 @@ def absorbs(page):
     expect(page.at("queues.row", queue=QUEUE)).to_contain_text("has rule")
 
 
-@checks
 def stops(page):
     """a stopped rule frees its keys; one press brings it back"""
     page.show("whatif", queue=QUEUE)
@@ -73,7 +69,6 @@ def stops(page):
     expect(page.at("whatif.rule", queue=QUEUE)).to_be_visible()
 
 
-@checks
 def plays(page):
     """the adds of the log run in the playground, without and under the rule"""
     page.at("whatif.play").click()
@@ -84,6 +79,14 @@ def plays(page):
     expect(page.at("playground.clock")).to_have_attribute("data-clock", "done")
     jobs = [int(text.split()[-1]) for text in page.at("playground.figure.jobs").all_inner_texts()]
     assert jobs[1] < jobs[0], jobs
+
+
+@checks
+def rule_lifecycle(page):
+    """a rule is simulated, applied as a dry run, enforced, stopped, restored and replayed in the Playground"""
+    # Each step continues from the state that the previous one leaves.
+    for step in (asks, marks, absorbs, stops, plays):
+        step(page)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,9 @@ OVERVIEW, PAUSE = {"type": "overview"}, {"type": "pauseQueue", "queue": "q"}
 def own_address():
     """An address by which this machine is a stranger to itself."""
     found = subprocess.run(["hostname", "-I"], capture_output=True, text=True, check=True).stdout.split()
-    return next((address for address in found if ":" not in address), None)
+    addresses = [address for address in found if ":" not in address]
+    assert addresses, "this check needs a network interface with an IPv4 address other than loopback, but `hostname -I` lists none"
+    return addresses[0]
 
 
 def ask(place, method, path, body=None, token=None, ca=None, **headers):
@@ -54,9 +56,6 @@ def terminal(*args, code=0):
 def by_tls(folder):
     """with tokens and TLS others come in, by TLS only; without a token they learn whether all is well, and nothing else"""
     address = own_address()
-    if address is None:
-        print("this machine has no address but loopback")
-        return
     ca, cert, key = authority(folder, "here")
     env = {"HOST": "0.0.0.0", "AUTH_TOKENS": "clients-token", "TLS_CERT_FILE": cert, "TLS_KEY_FILE": key}
     with Broker(env=env) as broker:

@@ -95,9 +95,8 @@ def both_loopbacks(broker):
     try:
         with socket.create_server(("::1", 0), family=socket.AF_INET6):
             pass
-    except OSError:
-        print("this machine has no ::1; there is nothing to be served")
-        return
+    except OSError as error:
+        raise AssertionError(f"this check needs IPv6 on the loopback interface, but cannot listen on ::1: {error}") from error
     client = Client(broker)
     connection = http.client.HTTPConnection("::1", client.place[1], timeout=PATIENCE_S)
     connection.request("GET", "/ready")

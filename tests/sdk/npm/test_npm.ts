@@ -17,7 +17,8 @@ import { checks, holders, same, unused } from './client';
 
 const wanted = process.argv[3] ?? '';
 checks['every public method, getter and field was used'] = async () => {
-  if (!wanted) same(unused(), []);
+  if (wanted) throw new Error('this check needs all the others; run the file without a check name');
+  same(unused(), []);
 };
 
 let failed = 0;

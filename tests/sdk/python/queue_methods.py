@@ -1,7 +1,7 @@
 """Every method of the Python client's `Queue`, each with what it has to answer or change."""
 import time
 
-from bunqueue import CommandError, CommandTimeoutError, UnrecoverableError
+from bunqueue import CommandTimeoutError, UnrecoverableError
 
 from client import broker, checks, connect, fresh, pull, refused, same, until, work
 
@@ -364,6 +364,6 @@ def refused_fields():
         same(queue.count(), 0)
         try:
             queue.retry_jobs("waiting")
+            raise AssertionError("retry_jobs accepted the state 'waiting'")
         except ValueError:
             pass
-        same(isinstance(CommandError("x"), Exception), True)

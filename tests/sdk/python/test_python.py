@@ -22,8 +22,8 @@ PARTS = (keys, job_options, queue_methods, worker_methods, limits, schedulers, f
 @checks
 def coverage():
     """every public method and property of Queue, Worker and Job was used"""
-    if len(sys.argv) == 1:
-        same(unused(), [])
+    assert len(sys.argv) == 1, "this check needs all the others; run the file without a check name"
+    same(unused(), [])
 
 
 def main():

@@ -195,8 +195,8 @@ def coverage(_driver, _port):
         body = source.read().split("match op {")[1].split("fn process_until")[0]
     operations = set(re.findall(r'^            "(\w+)" =>', body, re.MULTILINE))
     assert len(operations) > 20, operations
-    if len(sys.argv) == 1:
-        same(Driver.used, operations)
+    assert len(sys.argv) == 1, "this check needs all the others; run the file without a check name"
+    same(Driver.used, operations)
 
 
 def main():
