@@ -9,7 +9,9 @@ ROOT = HERE.parent.parent
 GENERATED = "ui/src/bindings/"
 LINTERS = {
     (".py",): [sys.executable, "-m", "ruff", "check", "--quiet", "--no-cache", "--config", HERE / "ruff.toml"],
-    (".ts", ".js", ".mjs", ".cjs", ".svelte"): [HERE / "node_modules/.bin/eslint", "--max-warnings=0", "--config", HERE / "eslint.config.js"],
+    (".ts", ".mts", ".cts", ".js", ".mjs", ".cjs", ".svelte"): [
+        HERE / "node_modules/.bin/eslint", "--max-warnings=0", "--config", HERE / "eslint.config.js",
+    ],
 }
 
 
