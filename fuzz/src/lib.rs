@@ -6,7 +6,7 @@
 //! the business of the other tests.
 //!
 //! `cargo +nightly fuzz run requests --features libfuzzer` searches for new inputs; `cargo test -p onceover-fuzz` replays those
-//! that are kept in `corpus/`.
+//! that are packed in `corpus/`. CONTRIBUTING.md, "Fuzzing" explains how to unpack and update them.
 
 pub mod frames;
 pub mod memory;

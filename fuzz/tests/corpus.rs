@@ -13,18 +13,34 @@ static MEMORY: Counting = Counting;
 /// Random inputs for each target besides the kept ones.
 const RANDOM_INPUTS: u64 = 1_000;
 
-fn kept(target: &str) -> Vec<(String, Vec<u8>)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target);
-    let files = std::fs::read_dir(&folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
-    let mut inputs: Vec<_> = files
-        .map(|file| {
-            let path = file.expect("a folder can be read").path();
-            (path.display().to_string(), std::fs::read(&path).expect("a file can be read"))
-        })
-        .collect();
-    inputs.sort();
-    assert!(!inputs.is_empty(), "the corpus of {target} is not empty");
-    inputs
+/// Splits a pack into its inputs. `tests/fuzz_corpus.py` writes packs and describes the format.
+fn unpack(mut pack: &[u8]) -> Result<Vec<&[u8]>, &'static str> {
+    const TRUNCATED: &str = "the pack is truncated";
+    fn number(pack: &mut &[u8]) -> Result<usize, &'static str> {
+        let (bytes, rest) = pack.split_first_chunk().ok_or(TRUNCATED)?;
+        *pack = rest;
+        Ok(u32::from_be_bytes(*bytes) as usize)
+    }
+    let mut inputs = Vec::new();
+    for _ in 0..number(&mut pack)? {
+        let length = number(&mut pack)?;
+        inputs.push(pack.split_off(..length).ok_or(TRUNCATED)?);
+    }
+    if inputs.is_empty() {
+        return Err("the pack has no inputs");
+    }
+    if !pack.is_empty() {
+        return Err("the pack has data after its last input");
+    }
+    Ok(inputs)
+}
+
+/// Returns the target's packed inputs, each with a name for failure messages.
+fn corpus(target: &str) -> Vec<(String, Vec<u8>)> {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("corpus/{target}.pack"));
+    let pack = std::fs::read(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let inputs = unpack(&pack).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    inputs.iter().enumerate().map(|(index, input)| (format!("packed input {index}"), input.to_vec())).collect()
 }
 
 /// SplitMix64, bytes of a length that depends on the seed.
@@ -44,8 +60,19 @@ fn random(seed: u64) -> Vec<u8> {
 /// What each input led to.
 fn replay<T>(target: &str, run: fn(&[u8]) -> T) -> Vec<T> {
     let invented = (0..RANDOM_INPUTS).map(|seed| (format!("random input {seed}"), random(seed)));
-    let inputs = kept(target).into_iter().chain(invented);
+    let inputs = corpus(target).into_iter().chain(invented);
     inputs.map(|(name, input)| catch_unwind(|| run(&input)).unwrap_or_else(|_| panic!("{target}: {name}"))).collect()
+}
+
+#[test]
+fn empty_truncated_and_overlong_packs_are_rejected() {
+    let pack = b"\0\0\0\x02\0\0\0\x01a\0\0\0\x02bc";
+    assert_eq!(unpack(pack), Ok(vec![&b"a"[..], b"bc"]));
+    for length in 0..pack.len() {
+        assert_eq!(unpack(&pack[..length]), Err("the pack is truncated"), "{length} bytes");
+    }
+    assert_eq!(unpack(&[0; 4]), Err("the pack has no inputs"));
+    assert_eq!(unpack(&[&pack[..], b"d"].concat()), Err("the pack has data after its last input"));
 }
 
 #[test]
