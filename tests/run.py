@@ -26,6 +26,7 @@ BUN = "tests/sdk/npm/node_modules/.bin/bun"
 RUST_SDK = "tests/sdk/rust/Cargo.toml"
 # Cargo that lets clippy read our crates while it builds them. What it builds is its own: a plain `cargo build` does not take it over.
 CARGO = ["env", f"RUSTC_WORKSPACE_WRAPPER={os.path.join(ROOT, 'tests', 'build-and-lint')}", "cargo"]
+BUILD = [*CARGO, "build", "--quiet", "--profile", "test", "--workspace", "--bins", "--tests", "--examples", "--keep-going"]
 # Where the TypeScript of the window's types is kept, and where the unit tests write it anew.
 BINDINGS, WRITTEN = os.path.join(ROOT, "ui", "src", "bindings"), os.path.join(TARGET, "bindings")
 # A command that has not ended by then hangs: the longest takes five minutes, and one that compiles a quarter of an hour.
@@ -66,10 +67,10 @@ STAGES = [
         [*CARGO, "build", "--quiet", "--locked", "--manifest-path", RUST_SDK],
         python("tests/sdk/rust/build.py"),
     ], cargo=True),
-    Stage("build", "Build the executables and tests, and run clippy", [
-        [*CARGO, "build", "--quiet", "--profile", "test", "--workspace", "--bins", "--tests", "--examples", "--keep-going"],
-    ], ("ui-build",), cargo=True),
+    Stage("build", "Build the executables and tests, and run clippy", [BUILD], ("ui-build",), cargo=True),
     Stage("unit", "Rust unit and integration tests", [[*CARGO, "test", "--quiet", "--workspace", "--tests", "--no-fail-fast"]], ("build",)),
+    Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings",
+          [[*CARGO, "test", "--quiet", "--workspace", "--doc", "--no-fail-fast"], python("tests/rustdoc.py", *BUILD)], ("build",)),
     Stage("install", "Installations from the repository and from a package start and show an add", [python("tests/install/test_install.py")], ("build",), cargo=True),
     Stage("instructions", "Instruction budget for each operation", [python("tests/budget/instructions.py")], ("build",)),
     Stage("looks", "Every UI view is legible, with no clipping or overflow", [python("tests/browser/test_looks.py")], ("build",)),
