@@ -96,7 +96,7 @@ impl Backend for BullMq {
     fn lacks(&self, feature: Capability) -> Option<String> {
         match feature {
             Capability::AddClient => Some("BullMQ does not record which client sent an add.".to_owned()),
-            Capability::DuplicatePayloads => Some("BullMQ does not store the payloads of duplicates.".to_owned()),
+            Capability::DuplicatePayloads => Some("The payloads of duplicates are not stored in Redis.".to_owned()),
             Capability::Release | Capability::Restore | Capability::ChangeJobs | Capability::Replay => {
                 let text = "This server is a read-only replica. To make changes, connect to its primary.";
                 self.servers.about.is_replica.then(|| text.to_owned())

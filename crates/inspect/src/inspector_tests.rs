@@ -232,7 +232,7 @@ fn a_key_whose_worker_left_says_so_and_when_it_heals() {
     let key = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }));
     let attention = &key["row"]["attention"][0];
     assert_eq!((&attention["code"], &attention["severity"]), (&json!("worker_gone"), &json!("warn")));
-    assert_eq!(attention["title"], "Job is active, but its worker is gone");
+    assert_eq!(attention["title"], "Job is active, but its worker has disconnected");
     // A lock of 30 s, and the sweep that finds it.
     assert!(
         attention["text"].as_str().unwrap().starts_with("The job recovers automatically in about 3"),
@@ -300,7 +300,10 @@ fn the_playground_needs_no_broker() {
     }
     let view = ask(json!({ "type": "playground", "session": "w", "act": { "do": "look" } }));
     assert_eq!(view["clock"], "done");
-    assert_eq!(view["run"]["lanes"][1]["figures"]["ran"], "The newest payload (v4) ran last. v2 and v3 did not run.");
+    assert_eq!(
+        view["run"]["lanes"][1]["figures"]["ran"],
+        "The last to run was the newest payload (v4). v2 and v3 did not run."
+    );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let failure = runtime.block_on(inspector.call(bad)).unwrap_err();
     assert!(failure.message.starts_with("act: unknown variant `jump`"), "{}", failure.message);

@@ -19,9 +19,9 @@ pub fn outline(frame: &[u8]) -> Option<String> {
         let between = if out.is_empty() { "" } else { ", " };
         let _infallible = match value.value() {
             Value::Str(text) if matches!(name.as_str(), "cmd" | "queue") => {
-                write!(out, "{between}{name} \"{}\"", short(text))
+                write!(out, "{between}{name}: \"{}\"", short(text))
             }
-            _ => write!(out, "{between}{name}"),
+            _ => write!(out, "{between}{name}: …"),
         };
     }
     Some(out)
@@ -40,7 +40,7 @@ mod outline_tests {
     #[test]
     fn fields_are_named_and_secrets_are_not_told() {
         let request = json!({"cmd": "auth", "queue": "mails", "token": "s3cret", "data": {"password": "s3cret"}});
-        assert_eq!(outline(&pack(&request)).as_deref(), Some(r#"cmd "auth", data, queue "mails", token"#));
+        assert_eq!(outline(&pack(&request)).as_deref(), Some(r#"cmd: "auth", data: …, queue: "mails", token: …"#));
         assert_eq!(outline(&pack(&json!(["s3cret"]))), None);
         assert_eq!(outline(b"\xc1"), None);
         let long = outline(&pack(&json!({"cmd": "x".repeat(1000)}))).unwrap();

@@ -76,7 +76,7 @@ export function hasWords(text: string): boolean {
 export function wrongPart(text: string, problem: string): Part | null {
   if (problem.includes('Missing closing quote')) return { start: text.lastIndexOf('"'), end: text.length };
   const nameOf = (part: Part) => /^-?([a-z._]+):/i.exec(text.slice(part.start, part.end))?.[1]?.toLowerCase();
-  const isMeant = (name: string) => problem.startsWith(`${name}: `) || problem.startsWith(`Unknown field ${name}. `);
+  const isMeant = (name: string) => problem.startsWith(`${name}: `) || problem.startsWith(`Unknown field "${name}". `);
   return parts(text).find((part) => isMeant(nameOf(part) ?? '')) ?? null;
 }
 

@@ -51,7 +51,7 @@ pub fn zones() -> Zones {
     let (rules, named) = match System::find() {
         None => (format!("{built_in} (built-in)"), vec![copy]),
         Some(System { rules, version: Some(version), .. }) if *version < *built_in => {
-            (format!("{built_in} (built-in; the system has {version})"), vec![copy, rules])
+            (format!("{built_in} (built-in, newer than the system's {version})"), vec![copy, rules])
         }
         Some(System { folder, rules, version }) => {
             let version = version.as_deref().unwrap_or("unknown version");

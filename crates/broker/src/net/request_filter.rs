@@ -144,7 +144,7 @@ fn refuse_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
 /// and only one that cannot by its bytes.
 fn problem(label: &'static str, text: &str, payload: &[u8]) -> Problem {
     match outline(payload) {
-        Some(fields) => Problem { label, text: format!("{text} Request fields: {fields}."), bytes: Vec::new() },
+        Some(fields) => Problem { label, text: format!("{text} Request: {{{fields}}}"), bytes: Vec::new() },
         None => Problem { label, text: text.to_owned(), bytes: start_of(payload) },
     }
 }

@@ -17,7 +17,7 @@ use onceover_engine::time::Timestamp;
 use std::cell::Cell;
 
 /// What rows of the log can be filtered by.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Field {
     Queue,
     Key,
@@ -43,10 +43,12 @@ pub const FIELDS: Fields<Field> = &[
     ("decision", Kind::Text, Field::Decision),
     ("client", Kind::Text, Field::Client),
     ("size", Kind::Number, Field::Size),
+    ("latency", Kind::Duration, Field::Took),
     ("took", Kind::Duration, Field::Took),
     ("age", Kind::Duration, Field::Age),
     ("replay", Kind::Number, Field::Replay),
     ("run", Kind::Number, Field::Run),
+    ("time", Kind::Moment, Field::Added),
     ("added", Kind::Moment, Field::Added),
 ];
 

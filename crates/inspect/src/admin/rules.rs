@@ -50,7 +50,7 @@ pub async fn change(broker: &BrokerHandle, wanted: RuleUse) -> Outcome {
     let before = read_core(broker, move |core: &CoreView<'_>| core.engine.rule_of(&of_queue)).await?;
     let message = match (&rule, &before) {
         (None, None) => return Ok(refused(RefusalCode::Gone, format!("{} no longer has a rule.", code(&queue)))),
-        (None, Some(_)) => format!("Stopped the {} rule and released its keys. Existing jobs were kept.", code(&queue)),
+        (None, Some(_)) => format!("Removed the {} rule and released its keys. Existing jobs were kept.", code(&queue)),
         (Some(_), _) if mark => format!(
             "The {} rule is in dry-run mode. Duplicates are flagged, but every add still creates a job.",
             code(&queue)

@@ -306,9 +306,7 @@ async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice)
         Ok(()) => {
             let file = broker.data_file();
             let message = match &data {
-                DataChoice::Temporary => {
-                    "Opened a temporary workspace. Its jobs are deleted when it closes.".to_owned()
-                }
+                DataChoice::Temporary => "Opened a temporary database. Its jobs are deleted when it closes.".to_owned(),
                 DataChoice::File { .. } => {
                     format!("Opened {}. Clients must reconnect.", code(&file.display().to_string()))
                 }
@@ -334,7 +332,7 @@ async fn empty(broker: &BrokerHandle) -> Result<ActionResult, ApiError> {
     for queue in queues {
         act(broker, Command::Chunked(ChunkedCommand::Obliterate { queue })).await?;
     }
-    Ok(done(format!("Cleared the workspace: removed {}, including all jobs and keys.", plural(number, "queue"))))
+    Ok(done(format!("Cleared the database: removed {}, including all jobs and keys.", plural(number, "queue"))))
 }
 
 fn set_read_only(settings: &Settings, on: bool) -> ActionResult {

@@ -120,7 +120,7 @@ fn an_emptied_workspace_has_no_queues() {
     bench.add(json!({}));
     bench.add(json!({ "queue": "r" }));
     let emptied = change(&bench, json!({ "setting": "empty" }));
-    assert_eq!(emptied["message"], "Cleared the workspace: removed 2 queues, including all jobs and keys.");
+    assert_eq!(emptied["message"], "Cleared the database: removed 2 queues, including all jobs and keys.");
     assert_eq!(bench.ask(json!({ "type": "queues" }))["rows"], json!([]));
 }
 

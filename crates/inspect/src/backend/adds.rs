@@ -3,7 +3,7 @@
 use crate::backend::{shown, time_left};
 use crate::text::notes::skip_cause;
 use crate::text::words::{code, duration, plural};
-use onceover_backend::{Add, Decision, Replayed, Verdict};
+use onceover_backend::{Add, Decision, JobState, Replayed, Verdict};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 
@@ -44,7 +44,7 @@ fn decision(add: &Add) -> String {
         Decision::DeferredUpdated => format!("Deferred: {job} was active. This add replaced an earlier deferred add."),
         Decision::Unknown => {
             let adds = plural(add.count, "more add");
-            format!("Deduplicated {adds}. Only the count was recorded.")
+            format!("Deduplicated {adds}. The server recorded only their number.")
         }
         Decision::Other(word) => other(word, &job, add),
     }
@@ -72,15 +72,19 @@ fn existing(add: &Add, job: &str) -> String {
         return format!("Deduplicated: {job} holds {}. The job was postponed by {later}.", key(add));
     }
     let Some(held) = &add.held else { return format!("Deduplicated: {job} held {}.", key(add)) };
-    let state = held.owner.as_ref().map_or("gone", |owner| owner.state.as_str());
+    let holds = match held.owner.as_ref().map(|owner| owner.state) {
+        None | Some(JobState::Gone) => "no longer exists but holds".to_owned(),
+        Some(JobState::OtherJob | JobState::InNoList) => "still holds".to_owned(),
+        Some(state) => format!("({}) holds", state.as_str()),
+    };
     let how_long = match (held.verdict(), held.ttl_ms) {
         (Verdict::Stuck, _) => {
-            return format!("Deduplicated: {job} ({state}) never released {}. The key is stuck.", key(add));
+            return format!("Deduplicated: {job} {holds} {}. The key is stuck.", key(add));
         }
         (_, Some(_)) => format!("for another {}", time_left(held)),
         (_, None) => "until it finishes".to_owned(),
     };
-    format!("Deduplicated: {job} ({state}) holds {} {how_long}.", key(add))
+    format!("Deduplicated: {job} {holds} {} {how_long}.", key(add))
 }
 
 /// Decisions that only a broker of Onceover makes. `word` is its code, such as `created.freed`.

@@ -32,7 +32,7 @@ fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
             held(JobState::Completed, Some(41_000)),
             "Deduplicated: job `7` (completed) holds `order-42` for another 41s.",
         ),
-        (held(JobState::Gone, None), "Deduplicated: job `7` (gone) never released `order-42`. The key is stuck."),
+        (held(JobState::Gone, None), "Deduplicated: job `7` no longer exists but holds `order-42`. The key is stuck."),
         (
             Add { postponed_until: Some(61_000), ..add(Decision::ExistingKey) },
             "Deduplicated: job `7` holds `order-42`. The job was postponed by 1m.",

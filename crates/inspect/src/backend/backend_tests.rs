@@ -16,13 +16,9 @@ fn a_row_says_what_ends_the_key() {
         (key(JobState::Waiting, Some(41_000)), "Held by job 7 (waiting).", "41s"),
         (key(JobState::Gone, Some(41_000)), "Job 7 no longer exists. The key is held until its TTL expires.", "41s"),
         (key(JobState::Gone, None), "Stuck: job 7 no longer exists.", "never expires"),
-        (key(JobState::Completed, None), "Stuck: job 7 has completed.", "never expires"),
+        (key(JobState::Completed, None), "Stuck: job 7 completed without releasing the key.", "never expires"),
         (key(JobState::OtherJob, None), "Stuck: job 7 does not reference this key.", "never expires"),
-        (
-            key(JobState::InNoList, None),
-            "Stuck: job 7 is not in any state list, so it will never run.",
-            "never expires",
-        ),
+        (key(JobState::InNoList, None), "Stuck: job 7 has no state, so it will never run.", "never expires"),
     ];
     for (key, text, time) in rows {
         assert_eq!((holder(&key).as_str(), time_left(&key).as_str()), (text, time));
@@ -55,7 +51,7 @@ fn a_release_is_told_as_for_the_own_broker() {
     let mut kept = key(JobState::Active, None);
     kept.has_deferred_add = true;
     assert!(release(&kept, false).ends_with("a deferred add also becomes a job and takes the key back."));
-    assert!(release(&kept, true).ends_with("is discarded."));
+    assert!(release(&kept, true).ends_with("The deferred add will be discarded."));
     kept.owner = None;
     assert!(release(&kept, true).starts_with("No job holds `order-42`."));
 }

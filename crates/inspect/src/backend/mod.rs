@@ -41,6 +41,9 @@ pub fn holder(key: &Key) -> String {
     };
     let job = format!("job {}", shown(&owner.id));
     let ended = |what: &str| match key.verdict() {
+        Verdict::Stuck if matches!(owner.state, JobState::Completed | JobState::Failed) => {
+            format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
+        }
         Verdict::Stuck => format!("Stuck: {job} {what}."),
         _ => format!("{}{} {what}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
     };
@@ -49,7 +52,7 @@ pub fn holder(key: &Key) -> String {
         JobState::Completed => ended("has completed"),
         JobState::Failed => ended("has failed permanently"),
         JobState::OtherJob => ended("does not reference this key"),
-        JobState::InNoList => ended("is not in any state list, so it will never run"),
+        JobState::InNoList => ended("has no state, so it will never run"),
         state => {
             let until = if key.ttl_ms.is_none() { " until it finishes" } else { "" };
             format!("Held by {job} ({}){until}.{}", state.as_str(), remarks(key, owner))
@@ -62,7 +65,7 @@ fn remarks(key: &Key, owner: &Owner) -> String {
     let runs_later = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
     let remarks = [
         (owner.abandoned, " No worker is processing the job."),
-        (key.has_deferred_add, " A deferred add becomes a job when it finishes."),
+        (key.has_deferred_add, " A deferred add becomes a job when the owner finishes."),
         (runs_later, " The key expires before the job runs."),
     ];
     remarks.iter().filter(|(holds, _)| *holds).map(|(_, remark)| *remark).collect()
@@ -82,7 +85,7 @@ pub fn time_left(key: &Key) -> String {
 pub fn release(key: &Key, with_next: bool) -> String {
     let text = code(&key.key);
     let Some(owner) = &key.owner else {
-        return format!("No job holds {text}. Its leftover deferred add is discarded and will not become a job.");
+        return format!("No job holds {text}. The leftover deferred add will be discarded.");
     };
     let id = code(&owner.id);
     let time = key.ttl_ms.map(millis);
@@ -102,12 +105,12 @@ pub fn release(key: &Key, with_next: bool) -> String {
             )
         }
         JobState::InNoList => format!(
-            "Job {id} is not in any state list and will still never run. The next add with key {text} creates a new job immediately."
+            "Job {id} has no state and will never run. The next add with key {text} creates a new job immediately."
         ),
     };
     match (key.has_deferred_add, with_next) {
         (false, _) => consequence,
-        (true, true) => format!("{consequence} The add deferred until job {id} finishes is discarded."),
+        (true, true) => format!("{consequence} The deferred add will be discarded."),
         (true, false) => {
             format!("{consequence} When job {id} finishes, a deferred add also becomes a job and takes the key back.")
         }

@@ -33,9 +33,11 @@ pub fn foresee(core: &CoreView<'_>, add: &Add) -> Foreseen {
 fn replaced(job: &Job) -> String {
     let id = short_id(&job.id);
     match (job.failure(), query::job_errors::errors(job).len() as u64) {
-        (Some(_), 0) => format!("This replaces the failed job {id}."),
-        (Some(_), errors) => format!("This replaces the failed job {id} and its {}.", plural(errors, "error")),
-        (None, _) => format!("This replaces the completed job {id} and its result."),
+        (Some(_), 0) => format!("The new job will replace the failed job {id}."),
+        (Some(_), errors) => {
+            format!("The new job will replace the failed job {id} and its {}.", plural(errors, "error"))
+        }
+        (None, _) => format!("The new job will replace the completed job {id} and its result."),
     }
 }
 

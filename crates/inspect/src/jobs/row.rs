@@ -24,7 +24,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 /// What jobs can be filtered by.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Field {
     Queue,
     State,

@@ -141,7 +141,10 @@ pub fn group(state: Option<JobState>, keys: u64) -> KeyGroup {
     let are = if keys == 1 { "is" } else { "are" };
     let have = if keys == 1 { "has" } else { "have" };
     let (owners, next) = match state {
-        None => (format!("{owners} {have} been removed"), "the next add creates a job immediately"),
+        None => (
+            format!("{owners} no longer {}", if keys == 1 { "exists" } else { "exist" }),
+            "the next add creates a job immediately",
+        ),
         Some(JobState::Completed | JobState::Failed) => {
             (format!("{owners} {have} {}", state_word(state)), "the next add creates a job immediately")
         }
@@ -149,10 +152,13 @@ pub fn group(state: Option<JobState>, keys: u64) -> KeyGroup {
         Some(JobState::Prioritized) => {
             (format!("{owners} {are} prioritized"), "the next add creates a second waiting job")
         }
-        Some(JobState::WaitingChildren) => {
-            (format!("{owners} {are} waiting for children"), "the next add creates a job that may run first")
+        Some(JobState::WaitingChildren) => (
+            format!("{owners} {are} waiting for children"),
+            "the next add creates a second job, which may run before the owner",
+        ),
+        Some(JobState::Delayed) => {
+            (format!("{owners} {are} delayed"), "the next add creates a second job, which may run before the owner")
         }
-        Some(JobState::Delayed) => (format!("{owners} {are} delayed"), "the next add creates a job that may run first"),
         Some(JobState::Active) => (format!("{owners} {are} active"), "two jobs can run at the same time"),
     };
     KeyGroup { state: state_view(state), keys, owners, next: next.to_owned() }

@@ -106,7 +106,7 @@ fn of_many(cause: Cause, queue: &str) -> Attention {
             "Release the keys so that new adds create jobs.".to_owned(),
         ),
         AttentionCode::WorkerGone => (
-            format!("{queue}: {keys} are held by jobs whose workers are gone"),
+            format!("{queue}: {keys} are held by jobs whose workers have disconnected"),
             "The jobs are still active and need another worker.".to_owned(),
         ),
         AttentionCode::LeaseLost => (

@@ -71,9 +71,9 @@ pub fn of_owner(
             let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
             format!("Job {owner} remains active{on}. {second}, and both may run at the same time.")
         }
-        Some(JobState::Delayed) => format!("Job {owner} remains delayed. {second}, which may run first."),
+        Some(JobState::Delayed) => format!("Job {owner} remains delayed. {second}, which may run before job {owner}."),
         Some(JobState::WaitingChildren) => {
-            format!("Job {owner} keeps waiting for its children. {second}, which may run first.")
+            format!("Job {owner} keeps waiting for its children. {second}, which may run before job {owner}.")
         }
         Some(state @ (JobState::Waiting | JobState::Prioritized)) => {
             format!("Job {owner} remains {}. {second}, and both will run.", state.as_str())

@@ -16,11 +16,11 @@ fn the_text_says_what_becomes_of_the_owner_and_of_the_next_add() {
         ),
         (
             Some(JobState::Delayed),
-            "Job …a1b2c3 remains delayed. The next add with key `k` creates a second job, which may run first.",
+            "Job …a1b2c3 remains delayed. The next add with key `k` creates a second job, which may run before job …a1b2c3.",
         ),
         (
             Some(JobState::WaitingChildren),
-            "Job …a1b2c3 keeps waiting for its children. The next add with key `k` creates a second job, which may run first.",
+            "Job …a1b2c3 keeps waiting for its children. The next add with key `k` creates a second job, which may run before job …a1b2c3.",
         ),
         (
             Some(JobState::Active),

@@ -27,7 +27,7 @@ const MINUTE_MS: i64 = 60_000;
 const ENDED_SHOWN: Millis = Millis(3_000);
 
 /// What keys can be filtered by.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Field {
     Queue,
     Key,
@@ -49,6 +49,7 @@ const FIELDS: Fields<Field> = &[
     ("id", Kind::Id, Field::Owner),
     ("state", Kind::Text, Field::State),
     ("strategy", Kind::Text, Field::Strategy),
+    ("alert", Kind::Text, Field::Attention),
     ("attention", Kind::Text, Field::Attention),
     ("left", Kind::Duration, Field::Left),
     ("age", Kind::Duration, Field::Age),
@@ -99,7 +100,7 @@ pub fn ended(core: &CoreView<'_>) -> Vec<EndedKey> {
             FreedBy::WindowEnded => "TTL expired".to_owned(),
             FreedBy::ReleasedByClient => "released by a client".to_owned(),
             FreedBy::ReleasedByHand => "released manually".to_owned(),
-            FreedBy::RuleStopped => "rule stopped".to_owned(),
+            FreedBy::RuleStopped => "rule removed".to_owned(),
             by => words::freed(by).to_owned(),
         },
     };
@@ -153,8 +154,11 @@ impl Row<Field> for Held<'_> {
             Field::Queue => is(self.queue),
             Field::Key => is(&self.entry.key),
             Field::Owner => id_is(&self.entry.owner_id, is),
-            Field::State => is(words::state_word(self.owner().map(|job| job.state_name(self.core.now)))),
-            Field::Strategy => is(strategy_word(strategy(self.owner()))),
+            Field::State => is(self.owner().map_or("gone", |job| job.state_name(self.core.now).as_str())),
+            Field::Strategy => match strategy(self.owner()) {
+                Strategy::Plain => is("default") || is(strategy_word(Strategy::Plain)),
+                other => is(strategy_word(other)),
+            },
             Field::Attention => self.codes.iter().any(|code| is(code_word(code))),
             Field::Left | Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
         }

@@ -16,7 +16,7 @@ use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as EngineJobState;
-use onceover_engine::model::key::Outcome;
+use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Timestamp;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -160,7 +160,11 @@ impl Record {
         let follows = record.origin == Origin::Internal;
         let sentence = explain::sentence(record);
         let result = if decision.outcome() == Outcome::Created { "became a job" } else { "did not become a job" };
-        let why = if follows { format!("The deferred add {result}. {sentence}") } else { sentence };
+        let why = match decision {
+            _ if !follows => sentence,
+            DecisionCode::Created | DecisionCode::CreatedFreed => format!("The deferred add {result}."),
+            _ => format!("The deferred add {result}. {sentence}"),
+        };
         self.absorbed += u32::from(words::is_deduplicated(record.decision.code));
         self.rejected += u32::from(record.decision.code.outcome() == Outcome::Rejected);
         self.note_name(record);

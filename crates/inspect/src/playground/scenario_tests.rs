@@ -49,7 +49,7 @@ fn webhook_storm_is_absorbed_by_a_window_only() {
     let run = played("webhook-storm");
     let wanted = [
         ("no deduplication", [8, 8, 0, 0, 0], Some(1)),
-        ("plain key", [6, 6, 2, 0, 0], Some(1)),
+        ("key, no TTL", [6, 6, 2, 0, 0], Some(1)),
         ("key, TTL 8s", [1, 1, 7, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), wanted);
@@ -66,8 +66,8 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
         ("replace, TTL 1.5s, delay 1s", [6, 1, 0, 5, 0], Some(6)),
     ];
     assert_eq!(outcome(&run), wanted);
-    assert_eq!(ran(&run)[1], "The oldest payload (v1) ran last. v2 to v6 did not run.");
-    assert_eq!(ran(&run)[2], "The newest payload (v6) ran last. v1 to v5 did not run.");
+    assert_eq!(ran(&run)[1], "Only the first payload (v1) ran.");
+    assert_eq!(ran(&run)[2], "Only the newest payload (v6) ran.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
 }
@@ -76,15 +76,15 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
 fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     let run = played("latest-settings-win");
     let wanted = [
-        ("plain key", [1, 1, 3, 0, 0], Some(1)),
+        ("key, no TTL", [1, 1, 3, 0, 0], Some(1)),
         ("replace", [4, 2, 0, 2, 0], Some(4)),
-        ("keep last if active", [2, 2, 3, 0, 0], Some(4)),
+        ("keepLastIfActive", [2, 2, 3, 0, 0], Some(4)),
     ];
     assert_eq!(outcome(&run), wanted);
     let words = [
-        "The oldest payload (v1) ran last. v2 to v4 did not run.",
-        "The newest payload (v4) ran last. v2 and v3 did not run.",
-        "The newest payload (v4) ran last. v2 and v3 did not run.",
+        "Only the first payload (v1) ran.",
+        "The last to run was the newest payload (v4). v2 and v3 did not run.",
+        "The last to run was the newest payload (v4). v2 and v3 did not run.",
     ];
     assert_eq!(ran(&run), words);
     let follower = run.lanes[2].adds.last().unwrap();
@@ -95,7 +95,7 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
 fn a_dead_worker_is_waited_for_and_a_short_window_lets_a_twin_in() {
     let run = played("worker-dies");
     let wanted = [
-        ("plain key", [1, 2, 2, 0, 0], Some(1)),
+        ("key, no TTL", [1, 2, 2, 0, 0], Some(1)),
         ("key, TTL 3s", [2, 3, 1, 0, 0], Some(1)),
         ("replace", [3, 4, 0, 0, 0], Some(1)),
     ];
@@ -111,7 +111,7 @@ fn a_dead_worker_is_waited_for_and_a_short_window_lets_a_twin_in() {
 #[test]
 fn the_same_id_in_two_queues_is_one_job_but_two_keys() {
     let run = played("two-queues");
-    let wanted = [("job ID", [1, 1, 1, 0, 0], Some(1)), ("plain key", [2, 2, 0, 0, 0], Some(2))];
+    let wanted = [("job ID", [1, 1, 1, 0, 0], Some(1)), ("key, no TTL", [2, 2, 0, 0, 0], Some(2))];
     assert_eq!(outcome(&run), wanted);
     assert_eq!(run.lanes[0].adds[1].decision, DecisionCode::ExistingElsewhere);
     let queues: Vec<_> = run.lanes[1].keys.iter().map(|key| &*key.queue).collect();
@@ -225,10 +225,14 @@ fn which_data_ran_is_said_in_words() {
         (&[1, 2], &[], "No job has run yet."),
         (&[1, 1], &[1], "v1 ran once."),
         (&[1], &[1, 1], "v1 ran twice."),
-        (&[1, 2, 3], &[1, 2, 3], "The newest payload (v3) ran last."),
-        (&[1, 2, 3, 4], &[1, 3], "An intermediate payload (v3) ran last. v2 and v4 did not run."),
-        (&[1, 2, 3, 4], &[1], "The oldest payload (v1) ran last. v2 to v4 did not run."),
-        (&[1, 2, 4, 5, 6, 8], &[8], "The newest payload (v8) ran last. v1, v2 and v4 to v6 did not run."),
+        (&[1, 2, 3], &[1, 2, 3], "The last to run was the newest payload (v3)."),
+        (&[1, 2, 3, 4], &[1, 3], "The last to run was an intermediate payload (v3). v2 and v4 did not run."),
+        (&[1, 2, 3, 4], &[1], "Only the first payload (v1) ran."),
+        (
+            &[1, 2, 3, 4, 5, 6, 8],
+            &[3, 8],
+            "The last to run was the newest payload (v8). v1, v2 and v4 to v6 did not run.",
+        ),
     ];
     for (added, runs, wanted) in cases {
         assert_eq!(super::title::ran(added, runs), wanted);

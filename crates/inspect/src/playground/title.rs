@@ -10,13 +10,13 @@ pub fn of(lane: &LaneSpec) -> String {
     let mut title = match lane.strategy {
         LaneStrategy::None => "no deduplication",
         LaneStrategy::JobId => "job ID",
-        LaneStrategy::Plain => "plain key",
-        LaneStrategy::Ttl => "key",
+        LaneStrategy::Plain if lane.ttl_ms.is_none() => "key, no TTL",
+        LaneStrategy::Plain | LaneStrategy::Ttl => "key",
         LaneStrategy::Extend => "extend",
         LaneStrategy::Replace => "replace",
         LaneStrategy::ExtendReplace => "extend + replace",
         LaneStrategy::Hash => "payload hash",
-        LaneStrategy::KeepLast => "keep last if active",
+        LaneStrategy::KeepLast => "keepLastIfActive",
     }
     .to_owned();
     if let Some(ttl) = lane.ttl_ms {
@@ -42,13 +42,16 @@ pub fn ran(added: &[u32], runs: &[u32]) -> String {
         };
     }
     let payload = match (last == newest, last == first) {
-        (true, _) => "The newest payload",
-        (false, true) => "The oldest payload",
-        (false, false) => "An intermediate payload",
+        (true, _) => "the newest payload",
+        (false, true) => "the first payload",
+        (false, false) => "an intermediate payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
     let lost = if missed.is_empty() { String::new() } else { format!(" {} did not run.", list(&missed)) };
-    format!("{payload} (v{last}) ran last.{lost}")
+    match runs.iter().all(|run| run == last) {
+        true => format!("Only {payload} (v{last}) ran."),
+        false => format!("The last to run was {payload} (v{last}).{lost}"),
+    }
 }
 
 /// `v2`, `v2 and v3`, `v2 to v5`, `v2 and v4 to v6`.

@@ -235,7 +235,7 @@ impl<'a> KeyInspector<'a> {
             ),
             AttentionCode::WorkerGone => {
                 let since = owner.and_then(|job| self.worker_left_at(job)).unwrap_or(entry.registered_at);
-                ("Job is active, but its worker is gone".to_owned(), self.healing(owner), since)
+                ("Job is active, but its worker has disconnected".to_owned(), self.healing(owner), since)
             }
             AttentionCode::LeaseLost => {
                 let (lost, more) = owner.map_or((0, 0), |job| (job.stall_count, job.spec.max_attempts.saturating_sub(job.attempts)));

@@ -109,7 +109,7 @@ enum Operator {
     More,
 }
 
-impl<F: Copy + 'static> Filter<F> {
+impl<F: Copy + PartialEq + 'static> Filter<F> {
     /// The filter that `text` describes.
     ///
     /// # Errors
@@ -269,7 +269,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, ApiError> {
     Ok(tokens)
 }
 
-fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
+fn term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.characters.len() > 1 && token.characters[0] == ('-', false);
     let from = usize::from(negated);
     let Some((name, values)) = token.field(from) else {
@@ -281,10 +281,12 @@ fn term<F: Copy>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> 
         )));
     }
     let Some((_, kind, field)) = fields.iter().find(|(known, _, _)| *known == name) else {
-        let known: Vec<&str> = fields.iter().map(|(known, _, _)| *known).collect();
-        let known = known.join(", ");
+        // Aliases follow a field's preferred name and are not listed.
+        let mut preferred = fields.to_vec();
+        preferred.dedup_by_key(|(_, _, field)| *field);
+        let known = preferred.iter().map(|(known, _, _)| *known).collect::<Vec<_>>().join(", ");
         return Err(bad(&format!(
-            "Unknown field {name}. Available fields: {known}. To search for text that contains a colon, put it in quotes."
+            "Unknown field \"{name}\". Available fields: {known}. To search for text that contains a colon, put it in quotes."
         )));
     };
     let values = values.split(|character| *character == (',', false));

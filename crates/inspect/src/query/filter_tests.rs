@@ -101,7 +101,7 @@ fn mistakes_are_named() {
     let table = [
         (
             "foo:1",
-            "Unknown field foo. Available fields: key, id, left, collapsed. To search for text that contains a colon, put it in quotes.",
+            "Unknown field \"foo\". Available fields: key, id, left, collapsed. To search for text that contains a colon, put it in quotes.",
         ),
         ("key:", "key: missing value."),
         ("key:a,", "key: missing value."),

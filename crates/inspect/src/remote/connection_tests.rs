@@ -93,7 +93,7 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
         panic!("no preview");
     };
     let owners: Vec<&str> = preview.groups.iter().map(|group| group.owners.as_str()).collect();
-    assert_eq!(owners, ["1 owner has completed", "1 owner has been removed", "1 owner is not in any state list"]);
+    assert_eq!(owners, ["1 owner has completed", "1 owner no longer exists", "1 owner has no state"]);
     assert!(!preview.undoable);
     // Another job takes one of them before the button is pressed.
     fake.change(|content| {

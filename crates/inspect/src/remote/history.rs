@@ -95,12 +95,12 @@ fn notes(known: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
     };
     let (jobs, queues) = (plural(sample.jobs.len() as u64, "job"), plural(sample.queues.len() as u64, "queue"));
     let times = format!(
-        "Wait and run times are based on the most recently finished jobs ({jobs} in {queues}). Wait time is \
-         measured from the add. Rejected adds and the oldest waiting job are not reported."
+        "Wait and run times are based on the most recently finished jobs ({jobs} in {queues}). Wait time starts \
+         when a job is added. This server does not report how many adds it rejected or how old its oldest waiting job was."
     );
     let ends = (uncounted > 0).then(|| {
-        let (has, its) = if uncounted == 1 { ("has", "its") } else { ("have", "their") };
-        format!("{} {has} no per-minute metrics, so {its} removed jobs are not counted.", plural(uncounted, "queue"))
+        let queues = plural(uncounted, "queue");
+        format!("Job metrics are not recorded for {queues}, so the charts count only the jobs that are still stored.")
     });
     [adds, times].into_iter().chain(ends).collect()
 }

@@ -86,15 +86,15 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
 
 fn in_state(owner: Option<JobState>, keys: u64) -> KeyGroup {
     let next = "the next add creates a job immediately".to_owned();
-    let (is, does, carries) = if keys == 1 { ("is", "does", "its key") } else { ("are", "do", "their keys") };
+    let (has, does, carries) = if keys == 1 { ("has", "does", "its key") } else { ("have", "do", "their keys") };
     let owners = match owner {
         None => format!("{} deferred with no owner", plural(keys, "add")),
         Some(JobState::OtherJob) => format!("{} {does} not reference {carries}", plural(keys, "owner")),
-        Some(JobState::InNoList) => format!("{} {is} not in any state list", plural(keys, "owner")),
+        Some(JobState::InNoList) => format!("{} {has} no state", plural(keys, "owner")),
         Some(listed) => return group(state_name(state(listed)), keys),
     };
     let next = match owner {
-        None => "it is discarded and will not become a job".to_owned(),
+        None => "deferred adds will be discarded".to_owned(),
         Some(_) => next,
     };
     KeyGroup { state: crate::api::view::JobState::Gone, keys, owners, next }

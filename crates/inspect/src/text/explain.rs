@@ -5,13 +5,14 @@
 
 use crate::api::view::{Fact, KeyFace};
 use crate::text::notes;
-use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, span, state_word, visible};
+use crate::text::owner::{ended_word, hold, holds, owner_is, owner_word, ttl_reset, ttl_text, window_of};
+use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, state_word, visible};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::job_spec::JobSpec;
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{DecisionCode, FreedBy, FreedSeen, KeySeen, OwnerSeen};
-use onceover_engine::time::{Millis, Timestamp};
+use onceover_engine::model::key::{DecisionCode, FreedBy, FreedSeen, KeySeen};
+use onceover_engine::time::Millis;
 
 /// From this many microseconds on an add counts as slow.
 const SLOW_US: u64 = 20_000;
@@ -39,7 +40,7 @@ pub fn sentence(record: &AddRecord) -> String {
             by_rule(record, &owner)
         }
         DecisionCode::ExistingKey => {
-            format!("Deduplicated: job {owner} ({}) holds key {key} {}.", owner_word(record), hold(record))
+            format!("Deduplicated: job {owner} {} key {key} {}.", holds(record), hold(record))
         }
         DecisionCode::ExistingJobId => {
             format!("Deduplicated: job {owner} ({}) has the same job ID and has not finished.", owner_word(record))
@@ -47,18 +48,13 @@ pub fn sentence(record: &AddRecord) -> String {
         DecisionCode::ExistingElsewhere => elsewhere(record, &owner),
         DecisionCode::ExistingHash => format!("Deduplicated: job {owner} has the same payload hash, {key}."),
         DecisionCode::Extended => {
-            format!(
-                "Extended: job {owner} ({}) keeps the key. The TTL was reset to {} ({}).",
-                owner_word(record),
-                ttl_text(record),
-                had_left(record)
-            )
+            format!("Extended: job {owner} ({}) keeps the key. {}", owner_word(record), ttl_reset(record))
         }
         DecisionCode::ExtendedNoTtl => {
             format!("Deduplicated: job {owner} holds the key. `extend` had no effect because the add has no `ttl`.")
         }
         DecisionCode::Replaced => format!(
-            "Replaced: job {owner} ({}, {} made) was removed, and job {new} was created with the new payload.",
+            "Replaced: job {owner} ({}, {} made) is removed. The new job, {new}, has the new payload.",
             owner_word(record),
             plural(u64::from(record.decision.owner.as_ref().map_or(0, |owner| owner.attempts)), "attempt"),
         ),
@@ -75,8 +71,8 @@ pub fn sentence(record: &AddRecord) -> String {
             "Deferred: job {owner} is active. This add replaced an earlier deferred add, whose payload was discarded."
         ),
         DecisionCode::RejectedExtend => format!(
-            "Rejected: job {owner} is {}, and `extend` requires a job that is waiting to run. The TTL was still reset to {}.",
-            owner_word(record),
+            "Rejected: job {owner} {}, and `extend` requires a job that is waiting to run. The TTL is reset to {} anyway.",
+            owner_is(record),
             ttl_text(record),
         ),
         DecisionCode::RejectedDependents => {
@@ -107,13 +103,9 @@ fn by_rule(record: &AddRecord, owner: &str) -> String {
             format!("Created (dry run): {rule} would treat this add as a duplicate of job {owner} ({state}).")
         }
         DecisionCode::Extended => {
-            format!(
-                "Extended: this add is a duplicate of job {owner} ({state}) under {rule}. The TTL was reset to {} ({}).",
-                ttl_text(record),
-                had_left(record)
-            )
+            format!("Extended: this add is a duplicate of job {owner} ({state}) under {rule}. {}", ttl_reset(record))
         }
-        _ => format!("Deduplicated by {rule}: job {owner} ({state}) holds the key {}.", hold(record)),
+        _ => format!("Deduplicated by {rule}: job {owner} {} the key {}.", holds(record), hold(record)),
     }
 }
 
@@ -149,7 +141,7 @@ fn created(record: &AddRecord) -> String {
 fn created_freed(record: &AddRecord, key: &str) -> String {
     let Some(freed) = &record.decision.freed else { return created(record) };
     format!(
-        "Created: key {key} was free. Its previous owner, job {}, {} {}{}.",
+        "Created: no job held key {key}. The previous owner, job {}, {} {}{}.",
         short_id(&freed.owner_id),
         words::freed(freed.by),
         ago(record.at.since(freed.at)),
@@ -166,7 +158,7 @@ fn created_again(record: &AddRecord) -> String {
         .map_or_else(|| "this ID".to_owned(), |id| format!("the ID {}", code(&id.to_string())));
     let ended_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
     let when = ended_at.map_or_else(|| "earlier".to_owned(), |at| just_ago(record.at.since(at)));
-    let ended = owner_word(record);
+    let ended = ended_word(record);
     format!("Created again: the job with {id} {ended} {when}. A job ID deduplicates only until its job finishes.")
 }
 
@@ -227,7 +219,7 @@ fn key_look_up(record: &AddRecord) -> String {
             window_of(before, record.at)
         ),
         (None, Some(freed)) => format!(
-            "Key lookup: {key} is free. Its previous owner, job {}, {} {}.",
+            "Key lookup: {key} is free. The previous owner, job {}, {} {}.",
             short_id(&freed.owner_id),
             words::freed(freed.by),
             ago(record.at.since(freed.at))
@@ -270,7 +262,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         DecisionCode::Created => "the key is transferred to the new job",
         DecisionCode::Extended => "the key's TTL is reset",
         DecisionCode::NextHeld | DecisionCode::NextUpdated => "the add is deferred until the owner finishes",
-        DecisionCode::RejectedExtend => "the add is rejected, but the key's TTL is still reset",
+        DecisionCode::RejectedExtend => "the add is rejected, but the key's TTL is reset anyway",
         DecisionCode::RejectedDependents => "unfinished jobs depend on it, so it cannot be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash
@@ -292,7 +284,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
 fn outcome(record: &AddRecord) -> String {
     let decision = &record.decision;
     match (&decision.job, &decision.refusal) {
-        (_, Some(refusal)) => format!("Rejected: {}", visible(refusal)),
+        (_, Some(refusal)) => format!("The client received this error: {}", code(refusal)),
         (Some(job), None) if words::is_deduplicated(decision.code) => {
             format!("No job was created. The response contains the ID of job {}.", short_id(job))
         }
@@ -307,7 +299,7 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let noted = record.decision.facts;
     if noted.data_differs {
-        let text = format!("It differs from the payload of job {}.", owner_id(record));
+        let text = format!("Job {} keeps its original payload. This add has a different one.", owner_id(record));
         fact("payload discarded".to_owned(), text, true);
     }
     if noted.options_dropped {
@@ -316,7 +308,7 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
             .map(|option| format!("`{}` {}", option.name, visible(&option.value)))
             .collect();
         let named = if asked.is_empty() { String::new() } else { format!(" ({})", asked.join(", ")) };
-        let text = format!("The options{named} differ from job {} and were discarded.", owner_id(record));
+        let text = format!("Job {} keeps its original options. This add has different ones{named}.", owner_id(record));
         fact("options discarded".to_owned(), text, true);
     }
     if noted.key_not_taken {
@@ -444,39 +436,6 @@ fn rule_of(record: &AddRecord) -> String {
 
 fn owner_id(record: &AddRecord) -> String {
     record.decision.owner.as_ref().map_or_else(|| "(unknown)".to_owned(), |owner| short_id(&owner.id))
-}
-
-/// The state of the other job involved.
-pub fn owner_word(record: &AddRecord) -> &'static str {
-    let owner: Option<&OwnerSeen> = record.decision.owner.as_ref();
-    state_word(owner.and_then(|owner| owner.state))
-}
-
-/// `for another 41s`, `until it finishes`.
-pub fn hold(record: &AddRecord) -> String {
-    match record.key_before.as_ref().and_then(|key| key.window.end()) {
-        Some(end) => format!("for another {}", left(end.since(record.at))),
-        None => "until it finishes".to_owned(),
-    }
-}
-
-fn window_of(key: &KeySeen, at: Timestamp) -> String {
-    key.window.end().map_or_else(|| "without a TTL".to_owned(), |end| format!("with {} remaining", left(end.since(at))))
-}
-
-/// The window that the add asked for.
-pub fn ttl_text(record: &AddRecord) -> String {
-    record.add.spec.dedup.ttl.map_or_else(|| "its TTL".to_owned(), span)
-}
-
-fn had_left(record: &AddRecord) -> String {
-    has_left(record).map_or_else(|| "previously no TTL".to_owned(), |left| format!("{left} remained"))
-}
-
-/// What was left of the key's window; none without a TTL.
-pub fn has_left(record: &AddRecord) -> Option<String> {
-    let end = record.key_before.as_ref()?.window.end()?;
-    Some(left(end.since(record.at)))
 }
 
 #[cfg(test)]

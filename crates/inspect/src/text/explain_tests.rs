@@ -73,7 +73,7 @@ fn created_with_a_key_that_became_free() {
         (FreedBy::Cancelled, 1_000, None, "was canceled 1s ago"),
         (FreedBy::Discarded, 1_000, None, "was discarded 1s ago"),
         (FreedBy::Drained, 1_000, None, "was drained 1s ago"),
-        (FreedBy::Cleaned, 1_000, None, "was removed by a clean 1s ago"),
+        (FreedBy::Cleaned, 1_000, None, "was removed by a queue cleanup 1s ago"),
         (FreedBy::Obliterated, 1_000, None, "was obliterated with its queue 1s ago"),
         (FreedBy::JobExpired, 1_000, None, "expired before it started 1s ago"),
         (FreedBy::WindowEnded, 1_000, Some(0), "lost the key when the TTL expired 1s ago"),
@@ -88,7 +88,7 @@ fn created_with_a_key_that_became_free() {
     for (by, ago, unused, text) in table {
         assert_eq!(
             sentence(&free(by, ago, unused)),
-            format!("Created: key `k` was free. Its previous owner, job …a1b2c3, {text}.")
+            format!("Created: no job held key `k`. The previous owner, job …a1b2c3, {text}.")
         );
     }
     let mut twin = free(FreedBy::ReleasedByHand, 1_000, None);
@@ -120,7 +120,7 @@ fn returned() {
         ),
         (
             held(Code::ExistingKey, None, Some(600_000)),
-            "Deduplicated: job …a1b2c3 (gone) holds key `k` for another 10m.",
+            "Deduplicated: job …a1b2c3 no longer exists but holds key `k` for another 10m.",
         ),
         (by_id, "Deduplicated: job `order-1` (waiting) has the same job ID and has not finished."),
         (
@@ -148,15 +148,15 @@ fn extended_replaced_moved_and_held() {
     let table = [
         (
             held(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m (13s remained).",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset from 13s to 1m.",
         ),
         (
             held(Code::Extended, waiting, None),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m (previously no TTL).",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The key now has a TTL of 1m.",
         ),
         (
             replaced,
-            "Replaced: job …a1b2c3 (delayed, 1 attempt made) was removed, and job …d4e5f6 was created with the new payload.",
+            "Replaced: job …a1b2c3 (delayed, 1 attempt made) is removed. The new job, …d4e5f6, has the new payload.",
         ),
         (
             moved,
@@ -187,7 +187,7 @@ fn rejected() {
     let table = [
         (
             held(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 is active, and `extend` requires a job that is waiting to run. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 is active, and `extend` requires a job that is waiting to run. The TTL is reset to 1m anyway.",
         ),
         (
             held(Code::RejectedDependents, Some(EngineJobState::Waiting), None),

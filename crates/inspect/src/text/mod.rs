@@ -6,6 +6,7 @@ pub(crate) mod fold;
 pub(crate) mod hidden;
 pub(crate) mod notes;
 pub(crate) mod options;
+mod owner;
 pub mod rule;
 pub(crate) mod short;
 pub(crate) mod words;

@@ -7,17 +7,17 @@ pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 #[must_use]
 pub fn sentence(rule: &DeduplicationRule) -> String {
     let equal = match rule.same.as_deref() {
-        None => "their entire payloads match".to_owned(),
-        Some([part]) => format!("{} matches", code(part)),
+        None => "the same payload".to_owned(),
+        Some([part]) => format!("the same {}", code(part)),
         Some(parts) => {
             let named: Vec<String> = parts.iter().map(|part| code(part)).collect();
             let (last, others) = named.split_last().map_or(("", &named[..]), |(last, others)| (last.as_str(), others));
-            format!("{} and {last} match", others.join(", "))
+            format!("the same {} and {last}", others.join(", "))
         }
     };
     let within = rule.ttl.map_or_else(
-        || "and the first job has not finished".to_owned(),
-        |ttl| format!("within a {} window", span(ttl)),
+        || "as an unfinished job".to_owned(),
+        |ttl| format!("as an earlier add, within a TTL of {}", span(ttl)),
     );
     let repeat = match (rule.replace, rule.extend) {
         (true, _) => "replaces the waiting job",
@@ -29,7 +29,7 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
     } else {
         format!("A duplicate {repeat}")
     };
-    format!("Adds to {} are duplicates when {equal} {within}. {effect}.", code(&rule.queue))
+    format!("In {}, an add is a duplicate if it has {equal} {within}. {effect}.", code(&rule.queue))
 }
 
 #[cfg(test)]
@@ -48,12 +48,12 @@ mod rule_tests {
             replace: true,
             mark: false,
         };
-        let text = "Adds to `invoices` are duplicates when their entire payloads match and the first job has not finished. A duplicate replaces the waiting job.";
+        let text = "In `invoices`, an add is a duplicate if it has the same payload as an unfinished job. A duplicate replaces the waiting job.";
         assert_eq!(sentence(&all), text);
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let parts =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "Adds to `invoices` are duplicates when `a`, `b.c` and `d` match within a 10m window. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
+        let text = "In `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add, within a TTL of 10m. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
         assert_eq!(sentence(&parts), text);
     }
 }

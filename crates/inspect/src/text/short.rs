@@ -2,8 +2,9 @@
 //!
 //! Its first word is that of the decision. The row shows the key or id beside it, so it says "this key" and "this ID".
 
-use crate::text::explain::{has_left, hold, is_under_rule, owner_word, state_after_admission, ttl_text};
+use crate::text::explain::{is_under_rule, state_after_admission};
 use crate::text::notes::skip_cause;
+use crate::text::owner::{ended_word, hold, holds, owner_is, owner_word, ttl_reset, ttl_text};
 use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, visible};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::ids::JobId;
@@ -28,7 +29,8 @@ pub fn sentence(record: &AddRecord) -> String {
         DecisionCode::CreatedAgain => {
             let ended_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
             let when = ended_at.map_or_else(|| "earlier".to_owned(), |at| just_ago(record.at.since(at)));
-            format!("Created again: the job with this ID {state} {when}. Only unfinished jobs deduplicate by ID.")
+            let ended = ended_word(record);
+            format!("Created again: the job with this ID {ended} {when}. An ID is free once its job finishes.")
         }
         DecisionCode::CreatedMarked => {
             let rule = rule_of(record);
@@ -38,26 +40,21 @@ pub fn sentence(record: &AddRecord) -> String {
             )
         }
         DecisionCode::ExistingKey | DecisionCode::ExistingHash if is_under_rule(record) => {
-            format!("Deduplicated by {}: job {owner} ({state}) holds this key {}.", rule_of(record), hold(record))
+            format!("Deduplicated by {}: job {owner} {} this key {}.", rule_of(record), holds(record), hold(record))
         }
-        DecisionCode::ExistingKey => format!("Deduplicated: job {owner} ({state}) holds this key {}.", hold(record)),
+        DecisionCode::ExistingKey => format!("Deduplicated: job {owner} {} this key {}.", holds(record), hold(record)),
         DecisionCode::ExistingJobId => format!("Deduplicated: a job with this ID already exists ({state})."),
         DecisionCode::ExistingElsewhere => elsewhere(record),
         DecisionCode::ExistingHash => format!("Deduplicated: job {owner} ({state}) has the same payload hash."),
         DecisionCode::Extended if is_under_rule(record) => {
             format!(
-                "Extended by {}: job {owner} ({state}) keeps this key. The TTL was reset to {}.",
+                "Extended by {}: job {owner} ({state}) keeps this key. The TTL is reset to {}.",
                 rule_of(record),
                 ttl_text(record)
             )
         }
         DecisionCode::Extended => {
-            let before =
-                has_left(record).map_or_else(|| "previously no TTL".to_owned(), |left| format!("{left} remained"));
-            format!(
-                "Extended: job {owner} ({state}) keeps this key. The TTL was reset to {} ({before}).",
-                ttl_text(record)
-            )
+            format!("Extended: job {owner} ({state}) keeps this key. {}", ttl_reset(record))
         }
         DecisionCode::ExtendedNoTtl => {
             format!("Deduplicated: job {owner} ({state}) holds this key. `extend` has no effect without a `ttl`.")
@@ -76,10 +73,8 @@ pub fn sentence(record: &AddRecord) -> String {
             format!("Deferred: job {owner} is active. This add replaced an earlier deferred add.")
         }
         DecisionCode::RejectedExtend => {
-            let ttl = ttl_text(record);
-            format!(
-                "Rejected: job {owner} is {state}, but `extend` requires a waiting job. The TTL was still reset to {ttl}."
-            )
+            let (is, ttl) = (owner_is(record), ttl_text(record));
+            format!("Rejected: job {owner} {is}, but `extend` needs a waiting job. The TTL is reset to {ttl} anyway.")
         }
         DecisionCode::RejectedDependents => {
             format!("Rejected: job {owner} cannot be replaced because unfinished jobs depend on it.")
@@ -135,7 +130,8 @@ fn created(record: &AddRecord) -> String {
 fn created_freed(record: &AddRecord) -> String {
     let Some(freed) = &record.decision.freed else { return created(record) };
     let when = ago(record.at.since(freed.at));
-    let text = format!("Created: this key was free. Job {} {} {when}", end_of(&freed.owner_id), words::freed(freed.by));
+    let text =
+        format!("Created: no job held this key. Job {} {} {when}", end_of(&freed.owner_id), words::freed(freed.by));
     match freed.would_end_at {
         Some(end) if end > freed.at && freed.by != FreedBy::WindowEnded => {
             let unused = left(end.since(freed.at));

@@ -50,7 +50,7 @@ fn created() {
         (zero, "Created job …d4e5f6: no job held this key. With a `ttl` of 0, the key stays free."),
         (taken_over, "Created job …d4e5f6: `replace` took this key from job …a1b2c3 (completed)."),
         (next_run, "Created job …d4e5f6: this is the next run of job …a1b2c3, and it took over the key."),
-        (again, "Created again: the job with this ID completed 22ms ago. Only unfinished jobs deduplicate by ID."),
+        (again, "Created again: the job with this ID completed 22ms ago. An ID is free once its job finishes."),
     ]);
 }
 
@@ -65,15 +65,15 @@ fn created_with_a_key_that_became_free() {
     check([
         (
             free(FreedBy::Completed, 12_400, Some(41_000)),
-            "Created: this key was free. Job …a1b2c3 completed 12s ago, 41s before the key would have expired.",
+            "Created: no job held this key. Job …a1b2c3 completed 12s ago, 41s before the key would have expired.",
         ),
         (
             free(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
-            "Created: this key was free. Job …a1b2c3 had its key released by a client 12m 34s ago.",
+            "Created: no job held this key. Job …a1b2c3 had its key released by a client 12m 34s ago.",
         ),
         (
             free(FreedBy::WindowEnded, 1_000, Some(0)),
-            "Created: this key was free. Job …a1b2c3 lost the key when the TTL expired 1s ago.",
+            "Created: no job held this key. Job …a1b2c3 lost the key when the TTL expired 1s ago.",
         ),
         (
             twin(FreedBy::WindowEnded),
@@ -132,11 +132,11 @@ fn extended_replaced_moved_held_and_rejected() {
     check([
         (
             held(Code::Extended, waiting, Some(12_000)),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset to 1m (12s remained).",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL is reset from 12s to 1m.",
         ),
         (
             held(Code::Extended, waiting, None),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset to 1m (previously no TTL).",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The key now has a TTL of 1m.",
         ),
         (
             held(Code::Replaced, Some(JobState::Delayed), None),
@@ -157,7 +157,7 @@ fn extended_replaced_moved_held_and_rejected() {
         ),
         (
             held(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 is active, but `extend` requires a waiting job. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 is active, but `extend` needs a waiting job. The TTL is reset to 1m anyway.",
         ),
         (
             held(Code::RejectedDependents, waiting, None),

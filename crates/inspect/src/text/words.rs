@@ -132,9 +132,12 @@ pub fn plural(number: u64, one: &str) -> String {
     format!("{} {one}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
-/// A state in the protocol's word; none is an owner that does not exist any more.
+/// Describes a job that was removed.
+pub const MISSING: &str = "no longer exists";
+
+/// Names a state for display. `None` is an owner that no longer exists.
 pub fn state_word(state: Option<EngineJobState>) -> &'static str {
-    state.map_or("gone", EngineJobState::as_str)
+    state.map_or(MISSING, EngineJobState::as_str)
 }
 
 /// The same for views.
@@ -175,13 +178,13 @@ pub fn freed(by: FreedBy) -> &'static str {
         FreedBy::Cancelled => "was canceled",
         FreedBy::Discarded => "was discarded",
         FreedBy::Drained => "was drained",
-        FreedBy::Cleaned => "was removed by a clean",
+        FreedBy::Cleaned => "was removed by a queue cleanup",
         FreedBy::Obliterated => "was obliterated with its queue",
         FreedBy::JobExpired => "expired before it started",
         FreedBy::WindowEnded => "lost the key when the TTL expired",
         FreedBy::ReleasedByClient => "had its key released by a client",
         FreedBy::ReleasedByHand => "had its key released manually",
-        FreedBy::RuleStopped => "lost the key when its rule was stopped",
+        FreedBy::RuleStopped => "lost the key when its rule was removed",
     }
 }
 

@@ -71,8 +71,9 @@ pub fn notes(judged: &Judgement) -> Vec<String> {
     let stamps = judged.parts.named().filter(|(_, part)| part.tells_time()).map(|(name, _)| code(name));
     let stamps: Vec<String> = stamps.collect();
     if !stamps.is_empty() {
-        let (tell, are) = if stamps.len() == 1 { ("records", "is") } else { ("record", "are") };
-        notes.push(format!("{} {tell} the time of the add and {are} not compared.", listed(stamps.into_iter(), "and")));
+        let look =
+            if stamps.len() == 1 { "looks like a timestamp, so it does" } else { "look like timestamps, so they do" };
+        notes.push(format!("{} {look} not count as a difference between payloads.", listed(stamps.into_iter(), "and")));
     }
     if copied.cut > 0 {
         notes.push(format!("{} excluded because the add log has only part of the payload.", is_are(copied.cut, "add")));

@@ -41,7 +41,10 @@ fn it_proposes_all_but_the_time_of_the_add() {
     );
     assert_eq!(view["answer"], "2 of the last 5 adds would have been deduplicated: 3 jobs instead of 5.");
     assert_eq!((&view["data"], &view["programs"]), (&json!("No payloads would be discarded."), &json!(["UI"])));
-    assert_eq!(view["notes"], json!(["`sentAt` records the time of the add and is not compared."]));
+    assert_eq!(
+        view["notes"],
+        json!(["`sentAt` looks like a timestamp, so it does not count as a difference between payloads."])
+    );
 }
 
 #[test]
