@@ -18,14 +18,15 @@ OURS = {
     "onceover-engine": set(),
     "onceover-wire": {"onceover-engine"},
     "onceover-store": {"onceover-engine"},
-    "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-backend", "onceover-client"},
+    "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store"},
+    "onceover-migrate": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker", "onceover-backend", "onceover-client"},
     "onceover-backend": set(),
     "onceover-bullmq": {"onceover-backend"},
     "onceover-client": {"onceover-backend", "onceover-wire"},
     "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-client"},
-    "onceover-inspect": {"onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend"},
+    "onceover-inspect": {"onceover-migrate", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend"},
     "onceover-http": {"onceover-inspect", "onceover-broker"},
-    "onceover-maintenance": {"onceover-broker", "onceover-store"},
+    "onceover-maintenance": {"onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-version": {"onceover-broker"},
     "onceover-cli": {"onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},
     "onceover-headless": {"onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},
@@ -36,8 +37,8 @@ OURS = {
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
-    "rusqlite": {"onceover-store"},
-    "tokio": {"onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover"},
+    "rusqlite": {"onceover-store", "onceover-migrate"},
+    "tokio": {"onceover-migrate", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-client", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover"},
     "redis": {"onceover-bullmq"},
     "axum": {"onceover-http"},
     "tauri": {"onceover"},
@@ -47,7 +48,7 @@ HOMES = {
 # The folders of a crate and of the app's pages, lowest first: a file imports only from its own folder and from lower ones.
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
-    "crates/broker/src/": "common outbox observe webhook core scheduler net load import move_out",
+    "crates/broker/src/": "common outbox observe webhook core scheduler net load",
     "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif backend remote",
 }
 # What the engine must not touch: it is given the time and has no world around it.

@@ -11,12 +11,18 @@ use crate::handle::BrokerHandle;
 use onceover_engine::EngineConfig;
 use onceover_store::{Draft, SqliteStore, StoreError};
 use std::path::{Path, PathBuf};
-use tokio::sync::oneshot;
+use tokio::sync::{MutexGuard, oneshot};
 
 /// Where the data before is kept, or why it goes on.
 type Outcome = Result<PathBuf, DataError>;
 
 impl BrokerHandle {
+    /// Prevents the database from being replaced, and other imports or moves from starting, until the guard is dropped. Clients are
+    /// not blocked.
+    pub async fn lock_data(&self) -> MutexGuard<'_, ()> {
+        self.0.switching.lock().await
+    }
+
     /// Writes a whole copy of the data to `target`, readable by this account only, while everything goes on. Every add that was
     /// acknowledged before the call is in it.
     ///
@@ -41,7 +47,7 @@ impl BrokerHandle {
     /// # Errors
     /// The backup cannot be used, or `progress` was canceled. The broker keeps its data.
     pub async fn restore(&self, backup: PathBuf, progress: Progress) -> Result<PathBuf, DataError> {
-        let _alone = self.0.switching.lock().await;
+        let _exclusive = self.lock_data().await;
         let (file, engine) = (self.data_file(), self.0.engine.clone());
         let draft = self.0.runtime.spawn_blocking(move || checked_draft(&backup, &file, engine));
         let draft = draft.await.map_err(|_| self.down())??;
@@ -54,7 +60,7 @@ impl BrokerHandle {
     /// # Errors
     /// The file cannot be moved aside, or `progress` was canceled. The broker keeps its data.
     pub async fn reset(&self, progress: Progress) -> Result<PathBuf, DataError> {
-        let _alone = self.0.switching.lock().await;
+        let _exclusive = self.lock_data().await;
         self.exchange(None, progress).await
     }
 

@@ -155,6 +155,17 @@ impl BrokerHandle {
         self.0.runtime.spawn_blocking(work).await.map_err(|error| if error.is_panic() { faulty() } else { self.down() })
     }
 
+    /// Runs a task on the broker's runtime. The task continues if the returned future is dropped.
+    ///
+    /// # Errors
+    /// The broker has stopped, or the task panicked.
+    pub async fn spawn<T: Send + 'static>(
+        &self,
+        task: impl Future<Output = T> + Send + 'static,
+    ) -> Result<T, BrokerDown> {
+        self.0.runtime.spawn(task).await.map_err(|_| self.down())
+    }
+
     /// Does something, on the path that clients' commands take. The answer comes after the commit, payloads filled in.
     ///
     /// # Errors

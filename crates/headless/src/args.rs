@@ -6,8 +6,8 @@ use onceover_broker::common::config::{
     BrokerConfig, ConfigError, DataPlace, Environment, NamedFile, data_file, default_data_folder, parse_completed_max,
     parse_connections_max, parse_dedup_window, parse_flag, parse_host, parse_path, parse_port, redact, tls_files,
 };
-use onceover_broker::move_out::Move;
 use onceover_http::{Cors, OpenToAll, Opening, PORT_DEFAULT, Unsafe, Wanted};
+use onceover_maintenance::Move;
 use onceover_maintenance::{Maintenance, TargetFlags};
 use std::path::PathBuf;
 

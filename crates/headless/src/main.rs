@@ -9,11 +9,11 @@ mod args;
 mod health;
 
 use crate::args::{Action, HELP, Settings, Ui};
-use onceover_broker::move_out::Move;
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Interface, Outside, Right, Rules, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as WindowSettings};
+use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use std::io::{self, IsTerminal, Write};
 use std::net::IpAddr;

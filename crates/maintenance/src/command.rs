@@ -1,10 +1,10 @@
 //! The maintenance commands, and how a broker executes them.
 
 use onceover_broker::common::config::{ConfigError, parse_path};
-use onceover_broker::import::Import;
-use onceover_broker::move_out::Move;
-use onceover_broker::{BrokerHandle, DataError, Progress};
+use onceover_broker::{BrokerHandle, Progress};
+use onceover_migrate::{Import, Move};
 use serde::{Deserialize, Serialize};
+use std::error::Error;
 use std::path::{Path, PathBuf};
 
 /// A maintenance command. Its paths are absolute, because the broker has another working directory than the caller.
@@ -91,7 +91,11 @@ impl Maintenance {
     }
 
     /// Executes the command on an open broker, and returns the report for the user.
-    pub(crate) async fn execute(self, broker: &BrokerHandle, progress: Progress) -> Result<String, DataError> {
+    pub(crate) async fn execute(
+        self,
+        broker: &BrokerHandle,
+        progress: Progress,
+    ) -> Result<String, Box<dyn Error + Send + Sync>> {
         let file = broker.data_file();
         Ok(match self {
             Maintenance::Backup(target) => {
@@ -103,8 +107,8 @@ impl Maintenance {
                 restore_report(&file, &backup, Some(&kept))
             }
             Maintenance::Reset => reset_report(&file, Some(&broker.reset(progress).await?)),
-            Maintenance::Import(import) => broker.import(import, progress).await?.to_string(),
-            Maintenance::Move(request) => broker.move_out(request, progress).await?,
+            Maintenance::Import(import) => onceover_migrate::import(broker, import, progress).await?.to_string(),
+            Maintenance::Move(request) => onceover_migrate::move_out(broker, request, progress).await?,
         })
     }
 }

@@ -17,6 +17,7 @@ mod terminal;
 
 pub use command::Maintenance;
 pub use error::Error;
+pub use onceover_migrate::{Import, Move};
 pub use server::Server;
 pub use target::TargetFlags;
 pub use terminal::run;

@@ -9,8 +9,10 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-pub(crate) const MAGIC: &[u8; 16] = b"SQLite format 3\0";
-pub(crate) const HEADER_BYTES: usize = 100;
+/// The first bytes of every SQLite database.
+pub const MAGIC: &[u8; 16] = b"SQLite format 3\0";
+/// The size of the header of an SQLite database.
+pub const HEADER_BYTES: usize = 100;
 const WRITE_MODE_AT: usize = 18;
 const FORMAT_AT: usize = 60;
 const APPLICATION_AT: usize = 68;
@@ -105,7 +107,7 @@ fn is_bunqueue(file: &Path) -> bool {
 
 /// Opens the file for reading, without its log. It must not be open elsewhere in this process: closing it here would
 /// release the locks that SQLite holds there.
-pub(crate) fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
+pub fn open_alone(file: &Path) -> rusqlite::Result<Connection> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     // In a URI, a relative path would be read as starting at the root.
     let file = std::path::absolute(file).map_err(|_| rusqlite::Error::InvalidPath(file.to_owned()))?;
@@ -129,7 +131,7 @@ fn log_makes_tables(log: &Path) -> io::Result<bool> {
 }
 
 /// A file name as an SQLite URI; every byte outside a small safe set is written as `%XX`.
-pub(crate) fn file_uri(file: &Path) -> String {
+pub fn file_uri(file: &Path) -> String {
     let mut uri = String::from("file://");
     let bytes = file.as_os_str().as_encoded_bytes();
     if !bytes.starts_with(b"/") {

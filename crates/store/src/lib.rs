@@ -8,7 +8,6 @@
 //! Only what the engine does not hold is read back: old payloads and results, the history and the import log.
 
 mod backup;
-mod bunqueue;
 mod checkpoint;
 mod connect;
 mod error;
@@ -43,9 +42,9 @@ mod taken_key_tests;
 mod taken_list_tests;
 
 pub use backup::{Draft, back_up, exchange, is_in_use, is_same, put_back, remove};
-pub use bunqueue::{BunqueueError, BunqueueFile, Cell, Row, Table};
 pub use connect::real_path;
 pub use error::{StoreError, program};
+pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_alone};
 pub use lock_file::beside;
 pub use records::Record;
 pub use schema::NEWEST as DATA_FORMAT;

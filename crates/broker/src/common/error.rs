@@ -148,12 +148,6 @@ pub enum DataError {
     /// The caller canceled a restore or a reset before it took effect.
     #[error("the command was canceled. The data was not replaced.")]
     Canceled,
-    /// An import did not start, or stopped partway. The text says what was imported.
-    #[error("{0}")]
-    Import(String),
-    /// A move did not begin, or was interrupted; the text says which, and what to do.
-    #[error("{0}")]
-    Move(String),
     /// The broker has ended.
     #[error(transparent)]
     Down(#[from] BrokerDown),

@@ -12,4 +12,3 @@ pub mod progress;
 pub(crate) mod rate;
 pub mod secret;
 pub mod time_zone;
-pub(crate) mod words;

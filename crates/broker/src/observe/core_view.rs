@@ -40,7 +40,8 @@ pub struct CoreView<'a> {
     /// Size of the data file, in bytes.
     pub store_bytes: u64,
     pub(crate) history: &'a History,
-    pub(crate) storage: &'a dyn Storage,
+    /// Read access to the database.
+    pub storage: &'a dyn Storage,
 }
 
 impl CoreView<'_> {

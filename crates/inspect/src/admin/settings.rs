@@ -12,10 +12,9 @@ use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
 use onceover_broker::Progress;
 use onceover_broker::common::config::parse_path;
-use onceover_broker::import::Import;
-use onceover_broker::move_out::Move;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
+use onceover_migrate::{Import, Move};
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -218,14 +217,14 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         ),
         SettingChange::Import { path } => {
             let import = Import { file: whole_path(&path)?, rename_queues: Vec::new() };
-            match broker.import(import, Progress::default()).await {
+            match onceover_migrate::import(broker, import, Progress::default()).await {
                 Ok(report) => done(report.to_string()),
                 Err(error) => refused(RefusalCode::NotPossible, sentence(&error.to_string())),
             }
         }
         SettingChange::MoveOut { address, queue, preview } => {
             let request = Move { address, token: None, queue, dry_run: preview };
-            let moved = broker.move_out(request, Progress::default()).await;
+            let moved = onceover_migrate::move_out(broker, request, Progress::default()).await;
             moved.map_or_else(|error| refused(RefusalCode::NotPossible, sentence(&error.to_string())), done)
         }
         SettingChange::Http { on } => http::switch(settings, on),

@@ -4,7 +4,7 @@ use super::journal::{Journal, PauseState};
 use super::report::Problem;
 use super::server::{MAX_REQUESTS, total_jobs};
 use super::{LocalQueue, Mover, rejected_locally, settings};
-use crate::common::error::DataError;
+use crate::Error;
 use onceover_engine::api::command::{Command, QueueCommand};
 use serde_json::json;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ impl Mover {
         &mut self,
         queues: Vec<LocalQueue>,
         mut journal: Option<Journal>,
-    ) -> Result<String, DataError> {
+    ) -> Result<String, Error> {
         for round in rounds(queues, journal.as_ref()) {
             match self.move_round(&round, &mut journal).await {
                 Ok(true) => {}
@@ -49,7 +49,7 @@ impl Mover {
     }
 
     /// Returns false if the move was canceled. `journal` is set for as long as queues are left paused.
-    async fn move_round(&mut self, queues: &[Arc<str>], journal: &mut Option<Journal>) -> Result<bool, DataError> {
+    async fn move_round(&mut self, queues: &[Arc<str>], journal: &mut Option<Journal>) -> Result<bool, Error> {
         if self.progress.is_canceled() {
             return Ok(false);
         }
@@ -80,7 +80,7 @@ impl Mover {
     }
 
     /// Reads the pause states of queues on both sides.
-    pub(super) async fn new_journal(&mut self, queues: &[Arc<str>]) -> Result<Journal, DataError> {
+    pub(super) async fn new_journal(&mut self, queues: &[Arc<str>]) -> Result<Journal, Error> {
         let names = queues.to_vec();
         let local = self.broker.view(move |core| names.iter().map(|name| settings::is_paused(core, name)).collect());
         let local: Vec<bool> = local.await?;
@@ -108,20 +108,20 @@ impl Mover {
         }
     }
 
-    async fn restore_pause_states(&mut self, states: &[PauseState]) -> Result<(), DataError> {
+    async fn restore_pause_states(&mut self, states: &[PauseState]) -> Result<(), Error> {
         let remote = states.iter().filter(|state| !state.ends_paused_there());
         self.server.require(remote.map(|state| json!({ "cmd": "Resume", "queue": state.queue })).collect()).await?;
         let local = states.iter().filter(|state| !state.paused_here);
         self.change_queues(local.map(|state| QueueCommand::Resume { queue: Arc::clone(&state.queue) }).collect()).await
     }
 
-    async fn change_queues(&self, commands: Vec<QueueCommand>) -> Result<(), DataError> {
+    async fn change_queues(&self, commands: Vec<QueueCommand>) -> Result<(), Error> {
         let rejections = self.apply(commands.into_iter().map(Command::Queue).collect()).await?;
         rejections.iter().flatten().next().map_or(Ok(()), |rejection| Err(rejected_locally(rejection)))
     }
 
     /// Builds the error for a move that ended early: the cause, what to do, and what was moved until then.
-    fn stopped(&self, cause: &str, journal: Option<&Journal>) -> DataError {
+    fn stopped(&self, cause: &str, journal: Option<&Journal>) -> Error {
         let advice = match journal {
             Some(journal) => format!(
                 "To finish, repeat the move. Until then, leave {} paused on both sides, or jobs may run twice.",
@@ -129,6 +129,6 @@ impl Mover {
             ),
             None => "To move the rest, repeat the move.".to_owned(),
         };
-        DataError::Move(format!("{cause} No job is lost. {advice}\n{}", self.report.result(self.server.title())))
+        Error::Move(format!("{cause} No job is lost. {advice}\n{}", self.report.result(self.server.title())))
     }
 }

@@ -3,8 +3,8 @@
 use super::Mover;
 use super::report::Problem;
 use super::server::{MAX_REQUESTS, Response};
-use crate::common::error::DataError;
-use crate::observe::core_view::CoreView;
+use crate::Error;
+use onceover_broker::CoreView;
 use onceover_engine::api::view::GroupView;
 use onceover_engine::model::settings::{DlqConfig, QueueSettings, StallConfig, default_settings};
 use onceover_engine::time::Timestamp;
@@ -39,7 +39,7 @@ struct Owner<'a> {
 
 impl Mover {
     /// Reports the settings that collide, and copies the others unless this is a preview.
-    pub(super) async fn copy_settings(&mut self, queues: &[Arc<str>], is_preview: bool) -> Result<(), DataError> {
+    pub(super) async fn copy_settings(&mut self, queues: &[Arc<str>], is_preview: bool) -> Result<(), Error> {
         let queues = queues.to_vec();
         let all: Vec<Setting> =
             self.broker.view(move |core| queues.iter().flat_map(|queue| local(core, queue)).collect()).await?;

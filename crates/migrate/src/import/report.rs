@@ -1,6 +1,6 @@
 //! Counts what an import did, and describes it for the user.
 
-use crate::common::words::counted;
+use crate::plural::counted;
 use onceover_engine::api::command::ImportOutcome;
 use onceover_engine::model::import_log::ImportKind;
 use onceover_engine::model::job_state::JobState;

@@ -5,7 +5,7 @@ use super::outgoing::{self, JobRef};
 use super::server::MAX_REQUESTS;
 use super::survey::Survey;
 use super::{LocalQueue, Mover, queues};
-use crate::common::error::DataError;
+use crate::Error;
 use onceover_engine::model::ids::Generation;
 use serde_json::json;
 
@@ -18,7 +18,7 @@ impl Mover {
         &mut self,
         queues: Vec<LocalQueue>,
         mut interrupted: Option<Journal>,
-    ) -> Result<String, DataError> {
+    ) -> Result<String, Error> {
         let queue_count = queues.len() as u64;
         let survey =
             self.survey(Survey::of_everything(queues.iter().map(|queue| queue.name.clone()).collect())).await?;
@@ -50,14 +50,14 @@ impl Mover {
         Ok(format!("{}\n{}", self.report.preview(self.server.title(), queue_count), notes.join("\n")))
     }
 
-    fn check_canceled(&self) -> Result<(), DataError> {
+    fn check_canceled(&self) -> Result<(), Error> {
         match self.progress.is_canceled() {
-            true => Err(DataError::Move("The move was canceled. Nothing was changed.".into())),
+            true => Err(Error::Move("The move was canceled. Nothing was changed.".into())),
             false => Ok(()),
         }
     }
 
-    async fn preview_jobs(&mut self, jobs: Vec<Generation>) -> Result<(), DataError> {
+    async fn preview_jobs(&mut self, jobs: Vec<Generation>) -> Result<(), Error> {
         let jobs = self.broker.view(move |core| outgoing::refs(core, &jobs)).await?;
         let ids: Vec<&str> = jobs.iter().map(|job| &*job.id).collect();
         let taken = self.inventory.has_ids(&mut self.server, &ids).await?;
@@ -80,7 +80,7 @@ impl Mover {
         self.preview_keys(with_key).await
     }
 
-    async fn preview_keys(&mut self, jobs: Vec<JobRef>) -> Result<(), DataError> {
+    async fn preview_keys(&mut self, jobs: Vec<JobRef>) -> Result<(), Error> {
         let request =
             |job: &JobRef| json!({ "cmd": "GetDeduplicationJobId", "queue": job.queue, "deduplicationId": job.key });
         let responses = self.server.require(jobs.iter().map(request).collect()).await?;

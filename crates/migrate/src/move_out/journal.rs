@@ -1,8 +1,8 @@
 //! A file next to the database that records the queues being moved. A repeated move uses it to tell its own pauses and schedules from
 //! those of users.
 
-use crate::common::error::DataError;
-use crate::common::words::counted;
+use crate::Error;
+use crate::plural::counted;
 use onceover_store::{beside, remove};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File};
@@ -47,7 +47,7 @@ impl Journal {
     }
 
     /// Reads the journal of an interrupted move. That move must continue to the same server, which may already have some of the jobs.
-    pub(super) fn read(data: &Path, to: &str) -> Result<Option<Journal>, DataError> {
+    pub(super) fn read(data: &Path, to: &str) -> Result<Option<Journal>, Error> {
         let file = beside(data, SUFFIX);
         let text = match fs::read(&file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -58,7 +58,7 @@ impl Journal {
         // A journal can also have the fields of a single queue at its top level.
         journal.queues.extend(serde_json::from_slice::<PauseState>(&text).ok());
         if journal.to != to {
-            return Err(DataError::Move(format!(
+            return Err(Error::Move(format!(
                 "The move of {} to {} was interrupted. Repeat it first. If that server is permanently gone, resume the queues that {} lists and delete that file.",
                 journal.describe_queues(),
                 journal.to,
@@ -69,7 +69,7 @@ impl Journal {
     }
 
     /// Replaces the file atomically.
-    pub(super) fn write(&self, data: &Path) -> Result<(), DataError> {
+    pub(super) fn write(&self, data: &Path) -> Result<(), Error> {
         let (file, temporary) = (beside(data, SUFFIX), beside(data, TEMPORARY_SUFFIX));
         let written = File::create(&temporary).and_then(|mut out| {
             out.write_all(&serde_json::to_vec(self)?)?;
@@ -83,7 +83,7 @@ impl Journal {
         Ok(())
     }
 
-    pub(super) fn remove(data: &Path) -> Result<(), DataError> {
+    pub(super) fn remove(data: &Path) -> Result<(), Error> {
         let file = beside(data, SUFFIX);
         remove(&file).map_err(failed(&file))
     }
@@ -105,6 +105,6 @@ impl Journal {
     }
 }
 
-fn failed(file: &Path) -> impl Fn(io::Error) -> DataError {
-    move |error| DataError::Move(format!("Cannot access {}: {error}.", file.display()))
+fn failed(file: &Path) -> impl Fn(io::Error) -> Error {
+    move |error| Error::Move(format!("Cannot access {}: {error}.", file.display()))
 }

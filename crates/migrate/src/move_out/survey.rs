@@ -1,9 +1,9 @@
 //! Finds the local items that can move and counts those that stay. Works in steps, so that the core serves its clients in between.
 
 use super::LocalQueue;
-use crate::common::error::DataError;
-use crate::common::words::counted;
-use crate::observe::core_view::CoreView;
+use crate::Error;
+use crate::plural::counted;
+use onceover_broker::CoreView;
 use onceover_engine::api::view::{JobsQuery, Look};
 use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::job_state::JobState;
@@ -23,13 +23,13 @@ pub(super) fn queues(
     core: &CoreView<'_>,
     requested: Option<String>,
     interrupted: Vec<Arc<str>>,
-) -> Result<Vec<LocalQueue>, DataError> {
+) -> Result<Vec<LocalQueue>, Error> {
     let listed = core.engine.queue_totals().map(|(queue, _)| queue);
     let all: BTreeSet<_> = listed.chain(core.engine.schedules().map(|one| &one.rule.spec.queue)).cloned().collect();
     let mut names = match requested {
         None => all,
         Some(queue) if all.contains(&*queue) => BTreeSet::from([queue.into()]),
-        Some(queue) => return Err(DataError::Move(format!("The local broker has no queue {queue:?}."))),
+        Some(queue) => return Err(Error::Move(format!("The local broker has no queue {queue:?}."))),
     };
     names.extend(interrupted);
     let with_jobs = |name: Arc<str>| {

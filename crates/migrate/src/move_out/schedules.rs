@@ -3,7 +3,8 @@
 use super::journal::Journal;
 use super::report::Problem;
 use super::{Mover, rejected_locally, survey};
-use crate::common::error::DataError;
+use crate::Error;
+use crate::import::forget_imported_schedules;
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::model::schedule::Schedule;
 use onceover_wire::encode::command::cron;
@@ -22,14 +23,14 @@ struct Movable {
 }
 
 impl Mover {
-    pub(super) async fn preview_schedules(&mut self, queues: &[Arc<str>], sent: &[Arc<str>]) -> Result<(), DataError> {
+    pub(super) async fn preview_schedules(&mut self, queues: &[Arc<str>], sent: &[Arc<str>]) -> Result<(), Error> {
         let schedules = self.local_schedules(queues).await?;
         let movable = self.check_names(&schedules, sent).await?;
         self.report.schedules += (movable.new.len() + movable.already_stored.len()) as u64;
         Ok(())
     }
 
-    pub(super) async fn move_schedules(&mut self, queues: &[Arc<str>], journal: &mut Journal) -> Result<(), DataError> {
+    pub(super) async fn move_schedules(&mut self, queues: &[Arc<str>], journal: &mut Journal) -> Result<(), Error> {
         for schedules in self.local_schedules(queues).await?.chunks(BATCH) {
             if self.progress.is_canceled() {
                 break;
@@ -54,19 +55,19 @@ impl Mover {
         Ok(())
     }
 
-    async fn local_schedules(&self, queues: &[Arc<str>]) -> Result<Vec<Schedule>, DataError> {
+    async fn local_schedules(&self, queues: &[Arc<str>]) -> Result<Vec<Schedule>, Error> {
         let queues = queues.iter().cloned().collect();
         Ok(self.broker.view(move |core| survey::schedules(core, &queues)).await?)
     }
 
-    async fn fetch_schedules(&mut self, schedules: &[Schedule]) -> Result<Vec<Option<Value>>, DataError> {
+    async fn fetch_schedules(&mut self, schedules: &[Schedule]) -> Result<Vec<Option<Value>>, Error> {
         let requests = schedules.iter().map(|schedule| json!({ "cmd": "CronGet", "name": schedule.rule.name }));
         self.server.look_up(requests.collect(), "cron").await
     }
 
     /// Reports the schedules whose names are taken. The server does not return a schedule's payload, so one that looks the same counts
     /// as ours only if an interrupted move has `sent` it.
-    async fn check_names(&mut self, schedules: &[Schedule], sent: &[Arc<str>]) -> Result<Movable, DataError> {
+    async fn check_names(&mut self, schedules: &[Schedule], sent: &[Arc<str>]) -> Result<Movable, Error> {
         let mut movable = Movable::default();
         for (schedule, record) in schedules.iter().zip(self.fetch_schedules(schedules).await?) {
             match record {
@@ -86,14 +87,15 @@ impl Mover {
     }
 
     /// Deletes schedules that the server has stored. One that was edited or deleted in the meantime is removed from the server instead.
-    async fn delete_locally(&mut self, schedules: Vec<Schedule>) -> Result<(), DataError> {
+    async fn delete_locally(&mut self, schedules: Vec<Schedule>) -> Result<(), Error> {
         let sorted = self.broker.view(move |core| {
             schedules.into_iter().partition(|sent: &Schedule| {
                 core.engine.schedule(&sent.rule.name).is_some_and(|now| now.rule == sent.rule && now.data == sent.data)
             })
         });
         let (unchanged, changed): (Vec<_>, Vec<_>) = sorted.await?;
-        self.broker.forget_imported_schedules(unchanged.iter().map(|schedule| Arc::clone(&schedule.rule.name))).await?;
+        forget_imported_schedules(&self.broker, unchanged.iter().map(|schedule| Arc::clone(&schedule.rule.name)))
+            .await?;
         let delete =
             |schedule: &Schedule| Command::Schedule(ScheduleCommand::Delete { name: Arc::clone(&schedule.rule.name) });
         let rejections = self.apply(unchanged.iter().map(delete).collect()).await?;

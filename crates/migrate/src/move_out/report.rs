@@ -1,7 +1,7 @@
 //! Counts what moves and lists what does not, for the preview and for the result.
 
 use super::outgoing::JobRef;
-use crate::common::words::counted;
+use crate::plural::counted;
 use std::collections::BTreeMap;
 
 /// Items listed for each kind of problem.

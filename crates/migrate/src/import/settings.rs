@@ -1,12 +1,12 @@
 //! Converts the settings of bunqueue's queues and groups. A queue's settings are one item, so they are committed together.
 
+use super::database::{BunqueueError, Table};
 use super::reader::{Content, Entry, Source};
 use super::record::{EncodedRow, Record, command, text_column};
 use super::report::{Note, Reason, Subject};
 use onceover_engine::api::command::{Command, ImportItem, ImportedSetting};
 use onceover_engine::model::import_log::{ImportKind, ImportLogEntry};
 use onceover_engine::time::Timestamp;
-use onceover_store::{BunqueueError, Table};
 use onceover_wire::msgpack::write::MapWriter;
 use std::collections::BTreeMap;
 

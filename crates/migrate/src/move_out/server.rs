@@ -1,9 +1,9 @@
 //! The connection to the bunqueue server.
 
-use crate::common::error::DataError;
-use crate::common::progress::Progress;
+use crate::Error;
 use bytes::BytesMut;
-use onceover_backend::{Backend, Error, ErrorKind};
+use onceover_backend::{Backend, Error as BackendError, ErrorKind};
+use onceover_broker::Progress;
 use onceover_client::{Address, Broker};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
@@ -25,15 +25,14 @@ pub(super) struct Server {
 }
 
 impl Server {
-    pub(super) async fn open(address: &str, token: Option<String>, progress: Progress) -> Result<Server, DataError> {
-        let invalid =
-            || DataError::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
+    pub(super) async fn open(address: &str, token: Option<String>, progress: Progress) -> Result<Server, Error> {
+        let invalid = || Error::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
         let parsed = Address::parse(address).ok_or_else(invalid)?.map_err(failed)?.or_token(token);
         let address = parsed.endpoint();
         let broker = Broker::open(parsed.clone()).await.map_err(failed)?;
         // It could be this very broker, which would confirm each job and then remove it.
         if !broker.is_bunqueue() {
-            return Err(DataError::Move(format!(
+            return Err(Error::Move(format!(
                 "{address} is an Onceover server, not bunqueue. Use backup and restore to transfer the data."
             )));
         }
@@ -50,7 +49,7 @@ impl Server {
     }
 
     /// Sends MessagePack commands, which the server may execute in any order, and returns their responses in order.
-    pub(super) async fn send_encoded(&mut self, commands: &[BytesMut]) -> Result<Vec<Response>, DataError> {
+    pub(super) async fn send_encoded(&mut self, commands: &[BytesMut]) -> Result<Vec<Response>, Error> {
         let mut responses: Vec<Option<Response>> = vec![None; commands.len()];
         let mut first = 0;
         loop {
@@ -63,7 +62,7 @@ impl Server {
             let is_rate_limited = received.iter().any(Option::is_none);
             for (index, response) in pending.into_iter().zip(received) {
                 responses[index] = match response {
-                    Some(Err(Error { kind: ErrorKind::Other, message: text })) => Some(Err(reason(&text))),
+                    Some(Err(BackendError { kind: ErrorKind::Other, message: text })) => Some(Err(reason(&text))),
                     other => other.transpose().map_err(failed)?.map(Ok),
                 };
             }
@@ -74,13 +73,13 @@ impl Server {
     }
 
     /// Lets a canceled move finish its batch and resume its queues without waiting a minute: the rate limit is per connection.
-    async fn reconnect_after_cancel(&mut self) -> Result<(), DataError> {
-        let limited = || DataError::Move("The move was canceled while it waited for the server's rate limit.".into());
+    async fn reconnect_after_cancel(&mut self) -> Result<(), Error> {
+        let limited = || Error::Move("The move was canceled while it waited for the server's rate limit.".into());
         self.broker = Broker::open(self.reconnect_to.take().ok_or_else(limited)?).await.map_err(failed)?;
         Ok(())
     }
 
-    pub(super) async fn send(&mut self, commands: Vec<Value>) -> Result<Vec<Response>, DataError> {
+    pub(super) async fn send(&mut self, commands: Vec<Value>) -> Result<Vec<Response>, Error> {
         let encode = |command: &Value| {
             let mut encoded = BytesMut::new();
             write_json(&mut encoded, command);
@@ -90,12 +89,12 @@ impl Server {
     }
 
     /// Sends commands that must all succeed.
-    pub(super) async fn require(&mut self, commands: Vec<Value>) -> Result<Vec<Value>, DataError> {
+    pub(super) async fn require(&mut self, commands: Vec<Value>) -> Result<Vec<Value>, Error> {
         self.send(commands).await?.into_iter().map(|response| response.map_err(refused)).collect()
     }
 
     /// Sends lookups such as `GetJob` and returns `field` of each response, or `None` for an item that does not exist.
-    pub(super) async fn look_up(&mut self, commands: Vec<Value>, field: &str) -> Result<Vec<Option<Value>>, DataError> {
+    pub(super) async fn look_up(&mut self, commands: Vec<Value>, field: &str) -> Result<Vec<Option<Value>>, Error> {
         let found = |response: Response| match response {
             Ok(mut response) => Ok(Some(response[field].take())),
             Err(reason) if matches!(&*reason, "Job not found" | "Cron job not found") => Ok(None),
@@ -105,7 +104,7 @@ impl Server {
     }
 
     /// Returns at most one job, counted from the newest of a queue. This bounds a response when the size of the jobs is unknown.
-    pub(super) async fn job_at(&mut self, queue: &str, offset: usize) -> Result<Option<Value>, DataError> {
+    pub(super) async fn job_at(&mut self, queue: &str, offset: usize) -> Result<Option<Value>, Error> {
         let page = self.require(vec![newest_jobs(queue, offset, 1)]).await?;
         Ok(page.into_iter().flat_map(jobs_of).next())
     }
@@ -134,10 +133,10 @@ fn reason(text: &str) -> String {
     text.split_once(": ").map_or(text, |(_, reason)| reason).to_owned()
 }
 
-fn refused(reason: String) -> DataError {
-    DataError::Move(format!("The server refused a request: {reason}"))
+fn refused(reason: String) -> Error {
+    Error::Move(format!("The server refused a request: {reason}"))
 }
 
-fn failed(failure: Error) -> DataError {
-    DataError::Move(failure.message)
+fn failed(error: BackendError) -> Error {
+    Error::Move(error.message)
 }

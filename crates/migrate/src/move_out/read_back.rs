@@ -6,7 +6,7 @@
 use super::inventory::Inventory;
 use super::outgoing::OutgoingJob;
 use super::server::{MAX_BYTES, Server, jobs_of, newest_jobs};
-use crate::common::error::DataError;
+use crate::Error;
 use serde_json::{Value, json};
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -37,7 +37,7 @@ impl ReadBack {
         server: &mut Server,
         inventory: &Inventory,
         jobs: &[&OutgoingJob],
-    ) -> Result<HashMap<String, Value>, DataError> {
+    ) -> Result<HashMap<String, Value>, Error> {
         let mut requests = Vec::new();
         for jobs in jobs.chunk_by(|a, b| a.local.queue == b.local.queue) {
             let queue = &jobs[0].local.queue;

@@ -1,5 +1,6 @@
 //! Reads a bunqueue database in batches, in an order that is safe while workers are connected.
 
+use super::database::{BunqueueError, BunqueueFile, Row, Table};
 use super::queue_names::QueueNames;
 use super::record::{EncodedRow, text_column};
 use super::report::{Note, Subject};
@@ -8,7 +9,6 @@ use onceover_engine::api::command::{ImportItem, ImportedState};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange};
 use onceover_engine::time::Timestamp;
-use onceover_store::{BunqueueError, BunqueueFile, Row, Table};
 use tokio::sync::mpsc;
 
 /// Limits of one batch, which is one command. Dependencies count as items.

@@ -1,9 +1,9 @@
 //! Local jobs encoded for the server, and their comparison with what the server has stored.
 
 use super::server::{MAX_BYTES, MAX_REQUESTS};
-use crate::common::error::DataError;
-use crate::observe::core_view::CoreView;
+use crate::Error;
 use bytes::BytesMut;
+use onceover_broker::CoreView;
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Job, StoredState};
@@ -96,7 +96,7 @@ pub(super) fn refs(core: &CoreView<'_>, jobs: &[Generation]) -> Vec<JobRef> {
 }
 
 /// Takes as many jobs from the front as fit in one round trip, and encodes those that can still move.
-pub(super) fn next_batch(core: &CoreView<'_>, jobs: &mut VecDeque<Generation>) -> Result<Vec<OutgoingJob>, DataError> {
+pub(super) fn next_batch(core: &CoreView<'_>, jobs: &mut VecDeque<Generation>) -> Result<Vec<OutgoingJob>, Error> {
     let (mut batch, mut bytes) = (Vec::new(), 0);
     for _ in 0..MAX_REQUESTS {
         let Some(generation) = jobs.pop_front() else { break };
@@ -111,7 +111,7 @@ pub(super) fn next_batch(core: &CoreView<'_>, jobs: &mut VecDeque<Generation>) -
     Ok(batch)
 }
 
-pub(super) fn encode(core: &CoreView<'_>, generation: Generation) -> Result<Option<OutgoingJob>, DataError> {
+pub(super) fn encode(core: &CoreView<'_>, generation: Generation) -> Result<Option<OutgoingJob>, Error> {
     let Some(job) = movable(core, generation) else { return Ok(None) };
     let entry = batch_entry(job, core.payload_of(job)?.as_deref(), held_key(core, job), core.now);
     let removal = Command::Job(JobCommand::CancelUnchanged {

@@ -1,10 +1,10 @@
 //! Gives uniform access to bunqueue's rows and to the MessagePack maps stored in them, and turns them into commands.
 
+use super::database::{Cell, Row};
 use super::report::{Note, Reason};
 use bytes::BytesMut;
 use onceover_engine::api::command::Command;
 use onceover_engine::time::Timestamp;
-use onceover_store::{Cell, Row};
 use onceover_wire::decode;
 use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Map, Raw, Value};

@@ -4,8 +4,8 @@
 //! lists those jobs once, and trusts the list for as long as the server's counters show that nobody else has added or run a job.
 
 use super::server::{Server, total_jobs};
-use crate::common::error::DataError;
-use crate::common::progress::Progress;
+use crate::Error;
+use onceover_broker::Progress;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 
@@ -35,16 +35,12 @@ struct Counters {
 }
 
 impl Inventory {
-    pub(super) async fn read(
-        server: &mut Server,
-        jobs_to_move: u64,
-        progress: &Progress,
-    ) -> Result<Inventory, DataError> {
+    pub(super) async fn read(server: &mut Server, jobs_to_move: u64, progress: &Progress) -> Result<Inventory, Error> {
         Ok(Inventory(if jobs_to_move < MIN_JOBS_TO_MOVE { None } else { list(server, progress).await? }))
     }
 
     /// Returns for each ID whether the server has a job with it, in any queue and state.
-    pub(super) async fn has_ids(&mut self, server: &mut Server, ids: &[&str]) -> Result<Vec<bool>, DataError> {
+    pub(super) async fn has_ids(&mut self, server: &mut Server, ids: &[&str]) -> Result<Vec<bool>, Error> {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
@@ -80,7 +76,7 @@ impl Inventory {
 }
 
 /// Returns the server's counters, and a lower bound for the number of its jobs.
-async fn counters(server: &mut Server) -> Result<Option<(Counters, u64)>, DataError> {
+async fn counters(server: &mut Server) -> Result<Option<(Counters, u64)>, Error> {
     let responses = server.require(vec![json!({ "cmd": "Metrics" }), json!({ "cmd": "Stats" })]).await?;
     let sum = |fields: &[&str]| fields.iter().map(|field| responses[1]["stats"][field].as_u64()).sum::<Option<u64>>();
     let pushed = responses[0]["metrics"]["totalPushed"].as_u64();
@@ -91,7 +87,7 @@ async fn counters(server: &mut Server) -> Result<Option<(Counters, u64)>, DataEr
 }
 
 /// Lists all jobs of the server. Returns `None` if there are too many, or if the list may be incomplete.
-async fn list(server: &mut Server, progress: &Progress) -> Result<Option<Listing>, DataError> {
+async fn list(server: &mut Server, progress: &Progress) -> Result<Option<Listing>, Error> {
     let Some((counters, at_least)) = counters(server).await?.filter(|(_, jobs)| *jobs <= MAX_LISTED_JOBS) else {
         return Ok(None);
     };

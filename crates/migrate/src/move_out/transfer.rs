@@ -5,7 +5,7 @@ use super::read_back::ReadBack;
 use super::report::Problem;
 use super::survey::Survey;
 use super::{Mover, rejected_locally};
-use crate::common::error::DataError;
+use crate::Error;
 use onceover_engine::api::rejection::Rejection;
 use onceover_wire::encode::command::push_batch;
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 impl Mover {
     /// Moves the waiting and delayed jobs of queues that are paused on both sides. Returns false if it stopped early because the move
     /// was canceled.
-    pub(super) async fn move_jobs(&mut self, queues: &[Arc<str>]) -> Result<bool, DataError> {
+    pub(super) async fn move_jobs(&mut self, queues: &[Arc<str>]) -> Result<bool, Error> {
         let survey = self.survey(Survey::of_jobs(queues)).await?;
         if !survey.is_done() {
             return Ok(false);
@@ -38,7 +38,7 @@ impl Mover {
     }
 
     /// Returns false if the move was canceled before all jobs with taken IDs were compared.
-    async fn move_batch(&mut self, batch: &[OutgoingJob], read_back: &mut ReadBack) -> Result<bool, DataError> {
+    async fn move_batch(&mut self, batch: &[OutgoingJob], read_back: &mut ReadBack) -> Result<bool, Error> {
         // Adding a job replaces a completed job or a dead letter with the same ID, so a taken ID is never sent.
         let ids: Vec<&str> = batch.iter().map(|job| &*job.local.id).collect();
         let taken = self.inventory.has_ids(&mut self.server, &ids).await?;
@@ -77,7 +77,7 @@ impl Mover {
     }
 
     /// Returns whether the server's job with this ID is this very job, as after an interrupted move. Reports a collision otherwise.
-    pub(super) async fn is_already_stored(&mut self, job: &OutgoingJob) -> Result<bool, DataError> {
+    pub(super) async fn is_already_stored(&mut self, job: &OutgoingJob) -> Result<bool, Error> {
         match self.fetch(job).await? {
             Some(record) if job.compare(&record) == Likeness::Identical => return Ok(true),
             Some(record) => self.report_taken_id(&job.local, &record),
@@ -87,7 +87,7 @@ impl Mover {
     }
 
     /// Reads one job in a round trip of its own, because its size is unknown.
-    async fn fetch(&mut self, job: &OutgoingJob) -> Result<Option<Value>, DataError> {
+    async fn fetch(&mut self, job: &OutgoingJob) -> Result<Option<Value>, Error> {
         Ok(self.server.look_up(vec![json!({ "cmd": "GetJob", "id": job.local.id })], "job").await?.pop().flatten())
     }
 
@@ -97,7 +97,7 @@ impl Mover {
     }
 
     /// Sends jobs that are sorted by queue, and returns those that the server accepted, sorted the same way. Reports the others.
-    async fn push<'a>(&mut self, jobs: &[&'a OutgoingJob]) -> Result<Vec<&'a OutgoingJob>, DataError> {
+    async fn push<'a>(&mut self, jobs: &[&'a OutgoingJob]) -> Result<Vec<&'a OutgoingJob>, Error> {
         let request = |jobs: &[&OutgoingJob]| push_batch(&jobs[0].local.queue, jobs.iter().map(|job| &job.entry[..]));
         let parts: Vec<&[&OutgoingJob]> = jobs.chunk_by(|a, b| a.local.queue == b.local.queue).collect();
         let requests: Vec<_> = parts.iter().map(|part| request(part)).collect();
@@ -135,7 +135,7 @@ impl Mover {
     }
 
     /// Removes jobs that the server has stored and counts them as moved. Returns those that have changed or gone in the meantime.
-    async fn remove_locally<'a>(&mut self, jobs: &[&'a OutgoingJob]) -> Result<Vec<&'a OutgoingJob>, DataError> {
+    async fn remove_locally<'a>(&mut self, jobs: &[&'a OutgoingJob]) -> Result<Vec<&'a OutgoingJob>, Error> {
         let rejections = self.apply(jobs.iter().map(|job| job.removal.clone()).collect()).await?;
         let (mut changed, mut error) = (Vec::new(), None);
         for (job, rejection) in jobs.iter().zip(rejections) {
@@ -149,7 +149,7 @@ impl Mover {
     }
 
     /// Removes copies that this batch has just added but that must not run.
-    async fn withdraw(&mut self, jobs: &[(&OutgoingJob, Problem)]) -> Result<(), DataError> {
+    async fn withdraw(&mut self, jobs: &[(&OutgoingJob, Problem)]) -> Result<(), Error> {
         let requests = jobs.iter().map(|(job, _)| json!({ "cmd": "Cancel", "id": job.local.id })).collect();
         for ((job, problem), response) in jobs.iter().zip(self.server.send(requests).await?) {
             self.report.skip_job(if response.is_ok() { *problem } else { Problem::OnBothSides }, &job.local, "");

@@ -1,7 +1,6 @@
 //! Reads a bunqueue database in place, without changing, locking or copying it.
 
-use crate::identify::{HEADER_BYTES, MAGIC, file_uri, open_alone};
-use crate::lock_file::beside;
+use onceover_store::{HEADER_BYTES, MAGIC, beside, file_uri, open_alone, real_path};
 use rusqlite::config::DbConfig;
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, OpenFlags, Params};
@@ -155,7 +154,7 @@ impl BunqueueFile {
     /// # Errors
     /// The file is missing, damaged, too old or not a bunqueue database.
     pub fn open(file: &Path) -> Result<BunqueueFile> {
-        let file = crate::real_path(file)?;
+        let file = real_path(file)?;
         if !file.metadata()?.is_file() {
             return Err(BunqueueError::NotBunqueue);
         }

@@ -1,5 +1,6 @@
 //! Converts bunqueue's jobs and dead letters, and determines the state that bunqueue would restore each one to.
 
+use super::database::BunqueueError;
 use super::options::Options;
 use super::reader::{Content, Source};
 use super::record::{EncodedRow, Record, text, text_column};
@@ -13,7 +14,6 @@ use onceover_engine::model::limits::FAILED_ATTEMPTS_MAX;
 use onceover_engine::model::rows::Ending;
 use onceover_engine::model::schedule::overlap_key;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_store::BunqueueError;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

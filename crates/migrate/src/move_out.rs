@@ -16,11 +16,10 @@ mod settings;
 mod survey;
 mod transfer;
 
-use crate::common::error::DataError;
-use crate::common::progress::Progress;
-use crate::handle::BrokerHandle;
+use crate::Error;
 use inventory::Inventory;
 use journal::Journal;
+use onceover_broker::{BrokerHandle, Progress};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::rejection::Rejection;
 use onceover_engine::api::reply::Reply;
@@ -51,20 +50,17 @@ impl fmt::Debug for Move {
     }
 }
 
-impl BrokerHandle {
-    /// Moves queues and returns a report of several lines. Only `progress` cancels the move; dropping the future does not.
-    ///
-    /// # Errors
-    /// The server is unreachable or is not bunqueue, the queue does not exist, or the move was interrupted or canceled. The text
-    /// says what was moved until then.
-    pub async fn move_out(&self, request: Move, progress: Progress) -> Result<String, DataError> {
-        let task = run(self.clone(), request, progress);
-        self.0.runtime.spawn(task).await.map_err(|_| self.down())?
-    }
+/// Moves queues and returns a report of several lines. Only `progress` cancels the move; dropping the future does not.
+///
+/// # Errors
+/// The server is unreachable or is not bunqueue, the queue does not exist, or the move was interrupted or canceled. The text
+/// says what was moved until then.
+pub async fn move_out(broker: &BrokerHandle, request: Move, progress: Progress) -> Result<String, Error> {
+    broker.spawn(run(broker.clone(), request, progress)).await?
 }
 
-async fn run(broker: BrokerHandle, request: Move, progress: Progress) -> Result<String, DataError> {
-    let _alone = broker.0.switching.lock().await;
+async fn run(broker: BrokerHandle, request: Move, progress: Progress) -> Result<String, Error> {
+    let _exclusive = broker.lock_data().await;
     let mut server = Server::open(&request.address, request.token, progress.clone()).await?;
     let interrupted = Journal::read(&broker.data_file(), server.address())?;
     let also = interrupted.iter().flat_map(Journal::queue_names).collect();
@@ -89,7 +85,7 @@ struct Mover {
 }
 
 impl Mover {
-    async fn survey(&self, mut survey: Survey) -> Result<Survey, DataError> {
+    async fn survey(&self, mut survey: Survey) -> Result<Survey, Error> {
         while !survey.is_done() && !self.progress.is_canceled() {
             survey = self.broker.view(move |core| survey.step(core)).await?;
         }
@@ -97,7 +93,7 @@ impl Mover {
     }
 
     /// Runs commands on the local broker so that they share a commit, and returns the rejection of each, if any.
-    async fn apply(&self, commands: Vec<Command>) -> Result<Vec<Option<Rejection>>, DataError> {
+    async fn apply(&self, commands: Vec<Command>) -> Result<Vec<Option<Rejection>>, Error> {
         let pending: Vec<_> = commands.into_iter().map(|command| self.broker.begin(command)).collect();
         let mut rejections = Vec::new();
         for response in pending {
@@ -117,6 +113,6 @@ struct LocalQueue {
     jobs: u64,
 }
 
-fn rejected_locally(rejection: &Rejection) -> DataError {
-    DataError::Move(format!("The local broker refused a change: {rejection}"))
+fn rejected_locally(rejection: &Rejection) -> Error {
+    Error::Move(format!("The local broker refused a change: {rejection}"))
 }
