@@ -25,7 +25,7 @@ OURS = {
     "onceover-client": {"onceover-backend", "onceover-wire"},
     "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-client"},
     "onceover-inspect": {"onceover-migrate", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend"},
-    "onceover-http": {"onceover-inspect", "onceover-broker"},
+    "onceover-http": {"onceover-engine", "onceover-wire", "onceover-inspect", "onceover-broker"},
     "onceover-maintenance": {"onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-version": {"onceover-broker"},
     "onceover-cli": {"onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend", "onceover-bullmq", "onceover-client"},

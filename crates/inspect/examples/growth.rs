@@ -4,6 +4,8 @@
 //! and those of the app at its HTTP server: once so that what is made on the way is there, and once inside `counted`, a name
 //! for callgrind. Prints a line for each of these, the size and the question.
 
+use bytes::BytesMut;
+use onceover_broker::observe::monitor;
 use onceover_broker::stepped::Stepped;
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand};
 use onceover_engine::api::reply::Reply;
@@ -11,7 +13,11 @@ use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, DedupRequest, Group, JobSpec, Payload, RareOptions};
 use onceover_engine::time::Millis;
 use onceover_inspect::Inspector;
-use onceover_inspect::compose::http_frame::Call;
+use onceover_wire::decode;
+use onceover_wire::encode::{EncodeCtx, encode_reply};
+use onceover_wire::frame::FRAME_HEADER_BYTES;
+use onceover_wire::json::{to_json, write_json};
+use onceover_wire::request::Request;
 use serde_json::{Value, json};
 use std::error::Error;
 use std::sync::Arc;
@@ -120,18 +126,38 @@ impl Lists {
     fn ask(&mut self, question: &Question) -> Result<String> {
         match question {
             Question::Client(cmd, fields) => {
-                let fields = fields.as_object().ok_or("a command has fields")?;
-                let call = fields.iter().fold(Call::new(cmd), |call, (name, value)| call.json(name, value));
-                let handle = self.broker.handle();
-                let answer = self.broker.wait(call.run(&handle))??;
-                assert!(answer.ok, "{cmd}: {}", answer.json);
-                assert!(*cmd != "PULL" || !answer.tree()["job"].is_null(), "no job was there to be taken");
-                Ok(answer.json)
+                let response = self.execute(cmd, fields)?;
+                assert!(
+                    *cmd != "PULL" || !serde_json::from_str::<Value>(&response)?["job"].is_null(),
+                    "PULL returned no job"
+                );
+                Ok(response)
             }
             Question::Window(request) => {
                 let answer = self.broker.wait(self.inspector.call(request.clone()))?;
                 Ok(answer.map_err(|failure| format!("{request}: {failure:?}"))?.to_string())
             }
+        }
+    }
+
+    /// Runs a client's command and returns the response as JSON.
+    fn execute(&mut self, cmd: &str, fields: &Value) -> Result<String> {
+        let (mut command, mut frame) = (fields.clone(), BytesMut::new());
+        command["cmd"] = json!(cmd);
+        write_json(&mut frame, &command);
+        let handle = self.broker.handle();
+        match decode(&frame).result.map_err(|error| error.text)? {
+            Request::Engine(command) => {
+                let reply = self.broker.wait(handle.act_for_client(command, |_| ()))?.0?;
+                assert!(!matches!(reply, Reply::Rejected(_)), "{cmd}: {reply:?}");
+                frame.clear();
+                encode_reply(&mut frame, None, &reply, EncodeCtx::default());
+                Ok(to_json(&frame[FRAME_HEADER_BYTES..]))
+            }
+            Request::Monitor(query) => {
+                Ok(self.broker.wait(handle.view(move |core| monitor::answer(core, &query)))??.to_string())
+            }
+            _ => Err(format!("{cmd} does not read jobs").into()),
         }
     }
 

@@ -28,6 +28,7 @@ pub use crate::admin::overview::Closed;
 pub use crate::admin::settings::{Keeper, Kept, Settings};
 pub use crate::inspector::Inspector;
 pub use crate::remote::{Connections, Opener};
+pub use crate::text::explain::sentence as explain_decision;
 pub use crate::text::{duration, rule};
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Reads the JSON bodies of requests. Each may be as large as a command over TCP. The size of all together and the time
 //! to send one are bounded, too.
 
+use crate::rest::call::{Answer, Body};
 use crate::rest::{Rest, answer};
 use axum::body::BodyDataStream;
 use axum::extract::Request;
@@ -9,7 +10,6 @@ use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use futures_util::StreamExt;
 use onceover_broker::FRAME_PAYLOAD_BYTES_MAX;
-use onceover_inspect::compose::http_frame::{Answer, Body};
 use std::time::Duration;
 use tokio::sync::SemaphorePermit;
 use tokio::time::timeout;

@@ -2,12 +2,12 @@
 
 use crate::guard::Right;
 use crate::rest::body::read;
+use crate::rest::call::{Answer, Call};
 use crate::rest::{READ_ONLY, Rest, answer, param, unavailable};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use onceover_inspect::compose::http_frame::{Answer, Call};
 use std::sync::Arc;
 
 /// Commands that change nothing: all that somebody may send who may only look.

@@ -4,6 +4,7 @@
 //! again gets what it missed. Streams are bounded in number, and one that is not read ends: its client connects again. Counts
 //! of a queue follow its events, and metrics of the broker come every few seconds.
 
+use crate::rest::call::Answer;
 use crate::rest::{Rest, answer};
 use axum::extract::{RawPathParams, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -14,7 +15,6 @@ use onceover_broker::BrokerHandle;
 use onceover_broker::observe::event_feed::{FeedItem, Stream};
 use onceover_broker::observe::event_json::{Item, item};
 use onceover_broker::observe::monitor;
-use onceover_inspect::compose::http_frame::Answer;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;

@@ -6,13 +6,13 @@
 //! it, and no browser or proxy adds it by itself.
 
 use crate::rest::body::{Parse, essence, read_unchecked};
+use crate::rest::call::{Answer, Body, Call};
 use crate::rest::routes::query;
 use crate::rest::{Rest, answer, param, unavailable};
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
-use onceover_inspect::compose::http_frame::{Answer, Body, Call};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

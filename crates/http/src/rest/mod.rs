@@ -8,11 +8,13 @@
 //! What a route does is in the table of `routes`, or in that of `views` for what is more than one command.
 
 pub mod body;
+mod call;
 mod commands;
 pub mod cors;
 pub mod events;
 mod ingest;
 mod openapi;
+mod remarks;
 pub mod routes;
 mod views;
 mod websocket;
@@ -22,6 +24,7 @@ use crate::interface::Rules;
 use crate::listener::Connection;
 use crate::outside::Outside;
 use crate::rest::body::read_json;
+use crate::rest::call::{Answer, Body};
 use crate::rest::events::Hub;
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::VIEWS;
@@ -37,7 +40,6 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, get, on};
 use onceover_broker::BrokerHandle;
-use onceover_inspect::compose::http_frame::{Answer, Body};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 

@@ -3,9 +3,9 @@
 //! Names in a path are fields of the command. Unlike bunqueue's, all of them are percent-decoded, and a body is not cut
 //! down to some of a command's fields: `dedup` works for every add.
 
+use crate::rest::call::{Body, Call};
 use With::{Add, Batch, Clean, Concurrency, Config, ListQuery, Nothing, NumbersQuery, Rule, Schedule};
 use axum::http::Uri;
-use onceover_inspect::compose::http_frame::{Body, Call};
 use serde_json::{Value, json};
 
 /// One of them.

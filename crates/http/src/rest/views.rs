@@ -3,6 +3,7 @@
 
 use crate::listener::Connection;
 use crate::rest::body::read;
+use crate::rest::call::{Answer, Body, Call};
 use crate::rest::routes::{number, query};
 use crate::rest::{Rest, answer, commands, events, ingest, openapi, param, unavailable, websocket};
 use axum::Extension;
@@ -13,7 +14,6 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get, post};
 use onceover_broker::CoreView;
 use onceover_broker::observe::{monitor, prometheus as page};
-use onceover_inspect::compose::http_frame::{Answer, Body, Call};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;

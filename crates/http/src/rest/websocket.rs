@@ -5,6 +5,7 @@
 
 use crate::guard::Right;
 use crate::listener::Connection;
+use crate::rest::call::{Answer, frame_of, next_text};
 use crate::rest::events::Frame;
 use crate::rest::{READ_ONLY, Rest, answer};
 use axum::Extension;
@@ -16,7 +17,6 @@ use axum::response::Response;
 use bytes::BytesMut;
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
-use onceover_inspect::compose::http_frame::{Answer, frame_of, next_text};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::future::pending;

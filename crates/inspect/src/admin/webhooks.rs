@@ -3,11 +3,14 @@
 
 use crate::api::request::{NewWebhook, WebhookAct, WebhookVerb};
 use crate::api::view::{ApiError, RefusalCode, WebhookRow, WebhooksView};
-use crate::compose::http_frame::Call;
 use crate::query::core_access::{Outcome, act_for, done, read_core, refused};
+use bytes::BytesMut;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, WebhookCommand};
 use onceover_engine::model::webhook::{WEBHOOKS_MAX, Webhook};
+use onceover_wire::decode;
+use onceover_wire::json::write_json;
+use onceover_wire::request::Request;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -44,18 +47,21 @@ fn row(hook: &Webhook, error: Option<&str>) -> WebhookRow {
 /// # Errors
 /// The broker does not run.
 pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
-    let mut call = Call::new("AddWebhook").text("url", &new.url).json("events", &json!(new.events));
+    let mut fields = json!({ "cmd": "AddWebhook", "url": new.url, "events": new.events });
     for (name, value) in [("queue", &new.queue), ("secret", &new.secret)] {
         if let Some(value) = value {
-            call = call.text(name, value);
+            fields[name] = json!(value);
         }
     }
-    let result = match call.command() {
-        Err(text) => refused(RefusalCode::Rejected, text),
-        Ok(command) => match act_for(broker, command).await? {
+    let mut frame = BytesMut::new();
+    write_json(&mut frame, &fields);
+    let result = match decode(&frame).result {
+        Err(error) => refused(RefusalCode::Rejected, error.text),
+        Ok(Request::Engine(command)) => match act_for(broker, command).await? {
             Ok(_) => done("Added the webhook.".to_owned()),
             Err(text) => refused(RefusalCode::Rejected, text),
         },
+        Ok(_) => unreachable!("AddWebhook is an engine command"),
     };
     Ok(result)
 }

@@ -3,10 +3,9 @@
 
 pub(crate) mod draft;
 mod dry_run;
-pub mod http_frame;
-mod remarks;
 pub(crate) mod runs;
 pub(crate) mod send;
+pub mod unknown_fields;
 
 use crate::api::new_add::NewAdd;
 use crate::api::view::{AddRead, ApiError, DraftView, DryRun, Text};
@@ -97,7 +96,7 @@ pub fn read(text: &str, origin: Option<u64>) -> AddRead {
     let names = members.iter().map(|(name, _)| String::from_utf8_lossy(&name).into_owned());
     let mut ignored: Vec<String> =
         names.filter(|name| name != "deduplication" && !OPTIONS.contains(&name.as_str())).collect();
-    ignored.extend(remarks::ignored_in_dedup(members));
+    ignored.extend(unknown_fields::ignored_in_dedup(members));
     let added = match decode(&command).result {
         Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
         Ok(_) => Err("cmd must be \"PUSH\"".to_owned()),

@@ -1,6 +1,7 @@
 //! What the response to a JSON request says about its input: unknown fields and rounded numbers (docs/http.md).
 
-use onceover_wire::decode::{is_dedup_field, is_push_field, is_rule_field};
+use onceover_inspect::compose::unknown_fields::{as_map, ignored_in_dedup, unknown};
+use onceover_wire::decode::{is_push_field, is_rule_field};
 use onceover_wire::long_integer::for_each_rounded;
 use onceover_wire::msgpack::{Map, Raw, Value};
 use serde_json::Value as Json;
@@ -53,14 +54,6 @@ fn ignored(command: Map<'_>) -> BTreeSet<String> {
     }
 }
 
-/// Lists what an add's `dedup` or `deduplication` option holds in vain, such as `deduplication.tll`. Of both, `dedup` wins.
-pub fn ignored_in_dedup(add: Map<'_>) -> Vec<String> {
-    let mut given = ["dedup", "deduplication"].into_iter().filter_map(|name| Some((name, as_map(add.get(name)?)?)));
-    let Some((option, fields)) = given.next() else { return Vec::new() };
-    let nested = unknown(fields, is_dedup_field).map(|name| format!("{option}.{name}"));
-    nested.chain(given.map(|(name, _)| name.to_owned())).collect()
-}
-
 /// Returns whether an add looks like a bare payload, which would create a job without data: it has no `data`, and most of its
 /// fields are unknown. A few known ones prove nothing, since many events have a `name` or a `timestamp`.
 pub fn is_bare_payload(add: Map<'_>) -> bool {
@@ -75,15 +68,4 @@ pub fn jobs(batch: Map<'_>) -> impl Iterator<Item = (usize, Map<'_>)> {
 
 fn is_batch_field(name: &str) -> bool {
     name == "customId" || is_push_field(name)
-}
-
-fn unknown(fields: Map<'_>, is_known: fn(&str) -> bool) -> impl Iterator<Item = String> {
-    fields.iter().filter_map(move |(name, _)| {
-        let name = String::from_utf8_lossy(&name);
-        (!is_known(&name)).then(|| name.into_owned())
-    })
-}
-
-pub fn as_map(value: Raw<'_>) -> Option<Map<'_>> {
-    if let Value::Map(map) = value.value() { Some(map) } else { None }
 }

@@ -1,13 +1,14 @@
 //! A command that comes over HTTP: its fields are put into the frame that a client would send and decoded by the same
 //! rules, so no rule about a command is written twice. The answer is the client's as JSON, without a request number.
 
-use crate::compose::remarks::{self, as_map};
-use crate::text::explain;
+use crate::rest::remarks;
 use bytes::BytesMut;
 use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
+use onceover_inspect::compose::unknown_fields::as_map;
+use onceover_inspect::explain_decision;
 use onceover_wire::decode;
 use onceover_wire::encode::{EncodeCtx, encode_error, encode_hello, encode_pong, encode_reply};
 use onceover_wire::frame::{FRAME_HEADER_BYTES, write_frame};
@@ -209,18 +210,6 @@ impl Call {
         out
     }
 
-    /// Decodes it, for commands to the engine.
-    ///
-    /// # Errors
-    /// A field is not right, or it is no command to the engine; the text is what a client would be told.
-    pub fn command(&self) -> Result<Command, String> {
-        match decode(&self.frame()).result {
-            Ok(Request::Engine(command)) => Ok(command),
-            Ok(_) => Err("This is not a queue or job command".to_owned()),
-            Err(error) => Err(error.text),
-        }
-    }
-
     /// Runs the command. The response holds the decision about an add, and names unknown fields and rounded numbers.
     ///
     /// # Errors
@@ -284,7 +273,7 @@ fn told(frame: &[u8]) -> Answer {
 
 /// What was decided about an add, in the words of the log of adds.
 fn decision(record: &AddRecord) -> Json {
-    serde_json::json!({ "code": record.decision.code, "why": explain::sentence(record) })
+    serde_json::json!({ "code": record.decision.code, "why": explain_decision(record) })
 }
 
 /// A command of a WebSocket as the frame that a client would send, length included.
@@ -382,5 +371,5 @@ impl Answer {
 }
 
 #[cfg(test)]
-#[path = "http_frame_tests.rs"]
-mod http_frame_tests;
+#[path = "call_tests.rs"]
+mod call_tests;
