@@ -60,7 +60,7 @@ impl Guard {
     ///
     /// # Errors
     /// The operating system gives no random bytes.
-    pub fn new(tokens: Tokens, outside: Outside) -> Result<Guard, getrandom::Error> {
+    pub fn new(tokens: Tokens, outside: Outside) -> std::io::Result<Guard> {
         Ok(Guard { tokens, sessions: Tokens { change: secret()?, look: secret()? }, outside })
     }
 

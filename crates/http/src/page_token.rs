@@ -5,9 +5,10 @@
 //! The session that a page gets for it is not kept: browsers send cookies to every port of this machine.
 
 use crate::guard::Tokens;
+use onceover_broker::common::secret::random_hex;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Bytes of randomness in a secret; twice as many characters.
 const SECRET_BYTES: usize = 32;
@@ -16,13 +17,13 @@ const SECRET_BYTES: usize = 32;
 ///
 /// # Errors
 /// The operating system gives no random bytes.
-pub fn of(data_file: &Path) -> Result<Tokens, getrandom::Error> {
-    Ok(Tokens { change: kept(data_file, ".page-token")?, look: kept(data_file, ".look-token")? })
+pub fn of(data_file: &Path) -> io::Result<Tokens> {
+    Ok(Tokens { change: kept(data_file, "page-token")?, look: kept(data_file, "look-token")? })
 }
 
 /// The token in the file of that name. When it cannot be kept, this run has one of its own.
-fn kept(data_file: &Path, name: &str) -> Result<String, getrandom::Error> {
-    let path = beside(data_file, name);
+fn kept(data_file: &Path, extension: &str) -> io::Result<String> {
+    let path = data_file.with_added_extension(extension);
     if let Some(token) = read(&path) {
         return Ok(token);
     }
@@ -33,20 +34,8 @@ fn kept(data_file: &Path, name: &str) -> Result<String, getrandom::Error> {
     Ok(token)
 }
 
-/// Random bytes as text.
-///
-/// # Errors
-/// The operating system gives none.
-pub fn secret() -> Result<String, getrandom::Error> {
-    let mut bytes = [0; SECRET_BYTES];
-    getrandom::fill(&mut bytes)?;
-    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
-}
-
-fn beside(data_file: &Path, ending: &str) -> PathBuf {
-    let mut name = data_file.as_os_str().to_owned();
-    name.push(ending);
-    PathBuf::from(name)
+pub fn secret() -> io::Result<String> {
+    random_hex::<SECRET_BYTES>()
 }
 
 /// The token in the file, if it holds one that nobody else could have read.

@@ -2,11 +2,14 @@
 //!
 //! Only the broker's account can read the file, so only those who can read the data can run maintenance commands.
 
+use onceover_broker::common::secret::random_hex;
 use onceover_store::{beside, remove};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+
+const SECRET_BYTES: usize = 16;
 
 /// The content of a control file. It is valid for one run of one broker.
 #[derive(Serialize, Deserialize)]
@@ -22,9 +25,9 @@ pub(crate) struct Credentials {
 impl Credentials {
     pub(crate) fn generate() -> io::Result<Credentials> {
         Ok(Credentials {
-            socket: format!("onceover-{}", random()?),
-            client_secret: random()?,
-            server_secret: random()?,
+            socket: format!("onceover-{}", random_hex::<SECRET_BYTES>()?),
+            client_secret: random_hex::<SECRET_BYTES>()?,
+            server_secret: random_hex::<SECRET_BYTES>()?,
         })
     }
 
@@ -47,11 +50,4 @@ impl Credentials {
 
 pub(crate) fn path(database: &Path) -> PathBuf {
     beside(database, ".control")
-}
-
-/// Returns 128 random bits in hexadecimal.
-fn random() -> io::Result<String> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes)?;
-    Ok(format!("{:032x}", u128::from_ne_bytes(bytes)))
 }

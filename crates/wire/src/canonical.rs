@@ -13,6 +13,7 @@
 use crate::long_integer::{self, IMPRECISE_FROM};
 use crate::msgpack::read::{Reader, Token, key_text};
 use crate::msgpack::{DEPTH_MAX, EXT_UNDEFINED, Malformed};
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -195,19 +196,8 @@ impl Canonical {
 
 /// A JSON text of `prefix` and the base64 of `bytes`, without its quotation marks.
 pub(crate) fn base64(prefix: &str, bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut text = String::with_capacity(prefix.len() + bytes.len().div_ceil(3) * 4);
-    text.push_str(prefix);
-    for group in bytes.chunks(3) {
-        let mut bits = [0; 4];
-        bits[1..=group.len()].copy_from_slice(group);
-        let bits = u32::from_be_bytes(bits);
-        for position in 0..4 {
-            let digit = (bits >> (18 - 6 * position)) & 0x3f;
-            let digit = char::from(DIGITS[digit as usize]);
-            text.push(if position > group.len() { '=' } else { digit });
-        }
-    }
+    let mut text = prefix.to_owned();
+    BASE64_STANDARD.encode_string(bytes, &mut text);
     text
 }
 

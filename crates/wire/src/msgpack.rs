@@ -10,7 +10,7 @@
 pub mod read;
 pub mod write;
 
-pub use read::{Array, Map, Raw, Reader, Value};
+pub use read::{Array, Map, Raw, Reader, Token, Value};
 
 /// Deepest nesting of arrays and maps, the outermost counted as 1. The decoders of clients take twice as much, and answers wrap
 /// a payload into more.

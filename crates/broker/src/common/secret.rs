@@ -1,4 +1,11 @@
-//! Comparing secrets without telling by the time it takes how much of a guess was right.
+//! Generates secrets, and compares them in constant time.
+
+/// Returns `N` random bytes from the operating system as `2 * N` hexadecimal digits.
+pub fn random_hex<const N: usize>() -> std::io::Result<String> {
+    let mut bytes = [0; N];
+    getrandom::fill(&mut bytes)?;
+    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+}
 
 /// Whether `guess` is `secret`. The time depends on the lengths only.
 #[must_use]

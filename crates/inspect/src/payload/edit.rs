@@ -5,16 +5,15 @@
 //! UTF-8 · `{"$number": "NaN"}` a number that JSON lacks · `{"$map": [[5, "five"]]}` an object with keys that are not text, or
 //! one that would be read as one of these.
 
-use super::base64;
+use super::FLOAT32;
 use super::show::quote;
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::{EXT_UNDEFINED, Raw, Value};
 use std::fmt::Write as _;
 
 /// Names that stand for something else than a member.
 pub const TAGS: [&str; 5] = ["$bytes", "$ext", "$text", "$number", "$map"];
-/// First byte of a number of 32 bits.
-const FLOAT32: u8 = 0xca;
 
 /// The text, over several lines. None when the payload is not one MessagePack value.
 pub fn edit(payload: &[u8]) -> Option<String> {
@@ -34,7 +33,7 @@ fn value(out: &mut String, raw: Raw<'_>, depth: usize) {
         Value::Float(value) if raw.bytes()[0] == FLOAT32 => put(out, format_args!("{:?}", value as f32)),
         Value::Float(value) => put(out, format_args!("{value:?}")),
         Value::Str(bytes) => text(out, bytes),
-        Value::Bin(bytes) => put(out, format_args!("{{\"$bytes\": \"{}\"}}", base64::encode(bytes))),
+        Value::Bin(bytes) => put(out, format_args!("{{\"$bytes\": \"{}\"}}", BASE64_STANDARD.encode(bytes))),
         Value::Absent => extension(out, EXT_UNDEFINED, undefined(raw.bytes())),
         Value::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
             Some(digits) => out.push_str(digits),
@@ -97,12 +96,12 @@ fn put(out: &mut String, text: std::fmt::Arguments<'_>) {
 fn text(out: &mut String, bytes: &[u8]) {
     match std::str::from_utf8(bytes) {
         Ok(text) => quote(out, text),
-        Err(_) => put(out, format_args!("{{\"$text\": \"{}\"}}", base64::encode(bytes))),
+        Err(_) => put(out, format_args!("{{\"$text\": \"{}\"}}", BASE64_STANDARD.encode(bytes))),
     }
 }
 
 fn extension(out: &mut String, kind: i8, bytes: &[u8]) {
-    put(out, format_args!("{{\"$ext\": [{kind}, \"{}\"]}}", base64::encode(bytes)));
+    put(out, format_args!("{{\"$ext\": [{kind}, \"{}\"]}}", BASE64_STANDARD.encode(bytes)));
 }
 
 /// The content of an extension of type 0, behind its head.

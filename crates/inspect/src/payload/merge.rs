@@ -4,6 +4,7 @@
 //! Members of an object are found by their keys, those of a list by their place; where a list has another length, its
 //! beginning and its end are compared.
 
+use super::FLOAT32;
 use super::parse::Node;
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::{EXT_UNDEFINED, Raw, Value};
@@ -54,7 +55,7 @@ fn same(node: &Node, raw: Raw<'_>) -> bool {
         (Node::UInt(value), Value::Ext(kind, base)) => long_integer::digits(kind, base) == Some(&value.to_string()),
         (Node::Int(value), Value::Ext(kind, base)) => long_integer::digits(kind, base) == Some(&value.to_string()),
         (Node::Float(value), Value::Float(base)) if value.is_nan() => base.is_nan(),
-        (Node::Float(value), Value::Float(base)) if raw.bytes()[0] == 0xca => {
+        (Node::Float(value), Value::Float(base)) if raw.bytes()[0] == FLOAT32 => {
             (*value as f32).to_bits() == (base as f32).to_bits()
         }
         (Node::Float(value), Value::Float(base)) => value.to_bits() == base.to_bits(),

@@ -4,8 +4,9 @@
 //! With the payload that the text was made from, what was not changed stays as it was, bit for bit: two clients write the
 //! same number in different ways.
 
-use super::base64;
 use super::merge::write;
+use base64::Engine as _;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use onceover_wire::long_integer::{LONG_INTEGER, NumberLiterals};
 use onceover_wire::msgpack::Raw;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
@@ -134,7 +135,7 @@ fn untagged(mut pairs: Vec<(Node, Node)>) -> Result<Node, String> {
         _ => return Ok(Node::Map(pairs)),
     };
     let bytes = |node: &Node| match node {
-        Node::Str(text) => std::str::from_utf8(text).ok().and_then(base64::decode).map(Vec::into_boxed_slice),
+        Node::Str(text) => std::str::from_utf8(text).ok().and_then(decode_base64).map(Vec::into_boxed_slice),
         _ => None,
     };
     let value = &pairs[0].1;
@@ -151,6 +152,13 @@ fn untagged(mut pairs: Vec<(Node, Node)>) -> Result<Node, String> {
         .ok_or_else(|| "`$map` must be an array of [key, value] pairs whose keys are strings or numbers".to_owned()),
         _ => Ok(Node::Map(pairs)),
     }
+}
+
+/// Decodes base64 leniently, because people type it: any amount of padding and nonzero trailing bits are accepted.
+fn decode_base64(text: &str) -> Option<Vec<u8>> {
+    const LENIENT: GeneralPurpose =
+        GeneralPurpose::new(&base64::alphabet::STANDARD, NO_PAD.with_decode_allow_trailing_bits(true));
+    LENIENT.decode(text.trim_end_matches('=')).ok()
 }
 
 fn extension(value: &Node, bytes: impl Fn(&Node) -> Option<Box<[u8]>>) -> Option<Node> {

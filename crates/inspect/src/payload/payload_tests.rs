@@ -8,7 +8,7 @@ fn shown(bytes: &[u8]) -> String {
 
 #[test]
 fn scalars_keep_their_exact_value() {
-    let table: [(&[u8], &str); 14] = [
+    let table: [(&[u8], &str); 15] = [
         (&[0xc0], "null"),
         (&[0xc3], "true"),
         (&[0x07], "7"),
@@ -19,6 +19,7 @@ fn scalars_keep_their_exact_value() {
         (&[0xcb, 0x3f, 0xf0, 0, 0, 0, 0, 0, 0], "1.0"),
         (&[0xcb, 0x80, 0, 0, 0, 0, 0, 0, 0], "-0.0"),
         (&[0xca, 0x3e, 0x80, 0, 0], "0.25"),
+        (&[0xca, 0x3d, 0xcc, 0xcc, 0xcd], "0.1"),
         (&[0xc4, 3, 1, 2, 3], "<bytes 3>"),
         (&[0xd4, 0, 0], "<undefined>"),
         (&[0xd4, 5, 9], "<ext 5, 1 bytes>"),
@@ -125,5 +126,22 @@ fn words_are_found_in_texts_keys_and_numbers() {
     }
     for word in ["bob", "48", "tru"] {
         assert!(!contains(&payload, &Needle::new(word).unwrap()), "{word}");
+    }
+}
+
+#[test]
+fn search_matches_a_32_bit_float_as_displayed() {
+    let payload = [0xca, 0x3d, 0xcc, 0xcc, 0xcd];
+    assert_eq!(find(&payload, &Needle::new("0.1").unwrap(), <[u8]>::to_vec).unwrap(), b"0.1");
+}
+
+#[test]
+fn base64_is_decoded_leniently() {
+    let bytes = |text: &str| parse(&format!(r#"{{"$bytes": "{text}"}}"#), None).ok();
+    for text in ["AQ==", "AQ=", "AQ", "AQ====", "AR=="] {
+        assert_eq!(bytes(text), Some(vec![0xc4, 1, 1]), "{text}");
+    }
+    for text in ["A", "A=Q", "AQ==AQ==", "A Q", "-_"] {
+        assert_eq!(bytes(text), None, "{text}");
     }
 }

@@ -1,9 +1,10 @@
 //! Whether a word stands in a payload: in its texts and keys without regard to case, or in the digits of its numbers.
 //! Reads the bytes as they are and copies nothing, so that a page can search thousands of payloads.
 
-use super::read::{Item, Reader};
+use super::FLOAT32;
 use crate::api::view::ApiError;
 use crate::text::fold;
+use onceover_wire::msgpack::{Reader, Token};
 use regex::bytes::Regex;
 use std::io::Write as _;
 
@@ -56,18 +57,19 @@ pub fn contains(payload: &[u8], needle: &Needle) -> bool {
 pub fn find<T>(payload: &[u8], needle: &Needle, of: impl FnOnce(&[u8]) -> T) -> Option<T> {
     let mut reader = Reader::new(payload);
     let mut digits = [0_u8; 32];
-    while !reader.is_empty() {
-        let found = match reader.next().ok()? {
-            Item::Str(text) => Some(text).filter(|text| needle.is_in(text)),
-            Item::Int(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
-            Item::UInt(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
-            Item::F32(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
-            Item::F64(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
-            Item::Bool(true) => Some(&b"true"[..]).filter(|_| needle.lower == "true"),
-            Item::Bool(false) => Some(&b"false"[..]).filter(|_| needle.lower == "false"),
-            Item::Nil => Some(&b"null"[..]).filter(|_| needle.lower == "null"),
-            Item::Int(_) | Item::UInt(_) | Item::F32(_) | Item::F64(_) => None,
-            Item::Bin(_) | Item::Ext(..) | Item::Array(_) | Item::Map(_) => None,
+    while let Some(&type_byte) = reader.rest().first() {
+        let found = match reader.token().ok()? {
+            Token::Str(text) => Some(text).filter(|text| needle.is_in(text)),
+            Token::Int(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
+            Token::Float(value) if needle.number && type_byte == FLOAT32 => {
+                printed(&mut digits, format_args!("{}", value as f32), needle)
+            }
+            Token::Float(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
+            Token::Bool(true) => Some(&b"true"[..]).filter(|_| needle.lower == "true"),
+            Token::Bool(false) => Some(&b"false"[..]).filter(|_| needle.lower == "false"),
+            Token::Nil => Some(&b"null"[..]).filter(|_| needle.lower == "null"),
+            Token::Int(_) | Token::Float(_) => None,
+            Token::Bin(_) | Token::Ext(..) | Token::Array(_) | Token::Map(_) => None,
         };
         if let Some(text) = found {
             return Some(of(text));

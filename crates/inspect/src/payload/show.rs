@@ -1,11 +1,12 @@
 //! A payload as text. JSON where JSON can say it; what JSON cannot say stands in angle brackets, so that nothing is shown
 //! as something it is not: bytes, extensions, moments, texts that are not UTF-8, keys that are not text.
 
-use super::read::{Broken, Item, Reader};
+use super::FLOAT32;
 use crate::text::hidden::marked;
 use crate::text::words::count;
 use onceover_wire::long_integer;
 use onceover_wire::moment::{MOMENT, parts};
+use onceover_wire::msgpack::{Malformed, Reader, Token};
 use std::fmt::Write as _;
 
 /// Nesting that is shown; deeper values are named, not shown.
@@ -37,13 +38,13 @@ fn show(payload: &[u8], bytes_max: usize, pretty: bool) -> Shown {
     let mut printer = Printer { out: String::new(), bytes_max, pretty, complete: true };
     let mut reader = Reader::new(payload);
     match printer.value(&mut reader, 0) {
-        Ok(()) if !reader.is_empty() => {
+        Ok(()) if !reader.rest().is_empty() => {
             printer.out.push_str(" <more bytes follow the value>");
             printer.complete = false;
         }
         Ok(()) => {}
         Err(Stop::Full) => printer.complete = false,
-        Err(Stop::Broken) => {
+        Err(Stop::Malformed) => {
             printer.out.push_str("<unexpected end of payload>");
             printer.complete = false;
         }
@@ -56,12 +57,12 @@ enum Stop {
     /// The text is as long as it may get.
     Full,
     /// The payload cannot be read any further.
-    Broken,
+    Malformed,
 }
 
-impl From<Broken> for Stop {
-    fn from(_: Broken) -> Stop {
-        Stop::Broken
+impl From<Malformed> for Stop {
+    fn from(_: Malformed) -> Stop {
+        Stop::Malformed
     }
 }
 
@@ -77,11 +78,12 @@ impl Printer {
         if self.out.len() > self.bytes_max {
             return Err(Stop::Full);
         }
-        match reader.next()? {
-            Item::Array(length) => self.container(reader, depth, length, '[', ']', false),
-            Item::Map(length) => self.container(reader, depth, length, '{', '}', true),
+        let is_f32 = reader.rest().first() == Some(&FLOAT32);
+        match reader.token()? {
+            Token::Array(length) => self.container(reader, depth, length, '[', ']', false),
+            Token::Map(length) => self.container(reader, depth, length, '{', '}', true),
             scalar => {
-                self.scalar(scalar);
+                self.scalar(scalar, is_f32);
                 Ok(())
             }
         }
@@ -99,7 +101,10 @@ impl Printer {
         if depth == DEPTH_MAX {
             self.out.push_str("<nested too deeply to show>");
             self.complete = false;
-            return skip(reader, u64::from(length) * if keyed { 2 } else { 1 });
+            for _ in 0..u64::from(length) * if keyed { 2 } else { 1 } {
+                reader.skip()?;
+            }
+            return Ok(());
         }
         self.out.push(open);
         for at in 0..length {
@@ -127,21 +132,20 @@ impl Printer {
         }
     }
 
-    fn scalar(&mut self, item: Item<'_>) {
-        match item {
-            Item::Nil => self.out.push_str("null"),
-            Item::Bool(value) => self.put(format_args!("{value}")),
-            Item::Int(value) => self.put(format_args!("{value}")),
-            Item::UInt(value) => self.put(format_args!("{value}")),
-            Item::F32(value) => self.put(format_args!("{value:?}")),
-            Item::F64(value) => self.put(format_args!("{value:?}")),
-            Item::Str(bytes) => self.string(bytes),
-            Item::Bin(bytes) => self.put(format_args!("<bytes {}>", count(bytes.len() as u64))),
-            Item::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
+    fn scalar(&mut self, token: Token<'_>, is_f32: bool) {
+        match token {
+            Token::Nil => self.out.push_str("null"),
+            Token::Bool(value) => self.put(format_args!("{value}")),
+            Token::Int(value) => self.put(format_args!("{value}")),
+            Token::Float(value) if is_f32 => self.put(format_args!("{:?}", value as f32)),
+            Token::Float(value) => self.put(format_args!("{value:?}")),
+            Token::Str(bytes) => self.string(bytes),
+            Token::Bin(bytes) => self.put(format_args!("<bytes {}>", count(bytes.len() as u64))),
+            Token::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
                 Some(digits) => self.out.push_str(digits),
                 None => self.extension(kind, bytes),
             },
-            Item::Array(_) | Item::Map(_) => unreachable!("containers are printed by value()"),
+            Token::Array(_) | Token::Map(_) => unreachable!("containers are printed by value()"),
         }
     }
 
@@ -204,20 +208,6 @@ pub fn quoted(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     quote(&mut out, text);
     out
-}
-
-/// Goes past `values` values without recursion, so that depth costs no stack.
-fn skip(reader: &mut Reader<'_>, mut values: u64) -> Result<(), Stop> {
-    while values > 0 {
-        values -= 1;
-        match reader.next()? {
-            Item::Array(length) => values = values.saturating_add(u64::from(length)),
-            Item::Map(length) => values = values.saturating_add(u64::from(length) * 2),
-            Item::Nil | Item::Bool(_) | Item::Int(_) | Item::UInt(_) | Item::F32(_) | Item::F64(_) => {}
-            Item::Str(_) | Item::Bin(_) | Item::Ext(..) => {}
-        }
-    }
-    Ok(())
 }
 
 /// A moment since 1970 in ISO 8601, in UTC. None beyond the years that can be counted.
