@@ -1,4 +1,4 @@
-//! The add path (docs/dedup.md, "How an add is decided"): a plan (`plan.rs`), then its carrying out, in one step that nothing interleaves
+//! The add path (docs/dedup.md, "How the broker handles an add"): a plan (`plan.rs`), then its carrying out, in one step that nothing interleaves
 //! with.
 
 use crate::api::effects::{AddRecord, Decision, Effects, Output};
@@ -157,7 +157,7 @@ impl Engine {
         }
     }
 
-    /// The last step of docs/dedup.md, "How an add is decided": retire, insert, register or move the key.
+    /// The last step of docs/dedup.md, "How the broker handles an add": retire, insert, register or move the key.
     fn create(
         &mut self,
         now: Timestamp,

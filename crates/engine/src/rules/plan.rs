@@ -1,4 +1,4 @@
-//! What an add will do, decided without changing anything (docs/dedup.md, "How an add is decided"). The reply, the log, the sentence and the
+//! What an add will do, decided without changing anything (docs/dedup.md, "How the broker handles an add"). The reply, the log, the sentence and the
 //! app's dry run all come from the same `Plan`.
 
 use crate::api::effects::{AddRecord, Decision, Facts};
@@ -123,7 +123,7 @@ impl Engine {
         self.would_wait_in_circle(&jobs).then(|| (first, FlowRefusal::Cycle.into()))
     }
 
-    /// Steps 2 to 4 of docs/dedup.md, "How an add is decided". Changes nothing.
+    /// Steps 2 to 4 of docs/dedup.md, "How the broker handles an add". Changes nothing.
     pub(crate) fn plan(&self, now: Timestamp, add: &Add) -> Result<Plan, Rejection> {
         let plan = self.plan_by_id_and_key(now, add)?;
         let is_new = matches!(plan.action, Action::Create { .. });

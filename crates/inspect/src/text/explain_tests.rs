@@ -6,6 +6,8 @@ use crate::testing::*;
 use onceover_engine::api::effects::Facts;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_state::JobState as EngineJobState;
+use onceover_engine::model::key::OwnerSeen;
+use onceover_engine::time::Timestamp;
 use std::sync::Arc;
 
 #[test]
