@@ -56,9 +56,9 @@
   >
     <p>Live capture shows the client, job name and payload of each add, including duplicates.</p>
     <p class="gap">
-      During the capture, every client's adds cost the server two to three times as much. Onceover receives every
-      command that the server runs, including other applications' data. The capture stops when the time is up or this
-      window is hidden.
+      During the capture, the server needs two to three times as long for each add. Onceover receives every command that
+      the server runs, including other applications' data. The capture stops when the time is up or this window is
+      hidden.
     </p>
     <p class="gap choices">
       {#each CHOICES as choice (choice)}

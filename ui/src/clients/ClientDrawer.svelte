@@ -65,7 +65,7 @@
             >{lease.endsAt === null
               ? 'no lock'
               : lease.endsAt > second()
-                ? `lock ${timeLeft(lease.endsAt - second())}`
+                ? `lock expires in ${timeLeft(lease.endsAt - second())}`
                 : 'lock expired'}</span
           >
           <span class="t3 num">#{lease.connection}</span>
@@ -83,7 +83,7 @@
         <dt>Queues</dt>
         <dd>{worker.queues.join(', ')}</dd>
         <dt>Concurrency</dt>
-        <dd>{worker.active} of {worker.concurrency} in use (self-reported)</dd>
+        <dd>{worker.active} of {worker.concurrency} slots used (self-reported)</dd>
         <dt>Jobs</dt>
         <dd>{count(worker.processed)} completed, {count(worker.failed)} failed</dd>
         <dt>Last seen</dt>

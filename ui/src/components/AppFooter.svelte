@@ -38,11 +38,12 @@
       {overview.dataFile ? `SQLite ${bytes(overview.dataBytes)}` : 'In memory only'}
     </button>
     {#if overview.dedupWindow === 'untilDone'}
-      <button class="link quiet" type="button" onclick={() => go('settings')}>Keys released on job finish</button>
+      <button class="link quiet" type="button" onclick={() => go('settings')}>Keys are released when jobs finish</button
+      >
     {/if}
   {/if}
   <label class="times">
-    Times:
+    Time format:
     <select
       value={settings.times}
       data-testid="footer.times"
@@ -52,7 +53,7 @@
     </select>
   </label>
   <PastToasts />
-  <button class="link quiet" type="button" data-testid="footer.shortcuts" onclick={onshortcuts}>? shortcuts</button>
+  <button class="link quiet" type="button" data-testid="footer.shortcuts" onclick={onshortcuts}>Shortcuts</button>
 </footer>
 
 <style>

@@ -74,14 +74,14 @@
     <button
       class="pill warn"
       type="button"
-      title="Show key alerts (!)"
+      title="Show alerts (!)"
       data-testid="header.attention"
       aria-haspopup="dialog"
       aria-expanded={attentionPanel.open}
       onclick={() => (attentionPanel.open = true)}
     >
       <Icon name="warn" size={13} /> <span class="num">{count(attention)}</span>
-      <span class="long">key {attention === 1 ? 'alert' : 'alerts'}</span>
+      <span class="long">{attention === 1 ? 'alert' : 'alerts'}</span>
       <span class="sr">on the Keys screen</span>
     </button>
   {/if}

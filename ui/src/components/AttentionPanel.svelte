@@ -39,7 +39,7 @@
     <Dialog.Overlay class="panel-overlay" />
     <Dialog.Content class="popup attention-panel" data-testid="attention.panel" aria-describedby={undefined}>
       <header>
-        <Dialog.Title level={2}>Key alerts</Dialog.Title>
+        <Dialog.Title level={2}>Alerts about keys</Dialog.Title>
         {#if list && list.total > 0}<span class="t2 num">{plural(list.total, 'alert')}</span>{/if}
         <button
           class="btn"
@@ -72,7 +72,7 @@
               <AttentionCard item={what} row={key} many={keys > 1} testid="attention" onrun={close} />
             </section>
           {:else}
-            <p class="t2 none">No key alerts.</p>
+            <p class="t2 none">No alerts about keys.</p>
           {/each}
           {#if list.total > list.causes.length}
             <p class="t2 none">Showing the first {list.causes.length} of {count(list.total)}.</p>

@@ -47,15 +47,20 @@
   }
   .head {
     display: inline-block;
-    max-width: calc(100cqw - var(--n) * 1ch - 1px);
+    max-width: max(100cqw - var(--n) * 1ch - 1px, 1ch + 0.7px);
     overflow: hidden;
     text-overflow: ellipsis;
     vertical-align: bottom;
   }
+  /* A browser never replaces the first item of a line with the ellipsis, so the first item is empty. */
+  .head::before {
+    content: '';
+    display: inline-block;
+  }
   /* Cut between two letters, so that no gap is left before the end. */
   @supports (width: round(down, 9px, 2px)) {
     .head {
-      max-width: calc(round(down, 100cqw - var(--n) * 1ch - 1px, 1ch) + 0.7px);
+      max-width: calc(max(round(down, 100cqw - var(--n) * 1ch - 1px, 1ch), 1ch) + 0.7px);
     }
   }
 </style>

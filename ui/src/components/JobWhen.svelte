@@ -11,10 +11,10 @@
     if (row.state === 'delayed' && row.runAt !== null) {
       if (!live.connected) return '?';
       const left = row.runAt - timeUntil(row.runAt);
-      return left > 0 ? `in ${timeLeft(left)}` : 'due';
+      return left > 0 ? `runs in ${timeLeft(left)}` : 'due now';
     }
     if (row.state === 'active' && row.startedAt !== null)
-      return live.connected ? `for ${age(timeSince(row.startedAt) - row.startedAt)}` : '?';
+      return live.connected ? `running ${age(timeSince(row.startedAt) - row.startedAt)}` : '?';
     if (row.finishedAt !== null && row.startedAt !== null) {
       const took = row.finishedAt - row.startedAt;
       return `took ${duration(took)}`;

@@ -13,8 +13,8 @@
     <Dialog.Content class="popup shortcuts-dialog" data-testid="shortcuts">
       <Dialog.Title level={2} class="dialog-title">Keyboard shortcuts</Dialog.Title>
       <Dialog.Description class="t2">
-        Single-key shortcuts are {settings.singleKeys ? 'on' : 'off'}. You can change this in Settings. They are ignored
-        while you type in a field.
+        Single-key shortcuts are {settings.singleKeys ? 'on' : 'off'} (see Settings). They are ignored while you type in
+        a field.
       </Dialog.Description>
       <div class="groups">
         {#each SHORTCUTS as group (group.where)}
@@ -39,7 +39,7 @@
     position: fixed;
     top: 50%;
     left: 50%;
-    width: min(720px, calc(100vw - 32px));
+    width: min(960px, calc(100vw - 32px));
     max-height: calc(100vh - 32px);
     overflow: auto;
     padding: 16px;
@@ -51,7 +51,7 @@
     font-weight: 600;
   }
   .groups {
-    columns: 2;
+    columns: 260px;
     column-gap: 24px;
     margin-top: 8px;
   }
@@ -61,7 +61,7 @@
   }
   dl {
     display: grid;
-    grid-template-columns: 132px 1fr;
+    grid-template-columns: 108px 1fr;
     gap: 4px 8px;
     margin-top: 6px;
   }

@@ -61,7 +61,7 @@
     display: flex;
     flex-direction: column;
     gap: 8px;
-    width: min(420px, max(240px, var(--room)));
+    width: min(392px, max(240px, var(--room)));
   }
   .toasts:empty {
     display: none;

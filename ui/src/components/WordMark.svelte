@@ -3,12 +3,12 @@
   import type { Word } from '../lib/words';
   import Icon from './Icon.svelte';
 
-  let { word, warn = false, short = false }: { word: Word; warn?: boolean; short?: boolean } = $props();
+  let { word, warn = false }: { word: Word; warn?: boolean } = $props();
 </script>
 
 <span class="word" style:color="var(--{word.color})">
   <Icon name={word.icon} />
-  <span class="cut" title={word.short ? word.text : undefined}>{short && word.short ? word.short : word.text}</span>
+  <span class="cut" title={word.text.includes(' ') ? word.text : undefined}>{word.text}</span>
   {#if warn}<span class="warn"><Icon name="warn" size={13} /></span>{/if}
 </span>
 

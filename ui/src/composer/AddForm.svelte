@@ -130,7 +130,7 @@
           onchange={(on) => (add.replace = on)}
         />
         <CheckField
-          label="keep last if active"
+          label="keepLastIfActive"
           name="keepLastIfActive"
           hint="While the job is active, the newest duplicate is deferred and runs after it"
           checked={add.keepLastIfActive}

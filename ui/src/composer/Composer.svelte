@@ -20,7 +20,7 @@
 
   let bar = $state<SendBar>();
   let queues = $state.raw<string[]>([]);
-  const title = $derived(composer.draft.origin === null ? 'New add' : `Replay #${composer.draft.origin}`);
+  const title = $derived(composer.draft.origin === null ? 'Add job' : `Replay #${composer.draft.origin}`);
 
   $effect(() => {
     if (!composer.open) return;
@@ -50,9 +50,7 @@
     <Dialog.Content class="composer-sheet" data-testid="composer" onkeydown={keydown} onOpenAutoFocus={begin}>
       <header>
         <Dialog.Title level={2} class="dialog-title">{title}</Dialog.Title>
-        <Dialog.Description class="sr"
-          >Send an add. The broker handles it like an add from any client.</Dialog.Description
-        >
+        <Dialog.Description class="sr">Add a job to a queue, as any client would.</Dialog.Description>
         <Tabs.Root value={composer.tab} onValueChange={(tab) => (composer.tab = tab as ComposerTab)}>
           <Tabs.List class="tabs plain" aria-label="Editor view">
             {#each TABS as tab (tab.id)}

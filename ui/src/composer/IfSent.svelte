@@ -1,10 +1,11 @@
-<!-- @component Preview of the result: what the broker would decide about the draft, asked anew when it changes and once a second, since
+<!-- @component Expected result: what the broker would decide about the draft, asked anew when it changes and once a second, since
   windows end and owners move on. -->
 <script lang="ts">
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import { composer } from '../lib/composer.svelte';
+  import { capitalized } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { CHIPS } from '../lib/words';
 
@@ -64,13 +65,13 @@
     <p class="bad" role="alert">{failed}</p>
   {:else if dry}
     <p class:dim={!live.connected} data-testid="composer.why">
-      <span class="t3">Preview of the result:</span>
+      <span class="t3">Expected result:</span>
       <WordMark word={CHIPS[dry.chip]} warn={dry.warn} />
       <br />
       <Sentence text={dry.why} />
     </p>
     {#each dry.facts as fact (fact.label)}
-      <p class="more" class:warn={fact.warn}><b>{fact.label}</b> <Sentence text={fact.text} /></p>
+      <p class="more" class:warn={fact.warn}><b>{capitalized(fact.label)}.</b> <Sentence text={fact.text} /></p>
     {/each}
     {#each dry.notes as note (note)}<p class="more t2" data-testid="composer.note"><Sentence text={note} /></p>{/each}
   {:else}

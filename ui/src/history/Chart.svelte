@@ -56,7 +56,7 @@
     <h2>{spec.title}</h2>
     <span class="t3 num">
       {#if pointed !== null}at {time(pointed)}
-      {:else if top > 0}max {spec.kind === 'counts' ? perPeriod(top, view.stepMs) : text(top)}{/if}
+      {:else if top > 0}peak: {spec.kind === 'counts' ? perPeriod(top, view.stepMs) : text(top)}{/if}
     </span>
   </header>
   <div

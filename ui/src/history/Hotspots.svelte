@@ -14,7 +14,7 @@
   <li data-testid={testid}>
     <button class="link mono cut" type="button" title={visible(text)} {onclick}>{visible(text) || '(empty)'}</button>
     <b class="num">{figure}</b>
-    <span class="t3 cut" title={visible(more)}>{visible(more)}</span>
+    <span class="t3">{visible(more)}</span>
   </li>
 {/snippet}
 
@@ -88,6 +88,7 @@
   }
   li span {
     grid-column: span 2;
+    overflow-wrap: anywhere;
     font-size: 12px;
   }
 </style>

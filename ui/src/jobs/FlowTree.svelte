@@ -57,7 +57,7 @@
             disabled={job.state === 'gone'}
             onclick={() => setParams({ open: job.id }, true)}>{name}</button
           >
-          <span class="state"><WordMark word={STATES[job.state]} short /></span>
+          <span class="state"><WordMark word={STATES[job.state]} /></span>
         </div>
         {#if job.why}<p class="t2" data-testid="jobs.flow.why"><Sentence text={job.why} /></p>{/if}
       {/if}

@@ -24,6 +24,12 @@
     ['failed', 'failed'],
   ];
 
+  const SKIPPED: Record<string, string> = {
+    retry: 'A job can be retried only if it has finished and no other job holds its key.',
+    promote: 'Only delayed jobs can be run now.',
+    remove: 'Active jobs cannot be removed.',
+  };
+
   let { ondone }: { ondone: () => void } = $props();
 
   const preview = new Detail<Awaited<ReturnType<typeof fetchPreview>>>();
@@ -74,7 +80,7 @@
       {/each}
     </ul>
     {#if possible < seen.total}
-      <p class="warn">{plural(seen.total - possible, 'job')} will be skipped and listed with the reason.</p>
+      <p class="warn">{plural(seen.total - possible, 'job')} will be skipped. {SKIPPED[bulk.action] ?? ''}</p>
     {/if}
     {#if seen.note ?? bulk.note}<p class="warn">{seen.note ?? bulk.note}</p>{/if}
     <p>

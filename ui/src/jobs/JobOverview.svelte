@@ -28,7 +28,7 @@
           <button class="link" type="button" onclick={() => go('jobs', { open: id })}
             ><Ident text={id} id max={20} /></button
           >
-          <WordMark word={STATES[state]} short />
+          <WordMark word={STATES[state]} />
         </div>
       {/each}
       {#if more > 0}<span class="t3 num">and {more} more</span>{/if}

@@ -137,7 +137,7 @@ const COMMON: RowAction<KeyRow>[] = [
   },
   {
     id: 'retryOwner',
-    label: 'Retry owner',
+    label: 'Retry job',
     icon: 'extend',
     changes: true,
     can: 'retry',
@@ -170,7 +170,7 @@ const COMMON: RowAction<KeyRow>[] = [
   { id: 'copy', label: 'Copy key', icon: 'copy', run: (row) => void copyText(row.key, 'the key') },
   {
     id: 'removeOwner',
-    label: 'Remove owner…',
+    label: 'Remove job…',
     icon: 'close',
     danger: true,
     changes: true,

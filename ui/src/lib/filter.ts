@@ -122,9 +122,9 @@ export const ADDS_FIELDS: FilterField[] = [
   { name: 'decision', hint: 'result of the add', values: DECISIONS },
   { name: 'client', hint: 'client name' },
   { name: 'age', hint: '>5m' },
-  { name: 'added', hint: '>=2026-12-24T03:00:00Z' },
+  { name: 'time', hint: '>=2026-12-24T03:00:00Z' },
   { name: 'size', hint: '>1000 bytes' },
-  { name: 'took', hint: '>10ms' },
+  { name: 'latency', hint: '>10ms' },
   { name: 'replay', hint: 'original add number' },
 ];
 
@@ -135,8 +135,8 @@ export const KEYS_FIELDS: FilterField[] = [
   { name: 'owner', hint: 'job ID or its suffix' },
   { name: 'left', hint: '<10s' },
   { name: 'deduplicated', hint: '>100' },
-  { name: 'strategy', hint: 'owner strategy', values: ['plain', 'extend', 'replace', 'keepLast'] },
-  { name: 'attention', hint: 'alert type', values: ATTENTION },
+  { name: 'strategy', hint: 'owner strategy', values: ['default', 'extend', 'replace', 'keepLast'] },
+  { name: 'alert', hint: 'alert type', values: ATTENTION },
   { name: 'age', hint: '>5m' },
   { name: 'extended', hint: '>10' },
   { name: 'replaced', hint: '>10' },

@@ -145,6 +145,9 @@ export function shortId(id: string): string {
   return GENERATED.test(id) ? `…${id.slice(-6)}` : visible(id);
 }
 
+/** Converts the first letter to uppercase. */
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** Cuts a long text in the middle, since ids differ at both ends. */
 export function middle(text: string, max: number): string {
   const chars = Array.from(text);

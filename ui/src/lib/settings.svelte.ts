@@ -38,9 +38,9 @@ const DEFAULTS: Settings = {
 export const settings = $state<Settings>({ ...DEFAULTS, ...load() });
 
 export const TIMES_LABEL: Record<TimesMode, string> = {
-  mixed: 'local · relative',
+  mixed: 'automatic',
   relative: 'relative',
-  local: 'local',
+  local: 'local time',
   utc: 'UTC',
 };
 

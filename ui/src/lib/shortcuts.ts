@@ -11,11 +11,10 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Global',
     keys: [
       ['Ctrl K', 'search or run a command'],
-      ['G then A K J Q S C H W P', 'go to Adds, Keys, Jobs, Queues, Schedules, Clients, History, What if, Playground'],
       ['/', 'filter'],
       ['L', 'pause or resume live updates'],
-      ['!', 'key alerts'],
-      ['N', 'new add'],
+      ['!', 'show alerts'],
+      ['N', 'add a job'],
       ['Z', 'undo'],
       ['Esc', 'close the panel; press again to clear the selection'],
       ['Ctrl O', 'connect to a server'],
@@ -24,11 +23,18 @@ export const SHORTCUTS: ShortcutGroup[] = [
     ],
   },
   {
+    where: 'Go to a screen',
+    keys: ['Adds', 'Keys', 'Jobs', 'Queues', 'Schedules', 'Clients', 'History', 'What if', 'Playground'].map(
+      (screen) => [`G then ${screen[0]}`, screen],
+    ),
+  },
+  {
     where: 'Tables',
     keys: [
       ['↑ ↓ or K J', 'move'],
       ['Enter', 'open'],
-      ['Home End PgUp PgDn', 'jump to start or end, move by page'],
+      ['Home or End', 'first or last row'],
+      ['PgUp or PgDn', 'previous or next page'],
       ['Ctrl C', 'copy ID'],
       ['Space', 'select'],
       ['Shift ↑ ↓', 'select a range'],
@@ -68,11 +74,11 @@ export const SHORTCUTS: ShortcutGroup[] = [
   {
     where: 'Playground',
     keys: [
-      ['Space', 'add'],
+      ['Space', 'add a job'],
       ['1 2 3', 'choose the lane for worker actions'],
       ['W', 'pull a job'],
-      ['C', 'complete'],
-      ['F', 'fail'],
+      ['C', 'complete a job'],
+      ['F', 'fail a job'],
       ['S', 'step'],
       ['0', 'reset'],
     ],

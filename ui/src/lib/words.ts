@@ -7,8 +7,7 @@ import type { IconName } from './icons';
 
 export interface Word {
   text: string;
-  /** For a cell, where `text` is too long. */
-  short?: string;
+
   icon: IconName;
   /** A colour token without its dashes. */
   color: string;
@@ -29,19 +28,19 @@ export const STATES: Record<JobState, Word> = {
   prioritized: { text: 'prioritized', icon: 'statePrioritized', color: 'text2' },
   delayed: { text: 'delayed', icon: 'stateDelayed', color: 'extended' },
   active: { text: 'active', icon: 'stateActive', color: 'accent' },
-  'waiting-children': { text: 'waiting for children', short: 'children', icon: 'stateChildren', color: 'moved' },
+  'waiting-children': { text: 'waiting for children', icon: 'stateChildren', color: 'moved' },
   completed: { text: 'completed', icon: 'check', color: 'created' },
   failed: { text: 'failed', icon: 'cross', color: 'rejected' },
-  gone: { text: 'gone', icon: 'stateGone', color: 'rejected' },
+  gone: { text: 'no longer exists', icon: 'stateGone', color: 'rejected' },
 };
 
 export const SEVERITY_COLOR: Record<Severity, string> = { info: 'text2', warn: 'warn', error: 'rejected' };
 
 export const STRATEGIES: Record<Strategy, string> = {
-  plain: 'plain',
+  plain: 'default',
   extend: 'extend',
   replace: 'replace',
-  keepLast: 'keep last if active',
+  keepLast: 'keepLastIfActive',
 };
 
 /** Why a job is a dead letter: the protocol's word, and what it means. */

@@ -40,7 +40,7 @@
 <div class="controls">
   <div class="group">
     <button class="btn primary" type="button" data-testid="playground.add" onclick={onadd}>
-      <Icon name="plus" size={12} /> Add <kbd>Space</kbd>
+      <Icon name="plus" size={12} /> Add job <kbd>(Space)</kbd>
     </button>
     <label title="Payload version. Reuse a number to send an identical payload.">
       payload version
@@ -109,7 +109,7 @@
           disabled={!can(move.what)}
           data-testid="playground.{move.what}"
           onclick={() => play.work(move.what)}
-          >{move.label}{#if move.keys}<kbd>{move.keys}</kbd>{/if}</button
+          >{move.label}{#if move.keys}<kbd>({move.keys})</kbd>{/if}</button
         >
       {/each}
     </div>

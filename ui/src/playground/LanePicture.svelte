@@ -146,7 +146,7 @@
           {#if bar.end === 'removed'}
             <line
               class="strike"
-              x1={bar.x - 2}
+              x1={label ? label.x + 10 + 7 * bar.label.length : bar.x - 2}
               x2={bar.x + widthOf(bar) + 2}
               y1={bar.y + bar.h / 2}
               y2={bar.y + bar.h / 2}

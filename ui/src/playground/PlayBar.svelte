@@ -74,9 +74,9 @@
     class="btn"
     type="button"
     aria-pressed={presentation.on}
-    title="Full screen, with larger text and no navigation"
+    title="Use larger text and hide the navigation"
     data-testid="playground.present"
-    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit' : 'Present'}</button
+    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit full screen' : 'Full screen'}</button
   >
 </div>
 

@@ -56,13 +56,23 @@
     flex: 1 1 110px;
     min-height: 110px;
     overflow: auto;
-    padding: 4px 12px 8px;
+    padding: 0 12px 8px;
     border-top: 1px solid var(--line);
     background: var(--bg1);
     font-size: 12px;
     line-height: 16px;
     /* A layer of its own, in which only what is in sight is painted: the pictures beside it change twenty times a second. */
     will-change: transform;
+  }
+  /* Fades a line that is partly scrolled out. */
+  .log::before {
+    content: '';
+    position: sticky;
+    top: 0;
+    z-index: 1;
+    display: block;
+    height: 14px;
+    background: linear-gradient(var(--bg1) 70%, transparent);
   }
   .entry {
     content-visibility: auto;

@@ -8,13 +8,13 @@ import { span } from '../lib/format';
 export const LANE_STRATEGIES: Record<LaneStrategy, string> = {
   none: 'no deduplication',
   jobId: 'job ID',
-  plain: 'plain key',
+  plain: 'key (default)',
   ttl: 'key with TTL',
   extend: 'extend',
   replace: 'replace',
   extendReplace: 'extend + replace',
   hash: 'payload hash',
-  keepLast: 'keep last if active',
+  keepLast: 'keepLastIfActive',
 };
 
 const NEEDS_TTL: LaneStrategy[] = ['ttl', 'extend', 'extendReplace'];

@@ -108,7 +108,7 @@
 <ConfirmDialog
   bind:open={isOpen('obliterate'), close}
   title="Obliterate {name}"
-  verb="Obliterate queue with {plural(all, 'job')}"
+  verb="Obliterate queue ({plural(all, 'job')})"
   typed={name}
   off={gone}
   testid="queues.obliterate.dialog"

@@ -92,9 +92,6 @@
     {#each rows as [row, text, kind] (row)}
       <label class="row">
         <span>{text}</span>
-        {#if kind !== 'count'}
-          <small class="t2 num" data-testid="queues.settings.{row}.parsed">{parsedDuration(texts[row] ?? '')}</small>
-        {/if}
         <input
           class="field num"
           placeholder={kind === 'age' ? 'unlimited' : undefined}
@@ -102,13 +99,16 @@
           aria-invalid={read(texts[row] ?? '', kind) === undefined}
           data-testid="queues.settings.{row}"
         />
+        <small class="t2 num" data-testid="queues.settings.{row}.parsed"
+          >{kind === 'count' ? '' : parsedDuration(texts[row] ?? '')}</small
+        >
       </label>
     {/each}
   {/each}
   {#if problem}<p class="bad" role="status">{problem}</p>{/if}
   <p>
-    At the limit, the oldest dead letters are deleted. Existing dead letters keep the retry and expiry times that were
-    set when they failed.
+    When the queue exceeds the maximum, its oldest dead letters are deleted. Changes to the retry delay and retention
+    period do not reschedule existing dead letters.
   </p>
 </ConfirmDialog>
 
@@ -133,5 +133,8 @@
   }
   .field {
     width: 110px;
+  }
+  small {
+    width: 120px;
   }
 </style>

@@ -30,7 +30,7 @@
       {#if row.limits.concurrency !== null}<span class="t2"
           >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}
-      {#if rateOf(row)}<span class="t2">{rateOf(row)}</span>{/if}
+      {#if rateOf(row)}<span class="t2">rate limit: {rateOf(row)}</span>{/if}
       {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>{/if}
       <span class="t2">{plural(row.keys, 'key')} held</span>
       {#if row.oldestWaitingAt !== null}<span class="t2"

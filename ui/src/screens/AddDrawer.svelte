@@ -12,7 +12,7 @@
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import ReplayJob from '../jobs/ReplayJob.svelte';
-  import { clock, count, span, visible } from '../lib/format';
+  import { capitalized, clock, count, span, visible } from '../lib/format';
   import { brokerNow } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
@@ -107,7 +107,7 @@
     {#each row.facts as fact (fact.label)}
       <p class="fact" class:lost={fact.warn} data-testid="adds.fact">
         <Icon name={fact.warn ? 'warn' : 'info'} />
-        <span><b>{fact.label}:</b> <span class="t2"><Sentence text={fact.text} /></span></span>
+        <span><b>{capitalized(fact.label)}.</b> <span class="t2"><Sentence text={fact.text} /></span></span>
       </p>
     {/each}
     {#if row.replayOf !== null}

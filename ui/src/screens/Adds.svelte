@@ -31,8 +31,8 @@
 
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
-    { id: 'when', label: 'TIME, CLIENT', width: 126 },
-    { id: 'key', label: 'KEY OR JOB ID, QUEUE', width: 180, grow: 0.36 },
+    { id: 'when', label: 'TIME / CLIENT', width: 126 },
+    { id: 'key', label: 'KEY / QUEUE', width: 180, grow: 0.36 },
     { id: 'what', label: 'DECISION AND REASON', width: 200, grow: 1 },
     { id: 'client', label: 'CLIENT', width: 104, drop: 3, off: true },
     { id: 'queue', label: 'QUEUE', width: 110, drop: 4, off: true },
@@ -169,7 +169,7 @@
   {pager}
   everyMs={0}
   columns={COLUMNS}
-  placeholder="Filter by text, key or queue:orders"
+  placeholder="Filter, e.g. queue:orders"
   fields={ADDS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
@@ -298,7 +298,7 @@
           type="button"
           onclick={() => openComposer({ queue: 'emails', name: 'test', dataText: '{}' })}
         >
-          Send a test add
+          Add a test job
         </button>
         <button class="btn" type="button" onclick={() => go('playground')}>Open Playground</button>
       </div>

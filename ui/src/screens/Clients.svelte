@@ -9,9 +9,8 @@
   import DataTable from '../components/DataTable.svelte';
   import Moment from '../components/Moment.svelte';
   import { address } from '../lib/broker';
-  import { timeSince } from '../lib/clock.svelte';
   import { copyText } from '../lib/actions';
-  import { age, count, rate, visible } from '../lib/format';
+  import { count, rate, visible } from '../lib/format';
   import { Detail } from '../lib/detail.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { route, setParams } from '../lib/route.svelte';
@@ -24,8 +23,8 @@
   const COLUMNS: Column[] = [
     { id: 'who', label: 'PROCESS', width: 174, grow: 1 },
     { id: 'role', label: 'ROLE', width: 130 },
-    { id: 'connections', label: 'CONNECTIONS', width: 116, align: 'right' },
-    { id: 'since', label: 'CONNECTED', width: 100 },
+    { id: 'connections', label: 'CONNECTIONS', width: 132, align: 'right' },
+    { id: 'since', label: 'CONNECTED', width: 132 },
     { id: 'rate', label: 'COMMANDS/S', width: 110, align: 'right', drop: 2 },
     { id: 'last', label: 'LAST COMMAND', width: 150, grow: 0.6, drop: 1 },
     { id: 'leases', label: 'ACTIVE', width: 86, align: 'right' },
@@ -128,10 +127,8 @@
               ><span class="t3">worker</span> {visible(w.name)} <span class="t3">{visible(w.host)}</span></span
             >
           {:else if column === 'role'}<span class="t2" title={w.queues.join(', ')}>{w.queues.join(', ')}</span>
-          {:else if column === 'connections'}<span class="t2">{w.active} of {w.concurrency} busy</span>
-          {:else if column === 'since'}<span class="t2" title="Last seen"
-              >seen {age(timeSince(w.lastSeenAt) - w.lastSeenAt)}</span
-            >
+          {:else if column === 'connections'}<span class="t2">{w.active} of {w.concurrency} slots used</span>
+          {:else if column === 'since'}<span class="t2" title="Last seen">seen <Moment at={w.lastSeenAt} ago /></span>
           {:else if column === 'last'}<span class="t2"
               >{count(w.processed)} completed{w.failed > 0 ? `, ${count(w.failed)} failed` : ''}</span
             >

@@ -104,8 +104,8 @@
         </p>
       {:else}
         <p class="hint t2">
-          Paste a Redis URL (such as your <code>REDIS_URL</code>), a <code>bunqueue://HOST:PORT</code> address, or a
-          link printed by <code>onceoverd</code>. The default is <code>localhost:6379</code>.
+          Paste a Redis URL (such as your <code>REDIS_URL</code>), a <code>bunqueue://HOST:PORT</code> address, or the
+          link that a remote <code>onceoverd</code> prints at startup. The default is <code>localhost:6379</code>.
         </p>
       {/if}
       {#if more}

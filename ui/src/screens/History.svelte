@@ -116,7 +116,7 @@
         onclick={() => choose(null)}><Icon name="close" /></button
       >
     {:else}
-      <span class="t2">Drag across a chart to view adds and jobs. Dotted lines show the previous {period}.</span>
+      <span class="t2">Drag across a chart to select a time range. Dotted lines show the previous {period}.</span>
     {/if}
   </div>
   {#if error && live.connected}<Banner kind="bad" testid="history.failure"><span>{error}</span></Banner>{/if}

@@ -90,11 +90,8 @@
     </div>
     {#if row}
       <div class="t2 cut line">
-        <WordMark word={STATES[row.state]} /> · Queue:
-        <code class="cut" title={row.queue}>{row.queue}</code>{#if row.name}· Name: <code
-            class="cut"
-            title={visible(row.name)}>{visible(row.name)}</code
-          >{/if}
+        <WordMark word={STATES[row.state]} /> <span class="cut">Queue: <code title={row.queue}>{row.queue}</code></span>
+        {#if row.name}<span class="cut">Name: <code title={visible(row.name)}>{visible(row.name)}</code></span>{/if}
       </div>
     {/if}
   {/snippet}
@@ -243,7 +240,7 @@
     display: flex;
     flex-wrap: wrap;
     align-items: center;
-    gap: 2px 6px;
+    gap: 2px 12px;
   }
   .note {
     margin-top: 10px;
@@ -256,6 +253,9 @@
   }
   .part {
     margin-top: 10px;
+  }
+  .part :global(pre[data-testid='jobs.raw']) {
+    max-height: none;
   }
   .find {
     width: 100%;

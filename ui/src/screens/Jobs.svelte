@@ -27,11 +27,11 @@
 
   const PAGE_ROWS = 100;
   const COLUMNS: Column[] = [
-    { id: 'id', label: 'ID', width: 114, grow: 0.6 },
-    { id: 'name', label: 'NAME', width: 96, grow: 1, drop: 3 },
+    { id: 'id', label: 'ID', width: 120, grow: 0.6 },
+    { id: 'name', label: 'NAME', width: 90, grow: 0.7, drop: 3 },
     { id: 'queue', label: 'QUEUE', width: 100, drop: 5 },
     { id: 'state', label: 'STATE', width: 112 },
-    { id: 'key', label: 'KEY', width: 140, grow: 1, drop: 1 },
+    { id: 'key', label: 'KEY', width: 170, grow: 1.6, drop: 1 },
     {
       id: 'attempts',
       label: 'ATTEMPTS',
@@ -41,8 +41,8 @@
       drop: 6,
     },
   ];
-  const CREATED: Column = { id: 'created', label: 'CREATED', width: 84, drop: 7 };
-  const WHEN: Column = { id: 'when', label: 'TIMING', width: 112, drop: 2 };
+  const CREATED: Column = { id: 'created', label: 'CREATED', width: 96, drop: 7 };
+  const WHEN: Column = { id: 'when', label: 'TIMING', width: 128, drop: 2 };
   const WORKER: Column = {
     id: 'worker',
     label: 'WORKER',
@@ -60,8 +60,8 @@
     width: 84,
     align: 'right',
   };
-  const ENTERED: Column = { id: 'entered', label: 'FAILED', width: 84, drop: 3 };
-  const ERROR: Column = { id: 'error', label: 'ERROR', width: 130, grow: 1.4, drop: 8 };
+  const ENTERED: Column = { id: 'entered', label: 'FAILED', width: 96, drop: 3 };
+  const ERROR: Column = { id: 'error', label: 'ERROR', width: 104, grow: 1, drop: 8 };
 
   /** All of them have the state; why they failed is what differs. */
   const FAILED = COLUMNS.filter((column) => column.id !== 'state');
@@ -74,7 +74,7 @@
     { state: 'completed', count: 'completed', label: 'Completed' },
     { state: 'failed', count: 'failed', label: 'Failed' },
     { state: 'prioritized', count: 'prioritized', label: 'Prioritized', rare: true },
-    { state: 'waiting-children', count: 'waitingChildren', label: 'Awaiting children', rare: true },
+    { state: 'waiting-children', count: 'waitingChildren', label: 'Waiting for children', rare: true },
   ];
   const NOTHING: Partial<Record<JobState, string>> = {
     failed: 'No failed jobs.',
@@ -88,10 +88,14 @@
   const jobState = $derived((params.state ?? '') as JobState | '');
   /** Stays set once a job with large data was listed, so that the columns do not change while scrolling. */
   let hasLargeData = $state(false);
-  const columns = $derived([
-    ...(hasWords(params.q ?? '') ? withFound(columnsOf(jobState)) : columnsOf(jobState)),
-    ...(hasLargeData ? [SIZE] : []),
-  ]);
+  /** Stays set likewise: "waiting for children" needs a wider state column. */
+  let hasParents = $state(false);
+  const columns = $derived(
+    [
+      ...(hasWords(params.q ?? '') ? withFound(columnsOf(jobState)) : columnsOf(jobState)),
+      ...(hasLargeData ? [SIZE] : []),
+    ].map((column) => (column.id === 'state' && hasParents ? { ...column, width: 160 } : column)),
+  );
 
   const pager: Pager<JobRow, JobsPage> = new Pager<JobRow, JobsPage>((after) =>
     ask({
@@ -106,6 +110,7 @@
   );
   $effect(() => {
     if (pager.last?.rows.some((row) => row.largeBytes !== null)) hasLargeData = true;
+    if (pager.last?.rows.some((row) => row.state === 'waiting-children')) hasParents = true;
   });
   const counts = $derived(pager.last?.counts);
   const chips = $derived([
@@ -139,7 +144,7 @@
   question="{queue} {params.key} {params.job} {clearSelection}"
   everyMs={400}
   {columns}
-  placeholder="ID, key, name, payload, error:timeout* …"
+  placeholder="Filter, e.g. error:timeout*"
   fields={JOBS_FIELDS}
   {chips}
   chipParam="state"
@@ -177,16 +182,13 @@
     {#if column === 'id'}<Ident text={row.id} id strong />
     {:else if column === 'name'}<span title={visible(row.name)}>{visible(row.name)}</span>
     {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
-    {:else if column === 'state'}<WordMark word={STATES[row.state]} short />
+    {:else if column === 'state'}<WordMark word={STATES[row.state]} />
     {:else if column === 'key'}
       {#if row.key}
         <span class="pair">
           {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />{/if}
           <Ident text={row.key.key} />
-          {#if !row.key.held}<span
-              class="t3"
-              title="The job was added with this key, but the key is now free or held by another job">not held</span
-            >{/if}
+          {#if !row.key.held}<span class="t3" title="This job no longer holds the key">(former key)</span>{/if}
         </span>
       {/if}
     {:else if column === 'found'}
@@ -205,7 +207,7 @@
         >{/if}
       <span class="t2 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span>
     {:else if column === 'created'}<span class="t2"
-        >{#if row.createdAt !== null}<Moment at={row.createdAt} />{/if}</span
+        >{#if row.createdAt !== null}<Moment at={row.createdAt} ago />{/if}</span
       >
     {:else if column === 'when'}<span class="t2"><JobWhen {row} /></span>
     {:else if column === 'worker'}
@@ -218,7 +220,7 @@
     {:else if column === 'reason'}
       {#if row.reason}<span class="t2" title={row.reason}>{REASONS[row.reason] ?? row.reason}</span>{/if}
     {:else if column === 'entered'}
-      {#if row.finishedAt !== null}<span class="t2"><Moment at={row.finishedAt} /></span>{/if}
+      {#if row.finishedAt !== null}<span class="t2"><Moment at={row.finishedAt} ago /></span>{/if}
     {:else if column === 'error'}{#if row.error}<span class="bad" title={visible(row.error)}>{visible(row.error)}</span
         >{/if}
     {/if}

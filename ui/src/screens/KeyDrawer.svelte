@@ -88,8 +88,7 @@
       Queue: <code>{name.queue}</code>
       {#if row}
         {#if row.kind === 'jobId'}· custom job ID{:else if row.kind === 'hash'}· payload hash{/if}
-        {#if row.kind !== 'jobId'}· {row.strategy === 'plain' ? 'plain key' : STRATEGIES[row.strategy]} · {row.ttlMs !==
-          null
+        {#if row.kind !== 'jobId'}· {STRATEGIES[row.strategy]} strategy · {row.ttlMs !== null
             ? `TTL ${span(row.ttlMs)}`
             : 'no TTL'}{/if}
       {/if}
@@ -98,7 +97,7 @@
 
   {#if detail.gone}
     <p class="gone t2" data-testid="keys.gone" role="status">
-      This key is no longer held. The next add with it creates a job.{key
+      This key is no longer held. The next add with this key creates a job.{key
         ? ' Its last known state is shown below.'
         : ''}
     </p>
@@ -135,14 +134,7 @@
           <dd class="line">
             <TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={isStuck(row)} />
             {#if row.expiresAt !== null}
-              <span class="t2 until"
-                >{row.ttlMs !== null ? `of ${span(row.ttlMs)}, ` : ''}until {clock(
-                  row.expiresAt,
-                  brokerNow(),
-                  utc,
-                  false,
-                )}</span
-              >
+              <span class="t2 until">expires at {clock(row.expiresAt, brokerNow(), utc, false)}</span>
             {/if}
           </dd>
           {#if key.windowNote}<dt></dt>
@@ -179,7 +171,7 @@
       </dl>
 
       {#if !detail.gone}
-        <h3>{row.kind === 'jobId' ? 'A job ID cannot be released' : 'If you release it now'}</h3>
+        <h3>{row.kind === 'jobId' ? 'A job ID cannot be released' : 'If you release the key now'}</h3>
         <p data-testid="keys.preview"><Sentence text={key.release.text} /></p>
         <div
           class="row-buttons actions"
@@ -206,8 +198,8 @@
           <ActionButtons testid="keys" actions={shown} {row} can={key.can} />
           {#if live.offers('remove') && (isJobId || row.ownerState !== 'gone')}
             <ConfirmPopover
-              label={isJobId ? 'Remove job…' : 'Remove owner…'}
-              title={isJobId ? 'Remove job' : 'Remove owner'}
+              label="Remove job…"
+              title="Remove job"
               verb="Remove job"
               risky={row.ownerState === 'active'}
               can={can('remove')}

@@ -32,7 +32,7 @@
     { id: 'key', label: 'KEY', width: 104, grow: 1, sort: 'key' },
     { id: 'queue', label: 'QUEUE', width: 88, grow: 0.35, sort: 'queue', drop: 2 },
     { id: 'left', label: 'TIME LEFT', width: 108, sort: 'timeLeft' },
-    { id: 'owner', label: 'OWNER', width: 162, sort: 'owner' },
+    { id: 'owner', label: 'OWNER', width: 162, grow: 0.9, sort: 'owner' },
     { id: 'collapsed', label: 'DUPLICATES', width: 106, align: 'right', sort: 'collapsed' },
     { id: 'last', label: 'LAST DECISION', width: 178, grow: 0.6, sort: 'lastDecision', drop: 1 },
     { id: 'strategy', label: 'STRATEGY', width: 92, sort: 'strategy', off: true, drop: 3 },
@@ -91,7 +91,7 @@
   question={String(clearSelection)}
   everyMs={500}
   {columns}
-  placeholder="queue:sync key:user-* state:active …"
+  placeholder="Filter, e.g. key:user-*"
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
@@ -145,10 +145,7 @@
       >
     {:else if column === 'owner'}
       <span class="pair"
-        ><span class="t2"><Ident text={row.ownerId} id max={9} /></span><WordMark
-          word={STATES[row.ownerState]}
-          short
-        /></span
+        ><span class="t2"><Ident text={row.ownerId} id max={9} /></span><WordMark word={STATES[row.ownerState]} /></span
       >
     {:else if column === 'collapsed'}
       <span title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
@@ -193,7 +190,7 @@
           onclick={() =>
             openComposer({ queue: 'sync', name: 'test', dataText: '{}', dedupId: 'my-key', ttlMs: 60_000 })}
         >
-          Send an add with a key
+          Add a job with a key
         </button>
         <button class="btn" type="button" onclick={() => go('playground')}>Open Playground</button>
       </div>

@@ -16,7 +16,7 @@
   import PlayLog from '../playground/PlayLog.svelte';
   import ShareDialog from '../playground/ShareDialog.svelte';
 
-  const WORDS = ['Situation', 'What to watch', 'Recommendation'];
+  const WORDS = ['Situation', 'What happens', 'Recommendation'];
 
   /** A low window has room for the lanes or for the text, so the text starts closed there. */
   const tall = innerHeight >= 700;

@@ -28,11 +28,11 @@
   const COLUMNS: Column[] = [
     { id: 'name', label: 'SCHEDULE', width: 140, grow: 1, sort: 'name' },
     { id: 'queue', label: 'QUEUE', width: 100, grow: 0.5, sort: 'queue', drop: 2 },
-    { id: 'when', label: 'FREQUENCY', width: 150, grow: 2 },
-    { id: 'zone', label: 'TIME ZONE', width: 128, grow: 1, drop: 3 },
+    { id: 'when', label: 'FREQUENCY', width: 150, grow: 2.6 },
+    { id: 'zone', label: 'TIME ZONE', width: 140, grow: 1, drop: 3 },
     { id: 'next', label: 'NEXT RUN', width: 104, sort: 'next' },
     { id: 'executions', label: 'TOTAL RUNS', width: 108, align: 'right', sort: 'executions', drop: 1 },
-    { id: 'last', label: 'LAST RUN', width: 210, drop: 4 },
+    { id: 'last', label: 'LAST RUN', width: 196, drop: 4 },
     { id: 'actions', label: '', title: 'Actions', width: 44, fixed: true },
   ];
   /** What a place elsewhere does not tell. */
@@ -118,7 +118,7 @@
     if (row.finished) return 'finished';
     if (!live.connected) return '?';
     const left = row.nextRun - timeUntil(row.nextRun);
-    return left > 0 ? `in ${timeLeft(left)}` : 'due';
+    return left > 0 ? `in ${timeLeft(left)}` : 'due now';
   }
 </script>
 
@@ -131,7 +131,9 @@
       problem={null}
       onchange={(q) => setParams({ q })}
     />
-    {#if view?.zoneRules}<span class="t3" data-testid="schedules.rules">Time zone data: {view.zoneRules}</span>{/if}
+    {#if view?.zoneRules}<span class="t3" title={view.zoneRules} data-testid="schedules.rules"
+        >Time zone database: {view.zoneRules.replace(/^(\d\w+).*/, 'version $1')}</span
+      >{/if}
     <ListMenu testid="schedules" {columns} {choice} />
   </div>
   {#if pager.error && live.connected}
@@ -157,6 +159,7 @@
       nameOf={(row) => `schedule ${row.name}`}
       actions={ACTIONS}
       {choice}
+      rowHeight={44}
       ready={pager.ready}
       dimmed={!live.connected}
       {sort}
@@ -171,12 +174,12 @@
       {#snippet cell(row, column)}
         {#if column === 'name'}<Ident text={row.name} strong />
         {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
-        {:else if column === 'when'}<span title={row.pattern ? `${row.pattern}: ${row.words}` : row.words}
-            >{#if row.pattern}<code>{row.pattern}</code>
-              <span class="t3">{row.words}</span>{:else}{row.words}{/if}</span
-          >
-        {:else if column === 'zone'}<span class="t2" title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}
-            >{row.zone}</span
+        {:else if column === 'when'}
+          <div class="cut" title={row.words}>{row.words}</div>
+          {#if row.pattern}<div class="cut t3" title={row.pattern}><code>{row.pattern}</code></div>{/if}
+        {:else if column === 'zone'}<span
+            class="t2 zone"
+            title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}>{row.zone}</span
           >
         {:else if column === 'next'}<span
             class="num"
@@ -228,3 +231,10 @@
 >
   <p>The schedule stops adding jobs. Existing jobs are kept. This cannot be undone.</p>
 </ConfirmDialog>
+
+<style>
+  .zone {
+    overflow-wrap: anywhere;
+    white-space: normal;
+  }
+</style>

@@ -215,7 +215,7 @@
   <h2>Interface</h2>
   {@render choice('Theme', 'theme', THEMES, settings.theme, (v) => setSetting('theme', v as Theme))}
   {@render choice('Density', 'density', DENSITIES, settings.density, (v) => setSetting('density', v as Density))}
-  {@render choice('Times', 'times', TIMES_LABEL, settings.times, (v) => setSetting('times', v as TimesMode))}
+  {@render choice('Time format', 'times', TIMES_LABEL, settings.times, (v) => setSetting('times', v as TimesMode))}
   {#if shell}
     {@render choice('On close', 'closing', CLOSINGS, settings.closing, (v) => setSetting('closing', v as Closing))}
   {/if}
@@ -286,7 +286,11 @@
     gap: 6px;
     min-height: 24px;
   }
+  dd > label {
+    align-items: baseline;
+  }
   input {
+    align-self: center;
     margin: 0;
     accent-color: var(--accent);
   }

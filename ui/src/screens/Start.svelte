@@ -84,8 +84,8 @@
     {/each}
   </Tabs.Root>
   <p class="t2 say">
-    Both adds use the same key, so the second is deduplicated and returns the first job. <b>Adds</b> explains each
-    decision. <b>Keys</b> shows which job holds each key, and for how long.
+    Both adds use the same key, so the second is deduplicated and returns the first job. The <b>Adds</b> screen explains
+    each decision. The <b>Keys</b> screen shows which job holds each key, and for how long.
   </p>
 
   {#if places.allowed}
@@ -100,11 +100,11 @@
 
   <h2 class="test">Try it without code</h2>
   <p class="t2">
-    Send the same add twice, with queue <code>test</code>, key <code>hello</code> and a TTL of 1m.
+    Add the same job twice, with queue <code>test</code>, key <code>hello</code> and a TTL of 1m.
   </p>
   <div class="row-buttons gap">
-    <ActionButton kind="primary" testid="start.test" run={test}>Send the same add twice</ActionButton>
-    <button class="btn" type="button" onclick={() => go('adds')}>Open Adds</button>
+    <ActionButton kind="primary" testid="start.test" run={test}>Add the same job twice</ActionButton>
+    <button class="btn" type="button" onclick={() => go('adds')}>Open the Adds screen</button>
   </div>
   {#if sent.length > 0}<div class="gap" data-testid="start.sent"><AddList rows={sent} /></div>{/if}
 </div>

@@ -64,7 +64,7 @@
   <div class="bar">
     <h1>What if</h1>
     <label class="t2">
-      queue
+      <span class="sr">queue</span>
       <select
         class="field"
         data-testid="whatif.queue"

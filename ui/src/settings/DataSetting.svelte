@@ -35,7 +35,7 @@
   <span class="t2 num">{bytes(view.dataBytes)}</span>
 </div>
 {#if view.data === 'temporary'}
-  <p class="warn">This workspace is temporary. Its jobs are deleted when you open another database or quit Onceover.</p>
+  <p class="warn">This database is temporary. Its jobs are deleted when you open another database or quit Onceover.</p>
 {/if}
 <div class="row-buttons buttons">
   {#if shell}
@@ -54,7 +54,7 @@
       type="button"
       disabled={!live.canAct || view.data === 'temporary'}
       data-testid="settings.data.temporary"
-      onclick={() => (asking = 'temporary')}>Temporary workspace…</button
+      onclick={() => (asking = 'temporary')}>Use temporary database…</button
     >
     <button
       class="btn danger"
@@ -88,20 +88,21 @@
   </label>
   <p>
     The broker switches to this database immediately. {plural(counts?.clients ?? 0, 'connected client')} will have to reconnect,
-    and the add log will be cleared. A missing file is created. A file that is not a Onceover database is not changed.
+    and the add log will be cleared. If the file does not exist, it is created. A file that is not an Onceover database is
+    not changed.
   </p>
 </ConfirmDialog>
 
 <ConfirmDialog
   bind:open={is('temporary'), close}
-  title="Open a temporary workspace"
+  title="Use a temporary database"
   verb="Open temporary workspace"
   danger={false}
   testid="settings.temporary.dialog"
   run={() => data({ kind: 'temporary' })}
 >
   <p>
-    Opens an empty workspace for experiments. The database <code>{view.dataFile}</code> is kept and reopens at the next startup.
+    Opens an empty database for experiments. The database <code>{view.dataFile}</code> is kept and reopens at the next startup.
   </p>
   <p>{plural(counts?.clients ?? 0, 'connected client')} will have to reconnect.</p>
 </ConfirmDialog>

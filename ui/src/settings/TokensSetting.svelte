@@ -99,6 +99,9 @@
     gap: 4px 8px;
     min-height: 28px;
   }
+  form {
+    margin: 6px 0;
+  }
   .token {
     width: 300px;
   }

@@ -225,6 +225,8 @@
     flex: none;
   }
   .url {
+    align-self: baseline;
+    line-height: 26px;
     overflow: hidden;
     min-width: 0;
     max-width: 480px;

@@ -22,7 +22,7 @@
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
   <fieldset>
-    <legend>Adds are duplicates when</legend>
+    <legend>Treat two adds as duplicates when</legend>
     <label class="option">
       <input
         type="radio"

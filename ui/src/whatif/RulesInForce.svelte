@@ -48,7 +48,7 @@
             class="link"
             type="button"
             data-testid="whatif.rule.stop"
-            onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Stop</button
+            onclick={() => perform({ type: 'useRule', queue: name, rule: null, mark: false })}>Remove</button
           >
         {/if}
       </span>

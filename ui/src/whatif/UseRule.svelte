@@ -26,7 +26,7 @@
     {
       mark: false,
       label: 'Enforce',
-      then: 'New adds are deduplicated. Existing jobs are not affected. You can stop the rule on the What if screen.',
+      then: 'New adds are deduplicated. Existing jobs are not affected. You can remove the rule on the What if screen.',
     },
   ];
 
@@ -45,7 +45,7 @@
 >
   <p class="rule"><Sentence {text} /></p>
   <p>
-    The rule applies to adds without a key or job ID{#if programs.length > 0}. Such adds currently come from
+    The rule applies to adds without a key or job ID{#if programs.length > 0}. These currently come from
       {#each programs as program, i (program)}{i === 0 ? '' : i === programs.length - 1 ? ' and ' : ', '}<b
           >{visible(program)}</b
         >{/each}{/if}. Producers need no changes. A deduplicated add returns the existing job's ID, as if the producer
