@@ -32,9 +32,6 @@ const BUNQUEUE: &str = "
     DashboardQueues
 ";
 
-/// Those that are answered with `Unknown command`: a line goes when its commands come.
-const MISSING: &[&str] = &[];
-
 /// Fields that take any value and stand in no row of `bad_fields`, by command.
 const FREE: &[(&str, &str)] = &[
     ("PUSH", "data name groupMaxSize"),
@@ -51,23 +48,16 @@ fn bunqueue() -> BTreeSet<&'static str> {
     BUNQUEUE.split_whitespace().collect()
 }
 
-pub fn missing() -> BTreeSet<&'static str> {
-    MISSING.iter().flat_map(|names| names.split_whitespace()).collect()
-}
-
 #[test]
-fn commands_of_bunqueue_are_answered_but_for_those_that_are_listed_as_missing() {
+fn every_bunqueue_command_is_implemented() {
     let all = bunqueue();
     assert_eq!(all.len(), 107);
     let known: BTreeSet<&str> = command_names().collect();
-    let unanswered: BTreeSet<&str> = all.difference(&known).copied().collect();
-    assert_eq!(unanswered, missing(), "take what is answered now out of MISSING");
     for name in &all {
-        let is_unknown = match decode(&pack(&json!({"cmd": name}))).result {
-            Err(error) => error.kind == DecodeErrorKind::Unknown,
-            Ok(_) => false,
-        };
-        assert_eq!(is_unknown, unanswered.contains(name), "{name}");
+        assert!(known.contains(name), "{name}");
+        if let Err(error) = decode(&pack(&json!({"cmd": name}))).result {
+            assert_ne!(error.kind, DecodeErrorKind::Unknown, "{name}");
+        }
     }
 }
 

@@ -4,9 +4,8 @@
 //! list even where a map is meant, ids that are numbers arrive as integers, and every `reqId` begins with `php-`.
 
 use crate::bench::{Bench, merged, pack, text};
-use crate::commands::missing;
 use onceover_wire::decode;
-use onceover_wire::request::{DecodeErrorKind, Request};
+use onceover_wire::request::Request;
 use serde_json::{Value as Json, json};
 
 const WORKER: &str = "php-host-42-0a1b2c3d";
@@ -138,12 +137,7 @@ fn every_command_of_the_php_client_is_answered() {
             Ok(Request::Engine(_)) => {}
             // The connection or the broker as a whole answers.
             Ok(_) => continue,
-            Err(error) => {
-                let cmd = text(&frame["cmd"]);
-                assert_eq!(error.kind, DecodeErrorKind::Unknown, "{frame}: {error}");
-                assert!(missing().contains(&*cmd), "{cmd} is refused");
-                continue;
-            }
+            Err(error) => panic!("{frame}: {error}"),
         }
         let answer = bench.ask(&frame);
         // What is not there is told so by 2.9.5, too, and the client makes nothing of it.
