@@ -1,6 +1,5 @@
 <!-- @component A question at the button that asks it. The focus starts on the verb, or on Cancel when it could do harm. -->
 <script lang="ts">
-  import { Popover } from 'bits-ui';
   import type { Snippet } from 'svelte';
   import type { ActionStatus } from '../bindings/ActionStatus';
   import { runConfirmed, type Perform } from '../lib/actions';
@@ -9,6 +8,7 @@
   import { currentTarget } from '../lib/route.svelte';
   import AllowNote from './AllowNote.svelte';
   import OnTarget from './OnTarget.svelte';
+  import PopoverFrame from './PopoverFrame.svelte';
 
   interface Props {
     /** Text on the button that opens it. */
@@ -62,57 +62,34 @@
   }
 </script>
 
-{#if !live.readOnly}
-  <Popover.Root bind:open>
-    <Popover.Trigger
-      bind:ref={trigger}
-      class="btn {danger ? 'danger' : ''}"
-      disabled={!allowed}
-      title={allowed ? undefined : reason}
-      data-testid={testid}
+<PopoverFrame
+  {label}
+  hint={allowed ? undefined : reason}
+  {allowed}
+  {danger}
+  {testid}
+  bind:open
+  bind:trigger
+  focus={() => beginAt(risky ? cancel : confirm)}
+>
+  <h2>{title}<OnTarget {target} /></h2>
+  <div class="text">{@render children()}<AllowNote /></div>
+  <div class="row-buttons end">
+    <button class="btn" type="button" data-testid="{testid}.cancel" bind:this={cancel} onclick={() => (open = false)}>
+      Cancel
+    </button>
+    <button
+      class="btn {danger ? 'danger' : 'primary'}"
+      type="button"
+      data-testid="{testid}.confirm"
+      disabled={busy}
+      bind:this={confirm}
+      onclick={go}
     >
-      {label}
-    </Popover.Trigger>
-    <Popover.Portal>
-      <Popover.Content
-        class="popup ask"
-        side="bottom"
-        align="start"
-        sideOffset={6}
-        collisionPadding={8}
-        data-testid="{testid}.popover"
-        onOpenAutoFocus={(event) => {
-          event.preventDefault();
-          beginAt(risky ? cancel : confirm);
-        }}
-      >
-        <h2>{title}<OnTarget {target} /></h2>
-        <div class="text">{@render children()}<AllowNote /></div>
-        <div class="row-buttons end">
-          <button
-            class="btn"
-            type="button"
-            data-testid="{testid}.cancel"
-            bind:this={cancel}
-            onclick={() => (open = false)}
-          >
-            Cancel
-          </button>
-          <button
-            class="btn {danger ? 'danger' : 'primary'}"
-            type="button"
-            data-testid="{testid}.confirm"
-            disabled={busy}
-            bind:this={confirm}
-            onclick={go}
-          >
-            {verb}
-          </button>
-        </div>
-      </Popover.Content>
-    </Popover.Portal>
-  </Popover.Root>
-{/if}
+      {verb}
+    </button>
+  </div>
+</PopoverFrame>
 
 <style>
   .text {

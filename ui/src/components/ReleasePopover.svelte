@@ -1,7 +1,6 @@
 <!-- @component Releasing one key. What it shows is a preview by the broker, renewed while open; what it sends is the owner and
   generation the user saw. When the key changes meanwhile nothing is released, and the popover says so. -->
 <script lang="ts">
-  import { Popover } from 'bits-ui';
   import { untrack } from 'svelte';
   import type { KeyRow } from '../bindings/KeyRow';
   import type { ReleasePreview } from '../bindings/ReleasePreview';
@@ -16,6 +15,7 @@
   import Ident from './Ident.svelte';
   import Moment from './Moment.svelte';
   import OnTarget from './OnTarget.svelte';
+  import PopoverFrame from './PopoverFrame.svelte';
   import Sentence from './Sentence.svelte';
   import WordMark from './WordMark.svelte';
 
@@ -100,97 +100,76 @@
   }
 </script>
 
-{#if !live.readOnly}
-  <Popover.Root bind:open>
-    <Popover.Trigger
-      class="btn danger"
-      disabled={!allowed}
-      title={allowed ? 'Release this key (X)' : (preview.reason ?? 'This action is not available right now.')}
-      data-testid="keys.release"
-    >
-      Release key…
-    </Popover.Trigger>
-    <Popover.Portal>
-      <Popover.Content
-        class="popup ask release-popover"
-        side="bottom"
-        align="start"
-        sideOffset={6}
-        collisionPadding={8}
-        data-testid="keys.release.popover"
-        onOpenAutoFocus={(event) => {
-          event.preventDefault();
-          beginAt(preview.risky ? cancel : confirm);
-        }}
+<PopoverFrame
+  label="Release key…"
+  hint={allowed ? 'Release this key (X)' : (preview.reason ?? 'This action is not available right now.')}
+  {allowed}
+  danger
+  variant="release-popover"
+  testid="keys.release"
+  bind:open
+  focus={() => beginAt(preview.risky ? cancel : confirm)}
+>
+  {#if seen}
+    <h2>Release 1 key<OnTarget {target} /></h2>
+    <p class="what">
+      <Ident text={row.key} max={36} strong />
+      <span class="t2" title="generation {seen.generation}"
+        >in queue {row.queue}{#if row.registeredAt !== null}, acquired <Moment at={row.registeredAt} ago />{/if}</span
       >
-        {#if seen}
-          <h2>Release 1 key<OnTarget {target} /></h2>
-          <p class="what">
-            <Ident text={row.key} max={36} strong />
-            <span class="t2" title="generation {seen.generation}"
-              >in queue {row.queue}{#if row.registeredAt !== null}, acquired <Moment
-                  at={row.registeredAt}
-                  ago
-                />{/if}</span
-            >
-          </p>
-          {#if gone}
-            <p class="t2" role="status">This key is no longer held, so there is nothing to release.</p>
-          {:else if refusal !== null || changed}
-            <p class="warn" role="alert" data-testid="keys.release.changed">
-              <Sentence text={refusal ?? 'This key changed after you opened this dialog.'} />
-            </p>
-            {#if current}
-              <p class="t2">
-                The owner is now <Ident text={current.ownerId} id max={20} />
-                <WordMark word={STATES[current.ownerState]} />. Nothing was released.
-              </p>
-            {/if}
-          {:else}
-            <p data-testid="keys.release.preview"><Sentence text={seen.text} /></p>
-            {#if canReturn}
-              <label class="also">
-                <input type="checkbox" data-testid="keys.release.return" bind:checked={alsoReturn} />
-                Also move the job back to waiting
-              </label>
-            {/if}
-            <AllowNote />
-            <p class="t3">
-              {seen.undoable ? 'You can undo this for 10s.' : 'This cannot be undone.'}
-            </p>
-          {/if}
-          <div class="row-buttons end">
-            <button
-              class="btn"
-              type="button"
-              data-testid="keys.release.cancel"
-              bind:this={cancel}
-              onclick={() => (open = false)}
-            >
-              {gone ? 'Close' : 'Cancel'}
-            </button>
-            {#if !gone && (refusal !== null || changed)}
-              <button class="btn primary" type="button" data-testid="keys.release.again" onclick={lookAgain}
-                >Refresh</button
-              >
-            {:else if !gone}
-              <button
-                class="btn danger"
-                type="button"
-                data-testid="keys.release.confirm"
-                disabled={busy}
-                bind:this={confirm}
-                onclick={confirmed}
-              >
-                {isLookingOnly() ? 'Allow changes and release key' : 'Release key'}
-              </button>
-            {/if}
-          </div>
-        {/if}
-      </Popover.Content>
-    </Popover.Portal>
-  </Popover.Root>
-{/if}
+    </p>
+    {#if gone}
+      <p class="t2" role="status">This key is no longer held, so there is nothing to release.</p>
+    {:else if refusal !== null || changed}
+      <p class="warn" role="alert" data-testid="keys.release.changed">
+        <Sentence text={refusal ?? 'This key changed after you opened this dialog.'} />
+      </p>
+      {#if current}
+        <p class="t2">
+          The owner is now <Ident text={current.ownerId} id max={20} />
+          <WordMark word={STATES[current.ownerState]} />. Nothing was released.
+        </p>
+      {/if}
+    {:else}
+      <p data-testid="keys.release.preview"><Sentence text={seen.text} /></p>
+      {#if canReturn}
+        <label class="also">
+          <input type="checkbox" data-testid="keys.release.return" bind:checked={alsoReturn} />
+          Also move the job back to waiting
+        </label>
+      {/if}
+      <AllowNote />
+      <p class="t3">
+        {seen.undoable ? 'You can undo this for 10s.' : 'This cannot be undone.'}
+      </p>
+    {/if}
+    <div class="row-buttons end">
+      <button
+        class="btn"
+        type="button"
+        data-testid="keys.release.cancel"
+        bind:this={cancel}
+        onclick={() => (open = false)}
+      >
+        {gone ? 'Close' : 'Cancel'}
+      </button>
+      {#if !gone && (refusal !== null || changed)}
+        <button class="btn primary" type="button" data-testid="keys.release.again" onclick={lookAgain}>Refresh</button>
+      {:else if !gone}
+        <button
+          class="btn danger"
+          type="button"
+          data-testid="keys.release.confirm"
+          disabled={busy}
+          bind:this={confirm}
+          onclick={confirmed}
+        >
+          {isLookingOnly() ? 'Allow changes and release key' : 'Release key'}
+        </button>
+      {/if}
+    </div>
+  {/if}
+</PopoverFrame>
 
 <style>
   :global(.release-popover) {

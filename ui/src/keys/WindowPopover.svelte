@@ -1,10 +1,10 @@
 <!-- @component Sets how long a key is held from now: 60 s, its own TTL again, any other time, or until its owner ends.
   It needs no confirmation, since it can be undone. -->
 <script lang="ts">
-  import { Popover } from 'bits-ui';
   import { untrack } from 'svelte';
   import type { ActionStatus } from '../bindings/ActionStatus';
   import type { KeyRow } from '../bindings/KeyRow';
+  import PopoverFrame from '../components/PopoverFrame.svelte';
   import { perform } from '../lib/actions';
   import { expectedDuration, formatDuration, parsedDuration, parseDuration } from '../lib/durations';
   import { live } from '../lib/live.svelte';
@@ -53,69 +53,49 @@
   }
 </script>
 
-{#if !live.readOnly}
-  <Popover.Root bind:open>
-    <Popover.Trigger
-      class="btn"
-      disabled={!allowed}
-      title={allowed ? 'Set how long the key is held from now (T)' : (can?.reason ?? 'Not connected to the broker.')}
-      data-testid="keys.window"
-    >
-      {row.ttlMs === null ? 'Set TTL…' : 'Extend…'}
-    </Popover.Trigger>
-    <Popover.Portal>
-      <Popover.Content
-        class="popup ask"
-        side="bottom"
-        align="start"
-        sideOffset={6}
-        collisionPadding={8}
-        data-testid="keys.window.popover"
-        onOpenAutoFocus={(event) => {
-          event.preventDefault();
-          input?.focus();
-        }}
-      >
-        <h2>Expire key in</h2>
-        <div class="row-buttons">
-          {#each offers as ttl (ttl)}
-            <button class="btn" type="button" data-testid="keys.window.offer" onclick={() => set(ttl)}>
-              {formatDuration(ttl)}{ttl === row.ttlMs ? ' (current TTL)' : ''}
-            </button>
-          {/each}
-        </div>
-        <form
-          onsubmit={(event) => {
-            event.preventDefault();
-            if (wanted !== null && !wrong) void set(wanted);
-          }}
-        >
-          <input
-            class="field num"
-            placeholder="90s"
-            aria-label="Custom TTL"
-            aria-invalid={wrong !== ''}
-            autocomplete="off"
-            data-testid="keys.window.text"
-            bind:this={input}
-            bind:value={text}
-          />
-          <button class="btn primary" disabled={wanted === null || wrong !== ''} data-testid="keys.window.set"
-            >Set</button
-          >
-          {#if wanted !== null && !wrong}<span class="t3 num">{parsedDuration(text)}</span>{/if}
-        </form>
-        {#if wrong}<p class="bad">{wrong}</p>{/if}
-        {#if refusal}<p class="warn" role="alert">{refusal}</p>{/if}
-        {#if row.ttlMs !== null}
-          <button class="link" type="button" data-testid="keys.window.none" onclick={() => set(null)}>
-            Remove TTL: hold until the owner finishes
-          </button>
-        {/if}
-      </Popover.Content>
-    </Popover.Portal>
-  </Popover.Root>
-{/if}
+<PopoverFrame
+  label={row.ttlMs === null ? 'Set TTL…' : 'Extend…'}
+  hint={allowed ? 'Set how long the key is held from now (T)' : (can?.reason ?? 'Not connected to the broker.')}
+  {allowed}
+  testid="keys.window"
+  bind:open
+  focus={() => input?.focus()}
+>
+  <h2>Expire key in</h2>
+  <div class="row-buttons">
+    {#each offers as ttl (ttl)}
+      <button class="btn" type="button" data-testid="keys.window.offer" onclick={() => set(ttl)}>
+        {formatDuration(ttl)}{ttl === row.ttlMs ? ' (current TTL)' : ''}
+      </button>
+    {/each}
+  </div>
+  <form
+    onsubmit={(event) => {
+      event.preventDefault();
+      if (wanted !== null && !wrong) void set(wanted);
+    }}
+  >
+    <input
+      class="field num"
+      placeholder="90s"
+      aria-label="Custom TTL"
+      aria-invalid={wrong !== ''}
+      autocomplete="off"
+      data-testid="keys.window.text"
+      bind:this={input}
+      bind:value={text}
+    />
+    <button class="btn primary" disabled={wanted === null || wrong !== ''} data-testid="keys.window.set">Set</button>
+    {#if wanted !== null && !wrong}<span class="t3 num">{parsedDuration(text)}</span>{/if}
+  </form>
+  {#if wrong}<p class="bad">{wrong}</p>{/if}
+  {#if refusal}<p class="warn" role="alert">{refusal}</p>{/if}
+  {#if row.ttlMs !== null}
+    <button class="link" type="button" data-testid="keys.window.none" onclick={() => set(null)}>
+      Remove TTL: hold until the owner finishes
+    </button>
+  {/if}
+</PopoverFrame>
 
 <style>
   form {
