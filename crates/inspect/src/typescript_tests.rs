@@ -9,7 +9,7 @@ use crate::api::scenario::*;
 use crate::api::view::*;
 use onceover_engine::model::key::DecisionCode;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use ts_rs::{Config, ExportError, TS};
 
 macro_rules! types {
@@ -165,6 +165,13 @@ const TYPES: &[Exported] = &types![
     RuleInForce,
     RuleUse,
     Request,
+    Envelope,
+    QueueQuery,
+    QueueAction,
+    BrokerQuery,
+    BrokerAction,
+    ConnectionRequest,
+    AppRequest,
     Scenario,
     ScenariosView,
     SettingChange,
@@ -220,11 +227,28 @@ fn committed_bindings_are_up_to_date() {
     );
 }
 
-#[test]
-fn decisions_have_the_names_of_the_engine() {
-    let union = Decision::inline(&Config::from_env()).replace('"', "");
-    let exported: BTreeSet<&str> = union.split(" | ").collect();
-    // The message names every variant.
-    let unknown = serde_json::from_str::<DecisionCode>("\"?\"").unwrap_err().to_string();
-    assert_eq!(exported, unknown.split('`').skip(3).step_by(2).collect());
+/// Stands in for the engine's `DecisionCode`, which does not depend on `ts-rs`.
+pub struct Decision;
+
+impl TS for Decision {
+    type WithoutGenerics = Decision;
+    type OptionInnerType = Decision;
+
+    fn name(_: &Config) -> String {
+        "Decision".to_owned()
+    }
+
+    fn inline(_: &Config) -> String {
+        // serde's error lists every variant.
+        let error = serde_json::from_str::<DecisionCode>("\"?\"").unwrap_err().to_string();
+        error.split('`').skip(3).step_by(2).map(|code| format!("{code:?}")).collect::<Vec<_>>().join(" | ")
+    }
+
+    fn decl(config: &Config) -> String {
+        format!("type Decision = {};", Decision::inline(config))
+    }
+
+    fn output_path() -> Option<PathBuf> {
+        Some("Decision.ts".into())
+    }
 }

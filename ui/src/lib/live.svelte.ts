@@ -2,6 +2,7 @@
 // A change hint only says that something is different; screens ask again for what they show, at their own pace.
 import { flushSync, untrack } from 'svelte';
 import type { Action } from '../bindings/Action';
+import type { Envelope } from '../bindings/Envelope';
 import type { Overview } from '../bindings/Overview';
 import { HostError, theHost, type ActionRequest, type Link, type ReplyTo } from '../platform';
 import type { Request } from '../bindings/Request';
@@ -257,7 +258,8 @@ export async function ask<R extends Request>(request: R, target?: Target): Promi
   const given = UNTARGETED.has(request.type) ? LOCAL : target;
   const at = given ?? currentTarget();
   try {
-    const [answer, others] = [theHost().rpc(at === LOCAL ? request : { ...request, at }), together ?? []];
+    const envelope: R & Envelope = at === LOCAL ? request : { ...request, at };
+    const [answer, others] = [theHost().rpc(envelope), together ?? []];
     others.push(answer);
     const reply = await answer;
     await Promise.allSettled(others);

@@ -8,6 +8,7 @@ import type { AttentionView } from '../bindings/AttentionView';
 import type { ClientsView } from '../bindings/ClientsView';
 import type { DraftView } from '../bindings/DraftView';
 import type { DryRun } from '../bindings/DryRun';
+import type { Envelope } from '../bindings/Envelope';
 import type { ExportPart } from '../bindings/ExportPart';
 import type { RunView } from '../bindings/RunView';
 import type { AddRead } from '../bindings/AddRead';
@@ -127,7 +128,7 @@ export interface Host {
   /** Absent in a browser. */
   readonly shell?: Shell;
   /** Asks the host once. Never repeated by the transport. Rejects with a `HostError`. */
-  rpc<R extends Request>(request: R): Promise<ReplyTo<R['type']>>;
+  rpc<R extends Envelope>(request: R): Promise<ReplyTo<R['type']>>;
   /**
    * Gives the user a file of the MIME type `media`. Resolves to a text that says where it is; rejects with an `Error`
    * that says why there is none.

@@ -1,6 +1,6 @@
 //! The deduplication rules of queues: which there are, and their change, on the path that clients' commands take.
 
-use crate::api::request::{Request, RuleAsked, RuleUse};
+use crate::api::request::{BrokerAction, Request, RuleAsked, RuleUse};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RuleInForce};
 use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
 use crate::text::rule::sentence;
@@ -63,7 +63,7 @@ pub async fn change(broker: &BrokerHandle, wanted: RuleUse) -> Outcome {
     }
     let mark = before.as_ref().is_some_and(|before| before.mark);
     let back = RuleUse { queue, rule: before.as_deref().map(asked), mark };
-    Ok(ActionResult { undo: Some(Box::new(Request::UseRule(back))), ..done(message) })
+    Ok(ActionResult { undo: Some(Box::new(Request::BrokerAction(BrokerAction::UseRule(back)))), ..done(message) })
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Actions on one key: each is an engine command that names the owner and generation that were on the screen, and its
 //! outcome in words. Actions on many keys are in `bulk.rs`.
 
-use crate::api::request::{KeyRef, KeyWindow, Request};
+use crate::api::request::{BrokerAction, KeyRef, KeyWindow, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
 use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
 use crate::query::limits::WINDOW_MS_MAX;
@@ -51,7 +51,11 @@ pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
         Done::Yes => {
             let message = format!("Released {}.", code(&key.key));
             let job_id = Some(key.owner_id.clone());
-            ActionResult { job_id, undo: Some(Box::new(Request::RestoreKeys { keys: vec![key] })), ..done(message) }
+            ActionResult {
+                job_id,
+                undo: Some(Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![key] }))),
+                ..done(message)
+            }
         }
         Done::No(text) => read_core(broker, move |core| not_as_seen(core, &key, text)).await?,
     };
@@ -133,7 +137,9 @@ pub async fn set_window(broker: &BrokerHandle, wanted: KeyWindow) -> Outcome {
     };
     let result = match act(broker, Command::Key(KeyCommand::SetKeyWindow(change))).await? {
         Done::Yes => {
-            let undo = before.map(|(ttl, until)| Box::new(Request::SetKeyWindow(key.window(ttl, until))));
+            let undo = before.map(|(ttl, until)| {
+                Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(key.window(ttl, until))))
+            });
             let job_id = Some(key.owner_id.clone());
             ActionResult { job_id, undo, ..done(window_sentence(&key.key, ttl, until, now)) }
         }

@@ -1,7 +1,7 @@
 //! Releasing many keys: a preview, the release itself, and its undo. Keys that changed meanwhile are left alone and
 //! listed with the reason; nothing is undone because of them.
 
-use crate::api::request::{KeyRef, KeysChosen, KeysQuery, Request};
+use crate::api::request::{KeyRef, KeysChosen, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::actions::{self, not_as_seen, restore_refused};
 use crate::keys::health::HealthCache;
@@ -253,7 +253,8 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, leave_out_active:
         true => refused(RefusalCode::Changed, message),
         false => done(message),
     };
-    let undo = (!released.is_empty()).then(|| Box::new(Request::RestoreKeys { keys: released }));
+    let undo =
+        (!released.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: released })));
     Ok(ActionResult { left_alone, undo, ..result })
 }
 

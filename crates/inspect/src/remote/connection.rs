@@ -2,7 +2,7 @@
 //! passes on what is to be changed.
 
 use crate::admin::overview;
-use crate::api::request::Request;
+use crate::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
 use crate::api::view::{
     Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, BrokerState, CaptureStatus, ConnectionList,
     ConnectionProblem, ConnectionView, KeyScan, NavCounts, Overview, PollResult, Reply, StuckKeys,
@@ -65,56 +65,57 @@ impl Connection {
         }
     }
 
-    /// Answers a window.
-    ///
-    /// # Errors
-    /// The request makes no sense here, or the place does not answer.
+    /// Handles a request that targets this connection.
     pub async fn answer(&self, request: Request) -> Result<Reply, ApiError> {
-        let mut reply = self.reply(request).await?;
-        if let Reply::Action(result) = &mut reply {
-            result.revision = self.cache().revision;
-        }
-        Ok(reply)
-    }
-
-    async fn reply(&self, request: Request) -> Result<Reply, ApiError> {
-        Ok(match request {
-            Request::Look => Reply::Looked(self.look().await),
-            Request::Overview => Reply::Overview(Box::new(self.overview())),
-            Request::AllowChanges { allowed, for_ms } => self.allow(allowed, for_ms).into(),
-            Request::Watch { for_ms } => self.watch_closely(for_ms).into(),
-            Request::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
-            Request::Key { queue, key } => Reply::Key(Box::new(keys::open(self, &queue, &key).await?)),
-            Request::ReleasePreview { queue, key } => {
-                Reply::ReleasePreview(keys::open(self, &queue, &key).await?.release)
-            }
-            Request::KeysPreview { keys } => Reply::KeysPreview(release::preview(self, keys).await?),
-            Request::ReleaseKey(key) => release::one(self, key).await?.into(),
-            Request::ReleaseKeys { keys, leave_out_active } => {
-                release::many(self, keys, leave_out_active).await?.into()
-            }
-            Request::RestoreKeys { keys } => release::restore(self, keys).await?.into(),
-            Request::Adds(query) => Reply::Adds(adds::page(self, &query)?),
-            Request::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
-            Request::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
-            Request::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
-            Request::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
-            Request::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
-            Request::RetryJob { id } => changes::one(self, Action::Retry, id).await?.into(),
-            Request::PromoteJob { id } => changes::one(self, Action::Promote, id).await?.into(),
-            Request::RemoveJob { id } => changes::one(self, Action::Remove, id).await?.into(),
-            Request::BulkJobs { action, jobs } => changes::many(self, action, jobs).await?.into(),
-            Request::ReplayJob(asked) => changes::replay(self, asked).await?.into(),
-            Request::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
-            Request::History(query) => Reply::History(Box::new(history::curves(self, query).await?)),
-            Request::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
-            Request::MuteAlarm { cause, muted } => done(self.cache().watch.mute(cause, muted)).into(),
-            Request::Queues => Reply::Queues(queues::view(self)),
-            Request::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
-            _ => {
+        let mut result = match request {
+            Request::QueueQuery(query) => return self.query_queues(query).await,
+            Request::QueueAction(action) => self.change_queues(action).await?,
+            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Looked(self.look().await)),
+            Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
+            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.watch_closely(for_ms),
+            Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
+            Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) => {
                 let message = format!("This action is not supported on {}.", self.backend.title());
                 return Err(ApiError { code: ApiErrorCode::Refused, message });
             }
+        };
+        result.revision = self.cache().revision;
+        Ok(result.into())
+    }
+
+    async fn query_queues(&self, query: QueueQuery) -> Result<Reply, ApiError> {
+        Ok(match query {
+            QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
+            QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
+            QueueQuery::Key { queue, key } => Reply::Key(Box::new(keys::open(self, &queue, &key).await?)),
+            QueueQuery::ReleasePreview { queue, key } => {
+                Reply::ReleasePreview(keys::open(self, &queue, &key).await?.release)
+            }
+            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(release::preview(self, keys).await?),
+            QueueQuery::Adds(query) => Reply::Adds(adds::page(self, &query)?),
+            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
+            QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
+            QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
+            QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
+            QueueQuery::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
+            QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
+            QueueQuery::History(query) => Reply::History(Box::new(history::curves(self, query).await?)),
+            QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
+            QueueQuery::Queues => Reply::Queues(queues::view(self)),
+            QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
+        })
+    }
+
+    async fn change_queues(&self, action: QueueAction) -> Result<ActionResult, ApiError> {
+        Ok(match action {
+            QueueAction::ReleaseKey(key) => release::one(self, key).await?,
+            QueueAction::ReleaseKeys { keys, leave_out_active } => release::many(self, keys, leave_out_active).await?,
+            QueueAction::RestoreKeys { keys } => release::restore(self, keys).await?,
+            QueueAction::RetryJob { id } => changes::one(self, Action::Retry, id).await?,
+            QueueAction::PromoteJob { id } => changes::one(self, Action::Promote, id).await?,
+            QueueAction::RemoveJob { id } => changes::one(self, Action::Remove, id).await?,
+            QueueAction::BulkJobs { action, jobs } => changes::many(self, action, jobs).await?,
+            QueueAction::MuteAlert { cause, muted } => done(self.cache().watch.mute(cause, muted)),
         })
     }
 

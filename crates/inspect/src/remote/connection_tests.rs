@@ -1,14 +1,14 @@
 //! What a window is told of a place, with one that is made by hand.
 
 use super::*;
-use crate::api::request::{KeyRef, KeysChip, KeysChosen, KeysQuery};
+use crate::api::request::{BrokerAction, KeyRef, KeysChip, KeysChosen, KeysQuery};
 use crate::api::view::{KeyRow, KeysPage, RefusalCode};
 use crate::remote::testing::{Content, Fake, NOW, add, key, queue};
 use onceover_backend::{Add, Decision, JobState};
 
 async fn keys(at: &Connection, chip: KeysChip) -> KeysPage {
     let query = KeysQuery { chip, limit: 100, ..KeysQuery::default() };
-    match at.answer(Request::Keys(query)).await {
+    match at.answer(Request::QueueQuery(QueueQuery::Keys(query))).await {
         Ok(Reply::Keys(page)) => page,
         other => panic!("no page: {other:?}"),
     }
@@ -31,7 +31,7 @@ fn reference(row: &KeyRow) -> KeyRef {
 }
 
 async fn allowed(at: &Connection) {
-    assert!(done_of(at, Request::AllowChanges { allowed: true, for_ms: None }).await.ok);
+    assert!(done_of(at, Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None })).await.ok);
 }
 
 #[tokio::test]
@@ -68,10 +68,11 @@ async fn a_release_needs_leave_and_can_be_undone() {
     let at = fake.open();
     at.look().await;
     let seen = reference(&keys(&at, KeysChip::All).await.rows[0]);
-    let refused = at.answer(Request::ReleaseKey(seen.clone())).await.expect_err("it is only looked at");
+    let refused =
+        at.answer(Request::QueueAction(QueueAction::ReleaseKey(seen.clone()))).await.expect_err("it is only looked at");
     assert_eq!(refused.code, ApiErrorCode::LookingOnly);
     allowed(&at).await;
-    let released = done_of(&at, Request::ReleaseKey(seen)).await;
+    let released = done_of(&at, Request::QueueAction(QueueAction::ReleaseKey(seen))).await;
     assert_eq!((released.ok, released.message.as_str()), (true, "Released `held`."));
     assert_eq!(keys(&at, KeysChip::All).await.ended[0].reason, "released");
     assert!(done_of(&at, *released.undo.expect("its owner still waits")).await.ok);
@@ -89,7 +90,9 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
     at.look().await;
     allowed(&at).await;
     let chosen = KeysChosen::Matching { filter: String::new(), chip: KeysChip::Attention };
-    let Ok(Reply::KeysPreview(preview)) = at.answer(Request::KeysPreview { keys: chosen }).await else {
+    let Ok(Reply::KeysPreview(preview)) =
+        at.answer(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen })).await
+    else {
         panic!("no preview");
     };
     let owners: Vec<&str> = preview.groups.iter().map(|group| group.owners.as_str()).collect();
@@ -100,7 +103,9 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
         let owner = content.keys[0].owner.as_mut().expect("it has one");
         (owner.id, owner.state) = ("9".to_owned(), JobState::Waiting);
     });
-    let told = done_of(&at, Request::ReleaseKeys { keys: preview.keys, leave_out_active: false }).await;
+    let told =
+        done_of(&at, Request::QueueAction(QueueAction::ReleaseKeys { keys: preview.keys, leave_out_active: false }))
+            .await;
     assert_eq!(told.message, "Released 2 keys. 1 had changed and was skipped.");
     assert_eq!((told.undo, told.left_alone.len()), (None, 1));
     assert!(told.left_alone[0].reason.contains("now belongs to job `9`"), "{}", told.left_alone[0].reason);
@@ -115,7 +120,7 @@ async fn a_key_that_is_gone_is_not_released() {
     allowed(&at).await;
     let seen = reference(&keys(&at, KeysChip::All).await.rows[0]);
     fake.change(|content| content.keys.clear());
-    let result = done_of(&at, Request::ReleaseKey(seen)).await;
+    let result = done_of(&at, Request::QueueAction(QueueAction::ReleaseKey(seen))).await;
     assert_eq!((result.ok, result.code), (false, Some(RefusalCode::Gone)));
 }
 
@@ -151,7 +156,7 @@ async fn what_a_place_has_not_is_refused_by_name() {
     at.look().await;
     assert_eq!(view(&at).pass.text, "Nothing is here.");
     assert_eq!(view(&at).unknown.as_deref(), Some("Nobody keeps who added."));
-    let refused = at.answer(Request::ClearLog).await.expect_err("the log is the broker's");
+    let refused = at.answer(Request::BrokerAction(BrokerAction::ClearLog)).await.expect_err("the log is the broker's");
     assert_eq!(
         (refused.code, refused.message.as_str()),
         (ApiErrorCode::Refused, "This action is not supported on Somewhere.")

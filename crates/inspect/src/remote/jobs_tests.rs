@@ -1,7 +1,7 @@
 //! Lists of jobs at a place, one in full, and what is done with them.
 
 use super::*;
-use crate::api::request::{JobsChosen, ReplayJob, Request};
+use crate::api::request::{ConnectionRequest, JobsChosen, QueueAction, QueueQuery, ReplayJob, Request};
 use crate::api::view::{Action, ActionResult, JobState as State, Reply};
 use crate::remote::testing::{Fake, NOW, queue};
 use onceover_backend::JobDetail;
@@ -48,7 +48,9 @@ async fn open() -> (Fake, Connection) {
         ];
     });
     let at = fake.open();
-    at.answer(Request::AllowChanges { allowed: true, for_ms: None }).await.expect("it is open");
+    at.answer(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
+        .await
+        .expect("it is open");
     (fake, at)
 }
 
@@ -87,7 +89,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
     }
     assert_eq!(listed(&at, "köln state:failed").await.note, None);
     let jobs = JobsChosen::Matching { queue: None, state: None, filter: "-köln".to_owned(), exactly: None };
-    done(&at, Request::BulkJobs { action: Action::Remove, jobs }).await;
+    done(&at, Request::QueueAction(QueueAction::BulkJobs { action: Action::Remove, jobs })).await;
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(2));
 }
 
@@ -95,7 +97,9 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
 async fn a_job_is_shown_in_full() {
     let (_, at) = open().await;
     let name = listed(&at, "id:2").await.rows[0].id.clone();
-    let Ok(Reply::Job(job)) = at.answer(Request::Job { id: name }).await else { panic!("no job") };
+    let Ok(Reply::Job(job)) = at.answer(Request::QueueQuery(QueueQuery::Job { id: name })).await else {
+        panic!("no job")
+    };
     assert_eq!(
         (job.row.attempts_max, job.row.state, job.errors[0].message.as_str()),
         (Some(3), State::Failed, "no stock")
@@ -109,12 +113,12 @@ async fn only_what_is_possible_is_done() {
     let (fake, at) = open().await;
     let all = JobsChosen::Matching { queue: None, state: None, filter: String::new(), exactly: None };
     let Ok(Reply::JobsPreview(seen)) =
-        at.answer(Request::JobsPreview { action: Action::Retry, jobs: all.clone() }).await
+        at.answer(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() })).await
     else {
         panic!("no preview")
     };
     assert_eq!((seen.total, seen.possible), (2, 1));
-    let result = done(&at, Request::BulkJobs { action: Action::Retry, jobs: all }).await;
+    let result = done(&at, Request::QueueAction(QueueAction::BulkJobs { action: Action::Retry, jobs: all })).await;
     assert_eq!(result.message, "Retried 1 job. 1 was skipped.");
     assert_eq!(result.left_alone[0].reason, "The job is waiting. Only failed jobs can be retried.");
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(1));
@@ -124,7 +128,12 @@ async fn only_what_is_possible_is_done() {
 async fn an_add_is_sent_again_with_valid_data_only() {
     let (_, at) = open().await;
     let id = listed(&at, "id:1").await.rows[0].id.clone();
-    let replay = |data: &str| Request::ReplayJob(ReplayJob { id: id.clone(), data_text: Some(data.to_owned()) });
+    let replay = |data: &str| {
+        Request::Connection(ConnectionRequest::ReplayJob(ReplayJob {
+            id: id.clone(),
+            data_text: Some(data.to_owned()),
+        }))
+    };
     assert!(done(&at, replay("{")).await.message.starts_with("The payload is not valid JSON"));
     let sent = done(&at, replay("{}")).await;
     assert_eq!((sent.ok, sent.message.as_str()), (true, "Created job `10`."));

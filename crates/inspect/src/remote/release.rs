@@ -1,7 +1,7 @@
 //! Releasing keys of a place: what it would do, and what became of each. A key that changed since it was on the screen is left
 //! alone, which the place checks once more in the same step.
 
-use crate::api::request::{KeyRef, KeysChosen, KeysQuery, Request};
+use crate::api::request::{KeyRef, KeysChosen, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::bulk::{Released, bounded, group, left, restored};
 use crate::keys::row::question;
@@ -171,7 +171,7 @@ pub async fn one(at: &Connection, seen: KeyRef) -> Result<ActionResult, ApiError
         return Ok(refused(RefusalCode::NotPossible, error.to_owned()));
     }
     let undo = told.done.iter().any(|key| can_undo(at, key));
-    let undo = undo.then(|| Box::new(Request::RestoreKeys { keys: vec![seen.clone()] }));
+    let undo = undo.then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![seen.clone()] })));
     Ok(ActionResult { undo, ..done(format!("Released {}.", code(&seen.key))) })
 }
 
@@ -196,7 +196,7 @@ pub async fn many(at: &Connection, keys: Vec<KeyRef>, leave_out_active: bool) ->
     };
     let nothing = told.done.is_empty() && changed > 0;
     let result = if told.error.is_some() || nothing { refused(RefusalCode::Changed, message) } else { done(message) };
-    let undo = (!undo.is_empty()).then(|| Box::new(Request::RestoreKeys { keys: undo }));
+    let undo = (!undo.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: undo })));
     Ok(ActionResult { left_alone: told.left_alone(), undo, ..result })
 }
 

@@ -75,7 +75,7 @@ pub struct AddRow {
     /// The key, job id or hash; empty for none.
     pub id_text: String,
     /// What was decided.
-    #[cfg_attr(test, ts(as = "super::Decision"))]
+    #[cfg_attr(test, ts(as = "crate::typescript_tests::Decision"))]
     pub decision: DecisionCode,
     /// Word and colour of it.
     pub chip: Chip,

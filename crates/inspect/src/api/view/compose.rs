@@ -45,7 +45,7 @@ pub struct DryRun {
     /// The broker's clock, in ms.
     pub now: i64,
     /// What would be decided.
-    #[cfg_attr(test, ts(as = "super::Decision"))]
+    #[cfg_attr(test, ts(as = "crate::typescript_tests::Decision"))]
     pub decision: DecisionCode,
     /// Word and colour of it.
     pub chip: Chip,

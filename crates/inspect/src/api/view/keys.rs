@@ -133,7 +133,7 @@ pub enum Strategy {
 #[serde(rename_all = "camelCase")]
 pub struct LastDecision {
     /// What was decided.
-    #[cfg_attr(test, ts(as = "super::Decision"))]
+    #[cfg_attr(test, ts(as = "crate::typescript_tests::Decision"))]
     pub decision: DecisionCode,
     /// Word and colour of it.
     pub chip: Chip,

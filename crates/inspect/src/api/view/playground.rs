@@ -152,7 +152,7 @@ pub struct LaneAdd {
     /// Version of its data.
     pub v: u32,
     /// What was decided.
-    #[cfg_attr(test, ts(as = "super::Decision"))]
+    #[cfg_attr(test, ts(as = "crate::typescript_tests::Decision"))]
     pub decision: DecisionCode,
     /// Word and colour of it.
     pub chip: Chip,

@@ -1,0 +1,225 @@
+//! The requests, grouped by who answers them and whether they change anything.
+//!
+//! An action identifies what the user saw, such as a key's owner and generation, and is refused if that has changed.
+
+use super::{
+    AddsQuery, ExportAdds, GroupPause, HistoryQuery, HotspotsQuery, JobPart, JobsChosen, JobsQuery, KeyRef, KeyWindow,
+    KeysChosen, KeysQuery, LimitChange, NewAdd, NewWebhook, OfQueue, OpenConnection, PlaygroundAct, ReplayJob, RuleUse,
+    ScheduleAct, SchedulesQuery, StartRun, WebhookAct, WhatIfQuery,
+};
+use crate::api::view::{Action, AlertCause, JobState, QueueConfigured, SettingChange};
+use serde::{Deserialize, Serialize};
+
+/// A read that the local broker and every remote connection answer.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum QueueQuery {
+    /// Returns the `Overview`. Works without a running broker.
+    Overview,
+    /// Returns an `AddsPage`, newest first.
+    Adds(AddsQuery),
+    /// Returns the `AddDetail` of the add with this sequence number.
+    Add { seq: u64 },
+    /// Returns a `KeysPage`.
+    Keys(KeysQuery),
+    /// Returns a `KeyDetail`.
+    Key { queue: String, key: String },
+    /// Returns a `ReleasePreview`: the effect of releasing the key now.
+    ReleasePreview { queue: String, key: String },
+    /// Returns a `KeysPreview`: the effect of releasing these keys now.
+    KeysPreview { keys: KeysChosen },
+    /// Returns a `JobsPage`.
+    Jobs(JobsQuery),
+    /// Returns a `JobDetail`.
+    Job { id: String },
+    /// Returns one field of a job as complete, editable `Text`. With `plain`, it is JSON as the HTTP API writes it.
+    JobData {
+        id: String,
+        #[serde(default)]
+        part: JobPart,
+        #[serde(default)]
+        plain: bool,
+    },
+    /// Returns a `JobsPreview`. `action` is `retry`, `remove` or `promote`.
+    JobsPreview { action: Action, jobs: JobsChosen },
+    /// Returns the `FlowView` of the flow that contains this job.
+    Flow { id: String },
+    /// Returns a `HistoryView`.
+    History(HistoryQuery),
+    /// Returns a `HotspotsView`.
+    Hotspots(HotspotsQuery),
+    /// Returns a `QueuesView`.
+    Queues,
+    /// Returns a `SchedulesView`.
+    Schedules(SchedulesQuery),
+}
+
+/// A change on the local broker or a remote connection. Returns an `ActionResult`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum QueueAction {
+    /// Releases a key and keeps its job. Refused if the owner or its generation has changed.
+    ReleaseKey(KeyRef),
+    /// Releases up to 10,000 keys independently, and skips those that have changed.
+    ReleaseKeys { keys: Vec<KeyRef>, leave_out_active: bool },
+    /// Undoes a release, for each key that is still free and whose owner still exists.
+    RestoreKeys { keys: Vec<KeyRef> },
+    /// Moves a failed job back to waiting, with the same ID.
+    RetryJob { id: String },
+    /// Removes a job and releases its key.
+    RemoveJob { id: String },
+    /// Makes a delayed job ready to run now.
+    PromoteJob { id: String },
+    /// Applies `retry`, `remove` or `promote` to each job independently.
+    BulkJobs { action: Action, jobs: JobsChosen },
+    /// Mutes or unmutes the alerts with this cause.
+    #[serde(rename = "muteAlarm")]
+    MuteAlert { cause: AlertCause, muted: bool },
+}
+
+/// A read that only the local broker answers.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum BrokerQuery {
+    /// Returns a logged add's payload as complete, editable `Text`. With `plain`, it is JSON as the HTTP API writes it.
+    AddData {
+        seq: u64,
+        #[serde(default)]
+        plain: bool,
+    },
+    /// Parses a PUSH command and returns an `AddRead`. `origin` is the logged add that the payload was copied from.
+    ReadAdd { text: String, origin: Option<u64> },
+    /// Returns a `DryRun`: the decision that this add would get now.
+    DryRun(Box<NewAdd>),
+    /// Returns the `RunView` of the latest load run.
+    Run,
+    /// Returns an `ExportPart` of the add log.
+    ExportAdds(ExportAdds),
+    /// Returns a logged add as a `DraftView` for the composer.
+    Draft { seq: u64 },
+    /// Returns the `AttentionView`, most severe first.
+    #[serde(rename = "attention")]
+    KeyAlerts,
+    /// Simulates a rule on the add log and returns a `WhatIfView`.
+    WhatIf(WhatIfQuery),
+    /// Returns a playground `Scenario` that compares sample adds with and without the rule.
+    WhatIfScenario(WhatIfQuery),
+    /// Returns a queue's `GroupsView`.
+    Groups(OfQueue),
+    /// Returns a `ClientsView`.
+    Clients,
+    /// Returns a `WebhooksView`.
+    Webhooks,
+    /// Returns a `SettingsView`.
+    Settings,
+}
+
+/// A change that only the local broker supports. Returns an `ActionResult`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum BrokerAction {
+    /// Changes a key's TTL. Refused if the owner or its generation has changed.
+    SetKeyWindow(KeyWindow),
+    /// Sends a logged add again with the same options.
+    ReplayAdd {
+        seq: u64,
+    },
+    /// Sends an add, which is decided like a client's.
+    SendAdd(Box<NewAdd>),
+    /// Sends an add repeatedly over separate connections. The run continues if the UI is closed.
+    StartRun(StartRun),
+    StopRun {
+        id: u64,
+    },
+    /// Clears the add log. Jobs and keys are kept.
+    ClearLog,
+    /// Replaces the payload of a job that has not started. `generation` and `dataMark` must match the current `JobDetail`.
+    EditJobData {
+        id: String,
+        generation: u64,
+        data_mark: String,
+        data_text: String,
+    },
+    /// Fails a job permanently, even if it has attempts left. Later reports from its worker are ignored.
+    FailJob {
+        id: String,
+    },
+    /// Moves an active job whose worker has disconnected back to waiting.
+    ReturnJob {
+        id: String,
+    },
+    PauseQueue {
+        queue: String,
+    },
+    ResumeQueue {
+        queue: String,
+    },
+    /// Removes a queue's waiting and delayed jobs.
+    DrainQueue(OfQueue),
+    /// Removes old jobs in the state `completed`, `failed`, `waiting`, `prioritized` or `delayed`.
+    CleanQueue {
+        queue: String,
+        state: JobState,
+        older_than_ms: u64,
+    },
+    /// Removes a queue with all its jobs and keys, including active jobs.
+    ObliterateQueue(OfQueue),
+    /// Changes a queue's settings for stalled jobs and dead letters.
+    ConfigureQueue(QueueConfigured),
+    /// Sets, replaces or removes a queue's deduplication rule.
+    UseRule(RuleUse),
+    ChangeLimits(LimitChange),
+    PauseGroup(GroupPause),
+    ActOnSchedule(ScheduleAct),
+    AddWebhook(NewWebhook),
+    ActOnWebhook(WebhookAct),
+    /// Listens on this port instead of one that is in use.
+    UsePort {
+        port: u16,
+    },
+    /// Tries to listen on the configured port again.
+    RetryPort,
+    ChangeSetting {
+        change: SettingChange,
+    },
+}
+
+/// A request that needs a remote connection as its target. All but `Poll` return an `ActionResult`.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum ConnectionRequest {
+    /// Reads the server's latest changes and returns a `PollResult`. A connection reads nothing unless it is polled.
+    #[serde(rename = "look")]
+    Poll,
+    /// Sends a job's add again.
+    ReplayJob(ReplayJob),
+    /// Starts live capture for this long, or stops it if `forMs` is absent.
+    #[serde(rename = "watch")]
+    Capture { for_ms: Option<u64> },
+    /// Allows or forbids changes. Without `forMs`, permission lasts until the program exits.
+    AllowChanges { allowed: bool, for_ms: Option<u64> },
+}
+
+/// A request that concerns no server, and works without a running broker.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum AppRequest {
+    /// Returns a `ConnectionsView`.
+    #[serde(rename = "places")]
+    Connections,
+    /// Opens a read-only connection and returns a `ConnectionOpened`.
+    #[serde(rename = "openPlace")]
+    OpenConnection(OpenConnection),
+    /// Returns a `ParsedAddress` without connecting.
+    ParseAddress(OpenConnection),
+    /// Returns the built-in scenarios as a `ScenariosView`.
+    Scenarios,
+    /// Acts on a playground session and returns its `PlaygroundView`. An unknown `session` (1 to 64 characters) is created.
+    Playground { session: String, act: PlaygroundAct },
+}
