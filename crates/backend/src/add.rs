@@ -1,6 +1,6 @@
 //! Adds, and what became of them.
 
-use crate::{Content, Key, QueueName};
+use crate::{Capability, Content, Key, QueueName};
 
 /// An add that reached a queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -132,6 +132,17 @@ pub enum AddsMode {
     /// The same with client and data of every add, also where nobody keeps them. That costs the place and all who use it a lot, so
     /// it stops by itself when no part is asked for.
     Capture,
+}
+
+impl AddsMode {
+    /// Returns the capability that this mode needs.
+    pub fn capability(self) -> Capability {
+        match self {
+            AddsMode::Past => Capability::PastAdds,
+            AddsMode::Live => Capability::LiveAdds,
+            AddsMode::Capture => Capability::LiveCapture,
+        }
+    }
 }
 
 /// What became of an add that was sent again.

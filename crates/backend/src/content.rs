@@ -8,7 +8,7 @@ pub const LARGE_BYTES: usize = 64 * 1024;
 pub enum Content {
     /// The complete text.
     Loaded(String),
-    /// The value exists, but was not read or not kept. [`crate::Place::load_job`] fetches it.
+    /// The value exists, but was not read or not kept. [`crate::Backend::load_job`] fetches it.
     NotLoaded {
         /// Its size, if the server reports it.
         bytes: Option<u64>,

@@ -1,5 +1,8 @@
 //! Why a place did not do what it was asked.
 
+/// The result of a request to a backend.
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
 /// A failure: a text for people, and a cause that code can act upon.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]

@@ -1,8 +1,8 @@
 //! A place that may only be looked at until somebody allows changes.
 
 use crate::{
-    Add, AddsMode, Answer, Backend, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
-    MinuteCount, Outcome, Pages, Queue, Replayed, Schedule,
+    Add, AddsMode, Backend, Capabilities, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
+    MinuteCount, Outcome, Pages, Queue, Replayed, Result, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -44,17 +44,16 @@ impl Guarded {
         *allowed
     }
 
-    fn checked<'a, T: Send + 'a>(&'a self, change: impl FnOnce(&'a dyn Backend) -> Answer<'a, T>) -> Answer<'a, T> {
-        match self.allowed() {
-            WriteAccess::Denied => {
-                let text = format!("The connection to {} is read-only. Allow changes first.", self.backend.title());
-                Box::pin(std::future::ready(Err(Error::new(ErrorKind::ReadOnly, text))))
-            }
-            WriteAccess::Until(_) | WriteAccess::Always => change(&*self.backend),
+    fn writable(&self) -> Result<&dyn Backend> {
+        if self.allowed() == WriteAccess::Denied {
+            let text = format!("The connection to {} is read-only. Allow changes first.", self.backend.title());
+            return Err(Error::new(ErrorKind::ReadOnly, text));
         }
+        Ok(&*self.backend)
     }
 }
 
+#[async_trait]
 impl Backend for Guarded {
     fn title(&self) -> &str {
         self.backend.title()
@@ -64,52 +63,52 @@ impl Backend for Guarded {
         self.backend.warnings()
     }
 
-    fn lacks(&self, feature: Capability) -> Option<String> {
-        self.backend.lacks(feature)
+    fn capabilities(&self) -> Capabilities {
+        self.backend.capabilities()
     }
 
-    fn now(&self) -> Answer<'_, i64> {
-        self.backend.now()
+    async fn now(&self) -> Result<i64> {
+        self.backend.now().await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
         self.backend.queues()
     }
 
-    fn queue<'a>(&'a self, queue: &'a str) -> Answer<'a, Queue> {
-        self.backend.queue(queue)
+    async fn queue(&self, queue: &str) -> Result<Queue> {
+        self.backend.queue(queue).await
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         self.backend.keys(queue)
     }
 
-    fn key<'a>(&'a self, queue: &'a str, key: &'a str) -> Answer<'a, Option<Key>> {
-        self.backend.key(queue, key)
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>> {
+        self.backend.key(queue, key).await
     }
 
-    fn refresh_keys<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
-        self.backend.refresh_keys(keys)
+    async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {
+        self.backend.refresh_keys(keys).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         self.backend.jobs(query)
     }
 
-    fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        self.backend.job(queue, id)
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>> {
+        self.backend.job(queue, id).await
     }
 
-    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
-        self.backend.load_job(queue, id, fields)
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>> {
+        self.backend.load_job(queue, id, fields).await
     }
 
-    fn related_job<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
-        self.backend.related_job(name)
+    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
+        self.backend.related_job(name).await
     }
 
-    fn counts_per_minute<'a>(&'a self, queue: &'a str, since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
-        self.backend.counts_per_minute(queue, since)
+    async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>> {
+        self.backend.counts_per_minute(queue, since).await
     }
 
     fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
@@ -120,23 +119,23 @@ impl Backend for Guarded {
         self.backend.schedules(queue)
     }
 
-    fn release<'a>(&'a self, keys: &'a [Key], kept: bool) -> Answer<'a, Vec<Outcome>> {
-        self.checked(move |place| place.release(keys, kept))
+    async fn release(&self, keys: &[Key], kept: bool) -> Result<Vec<Outcome>> {
+        self.writable()?.release(keys, kept).await
     }
 
-    fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>> {
-        self.checked(move |place| place.restore(keys))
+    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>> {
+        self.writable()?.restore(keys).await
     }
 
-    fn change_jobs<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
-        self.checked(move |place| place.change_jobs(jobs, change))
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>> {
+        self.writable()?.change_jobs(jobs, change).await
     }
 
-    fn replay<'a>(&'a self, job: &'a Job, data: Option<&'a str>) -> Answer<'a, Replayed> {
-        self.checked(move |place| place.replay(job, data))
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed> {
+        self.writable()?.replay(job, data).await
     }
 
-    fn explain_empty<'a>(&'a self, queue: Option<&'a str>) -> Answer<'a, String> {
-        self.backend.explain_empty(queue)
+    async fn explain_empty(&self, queue: Option<&str>) -> Result<String> {
+        self.backend.explain_empty(queue).await
     }
 }

@@ -7,7 +7,7 @@ use crate::finder::Finder;
 use crate::link::Link;
 use crate::monitor::Monitor;
 use crate::names::Names;
-use onceover_backend::{Add, Answer, Error, Page, Pages};
+use onceover_backend::{Add, Error, Page, Pages, async_trait};
 use std::time::{Duration, Instant};
 
 /// Parts of a queue's stream that are read at most before a part is given out.
@@ -118,9 +118,10 @@ impl Past {
     }
 }
 
+#[async_trait]
 impl Pages<Add> for Back {
-    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
+        self.step().await
     }
 }
 
@@ -231,8 +232,9 @@ impl Present {
     }
 }
 
+#[async_trait]
 impl Pages<Add> for Live {
-    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
+        self.step().await
     }
 }

@@ -9,7 +9,9 @@ use crate::names::Names;
 use crate::owners::{AT_ONCE, mark};
 use crate::state;
 use crate::value::{list, text};
-use onceover_backend::{Answer, Content, Error, ErrorKind, Job, JobState, JobsQuery, Page, Pages, format_bytes};
+use onceover_backend::{
+    Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait, format_bytes,
+};
 use redis::Pipeline;
 use std::collections::{HashSet, VecDeque};
 
@@ -126,13 +128,14 @@ impl Jobs {
     }
 }
 
+#[async_trait]
 impl Pages<Job> for Jobs {
-    fn next(&mut self) -> Answer<'_, Option<Page<Job>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
+        self.step().await
     }
 
-    fn unsearched(&self) -> u64 {
-        self.unsearched
+    fn omissions(&self) -> Vec<Omission> {
+        (self.unsearched > 0).then_some(Omission::Unsearched(self.unsearched)).into_iter().collect()
     }
 }
 

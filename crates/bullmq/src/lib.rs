@@ -47,8 +47,8 @@ use crate::lists::Lists;
 use crate::owners::Wanted;
 use crate::servers::Servers;
 use onceover_backend::{
-    Add, AddsMode, Answer, Backend, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
-    MinuteCount, Outcome, Pages, Queue, Replayed, Schedule,
+    Add, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery,
+    Key, MinuteCount, Outcome, Pages, Queue, Replayed, Schedule, async_trait,
 };
 use redis::Pipeline;
 
@@ -78,6 +78,7 @@ async fn now(link: &Link) -> Result<i64, Error> {
     Ok(link.all(&question).await?.first().map_or(0, value::clock))
 }
 
+#[async_trait]
 impl Backend for BullMq {
     fn title(&self) -> &str {
         &self.servers.about.title
@@ -93,73 +94,67 @@ impl Backend for BullMq {
         policy.map(text).chain(self.servers.missing_permissions()).collect()
     }
 
-    fn lacks(&self, feature: Capability) -> Option<String> {
-        match feature {
-            Capability::AddClient => Some("BullMQ does not record which client sent an add.".to_owned()),
-            Capability::DuplicatePayloads => Some("The payloads of duplicates are not stored in Redis.".to_owned()),
-            Capability::Release | Capability::Restore | Capability::ChangeJobs | Capability::Replay => {
-                let text = "This server is a read-only replica. To make changes, connect to its primary.";
-                self.servers.about.is_replica.then(|| text.to_owned())
-            }
-            Capability::PastAdds | Capability::LiveAdds | Capability::LiveCapture | Capability::Schedules => None,
+    fn capabilities(&self) -> Capabilities {
+        let capabilities = Capabilities::all()
+            .without(Capability::AddClient, "BullMQ does not record which client sent an add.")
+            .without(Capability::DuplicatePayloads, "The payloads of duplicates are not stored in Redis.");
+        if !self.servers.about.is_replica {
+            return capabilities;
         }
+        let reason = "This server is a read-only replica. To make changes, connect to its primary.";
+        let changes = [Capability::Release, Capability::Restore, Capability::ChangeJobs, Capability::Replay];
+        changes.into_iter().fold(capabilities, |capabilities, change| capabilities.without(change, reason))
     }
 
-    fn now(&self) -> Answer<'_, i64> {
-        Box::pin(async {
-            let links = self.servers.all().await?;
-            let link = links.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
-            now(link).await
-        })
+    async fn now(&self) -> Result<i64, Error> {
+        let links = self.servers.all().await?;
+        let link = links.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
+        now(link).await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
         Box::new(queues::Queues(self.find(None)))
     }
 
-    fn queue<'a>(&'a self, queue: &'a str) -> Answer<'a, Queue> {
-        Box::pin(async move {
-            let (link, names) = queues::named(&self.servers, queue).await?;
-            let found = queues::read(&link, &[names]).await?.pop();
-            found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue `{queue}` was not found.")))
-        })
+    async fn queue(&self, queue: &str) -> Result<Queue, Error> {
+        let (link, names) = queues::named(&self.servers, queue).await?;
+        let found = queues::read(&link, &[names]).await?.pop();
+        found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue `{queue}` was not found.")))
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         Box::new(pass::KeyPass::new(self.servers.clone(), queue))
     }
 
-    fn key<'a>(&'a self, queue: &'a str, key: &'a str) -> Answer<'a, Option<Key>> {
-        Box::pin(async move {
-            let (link, names) = queues::named(&self.servers, queue).await?;
-            let wanted = [Wanted { names, key: key.to_owned() }];
-            Ok(owners::read(&link, &mut Lists::default(), &wanted).await?.pop())
-        })
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+        let (link, names) = queues::named(&self.servers, queue).await?;
+        let wanted = [Wanted { names, key: key.to_owned() }];
+        Ok(owners::read(&link, &mut Lists::default(), &wanted).await?.pop())
     }
 
-    fn refresh_keys<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
-        Box::pin(release::renew(&self.servers, keys))
+    async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+        release::renew(&self.servers, keys).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         Box::new(jobs::Jobs::new(self.find(query.queue.as_deref()), query))
     }
 
-    fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        self.load_job(queue, id, &[])
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.load_job(queue, id, &[]).await
     }
 
-    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(detail::find(&self.servers, queue, id, Scope::Full(fields)))
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>, Error> {
+        detail::find(&self.servers, queue, id, Scope::Full(fields)).await
     }
 
-    fn related_job<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
+    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>, Error> {
         let (queue, id) = name.rsplit_once(':').unwrap_or_default();
-        Box::pin(detail::find(&self.servers, queue, id, Scope::Relative))
+        detail::find(&self.servers, queue, id, Scope::Relative).await
     }
 
-    fn counts_per_minute<'a>(&'a self, queue: &'a str, since: i64) -> Answer<'a, Option<Vec<MinuteCount>>> {
-        Box::pin(metrics::minutes(&self.servers, queue, since))
+    async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
+        metrics::minutes(&self.servers, queue, since).await
     }
 
     fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
@@ -174,23 +169,23 @@ impl Backend for BullMq {
         Box::new(schedules::Schedules(self.find(queue)))
     }
 
-    fn release<'a>(&'a self, keys: &'a [Key], kept: bool) -> Answer<'a, Vec<Outcome>> {
-        Box::pin(release::release(&self.servers, keys, kept))
+    async fn release(&self, keys: &[Key], kept: bool) -> Result<Vec<Outcome>, Error> {
+        release::release(&self.servers, keys, kept).await
     }
 
-    fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>> {
-        Box::pin(release::restore(&self.servers, keys))
+    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
+        release::restore(&self.servers, keys).await
     }
 
-    fn change_jobs<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
-        Box::pin(change::change(&self.servers, jobs, change))
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
+        change::change(&self.servers, jobs, change).await
     }
 
-    fn replay<'a>(&'a self, job: &'a Job, data: Option<&'a str>) -> Answer<'a, Replayed> {
-        Box::pin(replay::replay(&self.servers, job, data))
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+        replay::replay(&self.servers, job, data).await
     }
 
-    fn explain_empty<'a>(&'a self, queue: Option<&'a str>) -> Answer<'a, String> {
-        Box::pin(queues::nothing(&self.servers, queue))
+    async fn explain_empty(&self, queue: Option<&str>) -> Result<String, Error> {
+        queues::nothing(&self.servers, queue).await
     }
 }

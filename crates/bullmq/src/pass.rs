@@ -8,7 +8,7 @@ use crate::owners::{AT_ONCE, Wanted, read};
 use crate::queues;
 use crate::servers::Servers;
 use crate::walk::{Walk, are_queues, glance, size};
-use onceover_backend::{Answer, Error, Key, Page, Pages};
+use onceover_backend::{Error, Key, Page, Pages, async_trait};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
@@ -180,14 +180,13 @@ impl KeyPass {
     }
 }
 
+#[async_trait]
 impl Pages<Key> for KeyPass {
-    fn next(&mut self) -> Answer<'_, Option<Page<Key>>> {
-        Box::pin(async {
-            let part = self.step().await;
-            if part.is_err() {
-                self.begin_anew();
-            }
-            part
-        })
+    async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
+        let part = self.step().await;
+        if part.is_err() {
+            self.begin_anew();
+        }
+        part
     }
 }

@@ -9,7 +9,7 @@ use crate::value::{list, number, text};
 use crate::walk::{Walk, are_queues};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use onceover_backend::{Answer, Error, ErrorKind, JobState, Page, Pages, Queue};
+use onceover_backend::{Error, ErrorKind, JobState, Page, Pages, Queue, async_trait};
 use redis::{Pipeline, Value};
 
 /// Where jobs are, and how their number is asked for. Those of a paused queue can be in a list of their own.
@@ -145,13 +145,12 @@ fn works_on(clients: &[String], names: &Names) -> u64 {
 /// All queues.
 pub struct Queues(pub Finder);
 
+#[async_trait]
 impl Pages<Queue> for Queues {
-    fn next(&mut self) -> Answer<'_, Option<Page<Queue>>> {
-        Box::pin(async {
-            let Some((link, found)) = self.0.next().await? else { return Ok(None) };
-            let rows = read(&link, &found).await.inspect_err(|_| self.0.begin_anew(&found))?;
-            Ok(Some(Page { rows, scanned: self.0.seen, total: self.0.of }))
-        })
+    async fn next(&mut self) -> Result<Option<Page<Queue>>, Error> {
+        let Some((link, found)) = self.0.next().await? else { return Ok(None) };
+        let rows = read(&link, &found).await.inspect_err(|_| self.0.begin_anew(&found))?;
+        Ok(Some(Page { rows, scanned: self.0.seen, total: self.0.of }))
     }
 }
 

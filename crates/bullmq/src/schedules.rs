@@ -7,22 +7,21 @@ use crate::link::Link;
 use crate::names::Names;
 use crate::owners::AT_ONCE;
 use crate::value::{list, text};
-use onceover_backend::{Answer, Error, Page, Pages, Schedule};
+use onceover_backend::{Error, Page, Pages, Schedule, async_trait};
 use redis::Pipeline;
 
 /// All schedules, queue by queue, in each the next one first.
 pub struct Schedules(pub Finder);
 
+#[async_trait]
 impl Pages<Schedule> for Schedules {
-    fn next(&mut self) -> Answer<'_, Option<Page<Schedule>>> {
-        Box::pin(async {
-            let Some((link, found)) = self.0.next().await? else { return Ok(None) };
-            let mut rows = Vec::new();
-            for names in &found {
-                rows.extend(read(&link, names).await.inspect_err(|_| self.0.begin_anew(&found))?);
-            }
-            Ok(Some(Page { rows, scanned: self.0.seen, total: self.0.of }))
-        })
+    async fn next(&mut self) -> Result<Option<Page<Schedule>>, Error> {
+        let Some((link, found)) = self.0.next().await? else { return Ok(None) };
+        let mut rows = Vec::new();
+        for names in &found {
+            rows.extend(read(&link, names).await.inspect_err(|_| self.0.begin_anew(&found))?);
+        }
+        Ok(Some(Page { rows, scanned: self.0.seen, total: self.0.of }))
     }
 }
 

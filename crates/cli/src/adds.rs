@@ -46,8 +46,9 @@ struct Line<'a> {
 /// Prints the adds that are wanted.
 pub async fn list(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
     if !wanted.json {
-        let unknown =
-            [Capability::AddClient, Capability::DuplicatePayloads].into_iter().filter_map(|what| place.lacks(what));
+        let unknown = [Capability::AddClient, Capability::DuplicatePayloads]
+            .into_iter()
+            .filter_map(|what| place.capabilities().reason(what).map(str::to_owned));
         unknown.for_each(|text| note(&text));
     }
     if wanted.follow {

@@ -51,6 +51,7 @@ pub async fn change(place: &dyn Backend, wanted: &ChangeWanted) -> Result<u8, Er
             );
             match outcome {
                 Outcome::Applied => {}
+                Outcome::Unknown(reason) => note(&format!("Job {} may have been changed: {reason}", shown(&job.id))),
                 Outcome::Stale => note(&format!("Skipped job {}: it has changed since it was read.", shown(&job.id))),
                 Outcome::Refused(reason) => note(&format!("Skipped job {}: {reason}", shown(&job.id))),
             }

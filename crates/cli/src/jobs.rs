@@ -4,7 +4,7 @@ use crate::adds::time;
 use crate::asked::{JobWanted, JobsWanted};
 use crate::{CHANGED, note, table, write_json};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField};
-use onceover_inspect::backend::{shown, text_or_size, unsearched_note};
+use onceover_inspect::backend::{omission_note, shown, text_or_size};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -82,8 +82,8 @@ pub async fn list(place: &dyn Backend, wanted: &JobsWanted) -> Result<u8, Error>
         let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"];
         let _ = table::print(&mut out, heading, rows).and_then(|()| out.flush());
     }
-    let unsearched = unsearched_note(parts.unsearched(), "job");
-    if found == 0 && unsearched.is_none() {
+    let omissions = parts.omissions();
+    if found == 0 && omissions.is_empty() {
         note("No jobs found.");
     } else if found > wanted.limit {
         note(&format!(
@@ -91,7 +91,7 @@ pub async fn list(place: &dyn Backend, wanted: &JobsWanted) -> Result<u8, Error>
             wanted.limit
         ));
     }
-    unsearched.iter().for_each(|text| note(text));
+    omissions.iter().for_each(|omission| note(&omission_note(omission, "job")));
     Ok(0)
 }
 

@@ -38,6 +38,7 @@ pub async fn release(place: &dyn Backend, wanted: &ReleaseWanted) -> Result<u8, 
     match outcome {
         Some(Outcome::Applied) => note("Released."),
         Some(Outcome::Refused(reason)) => note(&format!("Nothing was changed: {reason}")),
+        Some(Outcome::Unknown(reason)) => note(&format!("The key may have been released: {reason}")),
         _ => note("Nothing was changed: the key has changed since it was read."),
     }
     Ok(if is_done { 0 } else { CHANGED })

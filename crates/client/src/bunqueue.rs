@@ -5,7 +5,7 @@ use crate::Broker;
 use crate::cache::Row;
 use crate::job_list::JobList;
 use crate::read;
-use onceover_backend::{Answer, Decision, Error, JobState, Key, Page, Pages, QueueName};
+use onceover_backend::{Decision, Error, JobState, Key, Page, Pages, QueueName, async_trait};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 
@@ -106,9 +106,10 @@ fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
     owner.job.state.is_unfinished().then(|| read::key_of_job(&owner.job, owner.dedup, key, now))
 }
 
+#[async_trait]
 impl Pages<Key> for KeysOfJobs {
-    fn next(&mut self) -> Answer<'_, Option<Page<Key>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
+        self.step().await
     }
 }
 

@@ -33,8 +33,8 @@ use crate::live::LiveAdds;
 use crate::page_size::size_of_value;
 use crate::pages::{Adds, Jobs, Keys, Whole, rows};
 use onceover_backend::{
-    Add, AddsMode, Answer, Backend, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
-    JobState, JobsQuery, Key, Outcome, Pages, Queue, QueueName, Replayed, Schedule,
+    Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
+    JobState, JobsQuery, Key, Outcome, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
 };
 use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
 use serde_json::{Value, json};
@@ -273,6 +273,7 @@ impl Broker {
     }
 }
 
+#[async_trait]
 impl Backend for Broker {
     fn title(&self) -> &str {
         &self.title
@@ -282,30 +283,21 @@ impl Backend for Broker {
         self.is_bunqueue.then(|| bunqueue::WARNING.to_owned()).into_iter().collect()
     }
 
-    fn lacks(&self, feature: Capability) -> Option<String> {
-        match feature {
-            Capability::Restore => Some("Released keys cannot be restored over this connection.".to_owned()),
-            Capability::PastAdds if self.is_bunqueue => Some(NO_ADDS_OF_BUNQUEUE.to_owned()),
-            Capability::AddClient if self.is_bunqueue => {
-                Some("bunqueue does not report which client sent an add.".to_owned())
-            }
-            Capability::DuplicatePayloads if self.is_bunqueue => {
-                Some("bunqueue does not store the payloads of duplicates.".to_owned())
-            }
-            Capability::LiveCapture => Some("Live capture would show nothing more on this server.".to_owned()),
-            Capability::PastAdds
-            | Capability::LiveAdds
-            | Capability::AddClient
-            | Capability::DuplicatePayloads
-            | Capability::Schedules
-            | Capability::Release
-            | Capability::ChangeJobs
-            | Capability::Replay => None,
+    fn capabilities(&self) -> Capabilities {
+        let capabilities = Capabilities::all()
+            .without(Capability::Restore, "Released keys cannot be restored over this connection.")
+            .without(Capability::LiveCapture, "Live capture would show nothing more on this server.");
+        if !self.is_bunqueue {
+            return capabilities;
         }
+        capabilities
+            .without(Capability::PastAdds, NO_ADDS_OF_BUNQUEUE)
+            .without(Capability::AddClient, "bunqueue does not report which client sent an add.")
+            .without(Capability::DuplicatePayloads, "bunqueue does not store the payloads of duplicates.")
     }
 
-    fn now(&self) -> Answer<'_, i64> {
-        Box::pin(self.clock())
+    async fn now(&self) -> Result<i64, Error> {
+        self.clock().await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
@@ -322,8 +314,8 @@ impl Backend for Broker {
         })
     }
 
-    fn queue<'a>(&'a self, queue: &'a str) -> Answer<'a, Queue> {
-        Box::pin(self.read_queue(read::queue(queue)))
+    async fn queue(&self, queue: &str) -> Result<Queue, Error> {
+        self.read_queue(read::queue(queue)).await
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
@@ -334,28 +326,28 @@ impl Backend for Broker {
         }
     }
 
-    fn key<'a>(&'a self, queue: &'a str, key: &'a str) -> Answer<'a, Option<Key>> {
-        Box::pin(self.find(queue, key))
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+        self.find(queue, key).await
     }
 
-    fn refresh_keys<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Option<Key>>> {
-        Box::pin(self.renew_keys(keys))
+    async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+        self.renew_keys(keys).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
         Box::new(Jobs::new(self.clone(), query))
     }
 
-    fn job<'a>(&'a self, queue: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(self.open_job(queue, id, &[]))
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.open_job(queue, id, &[]).await
     }
 
-    fn load_job<'a>(&'a self, queue: &'a str, id: &'a str, fields: &'a [JobField]) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(self.open_job(queue, id, fields))
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>, Error> {
+        self.open_job(queue, id, fields).await
     }
 
-    fn related_job<'a>(&'a self, id: &'a str) -> Answer<'a, Option<JobDetail>> {
-        Box::pin(self.detail(id))
+    async fn related_job(&self, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.detail(id).await
     }
 
     fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
@@ -381,36 +373,23 @@ impl Backend for Broker {
         })
     }
 
-    fn release<'a>(&'a self, keys: &'a [Key], _kept: bool) -> Answer<'a, Vec<Outcome>> {
-        Box::pin(async move {
-            let mut outcomes = Vec::with_capacity(keys.len());
-            for key in keys {
-                outcomes.push(self.release_one(key).await?);
-            }
-            Ok(outcomes)
-        })
+    async fn release(&self, keys: &[Key], _kept: bool) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(keys.len());
+        for key in keys {
+            outcomes.push(self.release_one(key).await?);
+        }
+        Ok(outcomes)
     }
 
-    fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>> {
-        let refused = Outcome::Refused(self.lacks(Capability::Restore).unwrap_or_default());
-        Box::pin(std::future::ready(Ok(vec![refused; keys.len()])))
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(jobs.len());
+        for job in jobs {
+            outcomes.push(self.change_one(job, change).await?);
+        }
+        Ok(outcomes)
     }
 
-    fn change_jobs<'a>(&'a self, jobs: &'a [Job], change: JobChange) -> Answer<'a, Vec<Outcome>> {
-        Box::pin(async move {
-            let mut outcomes = Vec::with_capacity(jobs.len());
-            for job in jobs {
-                outcomes.push(self.change_one(job, change).await?);
-            }
-            Ok(outcomes)
-        })
-    }
-
-    fn replay<'a>(&'a self, job: &'a Job, data: Option<&'a str>) -> Answer<'a, Replayed> {
-        Box::pin(self.send_again(job, data))
-    }
-
-    fn explain_empty<'a>(&'a self, _queue: Option<&'a str>) -> Answer<'a, String> {
-        Box::pin(async { Ok("No keys are held.".to_owned()) })
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+        self.send_again(job, data).await
     }
 }

@@ -4,7 +4,7 @@
 use crate::Broker;
 use crate::read;
 use crate::subscription::Subscription;
-use onceover_backend::{Add, Answer, Decision, Error, Page, Pages};
+use onceover_backend::{Add, Decision, Error, Page, Pages, async_trait};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -93,8 +93,9 @@ impl LiveAdds {
     }
 }
 
+#[async_trait]
 impl Pages<Add> for LiveAdds {
-    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
+        self.step().await
     }
 }

@@ -5,7 +5,7 @@ use crate::job_list::JobList;
 use crate::page_size::PageSize;
 use crate::read;
 use onceover_backend::{
-    Add, AddsMode, Answer, Error, ErrorKind, Job, JobState, JobsQuery, Key, Page, Pages, QueueName,
+    Add, AddsMode, Error, ErrorKind, Job, JobState, JobsQuery, Key, Page, Pages, QueueName, async_trait,
 };
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
@@ -42,21 +42,21 @@ impl Keys {
     }
 }
 
+#[async_trait]
 impl Pages<Key> for Keys {
-    fn next(&mut self) -> Answer<'_, Option<Page<Key>>> {
-        Box::pin(async {
-            if self.at_end {
-                return Ok(None);
-            }
-            let request = |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.seen, "limit": limit });
-            let page = self.size.fetch(&self.broker.connection, request).await?;
-            let answer = page.response;
-            let now = answer["data"]["now"].as_i64().unwrap_or_default();
-            let rows = rows(&answer["data"]["keys"], |key| read::key(key, now))?;
-            self.at_end = (rows.len() as u64) < page.limit;
-            self.seen += rows.len() as u64;
-            Ok(Some(Page { rows, scanned: self.seen, total: answer["data"]["total"].as_u64() }))
-        })
+    async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
+        if self.at_end {
+            return Ok(None);
+        }
+        let request =
+            |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.seen, "limit": limit });
+        let page = self.size.fetch(&self.broker.connection, request).await?;
+        let answer = page.response;
+        let now = answer["data"]["now"].as_i64().unwrap_or_default();
+        let rows = rows(&answer["data"]["keys"], |key| read::key(key, now))?;
+        self.at_end = (rows.len() as u64) < page.limit;
+        self.seen += rows.len() as u64;
+        Ok(Some(Page { rows, scanned: self.seen, total: answer["data"]["total"].as_u64() }))
     }
 }
 
@@ -121,9 +121,10 @@ impl Jobs {
     }
 }
 
+#[async_trait]
 impl Pages<Job> for Jobs {
-    fn next(&mut self) -> Answer<'_, Option<Page<Job>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
+        self.step().await
     }
 }
 
@@ -173,35 +174,36 @@ impl Adds {
     }
 }
 
+#[async_trait]
 impl Pages<Add> for Adds {
-    fn next(&mut self) -> Answer<'_, Option<Page<Add>>> {
-        Box::pin(self.step())
+    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
+        self.step().await
     }
 }
 
+type Fetch<T> = std::pin::Pin<Box<dyn Future<Output = Result<Vec<T>, Error>> + Send>>;
+
 /// An answer that comes at once.
 pub struct Whole<T> {
-    ask: Box<dyn Fn() -> Answer<'static, Vec<T>> + Send>,
+    ask: Box<dyn Fn() -> Fetch<T> + Send>,
     at_end: bool,
 }
 
 impl<T> Whole<T> {
     /// What this question is answered with.
-    pub fn new(ask: impl Fn() -> Answer<'static, Vec<T>> + Send + 'static) -> Box<Whole<T>> {
+    pub fn new(ask: impl Fn() -> Fetch<T> + Send + 'static) -> Box<Whole<T>> {
         Box::new(Whole { ask: Box::new(ask), at_end: false })
     }
 }
 
+#[async_trait]
 impl<T: Send> Pages<T> for Whole<T> {
-    fn next(&mut self) -> Answer<'_, Option<Page<T>>> {
+    async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
         if self.at_end {
-            return Box::pin(async { Ok(None) });
+            return Ok(None);
         }
-        let answer = (self.ask)();
-        Box::pin(async {
-            let rows = answer.await?;
-            self.at_end = true;
-            Ok(Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows }))
-        })
+        let rows = (self.ask)().await?;
+        self.at_end = true;
+        Ok(Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows }))
     }
 }

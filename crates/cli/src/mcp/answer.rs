@@ -4,7 +4,7 @@ use crate::adds::time;
 use crate::jobs::{as_text, excerpt};
 use onceover_backend::{Add, Error, Job, JobDetail, Key, LARGE_BYTES, Page, Pages, Queue, format_bytes};
 use onceover_inspect::backend::adds::sentence;
-use onceover_inspect::backend::{holder, shown, time_left, unsearched_note};
+use onceover_inspect::backend::{holder, omission_note, shown, time_left};
 use std::time::{Duration, Instant};
 
 /// Rows of an answer when the assistant names no number, and the most that it can name.
@@ -67,7 +67,7 @@ pub async fn list<T>(
         }
         Some(_) | None => {}
     }
-    lines.extend(unsearched_note(parts.unsearched(), "row"));
+    lines.extend(parts.omissions().iter().map(|omission| omission_note(omission, "row")));
     Ok(lines.join("\n"))
 }
 

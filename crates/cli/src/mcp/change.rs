@@ -83,6 +83,7 @@ fn told(outcome: Option<Outcome>, done: &str) -> Answer {
     match outcome {
         Some(Outcome::Applied) => Ok(done.to_owned()),
         Some(Outcome::Refused(reason)) => Err(format!("Nothing was changed: {reason}")),
+        Some(Outcome::Unknown(reason)) => Err(format!("The change may have been applied: {reason}")),
         Some(Outcome::Stale) | None => {
             Err("Nothing was changed: the key or job has changed since it was read.".to_owned())
         }

@@ -4,7 +4,7 @@ pub mod adds;
 
 use crate::keys::release::of_owner;
 use crate::text::words::{code, left, plural, visible};
-use onceover_backend::{Content, JobState, Key, Owner, Verdict, format_bytes};
+use onceover_backend::{Content, JobState, Key, Omission, Owner, Verdict, format_bytes};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
 use std::borrow::Cow;
@@ -30,7 +30,17 @@ pub fn text_or_size(value: &Content) -> Cow<'_, str> {
 
 /// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
 pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
-    (rows > 0).then(|| format!("Skipped {} with values too large to search.", plural(rows, noun)))
+    (rows > 0).then(|| omission_note(&Omission::Unsearched(rows), noun))
+}
+
+/// Explains why a list of rows, such as jobs, is incomplete.
+pub fn omission_note(omission: &Omission, noun: &str) -> String {
+    match omission {
+        Omission::Unsearched(rows) => format!("Skipped {} with values too large to search.", plural(*rows, noun)),
+        Omission::RowLimit(rows) => format!("Stopped after {}.", plural(*rows, noun)),
+        Omission::TimeLimit(limit) => format!("Stopped reading after {}s.", limit.as_secs()),
+        Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
+    }
 }
 
 /// What holds a key, and whether that will end.

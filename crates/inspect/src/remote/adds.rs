@@ -67,7 +67,7 @@ pub fn page(at: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
         hidden: (known.log.len() as u64).saturating_sub(total),
         counts,
         note: sentences::unsearched_note(unsearched, "add"),
-        gap: at.backend.lacks(Capability::PastAdds),
+        gap: at.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
     })
 }
 

@@ -65,7 +65,7 @@ pub async fn many(at: &Connection, action: Action, chosen: JobsChosen) -> Result
             match outcome {
                 Outcome::Applied => changed += 1,
                 Outcome::Stale => leave(at, job, "The job changed after it was loaded.".to_owned()),
-                Outcome::Refused(reason) => leave(at, job, reason),
+                Outcome::Refused(reason) | Outcome::Unknown(reason) => leave(at, job, reason),
             }
         }
     }

@@ -210,7 +210,7 @@ impl Connection {
             can: self.can(),
             lists: self.lists(),
             unknown: self.unknown(),
-            closely: self.backend.lacks(Capability::LiveCapture).is_none().then(|| CaptureStatus {
+            closely: self.backend.capabilities().supports(Capability::LiveCapture).then(|| CaptureStatus {
                 ms_left: known.closely_left().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
                 trouble: known.closely_trouble.clone(),
             }),
@@ -229,7 +229,7 @@ impl Connection {
     /// Actions that there are in other places too, and why one is not possible in this one.
     pub fn can(&self) -> Vec<ActionStatus> {
         let can = |action, feature| {
-            let reason = self.backend.lacks(feature);
+            let reason = self.backend.capabilities().reason(feature).map(str::to_owned);
             ActionStatus { action, allowed: reason.is_none(), reason }
         };
         vec![
@@ -241,7 +241,7 @@ impl Connection {
     }
 
     fn lists(&self) -> Vec<ConnectionList> {
-        let tells = |feature| self.backend.lacks(feature).is_none();
+        let tells = |feature| self.backend.capabilities().supports(feature);
         let mut lists = vec![ConnectionList::Keys, ConnectionList::Jobs, ConnectionList::Queues];
         if tells(Capability::PastAdds) || tells(Capability::LiveAdds) {
             lists.push(ConnectionList::Adds);
@@ -255,7 +255,10 @@ impl Connection {
     /// What the rows of adds lack, once for all of them.
     fn unknown(&self) -> Option<String> {
         let features = [Capability::AddClient, Capability::DuplicatePayloads, Capability::LiveAdds];
-        let reasons: Vec<String> = features.into_iter().filter_map(|feature| self.backend.lacks(feature)).collect();
+        let reasons: Vec<String> = features
+            .into_iter()
+            .filter_map(|feature| self.backend.capabilities().reason(feature).map(str::to_owned))
+            .collect();
         (!reasons.is_empty()).then(|| reasons.join(" "))
     }
 }

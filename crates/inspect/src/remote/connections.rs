@@ -3,12 +3,14 @@
 use crate::api::request::OpenConnection;
 use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, ParsedAddress};
 use crate::remote::connection::{Connection, locked};
-use onceover_backend::{Answer, Backend, Server, ServerUrl};
+use onceover_backend::{Backend, Error, Server, ServerUrl};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 /// Opens the place at an address, with a password if there is one beside it. The host of the window knows which kinds there are.
-pub type Opener = fn(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Backend>>;
+pub type Opener = fn(address: String, password: Option<String>) -> Opening;
+
+type Opening = std::pin::Pin<Box<dyn Future<Output = Result<Arc<dyn Backend>, Error>> + Send>>;
 
 /// Stands for a startup address that cannot be parsed and may contain a password.
 const INVALID: &str = "(invalid address)";

@@ -5,7 +5,7 @@ use crate::remote::testing::Fake;
 use onceover_backend::{ErrorKind, WriteAccess};
 
 /// A place that wants the password `right`.
-fn opener(address: String, password: Option<String>) -> Answer<'static, Arc<dyn Backend>> {
+fn opener(address: String, password: Option<String>) -> Opening {
     let knows = address.contains(":right@") || password.as_deref() == Some("right");
     let place: Arc<dyn Backend> = Arc::new(Fake::default());
     let wrong = onceover_backend::Error::new(ErrorKind::Unauthenticated, "The password is wrong.");

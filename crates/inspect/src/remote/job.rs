@@ -151,7 +151,7 @@ pub fn refusal(action: Action, job: &Job) -> Option<String> {
 
 fn can(at: &Connection, job: &Job) -> Vec<ActionStatus> {
     let can = |action, feature| {
-        let reason = at.backend.lacks(feature).or_else(|| refusal(action, job));
+        let reason = at.backend.capabilities().reason(feature).map(str::to_owned).or_else(|| refusal(action, job));
         ActionStatus { action, allowed: reason.is_none(), reason }
     };
     vec![

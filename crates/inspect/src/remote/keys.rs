@@ -110,7 +110,7 @@ pub async fn open(at: &Connection, queue: &str, key: &str) -> Result<KeyDetail, 
 }
 
 fn preview(at: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
-    let reason = at.backend.lacks(Capability::Release);
+    let reason = at.backend.capabilities().reason(Capability::Release).map(str::to_owned);
     ReleasePreview {
         queue: row.queue.clone(),
         key: row.key.clone(),

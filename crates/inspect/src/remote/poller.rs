@@ -108,7 +108,7 @@ impl Poller {
     fn begin(&mut self, at: &Connection) {
         if !self.began {
             self.began = true;
-            let tells = |feature| at.backend.lacks(feature).is_none();
+            let tells = |feature| at.backend.capabilities().supports(feature);
             self.new = tells(Capability::LiveAdds).then(|| at.backend.adds(None, AddsMode::Live));
             self.old = tells(Capability::PastAdds).then(|| at.backend.adds(None, AddsMode::Past));
             self.queues = Some(at.backend.queues());

@@ -23,7 +23,8 @@ pub fn drops_kept(key: &Key) -> bool {
 
 /// Whether a release can be undone. A stuck key would be stuck again.
 pub fn can_undo(at: &Connection, key: &Key) -> bool {
-    at.backend.lacks(Capability::Restore).is_none() && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
+    at.backend.capabilities().supports(Capability::Restore)
+        && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
 }
 
 /// What a release of many keys would do.
@@ -248,7 +249,7 @@ async fn sort(at: &Connection, part: &[(KeyRef, Key)], outcomes: Vec<Outcome>, t
                 told.done.push(key.clone());
             }
             Outcome::Stale => told.left.push((seen.clone(), changed(&known, seen))),
-            Outcome::Refused(reason) => told.left.push((seen.clone(), reason)),
+            Outcome::Refused(reason) | Outcome::Unknown(reason) => told.left.push((seen.clone(), reason)),
         }
     }
 }
@@ -298,7 +299,7 @@ pub async fn restore(at: &Connection, keys: Vec<KeyRef>) -> Result<ActionResult,
                     );
                     told.left.push((seen.clone(), reason));
                 }
-                Outcome::Refused(reason) => told.left.push((seen.clone(), reason)),
+                Outcome::Refused(reason) | Outcome::Unknown(reason) => told.left.push((seen.clone(), reason)),
             }
         }
     }

@@ -2,8 +2,8 @@
 
 use crate::remote::connection::Connection;
 use onceover_backend::{
-    Add, AddsMode, Answer, Backend, Capability, Decision, ErrorKind, Job, JobChange, JobDetail, JobState, JobsQuery,
-    Key, Outcome, Owner, Page, Pages, Queue, QueueName, Replayed, Schedule,
+    Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobState,
+    JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex};
 
@@ -61,12 +61,14 @@ impl Fake {
         change(&mut self.0.lock().expect("no test panics with it"));
     }
 
-    fn answer<'a, T: Send + 'a>(&self, of: impl FnOnce(&mut Content) -> T) -> Answer<'a, T> {
+    fn answer<T>(&self, of: impl FnOnce(&mut Content) -> T) -> Result<T, Error> {
         let mut content = self.0.lock().expect("no test panics with it");
         content.asked += 1;
-        let away = onceover_backend::Error::new(ErrorKind::Unreachable, "Nothing listens there.");
-        let answer = if content.is_away { Err(away) } else { Ok(of(&mut content)) };
-        Box::pin(std::future::ready(answer))
+        if content.is_away {
+            Err(Error::new(ErrorKind::Unreachable, "Nothing listens there."))
+        } else {
+            Ok(of(&mut content))
+        }
     }
 
     fn rows<T: Send + 'static>(&self, rows: fn(&mut Content) -> Vec<T>, ends: bool) -> Box<dyn Pages<T>> {
@@ -81,21 +83,20 @@ struct Rows<T> {
     told: bool,
 }
 
+#[async_trait]
 impl<T: Send + 'static> Pages<T> for Rows<T> {
-    fn next(&mut self) -> Answer<'_, Option<Page<T>>> {
+    async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
         let (rows, at_end) = (self.rows, self.ends && self.told);
-        let answer = self.fake.answer(|content| {
+        let page = self.fake.answer(|content| {
             let rows = if at_end { return None } else { rows(content) };
             Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows })
-        });
-        Box::pin(async move {
-            let part = answer.await?;
-            self.told = true;
-            Ok(part)
-        })
+        })?;
+        self.told = true;
+        Ok(page)
     }
 }
 
+#[async_trait]
 impl Backend for Fake {
     fn title(&self) -> &str {
         "Somewhere"
@@ -105,11 +106,11 @@ impl Backend for Fake {
         Vec::new()
     }
 
-    fn lacks(&self, feature: Capability) -> Option<String> {
-        (feature == Capability::AddClient).then(|| "Nobody keeps who added.".to_owned())
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::all().without(Capability::AddClient, "Nobody keeps who added.")
     }
 
-    fn now(&self) -> Answer<'_, i64> {
+    async fn now(&self) -> Result<i64, Error> {
         self.answer(|_| NOW)
     }
 
@@ -117,18 +118,16 @@ impl Backend for Fake {
         self.rows(|content| content.queues.clone(), true)
     }
 
-    fn queue<'a>(&'a self, queue: &'a str) -> Answer<'a, Queue> {
+    async fn queue(&self, queue: &str) -> Result<Queue, Error> {
         let found = self.answer(|content| content.queues.iter().find(|one| one.name.to_string() == queue).cloned());
-        Box::pin(async {
-            found.await?.ok_or_else(|| onceover_backend::Error::new(ErrorKind::InvalidInput, "There is no such queue."))
-        })
+        found?.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "There is no such queue."))
     }
 
     fn keys(&self, _: Option<&str>) -> Box<dyn Pages<Key>> {
         self.rows(|content| content.keys.clone(), true)
     }
 
-    fn key<'a>(&'a self, _: &'a str, key: &'a str) -> Answer<'a, Option<Key>> {
+    async fn key(&self, _: &str, key: &str) -> Result<Option<Key>, Error> {
         self.answer(|content| content.keys.iter().find(|one| one.key == key).cloned())
     }
 
@@ -137,13 +136,13 @@ impl Backend for Fake {
         self.rows(|content| content.jobs.iter().map(|job| job.job.clone()).collect(), true)
     }
 
-    fn job<'a>(&'a self, _: &'a str, id: &'a str) -> Answer<'a, Option<JobDetail>> {
+    async fn job(&self, _: &str, id: &str) -> Result<Option<JobDetail>, Error> {
         self.answer(|content| content.jobs.iter().find(|one| one.job.id == id).cloned())
     }
 
-    fn related_job<'a>(&'a self, name: &'a str) -> Answer<'a, Option<JobDetail>> {
+    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>, Error> {
         let (queue, id) = name.rsplit_once(':').unwrap_or_default();
-        self.job(queue, id)
+        self.job(queue, id).await
     }
 
     fn adds(&self, _: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
@@ -157,7 +156,7 @@ impl Backend for Fake {
         self.rows(|_| Vec::new(), true)
     }
 
-    fn release<'a>(&'a self, keys: &'a [Key], _: bool) -> Answer<'a, Vec<Outcome>> {
+    async fn release(&self, keys: &[Key], _: bool) -> Result<Vec<Outcome>, Error> {
         self.answer(|content| {
             let mut outcome = |key: &Key| match content.keys.iter().position(|held| held == key) {
                 Some(at) => {
@@ -170,25 +169,25 @@ impl Backend for Fake {
         })
     }
 
-    fn restore<'a>(&'a self, keys: &'a [Key]) -> Answer<'a, Vec<Outcome>> {
+    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
         self.answer(|content| {
             content.keys.extend(keys.iter().cloned());
             keys.iter().map(|_| Outcome::Applied).collect()
         })
     }
 
-    fn change_jobs<'a>(&'a self, jobs: &'a [Job], _: JobChange) -> Answer<'a, Vec<Outcome>> {
+    async fn change_jobs(&self, jobs: &[Job], _: JobChange) -> Result<Vec<Outcome>, Error> {
         self.answer(|content| {
             content.jobs.retain(|held| !jobs.contains(&held.job));
             jobs.iter().map(|_| Outcome::Applied).collect()
         })
     }
 
-    fn replay<'a>(&'a self, job: &'a Job, _: Option<&'a str>) -> Answer<'a, Replayed> {
+    async fn replay(&self, job: &Job, _: Option<&str>) -> Result<Replayed, Error> {
         self.answer(|_| Replayed { decision: Decision::Created, job: format!("{}0", job.id) })
     }
 
-    fn explain_empty<'a>(&'a self, _: Option<&'a str>) -> Answer<'a, String> {
+    async fn explain_empty(&self, _: Option<&str>) -> Result<String, Error> {
         self.answer(|_| "Nothing is here.".to_owned())
     }
 }

@@ -1,0 +1,56 @@
+//! Lists that are read one page at a time.
+
+use crate::{Error, Result};
+use async_trait::async_trait;
+use std::time::Duration;
+
+/// A cursor over a list. Drop it to stop reading.
+#[async_trait]
+pub trait Pages<T>: Send {
+    /// Returns the next page, which may be empty, or `None` at the end. After an error, the next call resumes at the same position.
+    async fn next(&mut self) -> Result<Option<Page<T>>>;
+
+    /// Returns what the pages so far have left out. A list is complete only if it has ended and this is empty.
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
+    }
+}
+
+/// One page of a list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Page<T> {
+    /// The matching rows.
+    pub rows: Vec<T>,
+    /// Progress so far, in a unit of the backend's choice.
+    pub scanned: u64,
+    /// The value that `scanned` will reach, if known.
+    pub total: Option<u64>,
+}
+
+/// Why a list may lack rows that exist on the server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Omission {
+    /// A search skipped this many rows because a value that could match was too large to load.
+    Unsearched(u64),
+    /// Reading stopped after this many rows.
+    RowLimit(u64),
+    /// Reading stopped after this time.
+    TimeLimit(Duration),
+    /// Part of the server could not be read.
+    Unreadable {
+        /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.
+        part: String,
+        /// The cause.
+        error: Error,
+    },
+}
+
+/// A list that cannot be read at all.
+pub(crate) struct Failing(pub Error);
+
+#[async_trait]
+impl<T> Pages<T> for Failing {
+    async fn next(&mut self) -> Result<Option<Page<T>>> {
+        Err(self.0.clone())
+    }
+}
