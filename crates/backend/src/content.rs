@@ -1,8 +1,5 @@
 //! Values that can be too large to read with their row: payloads, results, errors and log lines.
 
-/// Size in bytes above which lists report only the size of a value.
-pub const LARGE_BYTES: usize = 64 * 1024;
-
 /// A value stored on a server. One that is not loaded is unknown: it is neither empty, nor equal to or different from another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Content {

@@ -22,6 +22,7 @@
 //! ```
 
 mod add;
+pub mod budget;
 mod capability;
 mod content;
 mod error;
@@ -34,8 +35,9 @@ mod server_url;
 
 pub use add::{Add, AddsMode, Decision, Replayed};
 pub use async_trait::async_trait;
+pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
-pub use content::{Content, LARGE_BYTES, format_bytes};
+pub use content::{Content, format_bytes};
 pub use error::{Error, ErrorKind, Result};
 pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};

@@ -1,10 +1,9 @@
 //! How many bytes one round trip may carry. Redis counts requests and responses in transit against `maxmemory`, so a large
 //! response can evict keys or make another client's write fail.
 
-use onceover_backend::{Error, ErrorKind, LARGE_BYTES, format_bytes};
+use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
+use onceover_backend::{Error, ErrorKind, format_bytes};
 
-/// Bytes per round trip when Redis has plenty of memory.
-pub const BUDGET_MAX: usize = 1024 * 1024;
 /// Bytes per round trip when Redis is full. This fits into the buffer that every connection already has.
 const BUDGET_MIN: usize = 16 * 1024;
 /// Bytes per round trip when `INFO` does not report the free memory.
@@ -45,8 +44,8 @@ impl Room {
     /// Returns the bytes that one round trip may carry.
     pub fn budget(self) -> usize {
         match self {
-            Room::Unlimited => BUDGET_MAX,
-            Room::Free(free) => ((free / FREE_MEMORY_DIVISOR).min(BUDGET_MAX as u64) as usize).max(BUDGET_MIN),
+            Room::Unlimited => ROUND_TRIP_BYTES,
+            Room::Free(free) => ((free / FREE_MEMORY_DIVISOR).min(ROUND_TRIP_BYTES as u64) as usize).max(BUDGET_MIN),
             Room::Unknown => BUDGET_UNKNOWN,
         }
     }
@@ -98,22 +97,6 @@ impl Room {
 
 fn too_large(text: String) -> Error {
     Error::new(ErrorKind::TooLarge, text)
-}
-
-/// Splits items into batches of at most `rows` items and `budget` bytes. An item above the budget gets a batch of its own.
-pub fn batches<T>(mut items: &[T], rows: usize, budget: usize, bytes: impl Fn(&T) -> usize) -> Vec<&[T]> {
-    let mut batches = Vec::new();
-    while !items.is_empty() {
-        let mut total = 0;
-        let fits = |item: &&T| {
-            total += bytes(item);
-            total <= budget
-        };
-        let (batch, rest) = items.split_at(items.iter().take(rows).take_while(fits).count().max(1));
-        batches.push(batch);
-        items = rest;
-    }
-    batches
 }
 
 #[cfg(test)]

@@ -21,9 +21,3 @@ fn a_large_value_needs_free_memory() {
     assert!(!reads(Room::Free(1_900_000), 1_000_000) && !reads(Room::Unknown, 50_000_000));
     assert!(Room::Free(3_000_000).check_write("the job", 1_000_000).is_err());
 }
-
-#[test]
-fn batches_are_limited_by_rows_and_bytes() {
-    let split = batches(&[1, 1, 1, 1, 20, 6, 5], 3, 10, |bytes| *bytes);
-    assert_eq!(split, [&[1, 1, 1][..], &[1], &[20], &[6], &[5]]);
-}

@@ -1,11 +1,11 @@
 //! The children of a job in a flow. BullMQ stores their results and errors beside their names; only the names are needed.
 
-use crate::budget::BUDGET_MAX;
 use crate::error;
 use crate::link::Link;
 use crate::names::Names;
 use crate::value::{list, number, size, text};
 use onceover_backend::Error;
+use onceover_backend::budget::ROUND_TRIP_BYTES;
 use redis::{Pipeline, Value};
 
 /// Children of each kind that one scan asks for.
@@ -49,7 +49,7 @@ async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Erro
         }
     }
     // `HSCAN` returns values too, and even with `COUNT 1` all fields of one hash bucket.
-    let has_room = room.check_read("results", 2 * BUDGET_MAX as u64).is_ok();
+    let has_room = room.check_read("results", 2 * ROUND_TRIP_BYTES as u64).is_ok();
     let (mut fields, mut cursor, mut bytes) = (Vec::new(), Some("0".to_owned()), 0);
     while let Some(from) = cursor.as_ref().filter(|_| has_room && fields.len() < SCAN_COUNT && bytes < room.budget()) {
         let response = ask(Pipeline::new().cmd("HSCAN").arg(key).arg(from).arg("COUNT").arg(1)).await?;

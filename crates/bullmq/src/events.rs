@@ -1,10 +1,10 @@
 //! What BullMQ tells of a queue: a stream of events, in which the entries of one command stand together.
 
-use crate::budget::BUDGET_MAX;
 use crate::link::Link;
 use crate::names::Names;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, size, text};
+use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 use std::collections::HashSet;
@@ -127,7 +127,7 @@ async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Re
         bytes += size(entries);
         page.entries.extend(list(entries).iter().filter_map(entry));
         page.at_end = number(at_end) == Some(1);
-        let is_full = page.entries.len() >= wanted || bytes >= BUDGET_MAX / 2 || began.elapsed() >= PAGE_TIME_MAX;
+        let is_full = page.entries.len() >= wanted || bytes >= ROUND_TRIP_BYTES / 2 || began.elapsed() >= PAGE_TIME_MAX;
         let Some(last) = page.entries.last().filter(|_| !page.at_end && !is_full) else { break };
         start = if is_forward { Start::After(last.id) } else { Start::Before(last.id) };
     }

@@ -1,11 +1,12 @@
 //! Reads fields of hashes within the byte budget: first their sizes, then the values that are small enough.
 
-use crate::budget::{Room, batches};
+use crate::budget::Room;
 use crate::cache::MUTABLE_MAX_AGE;
 use crate::error;
 use crate::link::Link;
 use crate::owners::AT_ONCE;
 use crate::value::{list, number, text};
+use onceover_backend::budget::batches;
 use onceover_backend::{Content, Error};
 use redis::{Pipeline, Value};
 use std::collections::HashMap;

@@ -1,6 +1,5 @@
 //! Lists of jobs.
 
-use crate::budget::BUDGET_MAX;
 use crate::detail::{self, Scope};
 use crate::fields::{self, Record, Selection};
 use crate::finder::Finder;
@@ -9,6 +8,7 @@ use crate::names::Names;
 use crate::owners::{AT_ONCE, mark};
 use crate::state;
 use crate::value::{list, text};
+use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{
     Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait, format_bytes,
 };
@@ -29,7 +29,7 @@ const PLACES: [(&str, Order, JobState); 8] = [
 /// Parts that are read at most before somebody hears of the progress.
 const READS_MAX: usize = 20;
 /// Size of the largest value that a search fetches, in a round trip of its own.
-const SEARCHED_BYTES_MAX: u64 = BUDGET_MAX as u64 * 5 / 4;
+const SEARCHED_BYTES_MAX: u64 = ROUND_TRIP_BYTES as u64 * 5 / 4;
 
 #[derive(Clone, Copy, Debug)]
 enum Order {

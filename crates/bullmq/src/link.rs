@@ -5,6 +5,7 @@ use crate::budget::Room;
 use crate::cache::Cache;
 use crate::error;
 use crate::value::text;
+use onceover_backend::budget::REDIS_TIMEOUT;
 use onceover_backend::{Error, ErrorKind};
 use redis::{Client, Connection, ConnectionInfo, ConnectionLike, Pipeline, RedisResult, Value};
 use std::collections::HashMap;
@@ -12,8 +13,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Our commands take less than a millisecond each, but others' may be before them, or a slow tunnel between.
-const PATIENCE: Duration = Duration::from_secs(10);
 /// How long a reading of the server's free memory is reused.
 const ROOM_MAX_AGE: Duration = Duration::from_millis(250);
 /// How long a denied command is not tried again. Each attempt adds to the server's `ACL LOG`.
@@ -185,9 +184,9 @@ fn exchange<T>(
             Err(_) => {}
         }
     }
-    let mut connection = Client::open(info)?.get_connection_with_timeout(PATIENCE)?;
-    connection.set_read_timeout(Some(PATIENCE))?;
-    connection.set_write_timeout(Some(PATIENCE))?;
+    let mut connection = Client::open(info)?.get_connection_with_timeout(REDIS_TIMEOUT)?;
+    connection.set_read_timeout(Some(REDIS_TIMEOUT))?;
+    connection.set_write_timeout(Some(REDIS_TIMEOUT))?;
     let done = work(&mut connection)?;
     *open = Some(connection);
     Ok(done)

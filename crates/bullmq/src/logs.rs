@@ -1,10 +1,10 @@
 //! The newest lines of a job's log.
 
-use crate::budget::BUDGET_MAX;
 use crate::cache::MUTABLE_MAX_AGE;
 use crate::link::Link;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, text};
+use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{Content, Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 
@@ -24,7 +24,7 @@ pub async fn read(link: &Link, key: &str, job_version: &str, load: bool) -> Resu
     }
     let (oldest, mut end) = (total.saturating_sub(LINES_MAX), total);
     let (mut lines, mut bytes) = (Vec::new(), 0);
-    while end > oldest && (load || bytes < BUDGET_MAX as u64) {
+    while end > oldest && (load || bytes < ROUND_TRIP_BYTES as u64) {
         let page = match page(link, key, oldest, end - 1).await {
             Err(failure) if failure.kind == ErrorKind::TooLarge && !load => break,
             // The log was trimmed or removed meanwhile.

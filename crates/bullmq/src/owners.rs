@@ -1,12 +1,12 @@
 //! Who holds a key, and where that job stands. Each key is read in one `MULTI`, so that its facts belong together.
 
-use crate::budget::batches;
 use crate::fields::{self, Selection};
 use crate::link::Link;
 use crate::lists::Lists;
 use crate::names::Names;
 use crate::state;
 use crate::value::{clock, list, number, text};
+use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 

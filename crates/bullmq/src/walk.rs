@@ -1,13 +1,13 @@
 //! Goes through the names of all keys of a server, for what cannot be found otherwise: there is no list of them. It takes its
 //! time, so that the server has a fifth of a core to do for it at most.
 
-use crate::budget::batches;
 use crate::error;
 use crate::link::Link;
 use crate::names::{Names, beginnings};
 use crate::owners::AT_ONCE;
 use crate::value::{self, list, number, text};
 use onceover_backend::Error;
+use onceover_backend::budget::batches;
 use redis::{Pipeline, Value};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -9,10 +9,7 @@ use std::sync::Arc;
 type Opening = Pin<Box<dyn Future<Output = Result<Arc<dyn Backend>>> + Send>>;
 
 /// Opens what listens at an address, as somebody typed it. A password or token beside it counts where the address has none.
-pub fn open(
-    address: String,
-    password: Option<String>,
-) -> Opening {
+pub fn open(address: String, password: Option<String>) -> Opening {
     Box::pin(async move {
         if let Some(broker) = onceover_client::Address::parse(&address) {
             let place: Arc<dyn Backend> = Arc::new(Broker::open(broker?.or_token(password)).await?);

@@ -1,0 +1,108 @@
+//! The byte, time and rate budgets that protect a server from us, and us from the server.
+//!
+//! [`Guarded`](crate::Guarded) enforces the budgets that are visible from outside a backend. A backend applies the others to each
+//! round trip, with [`batches`] if the server reports sizes in advance and with [`PageSize`] if it does not.
+
+use std::time::Duration;
+
+/// Bytes that one round trip may carry, unless it carries a single larger value.
+pub const ROUND_TRIP_BYTES: usize = 1024 * 1024;
+/// Size above which lists report only the size and a preview of a value.
+pub const LARGE_BYTES: usize = 64 * 1024;
+/// How much of a large value is kept as its preview.
+pub const PREVIEW_BYTES: usize = 1024;
+/// Size above which a response with several rows is abandoned unread.
+pub const PAGE_BYTES_MAX: usize = 2 * ROUND_TRIP_BYTES;
+/// Keys or jobs that a backend is asked to change in one call.
+pub const BATCH_SIZE: usize = 100;
+
+/// Time for one round trip to Redis. Our commands take under a millisecond, but may wait behind other clients or a slow tunnel.
+pub const REDIS_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for one round trip to a broker, which may be busy writing to disk.
+pub const BROKER_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a request waits for a rate limit to lift. bunqueue's default window is one minute.
+pub const RATE_LIMIT_WAIT: Duration = Duration::from_secs(90);
+/// Time for one call to a backend, which can take many round trips and wait for a rate limit more than once.
+pub const CALL_TIMEOUT: Duration = Duration::from_secs(300);
+
+const FIRST_DELAY: Duration = Duration::from_millis(50);
+const MAX_DELAY: Duration = Duration::from_millis(500);
+const PAGE_TARGET_BYTES: u64 = ROUND_TRIP_BYTES as u64 / 2;
+const PAGE_GROWTH: u64 = 4;
+
+/// Splits items into batches of at most `rows` items and `budget` bytes. An item above the budget gets a batch of its own.
+pub fn batches<T>(mut items: &[T], rows: usize, budget: usize, bytes: impl Fn(&T) -> usize) -> Vec<&[T]> {
+    let mut batches = Vec::new();
+    while !items.is_empty() {
+        let mut total = 0;
+        let fits = |item: &&T| {
+            total += bytes(item);
+            total <= budget
+        };
+        let (batch, rest) = items.split_at(items.iter().take(rows).take_while(fits).count().max(1));
+        batches.push(batch);
+        items = rest;
+    }
+    batches
+}
+
+/// The number of rows to request next from a server that limits pages only by rows. Starts at one, and grows only while responses
+/// are small.
+pub struct PageSize {
+    rows: u64,
+    max_rows: u64,
+    /// Rows that are still to be requested one at a time.
+    single_rows: u64,
+}
+
+impl PageSize {
+    /// Creates a page size that never exceeds `max_rows`.
+    pub fn new(max_rows: u64) -> PageSize {
+        PageSize { rows: 1, max_rows, single_rows: 0 }
+    }
+
+    /// Returns the number of rows to request.
+    pub fn rows(&self) -> u64 {
+        self.rows
+    }
+
+    /// Starts with a page that covers `rows` rows, because they were small recently.
+    pub fn expect_small(&mut self, rows: u64) {
+        self.rows = (rows + 1).min(self.max_rows);
+    }
+
+    /// Requests the next `rows` rows one at a time, because some of them are large.
+    pub fn slow_down(&mut self, rows: u64) {
+        (self.rows, self.single_rows) = (1, self.single_rows.max(rows));
+    }
+
+    /// Sizes the next page, given that a request for `rows` rows returned `bytes` bytes.
+    pub fn record(&mut self, rows: u64, bytes: usize) {
+        self.single_rows = self.single_rows.saturating_sub(rows);
+        let fitting = rows * PAGE_TARGET_BYTES / bytes.max(1) as u64;
+        self.rows = if self.single_rows > 0 { 1 } else { fitting.min(rows * PAGE_GROWTH).clamp(1, self.max_rows) };
+    }
+}
+
+/// Growing delays between the retries of a request that a rate limit refused.
+#[derive(Default)]
+pub struct Backoff {
+    waited: Duration,
+}
+
+impl Backoff {
+    /// Sleeps until the next retry. Returns false once [`RATE_LIMIT_WAIT`] has passed.
+    pub async fn wait(&mut self) -> bool {
+        if self.waited >= RATE_LIMIT_WAIT {
+            return false;
+        }
+        let delay = self.waited.clamp(FIRST_DELAY, MAX_DELAY);
+        tokio::time::sleep(delay).await;
+        self.waited += delay;
+        true
+    }
+}
+
+#[cfg(test)]
+#[path = "budget_tests.rs"]
+mod budget_tests;
