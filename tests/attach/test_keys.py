@@ -61,7 +61,7 @@ def table(redis, _):
     """people get a table, with a sentence for each key and one for all"""
     code, out, said = onceoverd("keys", redis.url)
     same(code, 0)
-    contains(out, "Stuck: job 1 no longer exists.", "Stuck: job 1 is not in any state list, so it will never run.", "Held by job 3 (delayed).")
+    contains(out, "Stuck: job 1 no longer exists.", "Stuck: job 1 has no state, so it will never run.", "Held by job 3 (delayed).")
     contains(said, "20 keys. 4 stuck keys", "Redis 7")
     same(len(out.splitlines()), 21)
 

@@ -71,7 +71,8 @@ def schedules_page(page):
     expect(page.at("schedules.row", schedule="many-000")).to_be_visible()
     rules = page.broker.rpc({"type": "schedules"})["zoneRules"]
     assert re.match(r"20\d\d[a-z]", rules), rules
-    expect(page.at("schedules.rules")).to_have_text(f"Time zone data: {rules}")
+    expect(page.at("schedules.rules")).to_have_text(f"Time zone database: version {rules[:5]}")
+    expect(page.at("schedules.rules")).to_have_attribute("title", rules)
     page.at("schedules.table").focus()
 
     def is_last_seen():
@@ -200,7 +201,7 @@ def killed_worker(page):
     until("the mark", lambda: "worker_gone" in (attention_of(page, "sync") or ""))
     page.page.keyboard.press("!")
     panel = page.at("attention.cause", key="sync")
-    expect(panel).to_contain_text("its worker is gone")
+    expect(panel).to_contain_text("its worker has disconnected")
     expect(panel.get_by_test_id("attention.heals")).to_contain_text("Resolves automatically in")
     panel.get_by_test_id("attention.return").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
@@ -269,7 +270,7 @@ def compare(page):
     page.page.keyboard.press("Home")
     page.page.keyboard.press("Enter")
     contains(page.at("adds.diff").inner_text(), '"plan": "old"', '"plan": "new"')
-    contains(" ".join(page.at("adds.fact").all_inner_texts()), "options discarded", "priority 5", "payload discarded")
+    contains(" ".join(page.at("adds.fact").all_inner_texts()), "Options discarded", "priority 5", "Payload discarded")
     page.page.keyboard.press("Escape")
 
 

@@ -85,9 +85,9 @@ def newest_wins(play):
     play.ended()
     same(play.page.evaluate("location.hash"), "#/playground?s=latest-settings-win")
     expect(play.lane(0, "last")).to_have_text("last run v1")
-    expect(play.lane(0, "ran")).to_have_text("The oldest payload (v1) ran last. v2 to v4 did not run.")
+    expect(play.lane(0, "ran")).to_have_text("Only the first payload (v1) ran.")
     expect(play.lane(1, "last")).to_have_text("last run v4")
-    expect(play.lane(1, "ran")).to_have_text("The newest payload (v4) ran last. v2 and v3 did not run.")
+    expect(play.lane(1, "ran")).to_have_text("The last to run was the newest payload (v4). v2 and v3 did not run.")
 
 
 @checks
@@ -129,7 +129,7 @@ def by_hand(play):
     expect(play.lane(0, "figure.runs")).to_have_text("runs 1")
     expect(play.lane(1, "figure.runs")).to_have_text("runs 0")
     play.press("c")
-    expect(play.lane(0, "ran")).to_contain_text("The oldest payload (v1) ran last.")
+    expect(play.lane(0, "ran")).to_contain_text("Only the first payload (v1) ran.")
     play.press("1", "3", "w", "f")
     expect(play.at("line").last).to_contain_text("failed (attempt 1 of 3). Retrying in")
     play.press("s")

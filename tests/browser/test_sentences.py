@@ -57,14 +57,14 @@ def created_freed(case):
     first = case.add(deduplication={"id": "k"})
     case.complete(case.start())
     case.add(deduplication={"id": "k"})
-    return ["Created: key k was free. Its previous owner, job", first.id[-6:], "completed"]
+    return ["Created: no job held key k. The previous owner, job", first.id[-6:], "completed"]
 
 
 def created_freed_by_a_client(case):
     case.add(deduplication=HOUR)
     case.queue.remove(case.queue.get_waiting()[0].id)
     case.add(deduplication=HOUR)
-    return ["k was free", "was canceled", "before the key would have expired"]
+    return ["no job held key k", "was canceled", "before the key would have expired"]
 
 
 def created_twin(case):
@@ -115,7 +115,7 @@ def existing_hash(case):
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: job", "(waiting) keeps the key. The TTL was reset to 1m (", " remained)"]
+    return ["Extended: job", "(waiting) keeps the key. The TTL is reset from ", " to 1m."]
 
 
 def extended_no_ttl(case):
@@ -127,7 +127,7 @@ def extended_no_ttl(case):
 def replaced(case):
     first = case.add(deduplication=HOUR)
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Replaced: job", first.id[-6:], "(waiting, 0 attempts made) was removed, and job", "was created with the new payload"]
+    return ["Replaced: job", first.id[-6:], "(waiting, 0 attempts made) is removed. The new job, ", ", has the new payload"]
 
 
 def moved(case):
@@ -154,7 +154,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, and extend requires a job that is waiting to run", "The TTL was still reset to"]
+    return ["is active, and extend requires a job that is waiting to run", "The TTL is reset to", " anyway."]
 
 
 def rejected_dependents(case):
@@ -242,7 +242,7 @@ def judge(page, port, code, make, facts):
     for part in wanted:
         assert any(option in sentence for option in part.split("|")), f"{part!r} is not in {sentence!r}"
     same([fact for fact in facts if not any(fact in text.lower() for text in seen)], [])
-    assert facts or not [text for text in seen if "payload discarded" in text], f"facts that do not hold: {seen}"
+    assert facts or not [text for text in seen if "payload discarded" in text.lower()], f"facts that do not hold: {seen}"
     return sentence
 
 

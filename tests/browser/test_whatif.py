@@ -65,7 +65,7 @@ def stops(page):
     page.at("whatif.rule.stop").click()
     expect(page.at("whatif.rule")).to_have_count(0)
     assert send(page, "C-1", 1) != send(page, "C-1", 2)
-    page.at("toast").filter(has_text="Stopped the invoices rule").get_by_role("button", name="Undo").click()
+    page.at("toast").filter(has_text="Removed the invoices rule").get_by_role("button", name="Undo").click()
     expect(page.at("whatif.rule", queue=QUEUE)).to_be_visible()
 
 
