@@ -5,8 +5,8 @@ use crate::{note, progress, write_json};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
-use onceover_inspect::backend::adds::sentence;
-use onceover_inspect::backend::shown;
+use onceover_inspect::text::decision::remote_sentence;
+use onceover_inspect::text::visible as shown;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -108,7 +108,7 @@ async fn follow(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
 fn print(adds: &[Add], json: bool) -> io::Result<()> {
     let mut out = BufWriter::new(io::stdout().lock());
     for add in adds {
-        let why = sentence(add);
+        let why = remote_sentence(add);
         if json {
             as_json(&mut out, add, &why)?;
         } else {

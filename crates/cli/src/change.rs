@@ -1,64 +1,75 @@
-//! `onceoverd retry`, `promote` and `remove`: what can be done with jobs.
+//! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
 use crate::asked::ChangeWanted;
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
 use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
 use onceover_backend::{Backend, Error, Job, JobChange, JobState, JobsQuery, Outcome};
-use onceover_inspect::backend::shown;
+use onceover_inspect::actions::ActionError;
+use onceover_inspect::actions::jobs::{self as actions, ActiveJobs};
+use onceover_inspect::text::content::omission_note;
+use onceover_inspect::text::visible;
 use serde_json::json;
 
-/// Jobs that are changed in one go.
-const AT_ONCE: usize = 100;
-
-/// The state that a job must be in, what is asked, and what was done.
-fn texts(change: JobChange) -> (Option<JobState>, &'static str, &'static str) {
-    match change {
-        JobChange::Retry => (Some(JobState::Failed), "Retry?", "retried"),
-        JobChange::Promote => (Some(JobState::Delayed), "Promote?", "promoted"),
-        JobChange::Remove => (None, "Remove the job and release its key?", "removed"),
-    }
-}
-
-/// Does it with one job, or with all of a queue for which it is meant.
+/// Applies a change to one job, or to every job of a queue that is in the required state.
 pub async fn change(place: &dyn Backend, wanted: &ChangeWanted) -> Result<u8, Error> {
-    let (state, question, done_word) = texts(wanted.change);
+    let state = actions::required_state(wanted.change);
     let jobs = find(place, wanted, state).await?;
-    let queue = shown(&wanted.queue);
+    let queue = visible(&wanted.queue);
     let kind = state.map_or_else(String::new, |state| format!("{} ", state.as_str()));
     match (&jobs[..], &wanted.id) {
-        ([], Some(id)) => note(&format!("No {kind}job {} found in {queue}.", shown(id))),
+        ([], Some(id)) => note(&format!("No {kind}job {} found in {queue}.", visible(id))),
         ([], None) => note(&format!("No {kind}jobs found in {queue}.")),
         ([job], _) => {
-            note(&format!("Job {} ({}) in {queue} on {}", shown(&job.id), job.state.as_str(), place.title()));
-            note(&format!("{} {}", shown(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+            note(&format!("Job {} ({}) in {queue} on {}", visible(&job.id), job.state.as_str(), place.title()));
+            note(&format!("{} {}", visible(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
         }
         (jobs, _) => note(&format!("{} {kind}jobs in {queue} on {}", jobs.len(), place.title())),
     }
     if jobs.is_empty() {
         return Ok(CHANGED);
     }
-    if !wanted.yes && !is_confirmed(question) {
+    let prompt = match wanted.change {
+        JobChange::Retry => "Retry?",
+        JobChange::Promote => "Promote?",
+        JobChange::Remove => "Remove the job and release its key?",
+    };
+    if !wanted.yes && !is_confirmed(prompt) {
         return Ok(FAILURE);
     }
-    let mut done = 0;
-    for part in jobs.chunks(AT_ONCE) {
-        for (job, outcome) in part.iter().zip(place.change_jobs(part, wanted.change).await?) {
-            let is_done = outcome == Outcome::Applied;
-            done += usize::from(is_done);
+    let print = |job: &Job, outcome: &Outcome| {
+        // Neither `true` nor `false` would be a fact for an unknown outcome.
+        if !matches!(outcome, Outcome::Unknown(_)) {
+            let (field, is_applied) = (actions::past_tense(wanted.change), *outcome == Outcome::Applied);
             tell(
                 wanted.json,
-                &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, done_word: is_done }),
+                &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, field: is_applied }),
             );
-            match outcome {
-                Outcome::Applied => {}
-                Outcome::Unknown(reason) => note(&format!("Job {} may have been changed: {reason}", shown(&job.id))),
-                Outcome::Stale => note(&format!("Skipped job {}: it has changed since it was read.", shown(&job.id))),
-                Outcome::Refused(reason) => note(&format!("Skipped job {}: {reason}", shown(&job.id))),
-            }
         }
+    };
+    let report = actions::apply(place, jobs, wanted.change, ActiveJobs::Attempt, print).await;
+    for (job, reason) in &report.skipped {
+        note(&format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
     }
-    note(&format!("{done} of {} {done_word}.", jobs.len()));
-    Ok(if done == jobs.len() { 0 } else { CHANGED })
+    for (job, _) in &report.unknown {
+        note(&format!("Job {} may have been {}.", visible(&job.id), actions::past_tense(wanted.change)));
+    }
+    note(&actions::summary(&report, wanted.change));
+    Ok(match (report.has_failed(), report.skipped.is_empty()) {
+        (true, _) => FAILURE,
+        (false, true) => 0,
+        (false, false) => CHANGED,
+    })
+}
+
+/// Prints why an action did not succeed, and returns its exit code. A backend error is left for the caller to print.
+pub fn exit_code(error: ActionError) -> Result<u8, Error> {
+    let (message, code) = match error {
+        ActionError::Refused(message) => (message, CHANGED),
+        ActionError::Unknown(message) => (message, FAILURE),
+        ActionError::Backend(error) => return Err(error),
+    };
+    note(&message);
+    Ok(code)
 }
 
 async fn find(place: &dyn Backend, wanted: &ChangeWanted, state: Option<JobState>) -> Result<Vec<Job>, Error> {
@@ -71,6 +82,9 @@ async fn find(place: &dyn Backend, wanted: &ChangeWanted, state: Option<JobState
     let (mut found, mut parts) = (Vec::new(), place.jobs(query));
     while let Some(part) = parts.next().await? {
         found.extend(part.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
+    }
+    for omission in parts.omissions() {
+        note(&omission_note(&omission, "job"));
     }
     // The prompt shows the data of a single job, which the list has skipped.
     if let [job] = &mut found[..]

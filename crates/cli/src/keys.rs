@@ -3,7 +3,8 @@
 use crate::asked::KeysWanted;
 use crate::{note, progress, table, write_json};
 use onceover_backend::{Backend, Error, Key, Verdict};
-use onceover_inspect::backend::{holder, shown, summary, time_left};
+use onceover_inspect::text::key::{holder, summary, time_left};
+use onceover_inspect::text::visible as shown;
 use serde::Serialize;
 use std::io::{self, BufWriter, Write};
 

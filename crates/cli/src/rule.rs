@@ -5,9 +5,9 @@ use crate::words::Words;
 use crate::{CHANGED, note, write_json};
 use onceover_backend::{Error, ErrorKind};
 use onceover_client::Broker;
-use onceover_inspect::backend::shown;
 use onceover_inspect::duration::{DurationError, parse_duration};
 use onceover_inspect::rule::{DeduplicationRule, sentence};
+use onceover_inspect::text::visible as shown;
 use serde_json::{Value, json};
 use std::io::{self, Write};
 

@@ -6,11 +6,11 @@
 //!
 //! It keeps no state of the broker, knows no host and no socket, and decides nothing about jobs or keys.
 
+pub mod actions;
 mod adds;
 mod admin;
 mod alerts;
 pub mod api;
-pub mod backend;
 pub mod compose;
 mod history;
 mod inspector;
@@ -20,7 +20,7 @@ mod payload;
 mod playground;
 mod query;
 mod remote;
-mod text;
+pub mod text;
 mod whatif;
 
 pub use crate::admin::http::HttpHost;
@@ -28,7 +28,6 @@ pub use crate::admin::overview::Closed;
 pub use crate::admin::settings::{Keeper, Kept, Settings};
 pub use crate::inspector::Inspector;
 pub use crate::remote::{Connections, Opener};
-pub use crate::text::explain::sentence as explain_decision;
 pub use crate::text::{duration, rule};
 
 #[cfg(test)]

@@ -2,9 +2,11 @@
 
 use crate::adds::time;
 use crate::jobs::{as_text, excerpt};
-use onceover_backend::{Add, Error, Job, JobDetail, Key, LARGE_BYTES, Page, Pages, Queue, format_bytes};
-use onceover_inspect::backend::adds::sentence;
-use onceover_inspect::backend::{holder, omission_note, shown, time_left};
+use onceover_backend::{Add, Job, JobDetail, Key, LARGE_BYTES, Page, Pages, Queue, format_bytes};
+use onceover_inspect::text::content::omission_note;
+use onceover_inspect::text::decision::remote_sentence;
+use onceover_inspect::text::key::{holder, time_left};
+use onceover_inspect::text::visible;
 use std::time::{Duration, Instant};
 
 /// Rows of an answer when the assistant names no number, and the most that it can name.
@@ -25,8 +27,8 @@ const LOOK_FOR: Duration = Duration::from_secs(20);
 pub type Answer = Result<String, String>;
 
 /// What people read of a failure.
-pub fn failed(failure: Error) -> String {
-    failure.message
+pub fn failed(error: impl std::error::Error) -> String {
+    error.to_string()
 }
 
 /// The first rows that are wanted, each as a line of `write`, and how far that is from all of them.
@@ -95,7 +97,7 @@ fn truncated(mut text: String, max_bytes: usize) -> String {
 
 /// Who holds a key, and for how long.
 pub fn key(key: &Key) -> String {
-    format!("{} in {} ({}): {}", shown(&key.key), shown(&key.queue.to_string()), time_left(key), holder(key))
+    format!("{} in {} ({}): {}", visible(&key.key), visible(&key.queue.to_string()), time_left(key), holder(key))
 }
 
 /// What became of an add, and why.
@@ -103,9 +105,9 @@ pub fn add(add: &Add) -> String {
     let data = add.data.as_ref().map(|data| excerpt(data, ROW_VALUE_BYTES_MAX));
     let facts =
         [("key", &add.key), ("job", &add.job), ("name", &add.name), ("payload", &data), ("client", &add.client)];
-    let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", shown(text.as_deref()?))));
+    let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", visible(text.as_deref()?))));
     let facts: Vec<String> = facts.collect();
-    format!("{} {}: {}{}", time(add.at), shown(&add.queue.to_string()), sentence(add), facts.join(","))
+    format!("{} {}: {}{}", time(add.at), visible(&add.queue.to_string()), remote_sentence(add), facts.join(","))
 }
 
 /// A job in a list.
@@ -114,8 +116,13 @@ pub fn job(job: &Job) -> String {
     let error = error.map(|error| format!(", error: {error}")).unwrap_or_default();
     let large = job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64);
     let size = large.map(|bytes| format!(", payload: {}", format_bytes(bytes))).unwrap_or_default();
-    let (queue, added) = (shown(&job.queue.to_string()), job.added_at.map(time).unwrap_or_default());
-    format!("{} {} ({}) in {queue}, added {added}{size}{error}", shown(&job.id), shown(&job.name), job.state.as_str())
+    let (queue, added) = (visible(&job.queue.to_string()), job.added_at.map(time).unwrap_or_default());
+    format!(
+        "{} {} ({}) in {queue}, added {added}{size}{error}",
+        visible(&job.id),
+        visible(&job.name),
+        job.state.as_str()
+    )
 }
 
 /// A queue with its jobs.
@@ -133,5 +140,5 @@ pub fn queue(queue: &Queue) -> String {
         Some(workers) => format!(", workers: {workers}"),
         None => String::new(),
     };
-    format!("{}: {counts}{paused}{workers}", shown(&queue.name.to_string()))
+    format!("{}: {counts}{paused}{workers}", visible(&queue.name.to_string()))
 }

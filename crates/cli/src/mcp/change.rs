@@ -3,9 +3,9 @@
 use crate::mcp::Assistant;
 use crate::mcp::answer::{Answer, failed};
 use crate::mcp::look::JobAsked;
-use onceover_backend::{Backend, JobChange, Outcome};
-use onceover_inspect::backend::adds::replayed;
-use onceover_inspect::backend::{holder, shown};
+use onceover_backend::JobChange;
+use onceover_inspect::actions::jobs::{self, ActiveJobs};
+use onceover_inspect::actions::keys::{self, DeferredAdd};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
@@ -37,13 +37,9 @@ impl Assistant {
         annotations(destructive_hint = true)
     )]
     async fn release_key(&self, Parameters(asked): Parameters<ReleaseAsked>) -> Answer {
-        let Some(key) = self.place.key(&asked.queue, &asked.key).await.map_err(failed)? else {
-            return Err(format!("Key {} is not held in {}.", shown(&asked.key), shown(&asked.queue)));
-        };
-        if key.owner.as_ref().is_none_or(|owner| owner.id != asked.owner) {
-            return Err(format!("The key is not held by job {}. {}", shown(&asked.owner), holder(&key)));
-        }
-        told(self.place.release(&[key], false).await.map_err(failed)?.pop(), "Released.")
+        let key = keys::find(&*self.place, &asked.queue, &asked.key, Some(&asked.owner)).await.map_err(failed)?;
+        keys::release(&*self.place, &[key], DeferredAdd::Keep).await.into_result("key").map_err(failed)?;
+        Ok("Released.".to_owned())
     }
 
     #[tool(description = "Retries a failed job.", annotations(destructive_hint = true))]
@@ -66,26 +62,16 @@ impl Assistant {
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(asked): Parameters<ReplayAsked>) -> Answer {
-        let found = self.found(&asked.queue, &asked.id).await?;
-        let done = self.place.replay(&found.job, asked.data.as_deref()).await.map_err(failed)?;
-        Ok(replayed(&done))
+        let job = jobs::find(&*self.place, &asked.queue, &asked.id).await.map_err(failed)?.job;
+        Ok(jobs::replay(&*self.place, &job, asked.data.as_deref()).await.map_err(failed)?.message)
     }
 }
 
 impl Assistant {
-    async fn change(&self, asked: &JobAsked, change: JobChange, done: &str) -> Answer {
-        let found = self.found(&asked.queue, &asked.id).await?;
-        told(self.place.change_jobs(&[found.job], change).await.map_err(failed)?.pop(), done)
-    }
-}
-
-fn told(outcome: Option<Outcome>, done: &str) -> Answer {
-    match outcome {
-        Some(Outcome::Applied) => Ok(done.to_owned()),
-        Some(Outcome::Refused(reason)) => Err(format!("Nothing was changed: {reason}")),
-        Some(Outcome::Unknown(reason)) => Err(format!("The change may have been applied: {reason}")),
-        Some(Outcome::Stale) | None => {
-            Err("Nothing was changed: the key or job has changed since it was read.".to_owned())
-        }
+    async fn change(&self, asked: &JobAsked, change: JobChange, success: &str) -> Answer {
+        let job = jobs::find(&*self.place, &asked.queue, &asked.id).await.map_err(failed)?.job;
+        let report = jobs::apply(&*self.place, vec![job], change, ActiveJobs::Attempt, |_, _| {}).await;
+        report.into_result("job").map_err(failed)?;
+        Ok(success.to_owned())
     }
 }

@@ -2,8 +2,10 @@
 
 use crate::mcp::Assistant;
 use crate::mcp::answer::{self, Answer, failed, list};
-use onceover_backend::{Add, AddsMode, Backend, Job, JobDetail, JobState, JobsQuery, Key, Queue, Verdict};
-use onceover_inspect::backend::{release, shown};
+use onceover_backend::{Add, AddsMode, Backend, Job, JobState, JobsQuery, Key, Queue, Verdict};
+use onceover_inspect::actions::jobs;
+use onceover_inspect::actions::keys::{self, DeferredAdd};
+use onceover_inspect::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
@@ -80,11 +82,11 @@ impl Assistant {
     )]
     async fn explain_key(&self, Parameters(asked): Parameters<KeyAsked>) -> Answer {
         let held = match self.place.key(&asked.queue, &asked.key).await.map_err(failed)? {
-            Some(key) => format!("{}\nIf released now: {}", answer::key(&key), release(&key, false)),
+            Some(key) => format!("{}\nIf released now: {}", answer::key(&key), keys::preview(&key, DeferredAdd::Keep)),
             None => format!(
                 "Key {} is not held in {}. The next add with this key will create a job.",
-                shown(&asked.key),
-                shown(&asked.queue)
+                visible(&asked.key),
+                visible(&asked.queue)
             ),
         };
         let of_key = |add: &Add| add.key.as_ref() == Some(&asked.key);
@@ -116,7 +118,7 @@ impl Assistant {
         annotations(read_only_hint = true)
     )]
     async fn list_jobs(&self, Parameters(asked): Parameters<JobsAsked>) -> Answer {
-        let unknown = |state: &str| format!("state must be a job state, such as failed, not {}", shown(state));
+        let unknown = |state: &str| format!("state must be a job state, such as failed, not {}", visible(state));
         let state = asked.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
         let query =
             JobsQuery { queue: asked.queue, states: state.into_iter().collect(), words: asked.words, skip_data: true };
@@ -128,14 +130,6 @@ impl Assistant {
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        answer::job_detail(self.found(&asked.queue, &asked.id).await?)
-    }
-}
-
-impl Assistant {
-    /// A job that has to exist.
-    pub(super) async fn found(&self, queue: &str, id: &str) -> Result<JobDetail, String> {
-        let found = self.place.job(queue, id).await.map_err(failed)?;
-        found.ok_or_else(|| format!("Job {} was not found in {}.", shown(id), shown(queue)))
+        answer::job_detail(jobs::find(&*self.place, &asked.queue, &asked.id).await.map_err(failed)?)
     }
 }

@@ -8,7 +8,7 @@ use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
 use onceover_inspect::compose::unknown_fields::as_map;
-use onceover_inspect::explain_decision;
+use onceover_inspect::text::decision::sentence;
 use onceover_wire::decode;
 use onceover_wire::encode::{EncodeCtx, encode_error, encode_hello, encode_pong, encode_reply};
 use onceover_wire::frame::{FRAME_HEADER_BYTES, write_frame};
@@ -273,7 +273,7 @@ fn told(frame: &[u8]) -> Answer {
 
 /// What was decided about an add, in the words of the log of adds.
 fn decision(record: &AddRecord) -> Json {
-    serde_json::json!({ "code": record.decision.code, "why": explain_decision(record) })
+    serde_json::json!({ "code": record.decision.code, "why": sentence(record) })
 }
 
 /// A command of a WebSocket as the frame that a client would send, length included.

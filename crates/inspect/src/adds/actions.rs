@@ -5,7 +5,7 @@ use crate::api::view::{ActionResult, RefusalCode};
 use crate::compose;
 use crate::query::core_access::{Outcome, done, down, read_core, refused, reply_of};
 use crate::query::data::{can_replay, whole_data};
-use crate::text::explain::sentence;
+use crate::text::decision::sentence;
 use crate::text::notes;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{Answered, BrokerHandle, CoreView};

@@ -7,7 +7,7 @@ use crate::query::data::{can_replay, job_data, searched, shown, whole_data};
 use crate::query::filter::{Fields, Kind, Row, id_has_word, id_is};
 use crate::query::limits::PREVIEW_CHARS_MAX;
 use crate::text::options::asked;
-use crate::text::{explain, short, words};
+use crate::text::{decision, words};
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
@@ -185,7 +185,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
                 (None, Some(id)) => (IdKind::JobId, id.clone()),
                 (None, None) => (IdKind::None, String::new()),
             };
-            let (why, short) = (words::visible(&refused.text), short::rejected(&refused.text));
+            let (why, short) = (words::visible(&refused.text), decision::short_rejection(&refused.text));
             AddRow { id_kind, id_text, why, short, ..blank }
         }
         LoggedAdd::Decided(record) => {
@@ -193,11 +193,11 @@ pub fn row(entry: &AddEntry) -> AddRow {
             AddRow {
                 id_kind,
                 id_text,
-                warn: explain::warns(record),
+                warn: decision::warns(record),
                 job_id: record.decision.job.as_ref().map(ToString::to_string),
-                why: explain::sentence(record),
-                short: short::sentence(record),
-                facts: explain::facts(record, entry.took_us),
+                why: decision::sentence(record),
+                short: decision::short_sentence(record),
+                facts: decision::facts(record, entry.took_us),
                 data_preview: record
                     .add
                     .data
@@ -255,7 +255,7 @@ fn detail(found: FoundOne) -> AddDetail {
     let FoundOne { revision, now, entry, data, owner_data } = found;
     let row = row(&entry);
     let record = entry.decided();
-    let (key_before, key_after) = record.map_or((None, None), explain::faces);
+    let (key_before, key_after) = record.map_or((None, None), decision::faces);
     let asked = match &entry.add {
         LoggedAdd::Decided(record) => asked(&record.add, record.bulk.is_some()),
         LoggedAdd::Refused(_) => Vec::new(),
@@ -267,7 +267,7 @@ fn detail(found: FoundOne) -> AddDetail {
         asked,
         steps: record.map_or_else(
             || vec![format!("Rejected before the job ID or key was checked: {}", row.why)],
-            explain::steps,
+            decision::steps,
         ),
         key_before,
         key_after,

@@ -5,7 +5,7 @@ use crate::api::request::NewAdd;
 use crate::api::view::{Chip, DryRun, Fact};
 use crate::compose::send::OPTIONS;
 use crate::query;
-use crate::text::explain;
+use crate::text::decision;
 use crate::text::words::{self, plural, short_id};
 use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
@@ -45,14 +45,14 @@ fn replaced(job: &Job) -> String {
 pub fn view(new: &NewAdd, foreseen: &Foreseen) -> DryRun {
     let Foreseen { revision, record, replaces } = foreseen;
     let decision = record.decision.code;
-    let facts: Vec<Fact> = explain::facts(record, 0);
+    let facts: Vec<Fact> = decision::facts(record, 0);
     DryRun {
         revision: *revision,
         now: record.at.0,
         decision,
         chip: words::chip(decision),
-        warn: explain::warns(record),
-        why: explain::sentence(record),
+        warn: decision::warns(record),
+        why: decision::sentence(record),
         facts,
         field: record.decision.refusal.as_deref().and_then(field_of),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),

@@ -150,7 +150,7 @@ fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
     let adds = of_job.take(JOB_ADDS_MAX).map(|(seq, record)| TimelineEntry {
         at: record.at.0,
         label: words::chip_label(words::chip(record.decision.code)).to_owned(),
-        text: crate::text::explain::sentence(record),
+        text: crate::text::decision::sentence(record),
         add_seq: Some(seq),
     });
     let mut entries: Vec<TimelineEntry> = adds.collect();

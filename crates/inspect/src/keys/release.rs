@@ -5,12 +5,13 @@ use crate::keys::detail::{named_job, no_key};
 use crate::query::attention::KeyInspector;
 use crate::query::core_access::read_core;
 use crate::query::worker::worker;
-use crate::text::words::{code, left, short_id, state_view};
+use crate::text::key::release_effect;
+use crate::text::words::{code, short_id, state_view};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
-use onceover_engine::time::{Millis, Timestamp};
+use onceover_engine::time::Timestamp;
 
 /// What a release would do if it happened now.
 ///
@@ -50,38 +51,7 @@ pub fn preview(core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEnt
 /// What becomes of the owner, and what the next add does.
 pub fn consequence(entry: &KeyEntry, state: Option<JobState>, worker: Option<&str>, now: Timestamp) -> String {
     let time_left = entry.expires_at().map(|end| end.since(now));
-    of_owner(&short_id(&entry.owner_id), &code(&entry.key), state, worker, time_left)
-}
-
-/// The same for any owner; none of its states is one that is gone.
-pub fn of_owner(
-    owner: &str,
-    key: &str,
-    state: Option<JobState>,
-    worker: Option<&str>,
-    time_left: Option<Millis>,
-) -> String {
-    let second = format!("The next add with key {key} creates a second job");
-    let ended = |what: &str| {
-        let window = time_left.map_or_else(String::new, |time| format!(" instead of after {}", left(time)));
-        format!("Job {owner} {what}. The next add with key {key} creates a new job immediately{window}.")
-    };
-    match state {
-        Some(JobState::Active) => {
-            let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
-            format!("Job {owner} remains active{on}. {second}, and both may run at the same time.")
-        }
-        Some(JobState::Delayed) => format!("Job {owner} remains delayed. {second}, which may run before job {owner}."),
-        Some(JobState::WaitingChildren) => {
-            format!("Job {owner} keeps waiting for its children. {second}, which may run before job {owner}.")
-        }
-        Some(state @ (JobState::Waiting | JobState::Prioritized)) => {
-            format!("Job {owner} remains {}. {second}, and both will run.", state.as_str())
-        }
-        Some(JobState::Completed) => ended("has completed"),
-        Some(JobState::Failed) => ended("has failed permanently"),
-        None => ended("no longer exists"),
-    }
+    release_effect(&short_id(&entry.owner_id), &code(&entry.key), state, worker, time_left)
 }
 
 /// A custom job id has no window of its own, so there is nothing to release.

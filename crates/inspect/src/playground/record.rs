@@ -8,7 +8,7 @@ use super::title;
 use crate::api::view::{
     Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneFigures, LaneJob, LaneKey, LaneSpan, PlayLine,
 };
-use crate::text::{explain, words};
+use crate::text::{decision, words};
 use onceover_engine::Engine;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::event::{Event, EventKind};
@@ -158,7 +158,7 @@ impl Record {
         let v = record.add.data.as_ref().and_then(|data| self.versions.get(data)).copied().unwrap_or(0);
         let decision = record.decision.code;
         let follows = record.origin == Origin::Internal;
-        let sentence = explain::sentence(record);
+        let sentence = decision::sentence(record);
         let result = if decision.outcome() == Outcome::Created { "became a job" } else { "did not become a job" };
         let why = match decision {
             _ if !follows => sentence,
@@ -186,7 +186,7 @@ impl Record {
             v,
             decision,
             chip: words::chip(decision),
-            warn: explain::warns(record),
+            warn: decision::warns(record),
             why,
             job: record.decision.job.as_ref().map(ToString::to_string),
             follows,

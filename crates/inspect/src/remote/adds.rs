@@ -4,7 +4,6 @@ use crate::adds::row::Field;
 use crate::adds::search::filter;
 use crate::api::request::{AddsChip, AddsQuery};
 use crate::api::view::{AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Text};
-use crate::backend as sentences;
 use crate::payload::{self, Needle};
 use crate::query::core_access::no_add;
 use crate::query::data::shown;
@@ -13,6 +12,8 @@ use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
 use crate::remote::cache::{Cache, Name, aged};
 use crate::remote::connection::Connection;
 use crate::remote::names::job_name;
+use crate::text::content::{text_or_size, unsearched_note};
+use crate::text::decision::remote_sentence;
 use crate::text::words::{chip, decision_is, is_deduplicated, visible};
 use onceover_backend::{Add, Backend, Capability, Content, Decision, Verdict};
 use onceover_engine::model::key::DecisionCode;
@@ -66,7 +67,7 @@ pub fn page(at: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
         total,
         hidden: (known.log.len() as u64).saturating_sub(total),
         counts,
-        note: sentences::unsearched_note(unsearched, "add"),
+        note: unsearched_note(unsearched, "add"),
         gap: at.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
     })
 }
@@ -130,7 +131,7 @@ pub fn text(value: &Content) -> Text {
 pub fn preview(value: &Content) -> String {
     let json = value.known_text();
     if json.is_empty() {
-        return sentences::text_or_size(value).into_owned();
+        return text_or_size(value).into_owned();
     }
     match payload::parse(json, None) {
         Ok(data) => payload::line(&data, PREVIEW_CHARS_MAX),
@@ -170,7 +171,7 @@ impl Cache {
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
         let held = held.map(|held| aged(&held.key, now));
         let is_stuck = held.as_ref().is_some_and(|key| key.verdict() == Verdict::Stuck);
-        let why = sentences::adds::sentence(&Add { held, data: None, ..add.clone() });
+        let why = remote_sentence(&Add { held, data: None, ..add.clone() });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {
             (Some(key), _) => (IdKind::Key, key.clone()),

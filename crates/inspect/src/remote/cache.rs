@@ -236,6 +236,11 @@ impl Cache {
         self.keys.get(&name).filter(|held| generation(&held.key) == seen.generation)
     }
 
+    /// Returns the cached key with this name, whichever job owns it.
+    pub fn current(&self, key: &KeyRef) -> Option<&Key> {
+        self.keys.get(&(self.names.find(&key.queue)?.clone(), key.key.clone())).map(|held| &held.key)
+    }
+
     /// Remembers a key that was released.
     pub fn release(&mut self, key: Key) {
         self.lose(&name_of(&key), "released");

@@ -1,20 +1,21 @@
 //! What the window does with jobs of a place. Each is handed over as it was read, so that one that changed is left alone.
 
+use crate::actions::Report;
+use crate::actions::jobs::{self as actions, ActiveJobs};
 use crate::api::request::{JobsChosen, JobsQuery, ReplayJob};
 use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped};
-use crate::backend::adds::replayed;
-use crate::backend::unsearched_note;
-use crate::jobs::bulk::{BulkAction, bad, were};
+use crate::jobs::bulk::{BulkAction, bad};
 use crate::jobs::row::filter;
 use crate::query::core_access::{done, refused};
-use crate::query::limits::{BULK_JOBS_MAX, REMOTE_BATCH_SIZE, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::connection::{Connection, locked};
-use crate::remote::job::{read, refusal};
+use crate::remote::job::read;
 use crate::remote::jobs::{Seen, wanted};
 use crate::remote::keys::state;
 use crate::remote::names::job_name;
+use crate::text::content::unsearched_note;
 use crate::text::words::count;
-use onceover_backend::{Backend, Decision, ErrorKind, Job, JobChange, Outcome};
+use onceover_backend::{Backend, ErrorKind, Job, JobChange};
 use serde_json::Value;
 
 /// Does something with one job.
@@ -35,56 +36,41 @@ pub async fn one(at: &Connection, action: Action, name: String) -> Result<Action
 /// # Errors
 /// Not an action on jobs, a filter with a mistake, or nothing may be changed yet.
 pub async fn many(at: &Connection, action: Action, chosen: JobsChosen) -> Result<ActionResult, ApiError> {
-    let bulk = BulkAction::of(action)?;
-    let change = match bulk {
+    let change = job_change(action)?;
+    let Matches { jobs, unsearched, .. } = find(at, chosen).await?;
+    let report = require_write_access(actions::apply(&at.backend, jobs, change, ActiveJobs::Skip, |_, _| {}).await)?;
+    // Cached job lists are now out of date.
+    locked(&at.searches).clear();
+    let mut message = actions::summary(&report, change);
+    if let Some(note) = unsearched_note(unsearched, "job") {
+        message += &format!(" {note}");
+    }
+    let has_failed = report.has_failed() || (report.applied.is_empty() && !report.skipped.is_empty());
+    let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
+    let known = at.cache();
+    let skipped = report.skipped.iter().take(SKIPPED_ROWS_MAX).map(|(job, reason)| Skipped {
+        id: job_name(known.names.of(&job.queue), &job.id),
+        queue: String::new(),
+        reason: reason.message("job"),
+    });
+    Ok(ActionResult { left_alone: skipped.collect(), ..result })
+}
+
+fn job_change(action: Action) -> Result<JobChange, ApiError> {
+    Ok(match BulkAction::of(action)? {
         BulkAction::Retry => JobChange::Retry,
         BulkAction::Remove => JobChange::Remove,
         BulkAction::Promote => JobChange::Promote,
-    };
-    let Matches { jobs, unsearched, .. } = find(at, chosen).await?;
-    let (possible, others): (Vec<Job>, Vec<Job>) = jobs.into_iter().partition(|job| refusal(action, job).is_none());
-    let mut left: Vec<Skipped> = Vec::new();
-    let mut leave = |at: &Connection, job: &Job, reason: String| {
-        let id = job_name(at.cache().names.of(&job.queue), &job.id);
-        left.push(Skipped { id, queue: String::new(), reason });
-    };
-    for job in &others {
-        leave(at, job, refusal(action, job).unwrap_or_default());
+    })
+}
+
+/// Fails if a read-only connection blocked the whole action, so that the UI can offer to allow changes.
+pub fn require_write_access<T>(mut report: Report<T>) -> Result<Report<T>, ApiError> {
+    let is_untouched = report.applied.is_empty() && report.unknown.is_empty();
+    match report.error.take_if(|error| is_untouched && error.kind == ErrorKind::ReadOnly) {
+        Some(error) => Err(error.into()),
+        None => Ok(report),
     }
-    let (mut changed, mut error) = (0, None);
-    for part in possible.chunks(REMOTE_BATCH_SIZE) {
-        let outcomes = match at.backend.change_jobs(part, change).await {
-            Ok(outcomes) => outcomes,
-            Err(failure) if changed == 0 && failure.kind == ErrorKind::ReadOnly => return Err(failure.into()),
-            Err(failure) => {
-                error = Some(failure.message);
-                break;
-            }
-        };
-        for (job, outcome) in part.iter().zip(outcomes) {
-            match outcome {
-                Outcome::Applied => changed += 1,
-                Outcome::Stale => leave(at, job, "The job changed after it was loaded.".to_owned()),
-                Outcome::Refused(reason) | Outcome::Unknown(reason) => leave(at, job, reason),
-            }
-        }
-    }
-    // The lists are read anew.
-    locked(&at.searches).clear();
-    let mut message = bulk.sentence(changed);
-    if !left.is_empty() {
-        message.push_str(&format!(" {} skipped.", were(left.len() as u64)));
-    }
-    if let Some(note) = unsearched_note(unsearched, "job") {
-        message.push_str(&format!(" {note}"));
-    }
-    if let Some(error) = &error {
-        message.push_str(&format!(" Stopped after an error: {error}"));
-    }
-    let nothing = changed == 0 && !left.is_empty();
-    let result = if nothing || error.is_some() { refused(RefusalCode::NotPossible, message) } else { done(message) };
-    left.truncate(SKIPPED_ROWS_MAX);
-    Ok(ActionResult { left_alone: left, ..result })
 }
 
 /// What an action on many jobs would meet.
@@ -92,7 +78,7 @@ pub async fn many(at: &Connection, action: Action, chosen: JobsChosen) -> Result
 /// # Errors
 /// Not an action on jobs, a filter with a mistake, or the place does not answer.
 pub async fn preview(at: &Connection, action: Action, chosen: JobsChosen) -> Result<JobsPreview, ApiError> {
-    BulkAction::of(action)?;
+    let change = job_change(action)?;
     let Matches { jobs, has_more, unsearched } = find(at, chosen).await?;
     let more = has_more
         .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64)));
@@ -115,7 +101,7 @@ pub async fn preview(at: &Connection, action: Action, chosen: JobsChosen) -> Res
         revision: known.revision,
         now: known.now(),
         total: jobs.len() as u64,
-        possible: jobs.iter().filter(|job| refusal(action, job).is_none()).count() as u64,
+        possible: jobs.iter().filter(|job| actions::refusal(job, change, ActiveJobs::Skip).is_none()).count() as u64,
         counts,
         keys: rows.iter().filter(|row| row.key.as_ref().is_some_and(|key| key.held)).count() as u64,
         sample: rows.into_iter().take(SAMPLE_ROWS).collect(),
@@ -192,9 +178,9 @@ pub async fn replay(at: &Connection, asked: ReplayJob) -> Result<ActionResult, A
         return Ok(refused(RefusalCode::Rejected, format!("The payload is not valid JSON: {error}")));
     }
     let job = read(at, &id).await?.job;
-    let told = at.backend.replay(&job, data_text.as_deref()).await?;
-    let made = matches!(told.decision, Decision::Created | Decision::Replaced);
-    let job_id = Some(job_name(at.cache().names.of(&job.queue), &told.job));
-    let result = if made { done(replayed(&told)) } else { refused(RefusalCode::NotPossible, replayed(&told)) };
+    let report = actions::replay(&at.backend, &job, data_text.as_deref()).await?;
+    let job_id = Some(job_name(at.cache().names.of(&job.queue), &report.replayed.job));
+    let result =
+        if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
     Ok(ActionResult { job_id, ..result })
 }

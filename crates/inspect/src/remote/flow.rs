@@ -1,13 +1,13 @@
 //! The tree that a job of a place belongs to.
 
 use crate::api::view::{ApiError, FlowView, JobState};
-use crate::backend::text_or_size;
 use crate::jobs::flow::{Tree, node};
 use crate::query::limits::REMOTE_FLOW_JOBS_MAX;
 use crate::remote::connection::Connection;
 use crate::remote::job::read;
 use crate::remote::keys::state;
 use crate::remote::names::job_name;
+use crate::text::content::text_or_size;
 use onceover_backend::{Backend, ErrorKind, JobDetail};
 
 /// # Errors

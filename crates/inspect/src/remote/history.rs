@@ -2,13 +2,13 @@
 
 use crate::api::request::{HistoryQuery, HotspotsQuery};
 use crate::api::view::{ApiError, HistoryView, HotspotsView};
-use crate::backend::text_or_size;
 use crate::history::curves::{period, shown};
 use crate::history::hotspots::{EndedJob, Hotspots};
 use crate::query::limits::{REMOTE_HISTORY_JOBS_MAX, REMOTE_HISTORY_QUEUES_MAX, REMOTE_ROW_BYTES_MAX};
 use crate::remote::adds::code;
 use crate::remote::cache::Cache;
 use crate::remote::connection::{Connection, locked};
+use crate::text::content::text_or_size;
 use crate::text::words::{ago, is_deduplicated, plural};
 use onceover_backend::{Backend, Job, JobState, JobsQuery, MinuteCount, QueueName};
 use onceover_engine::model::history::Curve;

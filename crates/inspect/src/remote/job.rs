@@ -1,12 +1,11 @@
 //! One job of a place in full, and why something cannot be done with it.
 
+use crate::actions::jobs::{ActiveJobs, refusal};
 use crate::api::request::JobPart;
 use crate::api::view::{
     Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine,
     Named, NotLoaded, Text, TimeEntry, TimelineEntry,
 };
-use crate::backend::adds::sentence;
-use crate::backend::text_or_size;
 use crate::jobs::life::{held_back, outcome, waited};
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
@@ -15,8 +14,10 @@ use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::remote::keys::state;
 use crate::remote::names::job_of;
+use crate::text::content::text_or_size;
+use crate::text::decision::remote_sentence;
 use crate::text::words::{chip_label, count};
-use onceover_backend::{Add, Backend, Capability, Content, Job, JobDetail as Found, JobField, JobState};
+use onceover_backend::{Add, Backend, Capability, Content, Job, JobChange, JobDetail as Found, JobField, JobState};
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.
@@ -133,32 +134,19 @@ fn raw(found: &Found) -> Text {
     raw
 }
 
-/// Why something cannot be done with a job in its state.
-pub fn refusal(action: Action, job: &Job) -> Option<String> {
-    let only = |wanted: JobState, what: &str| {
-        (job.state != wanted)
-            .then(|| format!("The job is {}. Only {} jobs can be {what}.", job.state.as_str(), wanted.as_str()))
-    };
-    match action {
-        Action::Retry => only(JobState::Failed, "retried"),
-        Action::Promote => only(JobState::Delayed, "promoted"),
-        Action::Remove => {
-            (job.state == JobState::Active).then(|| "The job is active: a worker is processing it.".to_owned())
-        }
-        _ => None,
-    }
-}
-
 fn can(at: &Connection, job: &Job) -> Vec<ActionStatus> {
-    let can = |action, feature| {
-        let reason = at.backend.capabilities().reason(feature).map(str::to_owned).or_else(|| refusal(action, job));
+    let capabilities = at.backend.capabilities();
+    let status = |action, change: Option<JobChange>| {
+        let capability = if change.is_some() { Capability::ChangeJobs } else { Capability::Replay };
+        let reason =
+            capabilities.reason(capability).map(str::to_owned).or_else(|| refusal(job, change?, ActiveJobs::Skip));
         ActionStatus { action, allowed: reason.is_none(), reason }
     };
     vec![
-        can(Action::Retry, Capability::ChangeJobs),
-        can(Action::Promote, Capability::ChangeJobs),
-        can(Action::Remove, Capability::ChangeJobs),
-        can(Action::Replay, Capability::Replay),
+        status(Action::Retry, Some(JobChange::Retry)),
+        status(Action::Promote, Some(JobChange::Promote)),
+        status(Action::Remove, Some(JobChange::Remove)),
+        status(Action::Replay, None),
     ]
 }
 
@@ -290,7 +278,7 @@ impl Cache {
         let one = |(seq, add): (u64, &Add)| TimelineEntry {
             at: add.at,
             label: chip_label(chip_of(add)).to_owned(),
-            text: sentence(add),
+            text: remote_sentence(add),
             add_seq: Some(seq),
         };
         let mut found: Vec<TimelineEntry> = its.take(JOB_ADDS_MAX).map(one).collect();

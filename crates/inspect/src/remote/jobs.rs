@@ -2,7 +2,6 @@
 
 use crate::api::request::JobsQuery;
 use crate::api::view::{ApiError, ApiErrorCode, Found, JobCounts, JobKey, JobRow, JobsPage, Strategy};
-use crate::backend::{text_or_size, unsearched_note};
 use crate::jobs::found::around;
 use crate::jobs::row::{Field, count_of, filter};
 use crate::payload::Needle;
@@ -12,6 +11,7 @@ use crate::remote::cache::Cache;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::keys::state;
 use crate::remote::names::job_name;
+use crate::text::content::{text_or_size, unsearched_note};
 use crate::text::words::count;
 use onceover_backend::{Backend, Content, Job, JobState, JobsQuery as Wanted, Key, LARGE_BYTES, Pages};
 use serde_json::Value;

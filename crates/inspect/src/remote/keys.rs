@@ -1,11 +1,11 @@
 //! The keys of a place, as the list and the drawer of the own broker's keys show them.
 
+use crate::actions::keys::{self as actions, DeferredAdd};
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{
     ApiError, Attention, AttentionCode, EndedKey, JobState, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage,
     ReleasePreview, Severity, Strategy,
 };
-use crate::backend as sentences;
 use crate::keys::detail::no_key;
 use crate::keys::row::{EXPIRING, Field, Question, question, strategy_word};
 use crate::payload::Needle;
@@ -17,7 +17,7 @@ use crate::remote::adds;
 use crate::remote::cache::{Cache, Ended, Held, Name, Stats, aged, generation, name_of};
 use crate::remote::connection::Connection;
 use crate::remote::names::job_name;
-use crate::remote::release::{can_undo, drops_kept};
+use crate::text::key::holder;
 use crate::text::words::plural;
 use onceover_backend::{Backend, Capability, JobState as PlaceState, Key, Owner, Verdict};
 use std::time::Duration;
@@ -117,11 +117,11 @@ fn preview(at: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
         owner_id: row.owner_id.clone(),
         owner_state: row.owner_state,
         generation: row.generation,
-        text: sentences::release(key, drops_kept(key)),
+        text: actions::preview(key, DeferredAdd::DiscardIfOrphaned),
         risky: row.owner_state == JobState::Active,
         allowed: reason.is_none(),
         reason,
-        undoable: can_undo(at, key),
+        undoable: actions::can_restore(&at.backend, key),
     }
 }
 
@@ -254,7 +254,7 @@ impl<'a> Seen<'a> {
             replaced: self.stats.replaced,
             last_decision: None,
             attention: self.attention(&key).into_iter().collect(),
-            holder: Some(sentences::holder(&key)),
+            holder: Some(holder(&key)),
             key: key.key,
         }
     }
@@ -282,7 +282,7 @@ impl<'a> Seen<'a> {
             code: if ended { AttentionCode::OwnerEnded } else { AttentionCode::OwnerMissing },
             severity: Severity::Error,
             title: "Stuck key".to_owned(),
-            text: format!("{} The key never expires.{absorbed}", sentences::holder(key)),
+            text: format!("{} The key never expires.{absorbed}", holder(key)),
             since: owner.finished_at,
             heals_at: None,
         })

@@ -24,4 +24,4 @@ mod release;
 pub use connections::{Connections, Opener, parse_address};
 
 #[cfg(test)]
-mod testing;
+pub(crate) mod testing;

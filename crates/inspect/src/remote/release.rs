@@ -1,31 +1,22 @@
-//! Releasing keys of a place: what it would do, and what became of each. A key that changed since it was on the screen is left
-//! alone, which the place checks once more in the same step.
+//! Handles the UI's requests to release and restore keys: resolves them in the cache and keeps the cache current.
 
+use crate::actions::keys::{self as actions, DeferredAdd, can_restore};
+use crate::actions::{Report, SkipReason};
 use crate::api::request::{KeyRef, KeysChosen, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::bulk::{Released, bounded, group, left, restored};
 use crate::keys::row::question;
 use crate::query::core_access::{done, refused};
-use crate::query::limits::{BULK_KEYS_MAX, REMOTE_BATCH_SIZE, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::cache::{Cache, generation, name_of};
+use crate::remote::changes::require_write_access;
 use crate::remote::connection::Connection;
 use crate::remote::keys::state;
 use crate::text::words::{code, count, plural, state_name};
-use onceover_backend::{Backend, Capability, ErrorKind, JobState, Key, Outcome, Verdict};
+use onceover_backend::{JobState, Key, Verdict};
 use std::collections::{BTreeMap, HashSet};
 
 const HOUR_MS: i64 = 3_600_000;
-
-/// Whether what is kept for the end of a key's owner goes with the key: an owner that is still to end makes a job of it.
-pub fn drops_kept(key: &Key) -> bool {
-    key.owner.as_ref().is_none_or(|owner| !owner.state.is_unfinished())
-}
-
-/// Whether a release can be undone. A stuck key would be stuck again.
-pub fn can_undo(at: &Connection, key: &Key) -> bool {
-    at.backend.capabilities().supports(Capability::Restore)
-        && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
-}
 
 /// What a release of many keys would do.
 ///
@@ -57,7 +48,7 @@ pub async fn preview(at: &Connection, chosen: KeysChosen) -> Result<KeysPreview,
         note: more
             .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64))),
         outlook: outlook(&known, &keys),
-        undoable: keys.iter().all(|key| can_undo(at, key)),
+        undoable: keys.iter().all(|key| can_restore(&at.backend, key)),
         keys: refs,
     })
 }
@@ -103,7 +94,7 @@ fn in_state(owner: Option<JobState>, keys: u64) -> KeyGroup {
 
 /// How many jobs are to be expected, from what programs did in the last hour. Nothing is said when less than that is known.
 fn outlook(known: &Cache, keys: &[Key]) -> Option<String> {
-    let stuck: HashSet<_> = keys.iter().filter(|key| drops_kept(key)).map(name_of).collect();
+    let stuck: HashSet<_> = keys.iter().filter(|key| key.verdict() != Verdict::Held).map(name_of).collect();
     let since = known.now() - HOUR_MS;
     if stuck.is_empty() || known.log.oldest().is_none_or(|oldest| oldest.at > since) {
         return None;
@@ -129,191 +120,110 @@ fn outlook(known: &Cache, keys: &[Key]) -> Option<String> {
     })
 }
 
-/// What became of many changes.
-#[derive(Default)]
-struct Told {
-    done: Vec<Key>,
-    left: Vec<(KeyRef, String)>,
-    /// Why it ended early.
-    error: Option<onceover_backend::Error>,
+/// Releases one key.
+pub async fn one(at: &Connection, key: KeyRef) -> Result<ActionResult, ApiError> {
+    let (report, mut skipped) = release(at, std::slice::from_ref(&key)).await?;
+    if let Some(skipped) = skipped.pop() {
+        let code = if at.cache().current(&key).is_some() { RefusalCode::Changed } else { RefusalCode::Gone };
+        return Ok(refused(code, skipped.reason));
+    }
+    let is_undoable = report.applied.iter().any(|key| can_restore(&at.backend, key));
+    let result = match report.into_result("key") {
+        Ok(()) => done(format!("Released {}.", code(&key.key))),
+        Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
+    };
+    Ok(ActionResult {
+        undo: is_undoable.then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![key] }))),
+        ..result
+    })
 }
 
-impl Told {
-    /// Nothing was done because nothing may be done yet: that is for the window to ask about, not for a message.
-    fn checked(self) -> Result<Told, ApiError> {
-        match self.error {
-            Some(failure) if self.done.is_empty() && failure.kind == ErrorKind::ReadOnly => Err(failure.into()),
-            error => Ok(Told { error, ..self }),
-        }
-    }
-
-    fn left_alone(&self) -> Vec<Skipped> {
-        self.left.iter().take(SKIPPED_ROWS_MAX).map(|(seen, reason)| left(seen, reason.clone())).collect()
-    }
-
-    fn error(&self) -> Option<&str> {
-        self.error.as_ref().map(|failure| failure.message.as_str())
-    }
-}
-
-/// Frees a key.
-///
-/// # Errors
-/// Nothing may be changed yet.
-pub async fn one(at: &Connection, seen: KeyRef) -> Result<ActionResult, ApiError> {
-    let told = release(at, vec![seen.clone()]).await?;
-    if let Some((_, reason)) = told.left.first() {
-        let is_there = at.cache().names.find(&seen.queue).cloned().map(|queue| (queue, seen.key.clone()));
-        let is_there = is_there.is_some_and(|name| at.cache().keys.contains_key(&name));
-        let code = if is_there { RefusalCode::Changed } else { RefusalCode::Gone };
-        return Ok(refused(code, reason.clone()));
-    }
-    if let Some(error) = told.error() {
-        return Ok(refused(RefusalCode::NotPossible, error.to_owned()));
-    }
-    let undo = told.done.iter().any(|key| can_undo(at, key));
-    let undo = undo.then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![seen.clone()] })));
-    Ok(ActionResult { undo, ..done(format!("Released {}.", code(&seen.key))) })
-}
-
-/// Frees many keys.
-///
-/// # Errors
-/// Too many, or nothing may be changed yet.
-pub async fn many(at: &Connection, keys: Vec<KeyRef>, leave_out_active: bool) -> Result<ActionResult, ApiError> {
+/// Releases many keys.
+pub async fn many(at: &Connection, keys: Vec<KeyRef>, skip_active: bool) -> Result<ActionResult, ApiError> {
     let mut keys = bounded(keys)?;
-    let asked = keys.len();
-    if leave_out_active {
+    let requested = keys.len();
+    if skip_active {
         let known = at.cache();
-        keys.retain(|seen| !known.as_seen(seen).is_some_and(|held| is_active(&held.key)));
+        keys.retain(|key| !known.as_seen(key).is_some_and(|held| is_active(&held.key)));
     }
-    let active = (asked - keys.len()) as u64;
-    let told = release(at, keys).await?;
-    let (done_keys, changed) = (told.done.len() as u64, told.left.len() as u64);
-    let message = Released { keys: done_keys, active, changed, error: told.error() }.message();
-    let undo: Vec<KeyRef> = {
-        let known = at.cache();
-        told.done.iter().filter(|key| can_undo(at, key)).map(|key| reference(&known, key)).collect()
+    let (report, mut skipped) = release(at, &keys).await?;
+    let released = Released {
+        keys: report.applied.len() as u64,
+        active: (requested - keys.len()) as u64,
+        changed: skipped.len() as u64,
+        error: report.error.as_ref().map(|error| error.message.as_str()),
     };
-    let nothing = told.done.is_empty() && changed > 0;
-    let result = if told.error.is_some() || nothing { refused(RefusalCode::Changed, message) } else { done(message) };
+    let message = released.message() + &report.unknown_note("key");
+    let has_failed = report.has_failed() || (report.applied.is_empty() && !skipped.is_empty());
+    let result = if has_failed { refused(RefusalCode::Changed, message) } else { done(message) };
+    let known = at.cache();
+    let undoable = report.applied.iter().filter(|key| can_restore(&at.backend, key));
+    let undo: Vec<KeyRef> = undoable.map(|key| reference(&known, key)).collect();
     let undo = (!undo.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: undo })));
-    Ok(ActionResult { left_alone: told.left_alone(), undo, ..result })
+    skipped.truncate(SKIPPED_ROWS_MAX);
+    Ok(ActionResult { left_alone: skipped, undo, ..result })
 }
 
-async fn release(at: &Connection, keys: Vec<KeyRef>) -> Result<Told, ApiError> {
-    let mut told = Told::default();
-    let mut found: [Vec<(KeyRef, Key)>; 2] = Default::default();
-    {
+/// Releases keys and updates the cache. The list of skipped keys includes those that the cache already knew to be stale.
+async fn release(at: &Connection, refs: &[KeyRef]) -> Result<(Report<Key>, Vec<Skipped>), ApiError> {
+    let stale = |known: &Cache, key: &KeyRef| left(key, actions::stale_release_message(&key.key, known.current(key)));
+    let (mut keys, mut skipped) = (Vec::new(), Vec::new());
+    for key in refs {
         let known = at.cache();
-        for seen in keys {
-            match known.as_seen(&seen).map(|held| held.key.clone()) {
-                Some(key) => found[usize::from(drops_kept(&key))].push((seen, key)),
-                None => {
-                    let reason = changed(&known, &seen);
-                    told.left.push((seen, reason));
-                }
-            }
+        match known.as_seen(key) {
+            Some(held) => keys.push(held.key.clone()),
+            None => skipped.push(stale(&known, key)),
         }
     }
-    for (drops, keys) in [false, true].into_iter().zip(found) {
-        for part in keys.chunks(REMOTE_BATCH_SIZE) {
-            if told.error.is_some() {
-                break;
-            }
-            let asked: Vec<Key> = part.iter().map(|(_, key)| key.clone()).collect();
-            match at.backend.release(&asked, drops).await {
-                Ok(outcomes) => sort(at, part, outcomes, &mut told).await,
-                Err(failure) => told.error = Some(failure),
-            }
-        }
+    let report = require_write_access(actions::release(&at.backend, &keys, DeferredAdd::DiscardIfOrphaned).await)?;
+    for key in &report.applied {
+        at.cache().release(key.clone());
     }
-    told.checked()
+    refresh(at, outdated(&report)).await;
+    let known = at.cache();
+    skipped.extend(report.skipped.iter().map(|(key, reason)| match reason {
+        SkipReason::Stale => stale(&known, &reference(&known, key)),
+        SkipReason::Refused(reason) => left(&reference(&known, key), reason.clone()),
+    }));
+    Ok((report, skipped))
 }
 
-/// Notes what became of each of these keys. Those that had changed are read anew, to say what they are now.
-async fn sort(at: &Connection, part: &[(KeyRef, Key)], outcomes: Vec<Outcome>, told: &mut Told) {
-    let changed_keys = part.iter().zip(&outcomes).filter(|(_, outcome)| **outcome == Outcome::Stale);
-    // Without what was known of their owners: some of it is wrong.
-    let changed_keys: Vec<Key> = changed_keys.map(|((_, key), _)| Key { owner: None, ..key.clone() }).collect();
-    if !changed_keys.is_empty()
-        && let Err(failure) = at.renew(changed_keys).await
-    {
-        at.cache().failed(failure);
-    }
-    let mut known = at.cache();
-    for ((seen, key), outcome) in part.iter().zip(outcomes) {
-        match outcome {
-            Outcome::Applied => {
-                known.release(key.clone());
-                told.done.push(key.clone());
-            }
-            Outcome::Stale => told.left.push((seen.clone(), changed(&known, seen))),
-            Outcome::Refused(reason) | Outcome::Unknown(reason) => told.left.push((seen.clone(), reason)),
-        }
+/// Returns the keys whose cached state is wrong or in doubt after a release, without their owners so that those are read again.
+fn outdated(report: &Report<Key>) -> Vec<Key> {
+    let stale = report.skipped.iter().filter(|(_, reason)| *reason == SkipReason::Stale).map(|(key, _)| key);
+    stale.chain(report.unknown.iter().map(|(key, _)| key)).map(|key| Key { owner: None, ..key.clone() }).collect()
+}
+
+/// Rereads keys after a change. An error is shown as a connection problem, because the change itself has been made.
+async fn refresh(at: &Connection, keys: Vec<Key>) {
+    if let Err(error) = at.renew(keys).await {
+        at.cache().failed(error);
     }
 }
 
-/// What became of a key since somebody saw it.
-fn changed(known: &Cache, seen: &KeyRef) -> String {
-    let now = known.names.find(&seen.queue).and_then(|queue| known.keys.get(&(queue.clone(), seen.key.clone())));
-    match now.map(|held| held.key.owner.as_ref()) {
-        None => format!("Key {} is already free. Nothing was changed.", code(&seen.key)),
-        Some(None) => format!("Key {} is no longer held. Nothing was changed.", code(&seen.key)),
-        Some(Some(owner)) => {
-            let owner = code(&owner.id);
-            format!("The key changed after it was loaded and now belongs to job {owner}. It was not released.")
+/// Restores keys that were recently released through this connection.
+pub async fn restore(at: &Connection, refs: Vec<KeyRef>) -> Result<ActionResult, ApiError> {
+    let (mut keys, mut skipped) = (Vec::new(), Vec::new());
+    for key in bounded(refs)? {
+        match at.cache().released(&key) {
+            Some(released) => keys.push(released.clone()),
+            None => skipped.push(left(&key, "The key was not recently released from this connection.".to_owned())),
         }
     }
-}
-
-/// Gives released keys back to their owners.
-///
-/// # Errors
-/// Too many, or nothing may be changed any more.
-pub async fn restore(at: &Connection, keys: Vec<KeyRef>) -> Result<ActionResult, ApiError> {
-    let mut told = Told::default();
-    let mut found = Vec::new();
-    for seen in bounded(keys)? {
-        match at.cache().released(&seen).cloned() {
-            Some(key) => found.push((seen, key)),
-            None => told.left.push((seen, "The key was not recently released from this connection.".to_owned())),
-        }
+    let report = require_write_access(actions::restore(&at.backend, &keys).await)?;
+    let mut changed = report.applied.clone();
+    changed.extend(report.unknown.iter().map(|(key, _)| key.clone()));
+    refresh(at, changed).await;
+    for (key, reason) in &report.skipped {
+        skipped.push(left(&reference(&at.cache(), key), actions::restore_skip_message(key, reason)));
     }
-    for part in found.chunks(REMOTE_BATCH_SIZE) {
-        let asked: Vec<Key> = part.iter().map(|(_, key)| key.clone()).collect();
-        let outcomes = match at.backend.restore(&asked).await {
-            Ok(outcomes) => outcomes,
-            Err(failure) => {
-                told.error = Some(failure);
-                break;
-            }
-        };
-        for ((seen, key), outcome) in part.iter().zip(outcomes) {
-            match outcome {
-                Outcome::Applied => told.done.push(key.clone()),
-                Outcome::Stale => {
-                    let reason = format!(
-                        "Cannot restore key {}: the key or its owner has changed since the release.",
-                        code(&key.key)
-                    );
-                    told.left.push((seen.clone(), reason));
-                }
-                Outcome::Refused(reason) | Outcome::Unknown(reason) => told.left.push((seen.clone(), reason)),
-            }
-        }
-    }
-    let told = told.checked()?;
-    if let Err(failure) = at.renew(told.done.clone()).await {
-        at.cache().failed(failure);
-    }
-    let message = match &told.left[..] {
-        [(_, reason)] if told.done.is_empty() => reason.clone(),
-        left => restored(told.done.len() as u64, left.len() as u64, told.error()),
+    let error = report.error.as_ref().map(|error| error.message.as_str());
+    let message = match &skipped[..] {
+        [only] if report.applied.is_empty() && !report.has_failed() => only.reason.clone(),
+        _ => restored(report.applied.len() as u64, skipped.len() as u64, error) + &report.unknown_note("key"),
     };
-    let result = match told.done.is_empty() || told.error.is_some() {
-        true => refused(RefusalCode::NotPossible, message),
-        false => done(message),
-    };
-    Ok(ActionResult { left_alone: told.left_alone(), ..result })
+    let has_failed = report.applied.is_empty() || report.has_failed();
+    let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
+    skipped.truncate(SKIPPED_ROWS_MAX);
+    Ok(ActionResult { left_alone: skipped, ..result })
 }

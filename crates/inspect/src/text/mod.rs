@@ -1,12 +1,14 @@
-//! Sentences and numbers for people.
+//! Sentences and formatted values, shared by the UI, the command line and MCP.
 
+pub mod content;
+pub mod decision;
 pub mod duration;
-pub(crate) mod explain;
 pub(crate) mod fold;
 pub(crate) mod hidden;
+pub mod key;
 pub(crate) mod notes;
 pub(crate) mod options;
-mod owner;
 pub mod rule;
-pub(crate) mod short;
 pub(crate) mod words;
+
+pub use words::visible;

@@ -5,11 +5,16 @@ use crate::text::words::{code, plural};
 use onceover_engine::model::add_notes::{Rounded, SkipCause};
 use onceover_engine::model::job_spec::Add;
 
+pub const ROUNDING_ADVICE: &str = "Send long numbers as strings to keep all digits.";
+
 /// Explains why the queue's rule gave the add no key, if that happened.
 pub fn rule_skipped(add: &Add) -> Option<String> {
-    let cause = &add.rule_skipped()?.cause;
+    Some(rule_not_applied(&add.rule_skipped()?.cause))
+}
+
+pub fn rule_not_applied(cause: &SkipCause) -> String {
     let advice = if matches!(cause, SkipCause::Imprecise(_)) { " Send it as a string." } else { "" };
-    Some(format!("The rule was not applied: {}.{advice}", skip_cause(cause)))
+    format!("The rule was not applied: {}.{advice}", skip_cause(cause))
 }
 
 /// Words the cause as a clause, such as "the payload has no `id`".
@@ -26,12 +31,17 @@ pub fn skip_cause(cause: &SkipCause) -> String {
 
 /// Names the first rounded number and counts the others.
 pub fn rounded(Rounded { field, sent, stored, count }: &Rounded) -> String {
-    let subject = if field.is_empty() { "The payload".to_owned() } else { code(field) };
+    let subject = field_or_payload(field);
     let others = match count.saturating_sub(1) {
         0 => String::new(),
         others => format!(" ({} too)", plural(others as u64, "more number")),
     };
-    format!("{subject} was rounded from {sent} to {stored}{others}. Send long numbers as strings to keep all digits.")
+    format!("{subject} was rounded from {sent} to {stored}{others}. {ROUNDING_ADVICE}")
+}
+
+/// Names a field at the start of a sentence. An empty path is the payload itself.
+pub fn field_or_payload(path: &str) -> String {
+    if path.is_empty() { "The payload".to_owned() } else { code(path) }
 }
 
 /// Returns the warnings for the add's row.

@@ -1,7 +1,7 @@
 //! The sentence of each decision.
 
 use super::*;
-use onceover_backend::{JobState, Key, Owner, QueueName};
+use onceover_backend::{Add, Decision, JobState, Key, Owner, QueueName};
 
 fn add(decision: Decision) -> Add {
     let queue = QueueName { prefix: None, name: "orders".to_owned() };
@@ -39,7 +39,7 @@ fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
         ),
     ];
     for (add, text) in texts {
-        assert_eq!(sentence(&add), text);
+        assert_eq!(remote_sentence(&add), text);
     }
 }
 
@@ -66,6 +66,6 @@ fn every_other_decision_has_its_sentence() {
         (add(Decision::Other("rejected.limit".to_owned())), "Rejected (rejected.limit)."),
     ];
     for (add, text) in texts {
-        assert_eq!(sentence(&add), text);
+        assert_eq!(remote_sentence(&add), text);
     }
 }

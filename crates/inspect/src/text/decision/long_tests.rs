@@ -6,8 +6,8 @@ use crate::testing::*;
 use onceover_engine::api::effects::Facts;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_state::JobState as EngineJobState;
-use onceover_engine::model::key::OwnerSeen;
-use onceover_engine::time::Timestamp;
+use onceover_engine::model::key::{DecisionCode, FreedBy, KeySeen, OwnerSeen};
+use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 #[test]

@@ -1,47 +1,9 @@
-//! Sentences about the keys of any place (`onceover-backend`), in the words that the app has for its own broker.
+//! Describes a key's owner, its remaining TTL and the effect of releasing it.
 
-pub mod adds;
-
-use crate::keys::release::of_owner;
 use crate::text::words::{code, left, plural, visible};
-use onceover_backend::{Content, JobState, Key, Omission, Owner, Verdict, format_bytes};
+use onceover_backend::{JobState, Key, Owner, Verdict};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
-use std::borrow::Cow;
-
-/// A user's text for a row: nothing in it can change the screen.
-pub fn shown(text: &str) -> String {
-    visible(text)
-}
-
-/// Returns the text of a value, or for one that is not loaded its known start and its size, such as `(1.0 MiB, not loaded)`.
-pub fn text_or_size(value: &Content) -> Cow<'_, str> {
-    match value {
-        Content::Loaded(text) => Cow::Borrowed(text),
-        Content::NotLoaded { bytes, preview } => {
-            let size = bytes.map(|bytes| format!("{}, ", format_bytes(bytes))).unwrap_or_default();
-            Cow::Owned(match preview.as_str() {
-                "" => format!("({size}not loaded)"),
-                start => format!("{start}… ({size}truncated)"),
-            })
-        }
-    }
-}
-
-/// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
-pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
-    (rows > 0).then(|| omission_note(&Omission::Unsearched(rows), noun))
-}
-
-/// Explains why a list of rows, such as jobs, is incomplete.
-pub fn omission_note(omission: &Omission, noun: &str) -> String {
-    match omission {
-        Omission::Unsearched(rows) => format!("Skipped {} with values too large to search.", plural(*rows, noun)),
-        Omission::RowLimit(rows) => format!("Stopped after {}.", plural(*rows, noun)),
-        Omission::TimeLimit(limit) => format!("Stopped reading after {}s.", limit.as_secs()),
-        Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
-    }
-}
 
 /// What holds a key, and whether that will end.
 pub fn holder(key: &Key) -> String {
@@ -49,7 +11,7 @@ pub fn holder(key: &Key) -> String {
         return "No owner. A leftover deferred add will become a job when the next job with this key finishes."
             .to_owned();
     };
-    let job = format!("job {}", shown(&owner.id));
+    let job = format!("job {}", visible(&owner.id));
     let ended = |what: &str| match key.verdict() {
         Verdict::Stuck if matches!(owner.state, JobState::Completed | JobState::Failed) => {
             format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
@@ -92,14 +54,14 @@ pub fn time_left(key: &Key) -> String {
 }
 
 /// What a release would do. `with_next`: what is kept for the end of the owner goes as well.
-pub fn release(key: &Key, with_next: bool) -> String {
+pub(crate) fn release(key: &Key, with_next: bool) -> String {
     let text = code(&key.key);
     let Some(owner) = &key.owner else {
         return format!("No job holds {text}. The leftover deferred add will be discarded.");
     };
     let id = code(&owner.id);
     let time = key.ttl_ms.map(millis);
-    let told = |state| of_owner(&id, &text, state, None, time);
+    let told = |state| release_effect(&id, &text, state, None, time);
     let consequence = match owner.state {
         JobState::Waiting => told(Some(EngineState::Waiting)),
         JobState::Prioritized => told(Some(EngineState::Prioritized)),
@@ -127,6 +89,39 @@ pub fn release(key: &Key, with_next: bool) -> String {
     }
 }
 
+/// Describes what a release means for the owner and for the next add. `state` is `None` if the owner no longer exists.
+pub(crate) fn release_effect(
+    owner: &str,
+    key: &str,
+    state: Option<EngineState>,
+    worker: Option<&str>,
+    time_left: Option<Millis>,
+) -> String {
+    let second = format!("The next add with key {key} creates a second job");
+    let ended = |what: &str| {
+        let window = time_left.map_or_else(String::new, |time| format!(" instead of after {}", left(time)));
+        format!("Job {owner} {what}. The next add with key {key} creates a new job immediately{window}.")
+    };
+    match state {
+        Some(EngineState::Active) => {
+            let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
+            format!("Job {owner} remains active{on}. {second}, and both may run at the same time.")
+        }
+        Some(EngineState::Delayed) => {
+            format!("Job {owner} remains delayed. {second}, which may run before job {owner}.")
+        }
+        Some(EngineState::WaitingChildren) => {
+            format!("Job {owner} keeps waiting for its children. {second}, which may run before job {owner}.")
+        }
+        Some(state @ (EngineState::Waiting | EngineState::Prioritized)) => {
+            format!("Job {owner} remains {}. {second}, and both will run.", state.as_str())
+        }
+        Some(EngineState::Completed) => ended("has completed"),
+        Some(EngineState::Failed) => ended("has failed permanently"),
+        None => ended("no longer exists"),
+    }
+}
+
 /// What all keys come to.
 pub fn summary(keys: &[Key]) -> String {
     let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stuck).count() as u64;
@@ -138,10 +133,10 @@ pub fn summary(keys: &[Key]) -> String {
     }
 }
 
-fn millis(ms: u64) -> Millis {
+pub(crate) fn millis(ms: u64) -> Millis {
     Millis(i64::try_from(ms).unwrap_or(i64::MAX))
 }
 
 #[cfg(test)]
-#[path = "backend_tests.rs"]
-mod backend_tests;
+#[path = "key_tests.rs"]
+mod key_tests;

@@ -2,18 +2,19 @@
 
 use super::*;
 use crate::testing::{owner, *};
-use crate::text::explain;
-use crate::text::words::chip_label;
-use onceover_engine::api::effects::Decision;
+use crate::text::words::{self, chip_label};
+use onceover_engine::api::effects::{AddRecord, Decision};
+use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::JobSpec;
-use onceover_engine::model::key::OwnerSeen;
-use onceover_engine::time::Timestamp;
+use onceover_engine::model::job_state::JobState;
+use onceover_engine::model::key::{DecisionCode, FreedBy, OwnerSeen};
+use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 /// Each sentence begins with the word of its decision, which the row colours.
 fn check(table: impl IntoIterator<Item = (AddRecord, &'static str)>) {
     for (record, text) in table {
-        assert_eq!(sentence(&record), text);
+        assert_eq!(short_sentence(&record), text);
         let word = chip_label(words::chip(record.decision.code));
         assert!(text.to_lowercase().starts_with(word), "{text} begins with {word}");
     }
@@ -172,13 +173,13 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     use DecisionCode as Code;
     let mut returned = held(Code::ExistingKey, Some(JobState::Active), Some(600_000));
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
-    assert_eq!(sentence(&returned), "Deduplicated: job `…2-00010559` (active) holds this key for another 10m.");
+    assert_eq!(short_sentence(&returned), "Deduplicated: job `…2-00010559` (active) holds this key for another 10m.");
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-10559");
-    assert!(sentence(&returned).starts_with("Deduplicated: job `order-10559` (active)"));
+    assert!(short_sentence(&returned).starts_with("Deduplicated: job `order-10559` (active)"));
 
     let mut elsewhere =
         record(Decision { elsewhere: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });
     elsewhere.add.spec = Arc::new(JobSpec::new("通知", "job"));
-    assert!(sentence(&elsewhere).ends_with("…`. IDs are shared by all queues."));
-    assert!(explain::sentence(&elsewhere).chars().count() > sentence(&elsewhere).chars().count());
+    assert!(short_sentence(&elsewhere).ends_with("…`. IDs are shared by all queues."));
+    assert!(sentence(&elsewhere).chars().count() > short_sentence(&elsewhere).chars().count());
 }

@@ -1,0 +1,112 @@
+//! Releases and restores deduplication keys.
+
+use crate::actions::{ActionError, Report, SkipReason};
+use crate::query::limits::REMOTE_BATCH_SIZE;
+use crate::text::key;
+use crate::text::words::{code, visible};
+use onceover_backend::{Backend, Capability, Key, Verdict};
+
+/// What a release does with an add that is deferred until the key's owner finishes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeferredAdd {
+    /// Keeps the add.
+    Keep,
+    /// Discards the add.
+    Discard,
+    /// Discards the add only if no unfinished owner will turn it into a job.
+    DiscardIfOrphaned,
+}
+
+impl DeferredAdd {
+    fn is_discarded(self, key: &Key) -> bool {
+        match self {
+            DeferredAdd::Keep => false,
+            DeferredAdd::Discard => true,
+            DeferredAdd::DiscardIfOrphaned => key.verdict() != Verdict::Held,
+        }
+    }
+}
+
+/// Reads a key in order to release it.
+///
+/// # Errors
+/// Refuses if the key is not held, or is held by a job other than `expected_owner`.
+pub async fn find(
+    backend: &dyn Backend,
+    queue: &str,
+    name: &str,
+    expected_owner: Option<&str>,
+) -> Result<Key, ActionError> {
+    let Some(found) = backend.key(queue, name).await? else {
+        return Err(ActionError::Refused(format!("Key {} is not held in {}.", visible(name), visible(queue))));
+    };
+    match expected_owner {
+        Some(id) if found.owner.as_ref().is_none_or(|owner| owner.id != id) => Err(ActionError::Refused(format!(
+            "Key {} is not held by job {}. {}",
+            visible(name),
+            visible(id),
+            key::holder(&found)
+        ))),
+        _ => Ok(found),
+    }
+}
+
+/// Describes what releasing the key would do.
+pub fn preview(key: &Key, deferred: DeferredAdd) -> String {
+    key::release(key, deferred.is_discarded(key))
+}
+
+/// Returns whether a release of the key can be undone. Restoring a stuck key would only make it stuck again.
+pub fn can_restore(backend: &dyn Backend, key: &Key) -> bool {
+    backend.capabilities().supports(Capability::Restore)
+        && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
+}
+
+/// Releases each key that has not changed since it was read.
+pub async fn release(backend: &dyn Backend, keys: &[Key], deferred: DeferredAdd) -> Report<Key> {
+    let mut report = Report::new();
+    let (discarding, keeping): (Vec<Key>, Vec<Key>) = keys.iter().cloned().partition(|key| deferred.is_discarded(key));
+    for (group, discard) in [(keeping, false), (discarding, true)] {
+        for batch in group.chunks(REMOTE_BATCH_SIZE) {
+            if !report.record(batch, backend.release(batch, discard).await) {
+                return report;
+            }
+        }
+    }
+    report
+}
+
+/// Returns released keys to their owners. `keys` are the values that were passed to [`release`].
+pub async fn restore(backend: &dyn Backend, keys: &[Key]) -> Report<Key> {
+    let mut report = Report::new();
+    for batch in keys.chunks(REMOTE_BATCH_SIZE) {
+        if !report.record(batch, backend.restore(batch).await) {
+            break;
+        }
+    }
+    report
+}
+
+/// Explains why a stale key was not released. `current` is the key as it is now.
+pub(crate) fn stale_release_message(name: &str, current: Option<&Key>) -> String {
+    match current.map(|key| key.owner.as_ref()) {
+        None => format!("Key {} is already free. Nothing was changed.", code(name)),
+        Some(None) => format!("Key {} is no longer held. Nothing was changed.", code(name)),
+        Some(Some(owner)) => {
+            format!(
+                "The key changed after it was loaded and now belongs to job {}. It was not released.",
+                code(&owner.id)
+            )
+        }
+    }
+}
+
+/// Explains why a key was not restored.
+pub(crate) fn restore_skip_message(key: &Key, reason: &SkipReason) -> String {
+    match reason {
+        SkipReason::Stale => {
+            format!("Cannot restore key {}: the key or its owner has changed since the release.", code(&key.key))
+        }
+        SkipReason::Refused(reason) => reason.clone(),
+    }
+}

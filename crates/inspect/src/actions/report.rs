@@ -1,0 +1,121 @@
+//! The result of an action on one or more keys or jobs.
+
+use crate::text::words::plural;
+use onceover_backend::{Error, Outcome};
+use std::fmt;
+
+/// What happened to each target of an action. Targets that were not reached because of `error` are in no list.
+#[derive(Debug)]
+pub struct Report<T> {
+    /// The targets that were changed.
+    pub applied: Vec<T>,
+    /// The targets that were certainly not changed.
+    pub skipped: Vec<(T, SkipReason)>,
+    /// The targets that may have been changed, each with the cause of the doubt.
+    pub unknown: Vec<(T, String)>,
+    /// The error that stopped the action early.
+    pub error: Option<Error>,
+}
+
+/// Why a target was not changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SkipReason {
+    /// The target changed after it was read.
+    Stale,
+    /// The change is not allowed, for this reason.
+    Refused(String),
+}
+
+/// Why an action on a single target did not succeed. Each variant displays as complete sentences.
+#[derive(Debug)]
+pub enum ActionError {
+    /// Nothing was changed.
+    Refused(String),
+    /// The change may have been applied.
+    Unknown(String),
+    /// A request to the backend failed.
+    Backend(Error),
+}
+
+impl<T: Clone> Report<T> {
+    pub(super) fn new() -> Report<T> {
+        Report { applied: Vec::new(), skipped: Vec::new(), unknown: Vec::new(), error: None }
+    }
+
+    /// Records a backend's response to one batch, and returns whether the action should continue.
+    pub(super) fn record(&mut self, batch: &[T], response: Result<Vec<Outcome>, Error>) -> bool {
+        match response {
+            Ok(outcomes) => {
+                for (target, outcome) in batch.iter().cloned().zip(outcomes) {
+                    match outcome {
+                        Outcome::Applied => self.applied.push(target),
+                        Outcome::Stale => self.skipped.push((target, SkipReason::Stale)),
+                        Outcome::Refused(reason) => self.skipped.push((target, SkipReason::Refused(reason))),
+                        Outcome::Unknown(cause) => self.unknown.push((target, cause)),
+                    }
+                }
+            }
+            Err(error) => self.error = Some(error),
+        }
+        self.error.is_none()
+    }
+
+    /// Returns whether the action was stopped by an error or left an outcome unknown.
+    pub fn has_failed(&self) -> bool {
+        self.error.is_some() || !self.unknown.is_empty()
+    }
+
+    /// Returns a sentence, with a leading space, that counts the unknown outcomes. It is empty if there are none.
+    pub(crate) fn unknown_note(&self, noun: &str) -> String {
+        match self.unknown.first() {
+            Some((_, cause)) => {
+                format!(" The outcome is unknown for {}: {cause}", plural(self.unknown.len() as u64, noun))
+            }
+            None => String::new(),
+        }
+    }
+
+    /// Converts the report of an action on one target. `noun` is "key" or "job".
+    ///
+    /// # Errors
+    /// The change was not applied, or may not have been.
+    pub fn into_result(mut self, noun: &str) -> Result<(), ActionError> {
+        if let Some(error) = self.error {
+            Err(ActionError::Backend(error))
+        } else if let Some((_, cause)) = self.unknown.pop() {
+            Err(ActionError::Unknown(format!("The change may have been applied: {cause}")))
+        } else if self.applied.is_empty() {
+            let reason = self.skipped.pop().map_or(SkipReason::Stale, |(_, reason)| reason);
+            Err(ActionError::Refused(format!("Nothing was changed. {}", reason.message(noun))))
+        } else {
+            Ok(())
+        }
+    }
+}
+
+impl SkipReason {
+    /// Returns the reason as a sentence. `noun` is "key" or "job".
+    pub fn message(&self, noun: &str) -> String {
+        match self {
+            SkipReason::Stale => format!("The {noun} changed after it was loaded."),
+            SkipReason::Refused(reason) => reason.clone(),
+        }
+    }
+}
+
+impl From<Error> for ActionError {
+    fn from(error: Error) -> ActionError {
+        ActionError::Backend(error)
+    }
+}
+
+impl fmt::Display for ActionError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ActionError::Refused(message) | ActionError::Unknown(message) => formatter.write_str(message),
+            ActionError::Backend(error) => error.fmt(formatter),
+        }
+    }
+}
+
+impl std::error::Error for ActionError {}

@@ -1,0 +1,34 @@
+//! Describes values and rows that a backend did not load.
+
+use crate::text::words::plural;
+use onceover_backend::{Content, Omission, format_bytes};
+use std::borrow::Cow;
+
+/// Returns the text of a value, or for one that is not loaded its known start and its size, such as `(1.0 MiB, not loaded)`.
+pub fn text_or_size(value: &Content) -> Cow<'_, str> {
+    match value {
+        Content::Loaded(text) => Cow::Borrowed(text),
+        Content::NotLoaded { bytes, preview } => {
+            let size = bytes.map(|bytes| format!("{}, ", format_bytes(bytes))).unwrap_or_default();
+            Cow::Owned(match preview.as_str() {
+                "" => format!("({size}not loaded)"),
+                start => format!("{start}… ({size}truncated)"),
+            })
+        }
+    }
+}
+
+/// Explains that a search left out rows, such as jobs, whose large values it did not read. Returns `None` if there are none.
+pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
+    (rows > 0).then(|| omission_note(&Omission::Unsearched(rows), noun))
+}
+
+/// Explains why a list of rows, such as jobs, is incomplete.
+pub fn omission_note(omission: &Omission, noun: &str) -> String {
+    match omission {
+        Omission::Unsearched(rows) => format!("Skipped {} with values too large to search.", plural(*rows, noun)),
+        Omission::RowLimit(rows) => format!("Stopped after {}.", plural(*rows, noun)),
+        Omission::TimeLimit(limit) => format!("Stopped reading after {}s.", limit.as_secs()),
+        Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
+    }
+}

@@ -1,0 +1,252 @@
+//! The steps, warnings and key states behind a decision of the local broker.
+
+use crate::api::view::{Fact, KeyFace};
+use crate::text::decision::local::{Describer, initial_state};
+use crate::text::notes;
+use crate::text::words::{self, code, short_id, visible};
+use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::job_state::JobState;
+use onceover_engine::model::key::{DecisionCode, KeySeen};
+use onceover_engine::time::Millis;
+
+/// An add that takes at least this many microseconds is reported as slow.
+const SLOW_US: u64 = 20_000;
+
+/// An ID that is reused this soon after its job completed probably comes from a repeated request.
+const REPEAT_WITHIN: Millis = Millis(60_000);
+
+/// How the decision was reached, one step per line.
+pub fn steps(record: &AddRecord) -> Vec<String> {
+    let describer = Describer::long(record);
+    let decision = &record.decision;
+    let mut steps = Vec::new();
+    if let Some(id) = &record.add.custom_id {
+        let hit = is_id_hit(decision.code);
+        let found = if hit {
+            format!("in use by an unfinished job ({})", describer.owner_state())
+        } else {
+            "not in use".to_owned()
+        };
+        steps.push(format!("Job ID lookup: {} is {found}.", code(&id.to_string())));
+        if hit {
+            steps.push("The job ID takes precedence, so the key was not checked.".to_owned());
+        }
+    }
+    if let (Some(key), false) = (&record.add.dedup_key, is_id_hit(decision.code)) {
+        if describer.has_rule_key() {
+            steps.push(format!("The add has no key, so {} assigned the key {}.", describer.rule(), code(key)));
+        } else if record.add.spec.dedup.from_hash {
+            steps.push(format!("The key is the hash of the payload: {}.", code(key)));
+        }
+        steps.push(key_lookup(record));
+        steps.extend(strategy_steps(record));
+    }
+    if decision.code == DecisionCode::CreatedMarked {
+        let (rule, owner) = (describer.rule(), describer.owner_id());
+        steps.push(format!(
+            "The add has no key. It is a duplicate of job {owner} under {rule}, but the rule is in dry-run mode."
+        ));
+    }
+    steps.extend(notes::rule_skipped(&record.add));
+    steps.push(outcome(record));
+    steps
+}
+
+fn is_id_hit(code: DecisionCode) -> bool {
+    matches!(code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere)
+}
+
+fn key_lookup(record: &AddRecord) -> String {
+    let describer = Describer::long(record);
+    let key = describer.key_text();
+    match (&record.key_before, &record.decision.freed) {
+        (Some(before), _) => format!(
+            "Key lookup: {key} is held by job {} ({}), {}.",
+            short_id(&before.owner_id),
+            describer.owner_state(),
+            describer.ttl_status(before)
+        ),
+        (None, Some(freed)) => format!("Key lookup: {key} is free. {}.", describer.previous_owner(freed)),
+        (None, None) => format!("Key lookup: {key} is free."),
+    }
+}
+
+/// What the options of the key requested, and what that means for the owner that was met.
+fn strategy_steps(record: &AddRecord) -> Vec<String> {
+    let describer = Describer::long(record);
+    let dedup = &record.add.spec.dedup;
+    let mut steps = Vec::new();
+    if record.key_before.is_none() {
+        return steps;
+    }
+    let extends = dedup.extend && dedup.ttl.is_some_and(|ttl| ttl.0 > 0);
+    match (dedup.keep_last, dedup.replace, dedup.extend) {
+        (true, _, _) => steps.push("`keepLastIfActive` is set.".to_owned()),
+        (false, true, true) => {
+            steps.push("Both `replace` and `extend` are set. `replace` takes precedence.".to_owned())
+        }
+        (false, true, false) => steps.push("`replace` is set.".to_owned()),
+        (false, false, true) if extends => steps.push(format!("`extend` is set, with a `ttl` of {}.", describer.ttl())),
+        (false, false, true) => steps.push("`extend` is set, but has no effect without a `ttl`.".to_owned()),
+        (false, false, false) => {
+            steps.push("Neither `extend` nor `replace` is set, so the add is deduplicated.".to_owned())
+        }
+    }
+    let standing = match record.decision.owner.as_ref().and_then(|owner| owner.state) {
+        Some(JobState::Active) => "The owner is active",
+        Some(state) if state.is_live() => "The owner has not started",
+        Some(_) => "The owner has finished, but the key has not expired",
+        None => "The owner no longer exists",
+    };
+    let then = match record.decision.code {
+        DecisionCode::Replaced => "it is removed",
+        DecisionCode::Moved => "it keeps running, and the key is transferred to the new job",
+        DecisionCode::Created => "the key is transferred to the new job",
+        DecisionCode::Extended => "the key's TTL is reset",
+        DecisionCode::NextHeld | DecisionCode::NextUpdated => "the add is deferred until the owner finishes",
+        DecisionCode::RejectedExtend => "the add is rejected, but the key's TTL is reset anyway",
+        DecisionCode::RejectedDependents => "unfinished jobs depend on it, so it cannot be replaced",
+        DecisionCode::ExistingKey
+        | DecisionCode::ExistingHash
+        | DecisionCode::ExtendedNoTtl
+        | DecisionCode::CreatedFreed
+        | DecisionCode::CreatedTwin
+        | DecisionCode::CreatedAgain
+        | DecisionCode::CreatedMarked
+        | DecisionCode::ExistingJobId
+        | DecisionCode::ExistingElsewhere
+        | DecisionCode::RejectedInvalid
+        | DecisionCode::RejectedLimit
+        | DecisionCode::RejectedStorage => return steps,
+    };
+    steps.push(format!("{standing}: {then}."));
+    steps
+}
+
+fn outcome(record: &AddRecord) -> String {
+    let decision = &record.decision;
+    match (&decision.job, &decision.refusal) {
+        (_, Some(refusal)) => format!("The client received this error: {}", code(refusal)),
+        (Some(job), None) if words::is_deduplicated(decision.code) => {
+            format!("No job was created. The response contains the ID of job {}.", short_id(job))
+        }
+        (Some(job), None) => format!("Job {} was created.", short_id(job)),
+        (None, None) => "No job was created.".to_owned(),
+    }
+}
+
+/// What else to know about the add, above all what was dropped without an error.
+pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
+    let describer = Describer::long(record);
+    let mut facts: Vec<Fact> = notes::facts(&record.add).collect();
+    let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
+    let noted = record.decision.facts;
+    if noted.data_differs {
+        let text = format!("Job {} keeps its original payload. This add has a different one.", describer.owner_id());
+        fact("payload discarded".to_owned(), text, true);
+    }
+    if noted.options_dropped {
+        let asked: Vec<String> = crate::text::options::options(&record.add.spec, None)
+            .iter()
+            .map(|option| format!("`{}` {}", option.name, visible(&option.value)))
+            .collect();
+        let named = if asked.is_empty() { String::new() } else { format!(" ({})", asked.join(", ")) };
+        let text =
+            format!("Job {} keeps its original options. This add has different ones{named}.", describer.owner_id());
+        fact("options discarded".to_owned(), text, true);
+    }
+    if noted.key_not_taken {
+        let text = format!("The add matched an existing job ID, so it did not take key {}.", describer.key_text());
+        fact("key not taken".to_owned(), text, true);
+    }
+    if noted.job_id_not_used
+        && let Some(id) = &record.add.custom_id
+    {
+        let text =
+            format!("The add matched an existing key, so no job was created with the ID {}.", code(&id.to_string()));
+        fact("job ID not used".to_owned(), text, true);
+    }
+    if let Some(text) = twice(record) {
+        fact("may run twice".to_owned(), text.to_owned(), true);
+    }
+    if let Some(home) = &record.decision.elsewhere {
+        let text = format!("The existing job is in queue {}, not in {}.", code(home), code(&record.add.spec.queue));
+        fact("other queue".to_owned(), text, true);
+    }
+    if let Some((index, of)) = record.bulk {
+        fact(format!("bulk {index}/{of}"), format!("Entry {index} of {of} in a bulk add."), false);
+    }
+    if let Some(seq) = record.replay_of {
+        fact(format!("replay of #{seq}"), format!("Replayed manually with the options of add #{seq}."), false);
+    }
+    if took_us >= SLOW_US {
+        let took = words::duration(Millis(i64::try_from(took_us / 1_000).unwrap_or(i64::MAX)));
+        fact(format!("slow {took}"), format!("The broker took {took} to respond to this add."), false);
+    }
+    facts
+}
+
+/// Why what the add asks for may be done twice.
+fn twice(record: &AddRecord) -> Option<&'static str> {
+    match record.decision.code {
+        DecisionCode::CreatedTwin => Some("Two unfinished jobs have this key and can run at the same time."),
+        DecisionCode::CreatedAgain if ran_lately(record) => Some(
+            "If this add repeats the same request, the work runs twice. To deduplicate after a job finishes, use a deduplication key with a `ttl`.",
+        ),
+        _ => None,
+    }
+}
+
+/// Whether a job with the same id completed so shortly before that the add may be the same request, sent twice.
+fn ran_lately(record: &AddRecord) -> bool {
+    let ended_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
+    record.decision.may_run_twice() && ended_at.is_some_and(|at| record.at.since(at) < REPEAT_WITHIN)
+}
+
+/// Whether the row deserves attention.
+pub fn warns(record: &AddRecord) -> bool {
+    match record.decision.code {
+        DecisionCode::ExistingElsewhere
+        | DecisionCode::CreatedTwin
+        | DecisionCode::RejectedExtend
+        | DecisionCode::RejectedDependents
+        | DecisionCode::RejectedInvalid
+        | DecisionCode::RejectedLimit
+        | DecisionCode::RejectedStorage => true,
+        DecisionCode::CreatedAgain => ran_lately(record),
+        DecisionCode::Created
+        | DecisionCode::CreatedFreed
+        | DecisionCode::CreatedMarked
+        | DecisionCode::ExistingKey
+        | DecisionCode::ExistingJobId
+        | DecisionCode::ExistingHash
+        | DecisionCode::Extended
+        | DecisionCode::ExtendedNoTtl
+        | DecisionCode::Replaced
+        | DecisionCode::Moved
+        | DecisionCode::NextHeld
+        | DecisionCode::NextUpdated => record.decision.facts.data_differs,
+    }
+}
+
+/// The key before and after the add. The state beside it is that of its owner then, as far as the decision saw it.
+pub fn faces(record: &AddRecord) -> (Option<KeyFace>, Option<KeyFace>) {
+    let met = |key: &KeySeen| record.decision.owner.as_ref().filter(|owner| owner.key == key.owner);
+    let before = record.key_before.as_ref().map(|entry| face(entry, met(entry).and_then(|owner| owner.state)));
+    let after = record.key_after.as_ref().map(|entry| {
+        let new = record.decision.job_key == Some(entry.owner) && !words::is_deduplicated(record.decision.code);
+        let state = if new { Some(initial_state(&record.add.spec)) } else { met(entry).and_then(|owner| owner.state) };
+        face(entry, state)
+    });
+    (before, after)
+}
+
+fn face(key: &KeySeen, state: Option<JobState>) -> KeyFace {
+    KeyFace {
+        owner_id: key.owner_id.to_string(),
+        owner_state: words::state_view(state),
+        generation: key.owner.0,
+        ttl_ms: key.window.ttl().map(|ttl| ttl.0),
+        expires_at: key.window.end().map(|end| end.0),
+    }
+}

@@ -1,0 +1,365 @@
+//! Describes a decision of the local broker, in full or short enough for a row of the add log.
+//!
+//! Every fact comes from the `AddRecord` that the engine wrote when it decided, so a description never changes afterward.
+
+use crate::text::decision::phrases;
+use crate::text::notes::{rule_skipped, skip_cause};
+use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, span, state_word, visible};
+use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::deduplication_rule::is_key_of_rule;
+use onceover_engine::model::ids::JobId;
+use onceover_engine::model::job_spec::JobSpec;
+use onceover_engine::model::job_state::JobState;
+use onceover_engine::model::key::{DecisionCode, FreedBy, FreedSeen, KeySeen};
+use onceover_engine::time::Millis;
+
+/// Characters that fit in two lines of a row, beside an open drawer at a width of 1280 px.
+const ROW_CHARS: usize = 108;
+/// Characters of a queue name in a row.
+const QUEUE_CHARS: usize = 20;
+/// Trailing characters of a custom ID in a row. Related IDs usually differ at the end.
+const ID_CHARS: usize = 10;
+
+/// Describes a decision and its cause in one or two sentences.
+pub fn sentence(record: &AddRecord) -> String {
+    Describer::long(record).sentence()
+}
+
+/// Describes a decision for a row. The first word names the decision. The row shows the key or ID, so the text does not.
+pub fn short_sentence(record: &AddRecord) -> String {
+    Describer { record, is_short: true }.sentence()
+}
+
+/// Describes for a row an add that was rejected with this error message.
+pub fn short_rejection(message: &str) -> String {
+    format!("Rejected: {}", visible(&words::ends(message).unwrap_or_else(|| message.to_owned())))
+}
+
+/// Returns the state in which an admitted job starts.
+pub fn initial_state(spec: &JobSpec) -> JobState {
+    if spec.rare.as_ref().is_some_and(|rare| !rare.depends_on.is_empty()) {
+        JobState::WaitingChildren
+    } else if spec.delay.0 > 0 {
+        JobState::Delayed
+    } else if spec.priority > 0 {
+        JobState::Prioritized
+    } else {
+        JobState::Waiting
+    }
+}
+
+/// Formats the facts of one decision at one length.
+pub struct Describer<'a> {
+    record: &'a AddRecord,
+    is_short: bool,
+}
+
+impl<'a> Describer<'a> {
+    pub fn long(record: &'a AddRecord) -> Describer<'a> {
+        Describer { record, is_short: false }
+    }
+
+    fn sentence(&self) -> String {
+        let (id, owner) = (self.owner_id(), self.owner());
+        match (self.record.decision.code, self.is_short) {
+            (DecisionCode::Created, _) => self.created(),
+            (DecisionCode::CreatedFreed, _) => {
+                self.record.decision.freed.as_ref().map_or_else(|| self.created(), |freed| self.created_freed(freed))
+            }
+            (DecisionCode::CreatedTwin, _) => self.created_twin(),
+            (DecisionCode::CreatedAgain, _) => self.created_again(),
+            (DecisionCode::CreatedMarked, is_short) => {
+                let add = if is_short { "this" } else { "this add" };
+                format!(
+                    "{} (dry run): {} would treat {add} as a duplicate of {owner}.",
+                    self.created_job(),
+                    self.rule()
+                )
+            }
+            (DecisionCode::ExistingKey | DecisionCode::ExistingHash, is_short) if self.has_rule_key() => {
+                let key = if is_short { "this key" } else { "the key" };
+                phrases::deduplicated(Some(&self.rule()), &self.holds(key), self.remaining())
+            }
+            (DecisionCode::ExistingKey, _) => phrases::deduplicated(None, &self.holds(&self.key()), self.remaining()),
+            (DecisionCode::ExistingJobId, false) => {
+                format!("Deduplicated: {owner} has the same job ID and has not finished.")
+            }
+            (DecisionCode::ExistingJobId, true) => {
+                format!("Deduplicated: a job with this ID already exists ({}).", self.owner_state())
+            }
+            (DecisionCode::ExistingElsewhere, _) => self.in_other_queue(),
+            (DecisionCode::ExistingHash, false) => {
+                format!("Deduplicated: job {id} has the same payload hash, {}.", self.key_text())
+            }
+            (DecisionCode::ExistingHash, true) => format!("Deduplicated: {owner} has the same payload hash."),
+            (DecisionCode::Extended, _) => self.extended(),
+            (DecisionCode::ExtendedNoTtl, false) => {
+                format!("Deduplicated: job {id} holds the key. `extend` had no effect because the add has no `ttl`.")
+            }
+            (DecisionCode::ExtendedNoTtl, true) => {
+                format!("Deduplicated: {owner} holds this key. `extend` has no effect without a `ttl`.")
+            }
+            (DecisionCode::Replaced, _) => self.replaced(),
+            (DecisionCode::Moved, _) => self.transferred(),
+            (DecisionCode::NextHeld, false) => {
+                format!("Deferred: job {id} is active. This add becomes a job when the active job finishes.")
+            }
+            (DecisionCode::NextHeld, true) => phrases::deferred(&format!("job {id}")),
+            (DecisionCode::NextUpdated, is_short) => {
+                let end = if is_short { "." } else { ", whose payload was discarded." };
+                phrases::deferred_again(&format!("job {id}"), "is") + end
+            }
+            (DecisionCode::RejectedExtend, _) => self.rejected_extend(),
+            (DecisionCode::RejectedDependents, is_short) => {
+                let end = if is_short { "" } else { " Nothing was changed." };
+                format!("Rejected: job {id} cannot be replaced because unfinished jobs depend on it.{end}")
+            }
+            (DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage, is_short) => {
+                match self.record.decision.refusal.as_deref() {
+                    message if is_short => short_rejection(message.unwrap_or("the client received an error.")),
+                    message => message.map_or_else(|| "Rejected.".to_owned(), visible),
+                }
+            }
+        }
+    }
+
+    /// Describes a new job that has no key, a free key, or a key taken from a finished owner.
+    fn created(&self) -> String {
+        let (add, created, key) = (&self.record.add, self.created_job(), self.key());
+        if let Some(before) = &self.record.key_before {
+            let previous = self.id(&before.owner_id);
+            let taken = format!("{created}: `replace` took {key} from job {previous} ({})", self.owner_state());
+            return match (&self.record.decision.owner, self.is_short) {
+                (Some(_), false) => format!("{taken}, which still held it {}.", self.ttl_status(before)),
+                (Some(_), true) => format!("{taken}."),
+                (None, false) => format!("{created}: this job is the next run of job {previous} and took over {key}."),
+                (None, true) => format!("{created}: this is the next run of job {previous}, and it took over the key."),
+            };
+        }
+        if add.dedup_key.is_some() {
+            let queue = if self.is_short { String::new() } else { format!(" in {}", code(&add.spec.queue)) };
+            let note = match (add.spec.dedup.ttl, self.is_short) {
+                (Some(Millis(0)), false) => {
+                    " With a `ttl` of 0 the key is not held, so the next add also creates a job."
+                }
+                (Some(Millis(0)), true) => " With a `ttl` of 0, the key stays free.",
+                _ => "",
+            };
+            return format!("{created}: no job held {key}{queue}.{note}");
+        }
+        match (&add.custom_id, add.rule_skipped(), self.is_short) {
+            (Some(_), _, false) => format!("Created: no unfinished job had {}.", self.custom_id()),
+            (Some(_), _, true) => "Created: no job had this ID.".to_owned(),
+            (None, Some(_), false) => format!("Created. {}", rule_skipped(add).unwrap_or_default()),
+            (None, Some(skipped), true) => self.fit(
+                format!("{created} without the rule: {}.", skip_cause(&skipped.cause)),
+                format!("{created}: the rule could not be applied to the payload."),
+            ),
+            (None, None, _) => format!("{created}: the add has no deduplication key or job ID."),
+        }
+    }
+
+    fn created_freed(&self, freed: &FreedSeen) -> String {
+        let text = format!("Created: no job held {}. {}", self.key(), self.previous_owner(freed));
+        match freed.would_end_at.filter(|end| *end > freed.at && freed.by != FreedBy::WindowEnded) {
+            Some(end) => self.fit(
+                format!("{text}, {} before the key would have expired.", left(end.since(freed.at))),
+                format!("{text}."),
+            ),
+            None => format!("{text}."),
+        }
+    }
+
+    fn created_twin(&self) -> String {
+        let (decision, id) = (&self.record.decision, self.owner_id());
+        let cause = decision.freed.as_ref().map_or("lost the key", |freed| words::freed(freed.by));
+        if !self.is_short {
+            let key = self.key();
+            return format!(
+                "Created, but job {id} is unfinished and also has {key}. Earlier, that job {cause}. Both jobs can run."
+            );
+        }
+        let is_active = self.state() == Some(JobState::Active);
+        let text =
+            format!("Created, but job {id} is still {} with this key", if is_active { "running" } else { "waiting" });
+        self.fit(format!("{text}: it {cause}. Both can run."), format!("{text}. Both can run."))
+    }
+
+    /// Describes the reuse of a finished job's ID, which surprises users who treat the ID as a deduplication key.
+    fn created_again(&self) -> String {
+        let finished_at = self.record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
+        let when = finished_at.map_or_else(|| "earlier".to_owned(), |at| just_ago(self.record.at.since(at)));
+        let rule = match self.is_short {
+            true => "An ID is free once its job finishes.",
+            false => "A job ID deduplicates only until its job finishes.",
+        };
+        let verb = self.state().map_or("finished", JobState::as_str);
+        format!("Created again: the job with {} {verb} {when}. {rule}", self.custom_id())
+    }
+
+    fn in_other_queue(&self) -> String {
+        let (other, queue) = (self.record.decision.elsewhere.as_deref(), self.queue(&self.record.add.spec.queue));
+        let text = if self.is_short {
+            let other = self.queue(other.unwrap_or("another queue"));
+            format!("Deduplicated: this job ID is in use in {other}. IDs are shared by all queues")
+        } else {
+            let (id, other) = (self.owner_id(), code(other.unwrap_or("another")));
+            format!("Deduplicated: job {id} already exists in queue {other}. Job IDs are shared by all queues")
+        };
+        self.fit(format!("{text}, so nothing was added to {queue}."), format!("{text}."))
+    }
+
+    /// Uses the present tense, which suits both the add log and a preview.
+    fn extended(&self) -> String {
+        let (owner, rule, ttl) = (self.owner(), self.rule(), self.ttl());
+        let reset = match self.remaining() {
+            Some(time) => format!("The TTL is reset from {} to {ttl}.", left(time)),
+            None => format!("The key now has a TTL of {ttl}."),
+        };
+        match (self.has_rule_key(), self.is_short) {
+            (true, false) => format!("Extended: this add is a duplicate of {owner} under {rule}. {reset}"),
+            (true, true) => {
+                format!("{} The TTL is reset to {ttl}.", phrases::extended(Some(&rule), &owner, "this key"))
+            }
+            (false, false) => format!("{} {reset}", phrases::extended(None, &owner, "the key")),
+            (false, true) => format!("{} {reset}", phrases::extended(None, &owner, "this key")),
+        }
+    }
+
+    fn replaced(&self) -> String {
+        let (id, state, job) = (self.owner_id(), self.owner_state(), self.new_id());
+        let count = self.record.decision.owner.as_ref().map_or(0, |owner| owner.attempts);
+        let attempts = plural(u64::from(count), "attempt");
+        if !self.is_short {
+            return format!(
+                "Replaced: job {id} ({state}, {attempts} made) is removed. The new job, {job}, has the new payload."
+            );
+        }
+        phrases::replaced(
+            &format!("job {id} ({state}, {})", if count == 0 { "never started" } else { &attempts }),
+            &format!("job {job}"),
+        )
+    }
+
+    fn transferred(&self) -> String {
+        let job = format!("job {} ({})", self.new_id(), initial_state(&self.record.add.spec).as_str());
+        let text =
+            if self.is_short { format!("Key transferred to {job}") } else { phrases::transferred(&self.key(), &job) };
+        format!("{text}. Job {} is active and keeps running.", self.owner_id())
+    }
+
+    fn rejected_extend(&self) -> String {
+        let cause = match self.is_short {
+            true => "but `extend` needs a waiting job",
+            false => "and `extend` requires a job that is waiting to run",
+        };
+        let status = match self.state() {
+            None => words::MISSING.to_owned(),
+            Some(state @ (JobState::Completed | JobState::Failed)) => format!("has {}", state.as_str()),
+            Some(state) => format!("is {}", state.as_str()),
+        };
+        format!("Rejected: job {} {status}, {cause}. The TTL is reset to {} anyway.", self.owner_id(), self.ttl())
+    }
+
+    /// Returns `full`, or `fallback` if a row has no room for it.
+    fn fit(&self, full: String, fallback: String) -> String {
+        // East Asian characters and emoji are twice as wide as others, and backticks are not displayed.
+        let width = |character| if character == '`' { 0 } else { 1 + usize::from(character >= '\u{2e80}') };
+        if self.is_short && full.chars().map(width).sum::<usize>() > ROW_CHARS { fallback } else { full }
+    }
+
+    /// Returns "Created". A row also gets the job's ID if it was generated, because no cell shows that.
+    fn created_job(&self) -> String {
+        match &self.record.decision.job {
+            Some(id @ JobId::Uuid(_)) if self.is_short => format!("Created job {}", short_id(id)),
+            _ => "Created".to_owned(),
+        }
+    }
+
+    fn id(&self, id: &JobId) -> String {
+        match id {
+            JobId::Text(text) if self.is_short => match text.char_indices().rev().nth(ID_CHARS - 1) {
+                Some((start, _)) if text[..start].chars().nth(1).is_some() => code(&format!("…{}", &text[start..])),
+                _ => code(text),
+            },
+            _ => short_id(id),
+        }
+    }
+
+    fn queue(&self, name: &str) -> String {
+        if self.is_short && name.chars().nth(QUEUE_CHARS).is_some() {
+            return code(&name.chars().take(QUEUE_CHARS - 1).chain(['…']).collect::<String>());
+        }
+        code(name)
+    }
+
+    fn custom_id(&self) -> String {
+        let id = self.record.add.custom_id.as_ref().filter(|_| !self.is_short);
+        id.map_or_else(|| "this ID".to_owned(), |id| format!("the ID {}", code(&id.to_string())))
+    }
+
+    fn new_id(&self) -> String {
+        self.record.decision.job.as_ref().map_or_else(|| "(unknown)".to_owned(), |id| self.id(id))
+    }
+
+    fn owner(&self) -> String {
+        format!("job {} ({})", self.owner_id(), self.owner_state())
+    }
+
+    pub fn owner_id(&self) -> String {
+        self.record.decision.owner.as_ref().map_or_else(|| "(unknown)".to_owned(), |owner| self.id(&owner.id))
+    }
+
+    pub fn owner_state(&self) -> &'static str {
+        state_word(self.state())
+    }
+
+    /// Returns the owner's state, or `None` if the owner no longer exists.
+    fn state(&self) -> Option<JobState> {
+        self.record.decision.owner.as_ref()?.state
+    }
+
+    fn holds(&self, key: &str) -> String {
+        phrases::holds(&format!("job {}", self.owner_id()), self.state().map(JobState::as_str), key)
+    }
+
+    /// Says how and when the previous owner lost the key, without final punctuation.
+    pub fn previous_owner(&self, freed: &FreedSeen) -> String {
+        let id = self.id(&freed.owner_id);
+        let subject = if self.is_short { format!("Job {id}") } else { format!("The previous owner, job {id},") };
+        format!("{subject} {} {}", words::freed(freed.by), ago(self.record.at.since(freed.at)))
+    }
+
+    fn key(&self) -> String {
+        if self.is_short { "this key".to_owned() } else { format!("key {}", self.key_text()) }
+    }
+
+    pub fn key_text(&self) -> String {
+        self.record.add.dedup_key.as_deref().map_or_else(|| "(unknown)".to_owned(), code)
+    }
+
+    /// Returns whether the queue's rule assigned the key because the add had none.
+    pub fn has_rule_key(&self) -> bool {
+        self.record.add.dedup_key.as_deref().is_some_and(is_key_of_rule)
+    }
+
+    pub fn rule(&self) -> String {
+        format!("the {} rule", self.queue(&self.record.add.spec.queue))
+    }
+
+    /// Formats the TTL that the add requested.
+    pub fn ttl(&self) -> String {
+        self.record.add.spec.dedup.ttl.map_or_else(|| "its TTL".to_owned(), span)
+    }
+
+    /// Returns "with 41s remaining" or "without a TTL".
+    pub fn ttl_status(&self, key: &KeySeen) -> String {
+        let remaining = key.window.end().map(|end| left(end.since(self.record.at)));
+        remaining.map_or_else(|| "without a TTL".to_owned(), |time| format!("with {time} remaining"))
+    }
+
+    /// Returns the TTL that the key had left before the add.
+    fn remaining(&self) -> Option<Millis> {
+        Some(self.record.key_before.as_ref()?.window.end()?.since(self.record.at))
+    }
+}

@@ -1,0 +1,21 @@
+//! Describes the decision for an add, whether the local broker or a remote server made it.
+//!
+//! `local` and `remote` gather the facts, `phrases` has the wording that they share, and `details` has the steps and
+//! warnings that only the local broker can provide.
+
+mod details;
+mod local;
+mod phrases;
+mod remote;
+
+pub(crate) use details::{faces, facts, steps, warns};
+pub use local::sentence;
+pub(crate) use local::{short_rejection, short_sentence};
+pub use remote::{remote_sentence, replay_sentence};
+
+#[cfg(test)]
+mod long_tests;
+#[cfg(test)]
+mod remote_tests;
+#[cfg(test)]
+mod short_tests;

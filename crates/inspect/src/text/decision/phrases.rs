@@ -1,0 +1,49 @@
+//! The phrases that several descriptions of a decision share.
+//!
+//! Arguments are formatted noun phrases: a job is "job `7`" or "job `7` (waiting)", a key is "this key" or "key `k`", and a
+//! rule is "the `mail` rule".
+
+use crate::text::words::{MISSING, left};
+use onceover_engine::time::Millis;
+
+/// Returns a clause such as "job `7` (waiting) holds this key". `state` is `None` if the job no longer exists.
+pub fn holds(job: &str, state: Option<&str>, key: &str) -> String {
+    state.map_or_else(|| format!("{job} {MISSING} but holds {key}"), |state| format!("{job} ({state}) holds {key}"))
+}
+
+/// Describes an add that was deduplicated by a key. `remaining` is the key's remaining TTL, if it has one.
+pub fn deduplicated(rule: Option<&str>, holds: &str, remaining: Option<Millis>) -> String {
+    let period = remaining.map_or_else(|| "until it finishes".to_owned(), |time| format!("for another {}", left(time)));
+    format!("Deduplicated{}: {holds} {period}.", by(rule))
+}
+
+pub fn duplicate_id(job: &str) -> String {
+    format!("Deduplicated: {job} already has this ID.")
+}
+
+/// Returns the first sentence about an add that reset the TTL of its key.
+pub fn extended(rule: Option<&str>, owner: &str, key: &str) -> String {
+    format!("Extended{}: {owner} keeps {key}.", by(rule))
+}
+
+pub fn replaced(removed: &str, created: &str) -> String {
+    format!("Replaced {removed} with {created}, which has the new payload.")
+}
+
+/// Returns a clause without its final punctuation, so that the caller can extend it.
+pub fn transferred(key: &str, job: &str) -> String {
+    format!("Key transferred: {key} now belongs to {job}")
+}
+
+pub fn deferred(owner: &str) -> String {
+    format!("Deferred: this add becomes a job when {owner} (active) finishes, unless a newer add replaces it.")
+}
+
+/// Returns a clause without its final punctuation. `verb` is "is" or "was".
+pub fn deferred_again(owner: &str, verb: &str) -> String {
+    format!("Deferred: {owner} {verb} active. This add replaced an earlier deferred add")
+}
+
+fn by(rule: Option<&str>) -> String {
+    rule.map_or_else(String::new, |rule| format!(" by {rule}"))
+}

@@ -1,0 +1,85 @@
+//! Describes a decision that a backend reported.
+
+use crate::text::decision::phrases;
+use crate::text::key::millis;
+use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
+use crate::text::words::{code, duration, plural, visible};
+use onceover_backend::{Add, Decision, JobState, Replayed, Verdict};
+use onceover_engine::model::add_notes::SkipCause;
+use onceover_engine::time::Millis;
+
+/// Describes the decision for an add, followed by any warnings. The first word names the decision.
+pub fn remote_sentence(add: &Add) -> String {
+    let mut text = add.explanation.as_deref().map_or_else(|| decision(add), visible);
+    if let Some(field) = &add.missing_rule_field {
+        text += &format!(" {}", rule_not_applied(&SkipCause::Missing(field.as_str().into())));
+    }
+    if let Some(field) = &add.rounded_field {
+        text += &format!(" {} was rounded. {ROUNDING_ADVICE}", field_or_payload(field));
+    }
+    text
+}
+
+/// Describes the decision for a replayed add.
+pub fn replay_sentence(replayed: &Replayed) -> String {
+    let job = job_phrase(&replayed.job);
+    match &replayed.decision {
+        Decision::Created => format!("Created {job}."),
+        Decision::Replaced => format!("Replaced a delayed job with {job}."),
+        Decision::Deferred | Decision::DeferredUpdated => phrases::deferred(&job),
+        Decision::ExistingJobId => phrases::duplicate_id(&job),
+        _ => format!("Deduplicated: {job} holds this key."),
+    }
+}
+
+fn decision(add: &Add) -> String {
+    let job = add.job.as_deref().map_or_else(|| "a job".to_owned(), job_phrase);
+    let key = add.key.as_deref().map_or_else(|| "this key".to_owned(), code);
+    match &add.decision {
+        Decision::Created => match &add.schedule {
+            Some(schedule) => format!("Created {job} from schedule {}.", code(schedule)),
+            None => format!("Created {job}."),
+        },
+        Decision::ExistingJobId => phrases::duplicate_id(&job),
+        Decision::ExistingKey => deduplicated(add, &job, &key),
+        Decision::Extended => phrases::extended(None, &job, &key) + " The TTL was reset.",
+        Decision::Replaced => {
+            phrases::replaced(&add.removed.as_deref().map_or_else(|| "the delayed job".to_owned(), job_phrase), &job)
+        }
+        Decision::Deferred => phrases::deferred(&job),
+        Decision::DeferredUpdated => phrases::deferred_again(&job, "was") + ".",
+        Decision::Unknown => {
+            format!("Deduplicated {}. The server recorded only their number.", plural(add.count, "more add"))
+        }
+        // Codes that only Onceover reports, such as `created.freed`.
+        Decision::Other(name) => match name.split_once('.').map_or(name.as_str(), |(kind, _)| kind) {
+            "created" => format!("Created {job}."),
+            "existing" => format!("Deduplicated: returned {job}."),
+            "extended" => format!("Deduplicated: {job} holds this key. `extend` had no effect."),
+            "moved" => phrases::transferred(&key, &job) + ".",
+            _ => format!("Rejected ({}).", visible(name)),
+        },
+    }
+}
+
+fn deduplicated(add: &Add, job: &str, key: &str) -> String {
+    if let Some(until) = add.postponed_until {
+        return format!(
+            "Deduplicated: {job} holds {key}. The job was postponed by {}.",
+            duration(Millis(until - add.at))
+        );
+    }
+    let Some(held) = &add.held else { return format!("Deduplicated: {job} held {key}.") };
+    let holds = match held.owner.as_ref().map(|owner| owner.state) {
+        Some(JobState::OtherJob | JobState::InNoList) => format!("{job} still holds {key}"),
+        state => phrases::holds(job, state.filter(|state| *state != JobState::Gone).map(JobState::as_str), key),
+    };
+    match held.verdict() {
+        Verdict::Stuck => format!("Deduplicated: {holds}. The key is stuck."),
+        _ => phrases::deduplicated(None, &holds, held.ttl_ms.map(millis)),
+    }
+}
+
+fn job_phrase(id: &str) -> String {
+    format!("job {}", code(id))
+}
