@@ -6,6 +6,7 @@ pub(crate) mod causes;
 pub(crate) mod detail;
 pub(crate) mod health;
 mod job_ids;
+pub(crate) mod order;
 pub(crate) mod release;
 pub(crate) mod row;
 pub(crate) mod search;

@@ -5,6 +5,7 @@
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{ApiError, EndedKey, KeyKind, KeyRow, LastDecision, Strategy};
 use crate::keys::health;
+use crate::keys::order::SortFields;
 use crate::payload::Needle;
 use crate::query::attention::{Codes, KeyInspector, code_word};
 use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_is};
@@ -127,24 +128,20 @@ impl<'a> Held<'a> {
 
     /// Where it stands in an order.
     pub fn rank(&self, sort: KeysSort) -> Rank<'a> {
-        let entry = self.entry;
-        let end = entry.expires_at().map_or(i64::MAX, |end| end.0);
-        let (numbers, texts) = match sort {
-            KeysSort::Attention => (health::place(entry, self.codes), ("", "")),
-            KeysSort::TimeLeft => ((end, 0), ("", "")),
-            KeysSort::Key => ((0, 0), (&*entry.key, self.queue)),
-            KeysSort::Queue => ((0, 0), (self.queue, &*entry.key)),
-            KeysSort::Collapsed => ((-i64::try_from(entry.stats().collapsed).unwrap_or(i64::MAX), end), ("", "")),
-            KeysSort::Owner => ((state_rank(self.owner().map(|job| job.state_name(self.core.now))), end), ("", "")),
-            KeysSort::Age => ((entry.registered_at.0, 0), ("", "")),
-            KeysSort::Extended => ((-i64::try_from(entry.stats().extended).unwrap_or(i64::MAX), end), ("", "")),
-            KeysSort::Replaced => ((-i64::try_from(entry.stats().replaced).unwrap_or(i64::MAX), end), ("", "")),
-            KeysSort::Strategy => ((0, end), (strategy_word(strategy(self.owner())), "")),
-            KeysSort::LastDecision => {
-                ((-entry.stats().last.map_or(entry.registered_at, |last| last.at).0, 0), ("", ""))
-            }
+        let (entry, stats) = (self.entry, self.entry.stats());
+        let fields = SortFields {
+            id: entry.entry.0,
+            queue: self.queue,
+            key: &entry.key,
+            expires_at: entry.expires_at().map(|end| end.0),
+            held_since: Some(entry.registered_at.0),
+            last_add_at: stats.last.map_or(entry.registered_at, |last| last.at).0,
+            deduplicated: stats.collapsed,
+            extended: stats.extended,
+            replaced: stats.replaced,
         };
-        Rank { numbers, texts, own: entry.entry.0 }
+        let owner_state = || state_rank(self.owner().map(|job| job.state_name(self.core.now)));
+        fields.rank(sort, || health::place(entry, self.codes), owner_state, || strategy_word(strategy(self.owner())))
     }
 }
 

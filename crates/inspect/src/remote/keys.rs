@@ -7,6 +7,7 @@ use crate::api::view::{
     ReleasePreview, Severity, Strategy,
 };
 use crate::keys::detail::no_key;
+use crate::keys::order::{SortFields, descending};
 use crate::keys::row::{EXPIRING, Field, Question, question, strategy_word};
 use crate::payload::Needle;
 use crate::query::attention::code_word;
@@ -213,26 +214,24 @@ impl<'a> Seen<'a> {
     }
 
     fn rank(&self, sort: KeysSort) -> Rank<'a> {
-        let key = &self.held.key;
-        let end = key.expires_at().unwrap_or(i64::MAX);
-        let most = |number: u64| -i64::try_from(number).unwrap_or(i64::MAX);
-        let (numbers, texts) = match sort {
-            KeysSort::Attention => {
-                let second = if key.verdict() == Verdict::Stuck { most(self.stats.absorbed) } else { end };
-                ((key.verdict() as i64, second), ("", ""))
-            }
-            KeysSort::TimeLeft => ((end, 0), ("", "")),
-            KeysSort::Key => ((0, 0), (key.key.as_str(), self.queue)),
-            KeysSort::Queue => ((0, 0), (self.queue, key.key.as_str())),
-            KeysSort::Collapsed => ((most(self.stats.absorbed), end), ("", "")),
-            KeysSort::Owner => ((self.owner().map_or(i64::MAX, |owner| owner.state as i64), end), ("", "")),
-            KeysSort::Age => ((self.owner().and_then(|owner| owner.added_at).unwrap_or(i64::MAX), 0), ("", "")),
-            KeysSort::Extended => ((most(self.stats.extended), end), ("", "")),
-            KeysSort::Replaced => ((most(self.stats.replaced), end), ("", "")),
-            KeysSort::Strategy => ((0, end), (strategy_word(self.strategy()), "")),
-            KeysSort::LastDecision => ((-self.stats.last_at, 0), ("", "")),
+        let (key, stats) = (&self.held.key, self.stats);
+        let fields = SortFields {
+            id: self.held.own,
+            queue: self.queue,
+            key: &key.key,
+            expires_at: key.expires_at(),
+            held_since: self.owner().and_then(|owner| owner.added_at),
+            last_add_at: stats.last_at,
+            deduplicated: stats.absorbed,
+            extended: stats.extended,
+            replaced: stats.replaced,
         };
-        Rank { numbers, texts, own: self.held.own }
+        let urgency = || match key.verdict() {
+            Verdict::Stuck => (Verdict::Stuck as i64, descending(stats.absorbed)),
+            verdict => (verdict as i64, key.expires_at().unwrap_or(i64::MAX)),
+        };
+        let owner_state = || self.owner().map_or(i64::MAX, |owner| owner.state as i64);
+        fields.rank(sort, urgency, owner_state, || strategy_word(self.strategy()))
     }
 
     fn row(&self) -> KeyRow {
