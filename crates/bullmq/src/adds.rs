@@ -1,12 +1,12 @@
 //! Adds and what became of them: backwards through the past that BullMQ keeps, or live.
 
-use crate::decide::{Decider, Told, settled};
+use crate::connection::Connection;
+use crate::decide::{DecidedAdd, Decider, settled};
 use crate::describe::Describer;
+use crate::discovery::Discovery;
 use crate::events::{self, Entry, EventPage, after, before};
-use crate::finder::Finder;
-use crate::link::Link;
+use crate::keyspace::Keyspace;
 use crate::monitor::Monitor;
-use crate::names::Names;
 use onceover_backend::{Add, Error, Page, Pages, async_trait};
 use std::time::{Duration, Instant};
 
@@ -17,75 +17,77 @@ const LIVE_PAGES_MAX: usize = 200;
 const LIVE_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// From the newest add back.
-pub struct Back {
-    finder: Finder,
-    queues: Vec<Past>,
+pub struct PastAdds {
+    discovery: Discovery,
+    queues: Vec<QueueHistory>,
     /// All queues are known.
-    has_all: bool,
+    is_discovery_done: bool,
 }
 
 /// The stream of one queue, as far as it was read.
-struct Past {
-    link: Link,
-    names: Names,
+struct QueueHistory {
+    conn: Connection,
+    keyspace: Keyspace,
     /// Oldest first.
     entries: Vec<Entry>,
     /// The number of the newest add when it was read first.
-    newest: Option<u64>,
+    counter: Option<u64>,
     /// Nothing is older.
     at_end: bool,
     /// Adds given out so far, from the newest.
-    given: usize,
+    returned: usize,
     describer: Describer,
 }
 
-impl Back {
+impl PastAdds {
     /// Nothing is read yet.
-    pub fn new(finder: Finder) -> Back {
-        Back { finder, queues: Vec::new(), has_all: false }
+    pub fn new(discovery: Discovery) -> PastAdds {
+        PastAdds { discovery, queues: Vec::new(), is_discovery_done: false }
     }
 
     /// The queues take turns: whichever was read back the least comes next.
     async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
-        let part = |rows| Ok(Some(Page { rows, scanned: 0, total: None }));
-        if !self.has_all {
-            match self.finder.next().await? {
-                Some((link, found)) => self.queues.extend(found.into_iter().map(|names| Past::new(&link, names))),
-                None => self.has_all = true,
+        let page = |rows| Ok(Some(Page { rows, scanned: 0, total: None }));
+        if !self.is_discovery_done {
+            match self.discovery.next().await? {
+                Some((conn, found)) => {
+                    self.queues.extend(found.into_iter().map(|keyspace| QueueHistory::new(&conn, keyspace)))
+                }
+                None => self.is_discovery_done = true,
             }
         }
         let unread = self.queues.iter().position(|past| past.entries.is_empty() && !past.at_end);
         let newest = || {
-            let open = self.queues.iter().enumerate().filter(|(_, past)| !past.is_done());
-            open.max_by_key(|(_, past)| past.entries.first().map(|entry| entry.id)).map(|(at, _)| at)
+            let unfinished = self.queues.iter().enumerate().filter(|(_, past)| !past.is_done());
+            unfinished.max_by_key(|(_, past)| past.entries.first().map(|entry| entry.id)).map(|(index, _)| index)
         };
         match unread.or_else(newest) {
-            Some(at) => {
-                let past = &mut self.queues[at];
-                past.link = self.finder.servers.still(&past.link, &past.names).await?;
-                part(past.next().await?)
+            Some(index) => {
+                let past = &mut self.queues[index];
+                past.conn = self.discovery.servers.reconnect_if_lost(&past.conn, &past.keyspace).await?;
+                page(past.next().await?)
             }
-            None if self.has_all => Ok(None),
-            None => part(Vec::new()),
+            None if self.is_discovery_done => Ok(None),
+            None => page(Vec::new()),
         }
     }
 }
 
-impl Past {
-    fn new(link: &Link, names: Names) -> Past {
-        Past {
-            link: link.clone(),
-            names,
+impl QueueHistory {
+    fn new(conn: &Connection, keyspace: Keyspace) -> QueueHistory {
+        QueueHistory {
+            conn: conn.clone(),
+            keyspace,
             entries: Vec::new(),
-            newest: None,
+            counter: None,
             at_end: false,
-            given: 0,
+            returned: 0,
             describer: Describer::default(),
         }
     }
 
     fn is_done(&self) -> bool {
-        self.at_end && self.given == usize::MAX
+        self.at_end && self.returned == usize::MAX
     }
 
     /// Some adds, newest first.
@@ -93,18 +95,19 @@ impl Past {
         for _ in 0..READS_MAX {
             if !self.at_end {
                 let oldest = self.entries.first().map(|entry| entry.id);
-                let EventPage { entries: mut older, counter, at_end } = before(&self.link, &self.names, oldest).await?;
+                let EventPage { entries: mut older, counter, at_end } =
+                    before(&self.conn, &self.keyspace, oldest).await?;
                 if oldest.is_none() {
-                    self.newest = counter;
+                    self.counter = counter;
                 }
                 self.at_end = at_end;
                 older.append(&mut self.entries);
                 self.entries = older;
             }
-            let fresh = self.fresh();
-            if !fresh.is_empty() || self.at_end {
-                let rows = self.describer.describe(&self.link, &self.names, &fresh, false).await?;
-                self.given = if self.at_end { usize::MAX } else { self.given + fresh.len() };
+            let adds = self.newly_settled();
+            if !adds.is_empty() || self.at_end {
+                let rows = self.describer.describe(&self.conn, &self.keyspace, &adds, false).await?;
+                self.returned = if self.at_end { usize::MAX } else { self.returned + adds.len() };
                 return Ok(rows);
             }
         }
@@ -112,25 +115,25 @@ impl Past {
     }
 
     /// What is certain by now and was not given out, newest first. What is read later does not change it.
-    fn fresh(&self) -> Vec<Told> {
-        let mut told = settled(&self.entries, self.newest, self.at_end);
-        told.split_off(self.given.min(told.len()))
+    fn newly_settled(&self) -> Vec<DecidedAdd> {
+        let mut decided = settled(&self.entries, self.counter, self.at_end);
+        decided.split_off(self.returned.min(decided.len()))
     }
 }
 
 #[async_trait]
-impl Pages<Add> for Back {
+impl Pages<Add> for PastAdds {
     async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
         self.step().await
     }
 }
 
 /// As they come.
-pub struct Live {
-    finder: Finder,
-    queues: Vec<Present>,
+pub struct LiveAdds {
+    discovery: Discovery,
+    queues: Vec<QueueTail>,
     /// All queues that there were are known.
-    has_all: bool,
+    is_discovery_done: bool,
     /// Read, but not given out yet.
     rows: Vec<Add>,
     /// One for each server that is watched closely; none when none is to be.
@@ -138,44 +141,44 @@ pub struct Live {
 }
 
 /// The stream of one queue from now on.
-struct Present {
-    link: Link,
-    names: Names,
-    last: (u64, u64),
+struct QueueTail {
+    conn: Connection,
+    keyspace: Keyspace,
+    last_id: (u64, u64),
     decider: Decider,
     /// Read, but their last command may go on.
     entries: Vec<Entry>,
     /// Decided, but not described yet.
-    told: Vec<Told>,
+    decided: Vec<DecidedAdd>,
     describer: Describer,
 }
 
-impl Live {
+impl LiveAdds {
     /// Nothing is read yet.
-    pub fn new(finder: Finder) -> Live {
-        Live { finder, queues: Vec::new(), has_all: false, rows: Vec::new(), monitors: None }
+    pub fn new(discovery: Discovery) -> LiveAdds {
+        LiveAdds { discovery, queues: Vec::new(), is_discovery_done: false, rows: Vec::new(), monitors: None }
     }
 
     /// The same, with what programs sent.
-    pub fn closely(finder: Finder) -> Live {
-        Live { monitors: Some(Vec::new()), ..Live::new(finder) }
+    pub fn with_capture(discovery: Discovery) -> LiveAdds {
+        LiveAdds { monitors: Some(Vec::new()), ..LiveAdds::new(discovery) }
     }
 
     async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
         for queue in &mut self.queues {
-            queue.link = self.finder.servers.still(&queue.link, &queue.names).await?;
-            let monitor = self.monitors.as_mut().map(|monitors| watching(monitors, &queue.link));
-            self.rows.extend(queue.news(monitor).await?);
+            queue.conn = self.discovery.servers.reconnect_if_lost(&queue.conn, &queue.keyspace).await?;
+            let monitor = self.monitors.as_mut().map(|monitors| monitor_for(monitors, &queue.conn));
+            self.rows.extend(queue.poll(monitor).await?);
         }
-        if !self.has_all {
-            match self.finder.next().await? {
-                Some((link, found)) => {
-                    for (at, names) in found.iter().enumerate() {
-                        let opened = Present::open(&link, names.clone()).await;
-                        self.queues.push(opened.inspect_err(|_| self.finder.begin_anew(&found[at..]))?);
+        if !self.is_discovery_done {
+            match self.discovery.next().await? {
+                Some((conn, found)) => {
+                    for (index, keyspace) in found.iter().enumerate() {
+                        let opened = QueueTail::open(&conn, keyspace.clone()).await;
+                        self.queues.push(opened.inspect_err(|_| self.discovery.restart(&found[index..]))?);
                     }
                 }
-                None => self.has_all = true,
+                None => self.is_discovery_done = true,
             }
         }
         let mut rows = std::mem::take(&mut self.rows);
@@ -185,55 +188,55 @@ impl Live {
 }
 
 /// The one that watches a server.
-fn watching<'a>(monitors: &'a mut Vec<Monitor>, link: &Link) -> &'a Monitor {
-    let at = monitors.iter().position(|monitor| monitor.watches(link)).unwrap_or_else(|| {
-        monitors.retain(|monitor| !monitor.is_of(link));
-        monitors.push(Monitor::new(link));
+fn monitor_for<'a>(monitors: &'a mut Vec<Monitor>, conn: &Connection) -> &'a Monitor {
+    let index = monitors.iter().position(|monitor| monitor.is_active_on(conn)).unwrap_or_else(|| {
+        monitors.retain(|monitor| !monitor.is_for(conn));
+        monitors.push(Monitor::new(conn));
         monitors.len() - 1
     });
-    &monitors[at]
+    &monitors[index]
 }
 
-impl Present {
+impl QueueTail {
     /// Begins at the newest entry.
-    async fn open(link: &Link, names: Names) -> Result<Present, Error> {
-        let EventPage { entries, counter: newest, .. } = events::newest(link, &names).await?;
-        Ok(Present {
-            link: link.clone(),
-            names,
-            last: entries.last().map_or((0, 0), |entry| entry.id),
-            decider: Decider::from(newest),
+    async fn open(conn: &Connection, keyspace: Keyspace) -> Result<QueueTail, Error> {
+        let EventPage { entries, counter, .. } = events::newest(conn, &keyspace).await?;
+        Ok(QueueTail {
+            conn: conn.clone(),
+            keyspace,
+            last_id: entries.last().map_or((0, 0), |entry| entry.id),
+            decider: Decider::starting_at(counter),
             entries: Vec::new(),
-            told: Vec::new(),
+            decided: Vec::new(),
             describer: Describer::default(),
         })
     }
 
-    async fn news(&mut self, monitor: Option<&Monitor>) -> Result<Vec<Add>, Error> {
-        let began = Instant::now();
-        for _ in (0..LIVE_PAGES_MAX).take_while(|_| began.elapsed() < LIVE_TIME_MAX) {
-            let EventPage { mut entries, counter: newest, at_end } = after(&self.link, &self.names, self.last).await?;
-            self.last = entries.last().map_or(self.last, |entry| entry.id);
+    async fn poll(&mut self, monitor: Option<&Monitor>) -> Result<Vec<Add>, Error> {
+        let started = Instant::now();
+        for _ in (0..LIVE_PAGES_MAX).take_while(|_| started.elapsed() < LIVE_TIME_MAX) {
+            let EventPage { mut entries, counter, at_end } = after(&self.conn, &self.keyspace, self.last_id).await?;
+            self.last_id = entries.last().map_or(self.last_id, |entry| entry.id);
             self.entries.append(&mut entries);
-            let (read, told) = self.decider.read(&self.entries, at_end);
-            self.entries.drain(..read);
-            self.told.extend(told);
+            let (consumed, decided) = self.decider.read(&self.entries, at_end);
+            self.entries.drain(..consumed);
+            self.decided.extend(decided);
             if at_end {
-                self.told.extend(self.decider.end(self.last, newest));
+                self.decided.extend(self.decider.trailing_gap(self.last_id, counter));
                 break;
             }
         }
         if let Some(monitor) = monitor {
-            self.told = monitor.explain(&self.names, std::mem::take(&mut self.told)).await?;
+            self.decided = monitor.attach_requests(&self.keyspace, std::mem::take(&mut self.decided)).await?;
         }
-        let rows = self.describer.describe(&self.link, &self.names, &self.told, true).await?;
-        self.told.clear();
+        let rows = self.describer.describe(&self.conn, &self.keyspace, &self.decided, true).await?;
+        self.decided.clear();
         Ok(rows)
     }
 }
 
 #[async_trait]
-impl Pages<Add> for Live {
+impl Pages<Add> for LiveAdds {
     async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
         self.step().await
     }

@@ -13,7 +13,7 @@ const FREE_MEMORY_DIVISOR: u64 = 8;
 /// Largest single value that is transferred when the free memory is unknown.
 const UNKNOWN_VALUE_MAX: u64 = 2 * 1024 * 1024;
 /// Free memory needed to read one value whose size cannot be checked first.
-const UNCHECKED_READ_NEEDS: u64 = 1536 * 1024;
+const UNSIZED_READ_FREE_MIN: u64 = 1536 * 1024;
 /// Free memory needed to read a value, as a multiple of its size.
 const READ_FACTOR: u64 = 2;
 /// The same to write one: Redis holds it in the query buffer, as an argument, in the job and in the replication buffer.
@@ -21,7 +21,7 @@ const WRITE_FACTOR: u64 = 4;
 
 /// The memory that a server has left below its `maxmemory`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Room {
+pub enum Headroom {
     /// `maxmemory` is not set.
     Unlimited,
     /// This many bytes.
@@ -30,23 +30,25 @@ pub enum Room {
     Unknown,
 }
 
-impl Room {
+impl Headroom {
     /// Parses the response to `INFO memory`.
-    pub fn parse(info: &str) -> Room {
+    pub fn parse(info: &str) -> Headroom {
         let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<u64>().ok());
         match (field("maxmemory:"), field("used_memory:")) {
-            (Some(0), _) => Room::Unlimited,
-            (Some(max), Some(used)) => Room::Free(max.saturating_sub(used)),
-            _ => Room::Unknown,
+            (Some(0), _) => Headroom::Unlimited,
+            (Some(max), Some(used)) => Headroom::Free(max.saturating_sub(used)),
+            _ => Headroom::Unknown,
         }
     }
 
     /// Returns the bytes that one round trip may carry.
     pub fn budget(self) -> usize {
         match self {
-            Room::Unlimited => ROUND_TRIP_BYTES,
-            Room::Free(free) => ((free / FREE_MEMORY_DIVISOR).min(ROUND_TRIP_BYTES as u64) as usize).max(BUDGET_MIN),
-            Room::Unknown => BUDGET_UNKNOWN,
+            Headroom::Unlimited => ROUND_TRIP_BYTES,
+            Headroom::Free(free) => {
+                ((free / FREE_MEMORY_DIVISOR).min(ROUND_TRIP_BYTES as u64) as usize).max(BUDGET_MIN)
+            }
+            Headroom::Unknown => BUDGET_UNKNOWN,
         }
     }
 
@@ -68,7 +70,7 @@ impl Room {
     /// Checks that Redis can send one value of unknown size. `permission` is what would let us check the size first.
     pub fn check_unsized_read(self, what: &str, permission: &str) -> Result<(), Error> {
         match self {
-            Room::Free(free) if free < UNCHECKED_READ_NEEDS => Err(too_large(format!(
+            Headroom::Free(free) if free < UNSIZED_READ_FREE_MIN => Err(too_large(format!(
                 "Cannot read {what}: Redis has only {} of memory free, and this user does not have permission to \
                  check sizes before reading. Grant {permission} or raise maxmemory.",
                 format_bytes(free)
@@ -81,12 +83,12 @@ impl Room {
         let size = format_bytes(bytes);
         match self {
             _ if bytes <= self.budget() as u64 => Ok(()),
-            Room::Free(free) if bytes.saturating_mul(factor) > free => Err(too_large(format!(
+            Headroom::Free(free) if bytes.saturating_mul(factor) > free => Err(too_large(format!(
                 "Cannot {action} ({size}): Redis has only {} of memory free and could evict keys or reject writes. \
                  Onceover requires {factor} times the value's size to be free. Free some memory or raise maxmemory.",
                 format_bytes(free)
             ))),
-            Room::Unknown if bytes > UNKNOWN_VALUE_MAX => Err(too_large(format!(
+            Headroom::Unknown if bytes > UNKNOWN_VALUE_MAX => Err(too_large(format!(
                 "Cannot {action} ({size}): Redis does not report its free memory, so values are limited to {}. Grant +info.",
                 format_bytes(UNKNOWN_VALUE_MAX)
             ))),

@@ -1,6 +1,6 @@
 //! Lets jobs run now or again, and removes them, as BullMQ's own methods do. What belongs to a flow is left to BullMQ.
 
-use crate::names::Names;
+use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::number;
 use onceover_backend::{Error, Job, JobChange, JobState, Outcome};
@@ -9,17 +9,17 @@ use redis::Pipeline;
 const RUN: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/run.lua"));
 const REMOVE: &str = include_str!("scripts/remove.lua");
 /// Entries of a list that are searched from each end: less than a millisecond.
-const DEPTH: u64 = 10_000;
+const SEARCH_DEPTH: u64 = 10_000;
 
 /// Does the same with each of these jobs.
 pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(jobs.len());
     for job in jobs {
-        let names = Names::from(&job.queue);
+        let keyspace = Keyspace::from(&job.queue);
         let command = match (change, job.state) {
-            (JobChange::Retry, JobState::Failed) => run(&names, job, "failed"),
-            (JobChange::Promote, JobState::Delayed) => run(&names, job, "delayed"),
-            (JobChange::Remove, _) => remove(&names, job),
+            (JobChange::Retry, JobState::Failed) => run(&keyspace, job, "failed"),
+            (JobChange::Promote, JobState::Delayed) => run(&keyspace, job, "delayed"),
+            (JobChange::Remove, _) => remove(&keyspace, job),
             (JobChange::Retry, _) => {
                 outcomes.push(Outcome::Refused("Only a failed job can be retried.".to_owned()));
                 continue;
@@ -29,10 +29,10 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
                 continue;
             }
         };
-        let link = servers.of(&names).await?;
-        let answer = link.change(&command).await?.pop().unwrap_or_default();
+        let conn = servers.for_queue(&keyspace).await?;
+        let response = conn.write(&command).await?.pop().unwrap_or_default();
         let refused = |reason: &str| Outcome::Refused(reason.to_owned());
-        outcomes.push(match number(&link.good(answer)?) {
+        outcomes.push(match number(&conn.check(response)?) {
             Some(1) => Outcome::Applied,
             Some(-1) => refused("The job belongs to a flow or a schedule. Use BullMQ to change it."),
             Some(-2) => refused("The job is locked by a worker."),
@@ -43,22 +43,23 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
     Ok(outcomes)
 }
 
-fn run(names: &Names, job: &Job, set: &str) -> Pipeline {
+fn run(keyspace: &Keyspace, job: &Job, set: &str) -> Pipeline {
     let keys = [job.id.as_str(), set, "wait", "paused", "prioritized", "pc", "marker", "meta", "events", "active"];
-    eval(RUN, keys.map(|name| names.at(name)).to_vec(), &[&job.id, &job.version, set])
+    eval(RUN, keys.map(|name| keyspace.key(name)).to_vec(), &[&job.id, &job.version, set])
 }
 
-fn remove(names: &Names, job: &Job) -> Pipeline {
+fn remove(keyspace: &Keyspace, job: &Job) -> Pipeline {
     let id = &job.id;
-    let mut keys = vec![names.at(id), names.lock(id)];
+    let mut keys = vec![keyspace.key(id), keyspace.lock_key(id)];
     keys.extend(
-        ["dependencies", "processed", "failed", "unsuccessful", "logs"].map(|of| names.at(&format!("{id}:{of}"))),
+        ["dependencies", "processed", "failed", "unsuccessful", "logs"]
+            .map(|suffix| keyspace.key(&format!("{id}:{suffix}"))),
     );
     // A job without a key has none that could be removed with it.
     let key = job.key.as_deref();
-    keys.push(key.map_or_else(|| names.lock(""), |key| names.owner(key)));
-    keys.push(key.map_or_else(|| names.lock(""), |key| names.next(key)));
-    let places = [
+    keys.push(key.map_or_else(|| keyspace.lock_key(""), |key| keyspace.dedup_key(key)));
+    keys.push(key.map_or_else(|| keyspace.lock_key(""), |key| keyspace.deferred_key(key)));
+    let queue_keys = [
         "events",
         "meta",
         "completed",
@@ -70,8 +71,8 @@ fn remove(names: &Names, job: &Job) -> Pipeline {
         "paused",
         "active",
     ];
-    keys.extend(places.map(|name| names.at(name)));
-    eval(REMOVE, keys, &[id, &job.version, &DEPTH.to_string()])
+    keys.extend(queue_keys.map(|name| keyspace.key(name)));
+    eval(REMOVE, keys, &[id, &job.version, &SEARCH_DEPTH.to_string()])
 }
 
 /// A script with its keys and other arguments.

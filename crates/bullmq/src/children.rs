@@ -1,8 +1,8 @@
 //! The children of a job in a flow. BullMQ stores their results and errors beside their names; only the names are needed.
 
+use crate::connection::Connection;
 use crate::error;
-use crate::link::Link;
-use crate::names::Names;
+use crate::keyspace::Keyspace;
 use crate::value::{list, number, size, text};
 use onceover_backend::Error;
 use onceover_backend::budget::ROUND_TRIP_BYTES;
@@ -14,46 +14,48 @@ const SCAN_COUNT: usize = 20;
 const NAMES_MAX: i64 = 1_000;
 
 /// Returns some of the jobs that a job waits or waited for, and whether there are more. A user without permission gets none.
-pub async fn read(link: &Link, names: &Names, id: &str) -> Result<(Vec<String>, bool), Error> {
-    let key = |kind: &str| names.at(&format!("{id}:{kind}"));
+pub async fn read(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<(Vec<String>, bool), Error> {
+    let key = |kind: &str| keyspace.key(&format!("{id}:{kind}"));
     let mut commands = Pipeline::new();
     commands.cmd("SSCAN").arg(key("dependencies")).arg(0).arg("COUNT").arg(SCAN_COUNT);
     // Those that made it fail.
     commands.cmd("ZSCAN").arg(key("unsuccessful")).arg(0).arg("COUNT").arg(SCAN_COUNT);
     commands.cmd("EXISTS").arg(key("processed"));
     commands.cmd("EXISTS").arg(key("failed"));
-    let responses = link.try_all(&commands).await?;
+    let responses = conn.try_query(&commands).await?;
     let [pending, unsuccessful, exist @ ..] = &responses[..] else { return Ok((Vec::new(), false)) };
-    let (mut children, cursor) = scanned(pending, 1);
+    let (mut children, cursor) = parse_scan(pending, 1);
     let mut has_more = cursor.is_some();
     for (kind, _) in ["processed", "failed"].into_iter().zip(exist).filter(|(_, exists)| number(exists) == Some(1)) {
-        let (finished, more) = hash_fields(link, &key(kind)).await?;
+        let (finished, more) = hash_fields(conn, &key(kind)).await?;
         children.extend(finished);
         has_more |= more;
     }
-    let (unsuccessful, cursor) = scanned(unsuccessful, 2);
+    let (unsuccessful, cursor) = parse_scan(unsuccessful, 2);
     children.extend(unsuccessful);
     Ok((children, has_more || cursor.is_some()))
 }
 
 /// Returns field names of a hash whose values can be large, and whether there are more.
-async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Error> {
-    let ask = async |command: &mut Pipeline| Ok::<_, Error>(link.try_all(command).await?.pop().unwrap_or_default());
-    let room = link.room().await?;
+async fn hash_fields(conn: &Connection, key: &str) -> Result<(Vec<String>, bool), Error> {
+    let query = async |command: &mut Pipeline| Ok::<_, Error>(conn.try_query(command).await?.pop().unwrap_or_default());
+    let headroom = conn.headroom().await?;
     // A child's name is its queue and ID, so it is about as long as the name of the hash.
-    let names_max = NAMES_MAX.min((room.budget() / key.len()) as i64);
-    if number(&ask(Pipeline::new().cmd("HLEN").arg(key)).await?).is_some_and(|length| length <= names_max) {
-        let fields = ask(Pipeline::new().cmd("HKEYS").arg(key)).await?;
+    let names_max = NAMES_MAX.min((headroom.budget() / key.len()) as i64);
+    if number(&query(Pipeline::new().cmd("HLEN").arg(key)).await?).is_some_and(|length| length <= names_max) {
+        let fields = query(Pipeline::new().cmd("HKEYS").arg(key)).await?;
         if !error::is_unavailable(&fields) {
             return Ok((list(&fields).iter().filter_map(text).collect(), false));
         }
     }
     // `HSCAN` returns values too, and even with `COUNT 1` all fields of one hash bucket.
-    let has_room = room.check_read("results", 2 * ROUND_TRIP_BYTES as u64).is_ok();
+    let has_headroom = headroom.check_read("results", 2 * ROUND_TRIP_BYTES as u64).is_ok();
     let (mut fields, mut cursor, mut bytes) = (Vec::new(), Some("0".to_owned()), 0);
-    while let Some(from) = cursor.as_ref().filter(|_| has_room && fields.len() < SCAN_COUNT && bytes < room.budget()) {
-        let response = ask(Pipeline::new().cmd("HSCAN").arg(key).arg(from).arg("COUNT").arg(1)).await?;
-        let (found, next) = scanned(&response, 2);
+    while let Some(from) =
+        cursor.as_ref().filter(|_| has_headroom && fields.len() < SCAN_COUNT && bytes < headroom.budget())
+    {
+        let response = query(Pipeline::new().cmd("HSCAN").arg(key).arg(from).arg("COUNT").arg(1)).await?;
+        let (found, next) = parse_scan(&response, 2);
         fields.extend(found);
         (cursor, bytes) = (next, bytes + size(&response));
     }
@@ -61,7 +63,7 @@ async fn hash_fields(link: &Link, key: &str) -> Result<(Vec<String>, bool), Erro
 }
 
 /// Returns every `step`th item of a scan's response, and the cursor unless the scan is complete.
-fn scanned(response: &Value, step: usize) -> (Vec<String>, Option<String>) {
+fn parse_scan(response: &Value, step: usize) -> (Vec<String>, Option<String>) {
     let [cursor, items] = list(response) else { return (Vec::new(), None) };
     (list(items).iter().step_by(step).filter_map(text).collect(), text(cursor).filter(|cursor| cursor != "0"))
 }

@@ -4,8 +4,8 @@
 //! `replace` absorbed nor who sent an add. But each add takes a number, so that a gap between two known numbers tells how many there
 //! were.
 
-use crate::events::{Entry, What};
-use crate::sent::{Event, Sent};
+use crate::capture::{AddRequest, Event};
+use crate::events::{Entry, EventKind};
 use onceover_backend::Decision;
 use std::collections::{HashMap, HashSet};
 
@@ -16,7 +16,7 @@ const REMEMBERED_MAX: usize = 20_000;
 
 /// An add as the stream tells it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct DecidedAdd {
     /// The entry that decides.
     pub id: (u64, u64),
     /// What was decided.
@@ -34,29 +34,29 @@ pub struct Told {
     /// The job that had to make room.
     pub removed: Option<String>,
     /// The owner was put off until then.
-    pub put_off_until: Option<i64>,
+    pub postponed_until: Option<i64>,
     /// More of the past could tell that it was no add, but one that had been kept.
-    pub is_open: bool,
+    pub is_uncertain: bool,
     /// It was no add if this job carried the same key: then it had been kept for that job's end.
-    pub kept_for: Option<String>,
+    pub maybe_deferred_by: Option<String>,
     /// How its program sent it, if that was watched.
-    pub sent: Option<Sent>,
+    pub request: Option<AddRequest>,
 }
 
-impl Told {
+impl DecidedAdd {
     /// Returns whether the stream shows which number the add took.
     fn has_number(&self) -> bool {
         let is_new = matches!(self.decision, Decision::Created | Decision::Replaced);
-        (if is_new { &self.job } else { &self.number }).as_deref().and_then(number).is_some()
+        (if is_new { &self.job } else { &self.number }).as_deref().and_then(parse_number).is_some()
     }
 
     /// The event by which it is known.
     pub fn event(&self) -> Event {
         let job = self.job.clone().unwrap_or_default();
         match self.decision {
-            Decision::Created | Decision::Replaced => Event::Made(job),
+            Decision::Created | Decision::Replaced => Event::Added(job),
             Decision::Unknown => Event::Silent,
-            _ => Event::Absorbed(self.number.clone().unwrap_or(job)),
+            _ => Event::Duplicate(self.number.clone().unwrap_or(job)),
         }
     }
 }
@@ -65,118 +65,120 @@ impl Told {
 #[derive(Default)]
 pub struct Decider {
     /// The newest known number.
-    last: Option<u64>,
+    last_number: Option<u64>,
     /// Adds since then whose numbers are not told.
-    since: u64,
+    unnumbered: u64,
     /// Absorbed adds: by their numbers or ids, who held which key.
-    absorbed: HashMap<String, Vec<(String, String)>>,
+    duplicates: HashMap<String, Vec<(String, String)>>,
     /// Keys that jobs carry, as far as they absorbed an add.
     keys: HashMap<String, String>,
     /// Jobs whose beginning was seen.
-    begun: HashSet<String>,
+    seen: HashSet<String>,
     /// Jobs that workers have.
     active: HashSet<String>,
-    told: Vec<Told>,
+    adds: Vec<DecidedAdd>,
 }
 
 impl Decider {
     /// From here on, when the newest add has this number.
-    pub fn from(last: Option<u64>) -> Decider {
-        Decider { last: Some(last.unwrap_or(0)), ..Decider::default() }
+    pub fn starting_at(counter: Option<u64>) -> Decider {
+        Decider { last_number: Some(counter.unwrap_or(0)), ..Decider::default() }
     }
 
     /// Reads entries, and says how many. `whole`: the last command is complete; else its entries are left for the next time.
-    pub fn read(&mut self, entries: &[Entry], whole: bool) -> (usize, Vec<Told>) {
-        let end = if whole { entries.len() } else { entries.len().saturating_sub(COMMAND_MAX) };
-        let mut at = 0;
-        while at < end {
-            at += self.one(&entries[at], &entries[at + 1..]);
+    pub fn read(&mut self, entries: &[Entry], is_complete: bool) -> (usize, Vec<DecidedAdd>) {
+        let end = if is_complete { entries.len() } else { entries.len().saturating_sub(COMMAND_MAX) };
+        let mut index = 0;
+        while index < end {
+            index += self.read_entry(&entries[index], &entries[index + 1..]);
         }
-        if self.absorbed.len().max(self.keys.len()).max(self.begun.len()) > REMEMBERED_MAX {
-            self.absorbed.clear();
+        if self.duplicates.len().max(self.keys.len()).max(self.seen.len()) > REMEMBERED_MAX {
+            self.duplicates.clear();
             self.keys.clear();
-            self.begun.clear();
+            self.seen.clear();
         }
-        (at, std::mem::take(&mut self.told))
+        (index, std::mem::take(&mut self.adds))
     }
 
     /// Adds without an entry since the last known one, when the newest add has this number.
-    pub fn end(&mut self, id: (u64, u64), newest: Option<u64>) -> Option<Told> {
-        let hidden = self.hidden(newest?, 0)?;
-        Some(untold(id, hidden))
+    pub fn trailing_gap(&mut self, id: (u64, u64), counter: Option<u64>) -> Option<DecidedAdd> {
+        let missing = self.advance_to(counter?, 0)?;
+        Some(gap(id, missing))
     }
 
     /// Reads one entry, with those that belong to it, and says how many that were.
-    fn one(&mut self, entry: &Entry, rest: &[Entry]) -> usize {
-        match &entry.what {
-            What::Removed { job } => self.removed(job, rest),
+    fn read_entry(&mut self, entry: &Entry, rest: &[Entry]) -> usize {
+        match &entry.kind {
+            EventKind::Removed { job } => self.on_removed(job, rest),
             // The entries begin inside a replacement, so `other` is the removed job, not the number of an add.
-            What::Deduplicated { job, key, other: Some(old) } if self.last.is_none() && is_added_next(job, rest) => {
-                self.replaced(&rest[0], key.as_ref(), old);
+            EventKind::Deduplicated { job, key, other: Some(old) }
+                if self.last_number.is_none() && is_added_next(job, rest) =>
+            {
+                self.on_replaced(&rest[0], key.as_ref(), old);
                 2
             }
-            What::Debounced { job, key } => match rest.first() {
-                Some(Entry { what: What::Deduplicated { job: same, .. }, .. }) if job == same => 1,
+            EventKind::Debounced { job, key } => match rest.first() {
+                Some(Entry { kind: EventKind::Deduplicated { job: same, .. }, .. }) if job == same => 1,
                 _ => {
-                    self.count(entry.id, None);
-                    self.told.push(Told { key: key.clone(), ..told(entry.id, Decision::ExistingKey, job) });
+                    self.count_add(entry.id, None);
+                    self.adds.push(DecidedAdd { key: key.clone(), ..single_add(entry.id, Decision::ExistingKey, job) });
                     1
                 }
             },
-            What::Deduplicated { job, key, other } => {
-                self.absorbed(entry, job, key.as_ref(), other.as_ref(), rest.first());
+            EventKind::Deduplicated { job, key, other } => {
+                self.on_deduplicated(entry, job, key.as_ref(), other.as_ref(), rest.first());
                 1
             }
-            What::Duplicated { job } => {
+            EventKind::Duplicated { job } => {
                 // A schedule takes no number for a job that is there already.
                 if !job.starts_with("repeat:") {
-                    self.count(entry.id, None);
+                    self.count_add(entry.id, None);
                 }
-                self.told.push(told(entry.id, Decision::ExistingJobId, job));
+                self.adds.push(single_add(entry.id, Decision::ExistingJobId, job));
                 1
             }
-            What::Added { job, name } => {
-                self.added(entry, job, name.as_ref(), rest);
+            EventKind::Added { job, name } => {
+                self.on_added(entry, job, name.as_ref(), rest);
                 1
             }
-            What::Active { job } => {
-                self.begun.insert(job.clone());
+            EventKind::Active { job } => {
+                self.seen.insert(job.clone());
                 self.active.insert(job.clone());
                 1
             }
-            What::Ended { job } | What::Delayed { job, .. } | What::Waiting { job } => {
+            EventKind::Finished { job } | EventKind::Delayed { job, .. } | EventKind::Waiting { job } => {
                 self.active.remove(job);
                 1
             }
-            What::Other => 1,
+            EventKind::Other => 1,
         }
     }
 
     /// A delayed job that was removed, perhaps to make room for a new one with its key.
-    fn removed(&mut self, old: &str, rest: &[Entry]) -> usize {
+    fn on_removed(&mut self, old: &str, rest: &[Entry]) -> usize {
         // Versions that tell an event in two forms tell the older one first.
-        let skip = usize::from(matches!(rest.first(), Some(Entry { what: What::Debounced { .. }, .. })));
-        let Some(Entry { what: What::Deduplicated { job, key, other: Some(other) }, .. }) = rest.get(skip) else {
+        let skip = usize::from(matches!(rest.first(), Some(Entry { kind: EventKind::Debounced { .. }, .. })));
+        let Some(Entry { kind: EventKind::Deduplicated { job, key, other: Some(other) }, .. }) = rest.get(skip) else {
             return 1;
         };
         if other != old || !is_added_next(job, &rest[skip + 1..]) {
             return 1;
         }
-        self.replaced(&rest[skip + 1], key.as_ref(), old);
+        self.on_replaced(&rest[skip + 1], key.as_ref(), old);
         skip + 3
     }
 
     /// Records the add whose `added` entry took the place of the job `old`.
-    fn replaced(&mut self, added: &Entry, key: Option<&String>, old: &str) {
-        let Entry { id, what: What::Added { job, name } } = added else { return };
-        self.count(*id, number(job));
-        self.carries(job, key);
+    fn on_replaced(&mut self, added: &Entry, key: Option<&String>, old: &str) {
+        let Entry { id, kind: EventKind::Added { job, name } } = added else { return };
+        self.count_add(*id, parse_number(job));
+        self.record_key(job, key);
         let (name, removed) = (name.clone(), Some(old.to_owned()));
-        self.told.push(Told { key: key.cloned(), removed, name, ..told(*id, Decision::Replaced, job) });
+        self.adds.push(DecidedAdd { key: key.cloned(), removed, name, ..single_add(*id, Decision::Replaced, job) });
     }
 
     /// An add whose key another job holds.
-    fn absorbed(
+    fn on_deduplicated(
         &mut self,
         entry: &Entry,
         job: &str,
@@ -184,14 +186,14 @@ impl Decider {
         other: Option<&String>,
         next: Option<&Entry>,
     ) {
-        self.count(entry.id, other.and_then(|other| number(other)));
-        self.carries(job, key);
+        self.count_add(entry.id, other.and_then(|other| parse_number(other)));
+        self.record_key(job, key);
         if let (Some(other), Some(key)) = (other, key) {
-            self.absorbed.entry(other.clone()).or_default().push((job.to_owned(), key.clone()));
+            self.duplicates.entry(other.clone()).or_default().push((job.to_owned(), key.clone()));
         }
         // An active job that waits for another attempt is told of in the same way.
-        let put_off_until = match next {
-            Some(Entry { what: What::Delayed { job: same, until }, .. })
+        let postponed_until = match next {
+            Some(Entry { kind: EventKind::Delayed { job: same, until }, .. })
                 if same == job && !self.active.contains(job) =>
             {
                 *until
@@ -199,115 +201,125 @@ impl Decider {
             _ => None,
         };
         let number = other.cloned();
-        self.told.push(Told { key: key.cloned(), number, put_off_until, ..told(entry.id, Decision::ExistingKey, job) });
+        self.adds.push(DecidedAdd {
+            key: key.cloned(),
+            number,
+            postponed_until,
+            ..single_add(entry.id, Decision::ExistingKey, job)
+        });
     }
 
     /// A new job: an add, or one that was kept for the end of another job, which the same command then tells.
-    fn added(&mut self, entry: &Entry, job: &str, name: Option<&String>, rest: &[Entry]) {
-        let number = number(job);
-        let ended = ended_next(rest);
-        let absorbed = self.absorbed.get(job);
-        let is_old = number.zip(self.last).is_some_and(|(number, last)| number <= last);
-        let is_kept = match (ended, number, absorbed) {
+    fn on_added(&mut self, entry: &Entry, job: &str, name: Option<&String>, rest: &[Entry]) {
+        let number = parse_number(job);
+        let finished = next_finished(rest);
+        let duplicates = self.duplicates.get(job);
+        let is_old = number.zip(self.last_number).is_some_and(|(number, last)| number <= last);
+        let is_deferred = match (finished, number, duplicates) {
             (None, ..) => false,
             // A number is used once.
-            (Some(_), Some(_), absorbed) => is_old || absorbed.is_some(),
+            (Some(_), Some(_), duplicates) => is_old || duplicates.is_some(),
             (Some(_), None, None) => false,
-            (Some(ended), None, Some(absorbed)) => {
-                let carried = self.keys.get(ended);
-                absorbed.iter().any(|(owner, key)| owner == ended || carried == Some(key))
+            (Some(finished), None, Some(duplicates)) => {
+                let finished_key = self.keys.get(finished);
+                duplicates.iter().any(|(owner, key)| owner == finished || finished_key == Some(key))
             }
         };
-        if is_kept {
-            self.since += 1;
-            let key = absorbed.and_then(|absorbed| absorbed.last()).map(|(_, key)| key.clone());
-            self.carries(job, key.as_ref());
+        if is_deferred {
+            self.unnumbered += 1;
+            let key = duplicates.and_then(|duplicates| duplicates.last()).map(|(_, key)| key.clone());
+            self.record_key(job, key.as_ref());
             // An id of its own may have been absorbed more than once.
-            let before =
-                self.told.iter_mut().rev().find(|told| number.is_some() && told.number.as_deref() == Some(job));
-            if let Some(told) = before {
-                told.decision = Decision::Deferred;
+            let earlier = self.adds.iter_mut().rev().find(|add| number.is_some() && add.number.as_deref() == Some(job));
+            if let Some(add) = earlier {
+                add.decision = Decision::Deferred;
             }
             return;
         }
         // A deferred add can be older than the job whose end releases it, so only an earlier number rules one out.
-        let is_open = match number {
-            Some(_) => ended.is_some() && self.last.is_none(),
-            None => absorbed.is_none() && ended.is_some_and(|ended| !self.begun.contains(ended)),
+        let is_uncertain = match number {
+            Some(_) => finished.is_some() && self.last_number.is_none(),
+            None => duplicates.is_none() && finished.is_some_and(|finished| !self.seen.contains(finished)),
         };
-        let kept_for = ended.filter(|ended| absorbed.is_some() && !self.keys.contains_key(*ended)).map(str::to_owned);
-        self.begun.insert(job.to_owned());
+        let maybe_deferred_by =
+            finished.filter(|finished| duplicates.is_some() && !self.keys.contains_key(*finished)).map(str::to_owned);
+        self.seen.insert(job.to_owned());
         // A deferred add has an old number. Counting from it would report every add since then as missing.
-        self.count(entry.id, number.filter(|_| !is_open));
-        self.told.push(Told { name: name.cloned(), is_open, kept_for, ..told(entry.id, Decision::Created, job) });
+        self.count_add(entry.id, number.filter(|_| !is_uncertain));
+        self.adds.push(DecidedAdd {
+            name: name.cloned(),
+            is_uncertain,
+            maybe_deferred_by,
+            ..single_add(entry.id, Decision::Created, job)
+        });
     }
 
-    fn carries(&mut self, job: &str, key: Option<&String>) {
+    fn record_key(&mut self, job: &str, key: Option<&String>) {
         if let Some(key) = key {
             self.keys.insert(job.to_owned(), key.clone());
         }
     }
 
     /// Counts an add, and tells those between it and the one before.
-    fn count(&mut self, id: (u64, u64), number: Option<u64>) {
+    fn count_add(&mut self, id: (u64, u64), number: Option<u64>) {
         let Some(number) = number else {
-            self.since += 1;
+            self.unnumbered += 1;
             return;
         };
-        if let Some(hidden) = self.hidden(number, 1) {
-            self.told.push(untold(id, hidden));
+        if let Some(missing) = self.advance_to(number, 1) {
+            self.adds.push(gap(id, missing));
         }
     }
 
     /// How many adds are missing up to this number, of which the last `own` are not.
-    fn hidden(&mut self, number: u64, own: u64) -> Option<u64> {
-        let missing = self.last.and_then(|last| number.checked_sub(last + self.since + own));
-        (self.last, self.since) = (Some(number), 0);
+    fn advance_to(&mut self, number: u64, known: u64) -> Option<u64> {
+        let missing = self.last_number.and_then(|last| number.checked_sub(last + self.unnumbered + known));
+        (self.last_number, self.unnumbered) = (Some(number), 0);
         missing.filter(|missing| *missing > 0)
     }
 }
 
 /// Returns the adds in the newest `entries` of a stream, newest first, without those that older entries could change. Calling it
 /// again with more entries only appends to the result. `newest` is the number of the newest add; `is_all`: no older entry exists.
-pub fn settled(entries: &[Entry], newest: Option<u64>, is_all: bool) -> Vec<Told> {
+pub fn settled(entries: &[Entry], counter: Option<u64>, is_all: bool) -> Vec<DecidedAdd> {
     let mut decider = Decider::default();
-    let (_, mut told) = decider.read(entries, true);
-    told.extend(entries.last().and_then(|last| decider.end(last.id, newest)));
+    let (_, mut adds) = decider.read(entries, true);
+    adds.extend(entries.last().and_then(|last| decider.trailing_gap(last.id, counter)));
     // A gap is only found once the number before it has been read. Listing it right after that number keeps it from appearing
     // among adds with custom IDs that were already returned.
-    for at in 0..told.len() {
-        if told[at].decision == Decision::Unknown {
-            let start = told[..at].iter().rposition(Told::has_number).map_or(0, |before| before + 1);
-            told[at].id = told[start].id;
-            told[start..=at].rotate_right(1);
+    for index in 0..adds.len() {
+        if adds[index].decision == Decision::Unknown {
+            let start = adds[..index].iter().rposition(DecidedAdd::has_number).map_or(0, |before| before + 1);
+            adds[index].id = adds[start].id;
+            adds[start..=index].rotate_right(1);
         }
     }
     if !is_all {
         // The first command may have begun before the first entry.
-        let edge = entries.get(COMMAND_MAX).map(|entry| entry.id);
-        let is_open = |told: &Told| told.is_open || edge.is_none_or(|edge| told.id < edge);
-        told.drain(..told.iter().rposition(is_open).map_or(0, |at| at + 1));
+        let boundary = entries.get(COMMAND_MAX).map(|entry| entry.id);
+        let is_uncertain = |add: &DecidedAdd| add.is_uncertain || boundary.is_none_or(|boundary| add.id < boundary);
+        adds.drain(..adds.iter().rposition(is_uncertain).map_or(0, |index| index + 1));
     }
-    told.reverse();
-    told
+    adds.reverse();
+    adds
 }
 
 fn is_added_next(job: &str, rest: &[Entry]) -> bool {
-    matches!(rest.first(), Some(Entry { what: What::Added { job: added, .. }, .. }) if added == job)
+    matches!(rest.first(), Some(Entry { kind: EventKind::Added { job: added, .. }, .. }) if added == job)
 }
 
 /// The job whose end is told next, but for where the new one and others go.
-fn ended_next(rest: &[Entry]) -> Option<&str> {
+fn next_finished(rest: &[Entry]) -> Option<&str> {
     let next = rest.iter().take(COMMAND_MAX / 2);
-    let mut next = next.skip_while(|entry| matches!(entry.what, What::Waiting { .. } | What::Delayed { .. }));
-    match &next.next()?.what {
-        What::Ended { job } => Some(job),
+    let mut next = next.skip_while(|entry| matches!(entry.kind, EventKind::Waiting { .. } | EventKind::Delayed { .. }));
+    match &next.next()?.kind {
+        EventKind::Finished { job } => Some(job),
         _ => None,
     }
 }
 
-fn told(id: (u64, u64), decision: Decision, job: &str) -> Told {
-    Told {
+fn single_add(id: (u64, u64), decision: Decision, job: &str) -> DecidedAdd {
+    DecidedAdd {
         id,
         decision,
         count: 1,
@@ -316,19 +328,19 @@ fn told(id: (u64, u64), decision: Decision, job: &str) -> Told {
         key: None,
         number: None,
         removed: None,
-        put_off_until: None,
-        is_open: false,
-        kept_for: None,
-        sent: None,
+        postponed_until: None,
+        is_uncertain: false,
+        maybe_deferred_by: None,
+        request: None,
     }
 }
 
-fn untold(id: (u64, u64), count: u64) -> Told {
-    Told { count, job: None, ..told(id, Decision::Unknown, "") }
+fn gap(id: (u64, u64), count: u64) -> DecidedAdd {
+    DecidedAdd { count, job: None, ..single_add(id, Decision::Unknown, "") }
 }
 
 /// The number of an add whose job has no id of its own.
-fn number(job: &str) -> Option<u64> {
+fn parse_number(job: &str) -> Option<u64> {
     job.bytes().all(|digit| digit.is_ascii_digit()).then(|| job.parse().ok())?
 }
 

@@ -1,17 +1,17 @@
 //! One job with all that is known of it.
 
+use crate::connection::Connection;
 use crate::fields::{self, Record, Selection};
 use crate::jobs::{label, row};
-use crate::link::Link;
-use crate::lists::Lists;
-use crate::names::Names;
+use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, text};
+use crate::waiting::WaitingJobs;
 use crate::{children, logs, queues, state};
 use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use redis::Pipeline;
 
-const SHORT: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
+const SHORT_FIELDS: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
 /// The fields of the hash behind each field of a job, and what errors call them.
 const LOADABLE: [(JobField, &str, &str); 6] = [
     (JobField::Data, "data", "the job's payload"),
@@ -33,49 +33,56 @@ pub enum Scope<'a> {
 
 /// Reads a job of the queue with this name.
 pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
-    let (link, names) = queues::named(servers, queue).await?;
-    read(&link, &names, id, scope).await
+    let (conn, keyspace) = queues::resolve(servers, queue).await?;
+    read(&conn, &keyspace, id, scope).await
 }
 
 /// Reads a job; `None` if it does not exist.
-pub async fn read(link: &Link, names: &Names, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
+pub async fn read(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    id: &str,
+    scope: Scope<'_>,
+) -> Result<Option<JobDetail>, Error> {
     let mut commands = Pipeline::new();
     commands.cmd("MULTI");
-    commands.cmd("TYPE").arg(names.at(id));
-    state::ask(&mut commands, names, id);
+    commands.cmd("TYPE").arg(keyspace.key(id));
+    state::push_commands(&mut commands, keyspace, id);
     commands.cmd("EXEC");
-    let answers = link.all(&commands).await?;
-    let [kind, standing @ ..] = answers.last().map_or(&[][..], list) else { return Ok(None) };
+    let responses = conn.query(&commands).await?;
+    let [kind, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
     // An id may be a name that BullMQ uses for something else.
     if text(kind).as_deref() != Some("hash") || ["meta", "repeat"].contains(&id) {
         return Ok(None);
     }
-    let standing = state::understand(standing);
-    let mut record = read_hash(link, &names.at(id), scope).await?;
+    let status = state::parse(status);
+    let mut record = read_hash(conn, &keyspace.key(id), scope).await?;
     // A schedule and its jobs are called alike.
     if id.starts_with("repeat:") && record.get("timestamp").is_none() {
         return Ok(None);
     }
-    let state = match standing.state {
+    let state = match status.state {
         Some(state) => state,
-        None if record.get("gid").is_some() || Lists::default().has(link, names, id).await? => JobState::Waiting,
+        None if record.get("gid").is_some() || WaitingJobs::default().contains(conn, keyspace, id).await? => {
+            JobState::Waiting
+        }
         None => JobState::InNoList,
     };
     let (logs, logs_total) = match scope {
         Scope::Relative => (Vec::new(), 0),
         Scope::Full(load) => {
-            logs::read(link, &names.logs(id), &record.version(), load.contains(&JobField::Logs)).await?
+            logs::read(conn, &keyspace.logs_key(id), &record.version(), load.contains(&JobField::Logs)).await?
         }
     };
-    let (children, has_more_children) = children::read(link, names, id).await?;
+    let (children, has_more_children) = children::read(conn, keyspace, id).await?;
     let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
     Ok(Some(JobDetail {
-        job: row(names, id, state, standing.runs_at, &mut record),
+        job: row(keyspace, id, state, status.runs_at, &mut record),
         options: record.take("opts").unwrap_or_default(),
         result: record.take("returnvalue"),
         progress: record.take("progress"),
         worker: record.take("pb").map(label),
-        is_locked: standing.is_locked,
+        is_locked: status.is_locked,
         errors: record.take("stacktrace").map(stack_traces).unwrap_or_default(),
         logs,
         logs_total,
@@ -87,17 +94,17 @@ pub async fn read(link: &Link, names: &Names, id: &str, scope: Scope<'_>) -> Res
     }))
 }
 
-async fn read_hash(link: &Link, hash: &str, scope: Scope<'_>) -> Result<Record, Error> {
+async fn read_hash(conn: &Connection, hash: &str, scope: Scope<'_>) -> Result<Record, Error> {
     let all = ["name", "deid", "pb", "opts", "failedReason", "data", "progress", "returnvalue", "stacktrace"];
     let (values, sizes, load) = match scope {
         Scope::Relative => (&["name", "deid", "opts", "failedReason"][..], &["data"][..], &[][..]),
         Scope::Full(load) => (&all[..], &[][..], load),
     };
-    let selection = Selection { short: &SHORT, values, sizes, allow_stale: false };
-    let mut record = fields::read(link, &[hash.to_owned()], selection).await?.pop().unwrap_or_default();
+    let selection = Selection { short: &SHORT_FIELDS, values, sizes, allow_stale: false };
+    let mut record = fields::read(conn, &[hash.to_owned()], selection).await?.pop().unwrap_or_default();
     for (field, name, what) in LOADABLE {
         if load.contains(&field) {
-            record.load(link, hash, name, what).await?;
+            record.load(conn, hash, name, what).await?;
         }
     }
     Ok(record)

@@ -5,13 +5,13 @@ use onceover_backend::{Error, ErrorKind};
 use redis::{ErrorKind as RedisKind, RedisError, ServerError, Value};
 
 /// Of a connection, or of the answer to a single command.
-pub fn told(error: &RedisError, address: &Address) -> Error {
+pub fn from_redis(error: &RedisError, address: &Address) -> Error {
     let text = error.to_string();
     if error.kind() == RedisKind::AuthenticationFailed {
-        return login(&text, address);
+        return auth_error(&text, address);
     }
     if let Some(code) = error.code() {
-        return refused(code, error.detail().unwrap_or_default(), address);
+        return server_error(code, error.detail().unwrap_or_default(), address);
     }
     let unreachable = |text: String| Error::new(ErrorKind::Unreachable, text);
     if text.contains("UnknownIssuer") {
@@ -31,13 +31,13 @@ pub fn told(error: &RedisError, address: &Address) -> Error {
     if text.contains("lookup address") || text.contains("resolve") {
         return unreachable(format!("Cannot resolve host {}. Check the host name.", address.host()));
     }
-    let is_silent = error.is_timeout();
-    if is_silent && address.is_tls() {
+    let is_timeout = error.is_timeout();
+    if is_timeout && address.is_tls() {
         return unreachable(format!(
             "The TLS connection to {address} timed out. If the server does not use TLS, use redis://."
         ));
     }
-    if is_silent {
+    if is_timeout {
         return unreachable(format!("The connection to {address} timed out."));
     }
     if matches!(error.kind(), RedisKind::Parse | RedisKind::UnexpectedReturnType) {
@@ -51,13 +51,13 @@ pub fn told(error: &RedisError, address: &Address) -> Error {
 }
 
 /// Of one answer among many.
-pub fn of_answer(error: &ServerError, address: &Address) -> Error {
-    refused(error.code(), error.details().unwrap_or_default(), address)
+pub fn from_response(error: &ServerError, address: &Address) -> Error {
+    server_error(error.code(), error.details().unwrap_or_default(), address)
 }
 
 /// Whether an answer says that this user may not use a command at all, with any key.
-pub fn lacks_command(answer: &Value) -> bool {
-    match answer {
+pub fn is_command_denied(response: &Value) -> bool {
+    match response {
         Value::ServerError(error) => {
             error.code() == "NOPERM" && error.details().unwrap_or_default().contains("command")
         }
@@ -73,7 +73,7 @@ pub fn is_unavailable(response: &Value) -> bool {
         || ["unknown command", "unknown subcommand", "not allowed"].iter().any(|text| details.contains(text))
 }
 
-fn login(text: &str, address: &Address) -> Error {
+fn auth_error(text: &str, address: &Address) -> Error {
     let text = match text {
         text if text.contains("without any password configured") => {
             format!("{address} does not require a password, but one was provided. Connect without it.")
@@ -83,8 +83,8 @@ fn login(text: &str, address: &Address) -> Error {
     Error::new(ErrorKind::Unauthenticated, text)
 }
 
-fn refused(code: &str, detail: &str, address: &Address) -> Error {
-    let (cause, text) = match code {
+fn server_error(code: &str, detail: &str, address: &Address) -> Error {
+    let (kind, text) = match code {
         "NOAUTH" => (
             ErrorKind::Unauthenticated,
             format!(
@@ -92,8 +92,8 @@ fn refused(code: &str, detail: &str, address: &Address) -> Error {
                 if address.is_tls() { "rediss" } else { "redis" }
             ),
         ),
-        "WRONGPASS" => return login(detail, address),
-        "NOPERM" => (ErrorKind::Forbidden, rights(detail)),
+        "WRONGPASS" => return auth_error(detail, address),
+        "NOPERM" => (ErrorKind::Forbidden, explain_noperm(detail)),
         "READONLY" => (
             ErrorKind::Forbidden,
             format!("{address} is a read-only replica. To make changes, connect to its primary."),
@@ -106,11 +106,11 @@ fn refused(code: &str, detail: &str, address: &Address) -> Error {
         }
         _ => (ErrorKind::Other, format!("{address} returned an error: {code} {detail}")),
     };
-    Error::new(cause, text)
+    Error::new(kind, text)
 }
 
 /// `… has no permissions to run the 'scan' command`, or about keys.
-fn rights(detail: &str) -> String {
+fn explain_noperm(detail: &str) -> String {
     let command = detail.split('\'').nth(1).unwrap_or_default();
     match command {
         "scan" => "This Redis user does not have permission to list keys. Grant `+scan`.".to_owned(),

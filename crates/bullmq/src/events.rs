@@ -1,7 +1,7 @@
 //! What BullMQ tells of a queue: a stream of events, in which the entries of one command stand together.
 
-use crate::link::Link;
-use crate::names::Names;
+use crate::connection::Connection;
+use crate::keyspace::Keyspace;
 use crate::ranges::{run_script, safe_count};
 use crate::value::{list, number, size, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
@@ -44,9 +44,9 @@ impl Start {
     fn range(self) -> [String; 3] {
         let (command, from, to) = match self {
             Start::Newest => ("XREVRANGE", "+".to_owned(), "-"),
-            Start::Before((at, 0)) => ("XREVRANGE", at.saturating_sub(1).to_string(), "-"),
-            Start::Before((at, seq)) => ("XREVRANGE", format!("{at}-{}", seq - 1), "-"),
-            Start::After((at, seq)) => ("XRANGE", format!("{at}-{}", seq + 1), "+"),
+            Start::Before((ms, 0)) => ("XREVRANGE", ms.saturating_sub(1).to_string(), "-"),
+            Start::Before((ms, seq)) => ("XREVRANGE", format!("{ms}-{}", seq - 1), "-"),
+            Start::After((ms, seq)) => ("XRANGE", format!("{ms}-{}", seq + 1), "+"),
         };
         [command.to_owned(), from, to.to_owned()]
     }
@@ -58,12 +58,12 @@ pub struct Entry {
     /// Its id there: a moment in ms, and a number.
     pub id: (u64, u64),
     /// What it tells.
-    pub what: What,
+    pub kind: EventKind,
 }
 
 /// What entries tell, as far as it has to do with adds. Jobs and keys by their texts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum EventKind {
     /// A job came to be.
     Added { job: String, name: Option<String> },
     /// An add named a job that exists.
@@ -81,53 +81,55 @@ pub enum What {
     /// A worker took a job.
     Active { job: String },
     /// A job completed, or failed for good.
-    Ended { job: String },
+    Finished { job: String },
     /// Something else.
     Other,
 }
 
 /// Reads the entries before an ID, or the newest ones.
-pub async fn before(link: &Link, names: &Names, id: Option<(u64, u64)>) -> Result<EventPage, Error> {
-    read(link, names, id.map_or(Start::Newest, Start::Before), PAGE_ENTRIES).await
+pub async fn before(conn: &Connection, keyspace: &Keyspace, id: Option<(u64, u64)>) -> Result<EventPage, Error> {
+    read(conn, keyspace, id.map_or(Start::Newest, Start::Before), PAGE_ENTRIES).await
 }
 
 /// Reads the entries after an ID.
-pub async fn after(link: &Link, names: &Names, id: (u64, u64)) -> Result<EventPage, Error> {
-    read(link, names, Start::After(id), PAGE_ENTRIES).await
+pub async fn after(conn: &Connection, keyspace: &Keyspace, id: (u64, u64)) -> Result<EventPage, Error> {
+    read(conn, keyspace, Start::After(id), PAGE_ENTRIES).await
 }
 
 /// Reads only the newest entry.
-pub async fn newest(link: &Link, names: &Names) -> Result<EventPage, Error> {
-    read(link, names, Start::Newest, 1).await
+pub async fn newest(conn: &Connection, keyspace: &Keyspace) -> Result<EventPage, Error> {
+    read(conn, keyspace, Start::Newest, 1).await
 }
 
 /// Reads up to `wanted` entries in as many round trips as the byte budget requires. Entries carry results, progress and errors,
 /// so any of them can be large.
-async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Result<EventPage, Error> {
+async fn read(conn: &Connection, keyspace: &Keyspace, mut start: Start, limit: usize) -> Result<EventPage, Error> {
     let mut page = EventPage { entries: Vec::new(), counter: None, at_end: false };
-    let (began, is_forward) = (Instant::now(), matches!(start, Start::After(_)));
+    let (started, is_forward) = (Instant::now(), matches!(start, Start::After(_)));
     let (mut bytes, mut plain_count) = (0, None);
     loop {
-        let left = wanted - page.entries.len();
-        let scripted = if plain_count.is_none() { read_by_script(link, names, start, left).await? } else { None };
+        let remaining = limit - page.entries.len();
+        let scripted =
+            if plain_count.is_none() { read_by_script(conn, keyspace, start, remaining).await? } else { None };
         let response = match (scripted, plain_count) {
             (Some(response), _) => response,
-            (None, Some(count)) => read_plain(link, names, start, left.min(count)).await?,
+            (None, Some(count)) => read_plain(conn, keyspace, start, remaining.min(count)).await?,
             (None, None) => {
-                plain_count = Some(safe_count(link, &names.at("events"), wanted, "the queue's events").await?);
+                plain_count = Some(safe_count(conn, &keyspace.key("events"), limit, "the queue's events").await?);
                 continue;
             }
         };
         let [entries, counter, at_end] = list(&response) else {
-            return Err(Error::new(ErrorKind::Other, format!("{} returned unreadable events.", link.address)));
+            return Err(Error::new(ErrorKind::Other, format!("{} returned unreadable events.", conn.address)));
         };
         if is_forward || page.entries.is_empty() {
             page.counter = number(counter).and_then(|counter| u64::try_from(counter).ok());
         }
         bytes += size(entries);
-        page.entries.extend(list(entries).iter().filter_map(entry));
+        page.entries.extend(list(entries).iter().filter_map(parse_entry));
         page.at_end = number(at_end) == Some(1);
-        let is_full = page.entries.len() >= wanted || bytes >= ROUND_TRIP_BYTES / 2 || began.elapsed() >= PAGE_TIME_MAX;
+        let is_full =
+            page.entries.len() >= limit || bytes >= ROUND_TRIP_BYTES / 2 || started.elapsed() >= PAGE_TIME_MAX;
         let Some(last) = page.entries.last().filter(|_| !page.at_end && !is_full) else { break };
         start = if is_forward { Start::After(last.id) } else { Start::Before(last.id) };
     }
@@ -137,60 +139,67 @@ async fn read(link: &Link, names: &Names, mut start: Start, wanted: usize) -> Re
     Ok(page)
 }
 
-async fn read_by_script(link: &Link, names: &Names, start: Start, count: usize) -> Result<Option<Value>, Error> {
-    let limits = [count.min(SCRIPT_ENTRIES), link.room().await?.budget(), LARGE_BYTES];
+async fn read_by_script(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    start: Start,
+    count: usize,
+) -> Result<Option<Value>, Error> {
+    let limits = [count.min(SCRIPT_ENTRIES), conn.headroom().await?.budget(), LARGE_BYTES];
     let args: Vec<String> = start.range().into_iter().chain(limits.map(|limit| limit.to_string())).collect();
-    run_script(link, READ_EVENTS, &[names.at("events"), names.at("id")], &args).await
+    run_script(conn, READ_EVENTS, &[keyspace.key("events"), keyspace.key("id")], &args).await
 }
 
 /// Reads entries with all their fields, and returns them in the format of the script.
-async fn read_plain(link: &Link, names: &Names, start: Start, count: usize) -> Result<Value, Error> {
+async fn read_plain(conn: &Connection, keyspace: &Keyspace, start: Start, count: usize) -> Result<Value, Error> {
     let [command, from, to] = start.range();
     let mut commands = Pipeline::new();
     commands.cmd("MULTI");
-    commands.cmd(&command).arg(names.at("events")).arg(from).arg(to).arg("COUNT").arg(count);
-    commands.cmd("GET").arg(names.at("id"));
+    commands.cmd(&command).arg(keyspace.key("events")).arg(from).arg(to).arg("COUNT").arg(count);
+    commands.cmd("GET").arg(keyspace.key("id"));
     commands.cmd("EXEC");
-    let Some(Value::Array(mut response)) = link.all(&commands).await?.pop() else { return Ok(Value::Nil) };
+    let Some(Value::Array(mut response)) = conn.query(&commands).await?.pop() else { return Ok(Value::Nil) };
     let at_end = response.first().map_or(0, |entries| list(entries).len()) < count;
     response.push(Value::Int(i64::from(at_end)));
     Ok(Value::Array(response))
 }
 
 /// Keys that absorbed one of the newest adds. They only come first in the list, so they are skipped if Redis has no room.
-pub async fn newest_keys(link: &Link, names: &Names) -> Result<HashSet<String>, Error> {
-    let entries = match before(link, names, None).await {
-        Err(failure) if failure.kind == ErrorKind::TooLarge => Vec::new(),
+pub async fn recent_keys(conn: &Connection, keyspace: &Keyspace) -> Result<HashSet<String>, Error> {
+    let entries = match before(conn, keyspace, None).await {
+        Err(error) if error.kind == ErrorKind::TooLarge => Vec::new(),
         page => page?.entries,
     };
-    let key = |entry: Entry| match entry.what {
-        What::Deduplicated { key, .. } | What::Debounced { key, .. } => key,
+    let key = |entry: Entry| match entry.kind {
+        EventKind::Deduplicated { key, .. } | EventKind::Debounced { key, .. } => key,
         _ => None,
     };
     Ok(entries.into_iter().filter_map(key).collect())
 }
 
-fn entry(value: &Value) -> Option<Entry> {
+fn parse_entry(value: &Value) -> Option<Entry> {
     let [id, fields] = list(value) else { return None };
     let id = text(id)?;
-    let (at, seq) = id.split_once('-')?;
+    let (ms, seq) = id.split_once('-')?;
     let fields: Vec<Option<String>> = list(fields).iter().map(text).collect();
     let field = |name: &str| fields.chunks(2).find(|pair| pair[0].as_deref() == Some(name))?.get(1)?.clone();
-    Some(Entry { id: (at.parse().ok()?, seq.parse().ok()?), what: what(field).unwrap_or(What::Other) })
+    Some(Entry { id: (ms.parse().ok()?, seq.parse().ok()?), kind: parse_kind(field).unwrap_or(EventKind::Other) })
 }
 
-fn what(field: impl Fn(&str) -> Option<String>) -> Option<What> {
+fn parse_kind(field: impl Fn(&str) -> Option<String>) -> Option<EventKind> {
     let (event, job) = (field("event")?, field("jobId")?);
     Some(match event.as_str() {
-        "added" => What::Added { job, name: field("name").filter(|name| name.len() <= LARGE_BYTES) },
-        "duplicated" => What::Duplicated { job },
-        "deduplicated" => What::Deduplicated { job, key: field("deduplicationId"), other: field("deduplicatedJobId") },
-        "debounced" => What::Debounced { job, key: field("debounceId") },
-        "removed" => What::Removed { job },
-        "delayed" => What::Delayed { job, until: field("delay").and_then(|until| until.parse().ok()) },
-        "waiting" => What::Waiting { job },
-        "active" => What::Active { job },
-        "completed" | "failed" => What::Ended { job },
-        _ => What::Other,
+        "added" => EventKind::Added { job, name: field("name").filter(|name| name.len() <= LARGE_BYTES) },
+        "duplicated" => EventKind::Duplicated { job },
+        "deduplicated" => {
+            EventKind::Deduplicated { job, key: field("deduplicationId"), other: field("deduplicatedJobId") }
+        }
+        "debounced" => EventKind::Debounced { job, key: field("debounceId") },
+        "removed" => EventKind::Removed { job },
+        "delayed" => EventKind::Delayed { job, until: field("delay").and_then(|until| until.parse().ok()) },
+        "waiting" => EventKind::Waiting { job },
+        "active" => EventKind::Active { job },
+        "completed" | "failed" => EventKind::Finished { job },
+        _ => EventKind::Other,
     })
 }

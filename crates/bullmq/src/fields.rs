@@ -1,10 +1,10 @@
 //! Reads fields of hashes within the byte budget: first their sizes, then the values that are small enough.
 
-use crate::budget::Room;
+use crate::budget::Headroom;
 use crate::cache::MUTABLE_MAX_AGE;
+use crate::connection::Connection;
 use crate::error;
-use crate::link::Link;
-use crate::owners::AT_ONCE;
+use crate::owners::BATCH_SIZE;
 use crate::value::{list, number, text};
 use onceover_backend::budget::batches;
 use onceover_backend::{Content, Error};
@@ -67,9 +67,9 @@ impl Record {
     }
 
     /// Fetches a field that was too large to be read with the others. `what` names it in the error if Redis has no room.
-    pub async fn load(&mut self, link: &Link, hash: &str, field: &'static str, what: &str) -> Result<(), Error> {
+    pub async fn load(&mut self, conn: &Connection, hash: &str, field: &'static str, what: &str) -> Result<(), Error> {
         if let Some(value) = self.get(field) {
-            let loaded = load(link, hash, field, value, what).await?;
+            let loaded = load(conn, hash, field, value, what).await?;
             self.set(field, loaded);
         }
         Ok(())
@@ -92,45 +92,59 @@ struct Fetch {
 }
 
 /// Reads the selected fields of each hash, and returns one record per hash.
-pub async fn read(link: &Link, hashes: &[String], selection: Selection<'_>) -> Result<Vec<Record>, Error> {
+pub async fn read(conn: &Connection, hashes: &[String], selection: Selection<'_>) -> Result<Vec<Record>, Error> {
     let mut records = Vec::with_capacity(hashes.len());
-    for hashes in hashes.chunks(AT_ONCE) {
-        let room = link.room().await?;
-        let (mut part, sized) = read_sizes(link, hashes, selection).await?;
-        let fetches = plan(link, hashes, &mut part, selection, room)?;
+    for hashes in hashes.chunks(BATCH_SIZE) {
+        let headroom = conn.headroom().await?;
+        let (mut batch, sized) = read_sizes(conn, hashes, selection).await?;
+        let fetches = plan(conn, hashes, &mut batch, selection, headroom)?;
         let round_trips = match sized {
-            true => batches(&fetches, usize::MAX, room.budget(), |fetch| fetch.bytes.unwrap_or(0) as usize),
-            false => fetches.chunk_by(|one, next| one.row == next.row && LABELS.contains(&next.field)).collect(),
+            true => batches(&fetches, usize::MAX, headroom.budget(), |fetch| fetch.bytes.unwrap_or(0) as usize),
+            false => {
+                fetches.chunk_by(|previous, next| previous.row == next.row && LABELS.contains(&next.field)).collect()
+            }
         };
         for fetches in round_trips {
             if !sized {
-                link.room().await?.check_unsized_read("jobs", "+hstrlen")?;
+                conn.headroom().await?.check_unsized_read("jobs", "+hstrlen")?;
             }
-            fetch(link, hashes, &mut part, fetches, room).await?;
+            fetch(conn, hashes, &mut batch, fetches, headroom).await?;
         }
-        records.append(&mut part);
+        records.append(&mut batch);
     }
     Ok(records)
 }
 
 /// Returns the complete value of a field that was read as `value`; `None` if it no longer exists. `what` names the value in the
 /// error if Redis has no room to send it.
-pub async fn load(link: &Link, hash: &str, field: &str, value: &Content, what: &str) -> Result<Option<Content>, Error> {
+pub async fn load(
+    conn: &Connection,
+    hash: &str,
+    field: &str,
+    value: &Content,
+    what: &str,
+) -> Result<Option<Content>, Error> {
     match value {
         Content::Loaded(_) => return Ok(Some(value.clone())),
-        Content::NotLoaded { bytes: Some(bytes), .. } => link.current_room().await?.check_read(what, *bytes)?,
-        Content::NotLoaded { bytes: None, .. } => link.current_room().await?.check_unsized_read(what, "+hstrlen")?,
+        Content::NotLoaded { bytes: Some(bytes), .. } => conn.current_headroom().await?.check_read(what, *bytes)?,
+        Content::NotLoaded { bytes: None, .. } => {
+            conn.current_headroom().await?.check_unsized_read(what, "+hstrlen")?
+        }
     }
     let mut command = Pipeline::new();
     command.cmd("HMGET").arg(hash).arg(field);
-    Ok(link.all(&command).await?.first().and_then(|values| text(list(values).first()?)).map(Content::Loaded))
+    Ok(conn.query(&command).await?.first().and_then(|values| text(list(values).first()?)).map(Content::Loaded))
 }
 
 /// Reads the short fields, and enters the others as not loaded. Also returns whether this user may read their sizes.
-async fn read_sizes(link: &Link, hashes: &[String], selection: Selection<'_>) -> Result<(Vec<Record>, bool), Error> {
+async fn read_sizes(
+    conn: &Connection,
+    hashes: &[String],
+    selection: Selection<'_>,
+) -> Result<(Vec<Record>, bool), Error> {
     let short: Vec<&'static str> = VERSION.iter().chain(selection.short).copied().collect();
     let long: Vec<&'static str> = selection.values.iter().chain(selection.sizes).copied().collect();
-    let measured = if link.is_denied("HSTRLEN") { &[][..] } else { &long[..] };
+    let measured = if conn.is_denied("HSTRLEN") { &[][..] } else { &long[..] };
     let mut commands = Pipeline::new();
     for hash in hashes {
         commands.cmd("HMGET").arg(hash).arg(&short);
@@ -138,21 +152,21 @@ async fn read_sizes(link: &Link, hashes: &[String], selection: Selection<'_>) ->
             commands.cmd("HSTRLEN").arg(hash).arg(field);
         }
     }
-    let responses = link.try_all(&commands).await?;
+    let responses = conn.try_query(&commands).await?;
     let is_denied = responses.get(1).is_some_and(error::is_unavailable) && !measured.is_empty();
     if is_denied {
-        link.deny("HSTRLEN");
+        conn.deny("HSTRLEN");
     }
     let sized = !is_denied && measured.len() == long.len();
     let mut records = Vec::with_capacity(hashes.len());
     for responses in responses.chunks(1 + measured.len()) {
         let mut record = Record::default();
-        for (field, value) in short.iter().zip(list(&link.good(responses[0].clone())?)) {
+        for (field, value) in short.iter().zip(list(&conn.check(responses[0].clone())?)) {
             record.set(field, text(value).map(Content::Loaded));
         }
         let mut sizes = vec![None; long.len()];
         for (size, response) in sizes.iter_mut().zip(&responses[1..]).filter(|_| sized) {
-            *size = number(&link.good(response.clone())?).map(i64::unsigned_abs);
+            *size = number(&conn.check(response.clone())?).map(i64::unsigned_abs);
         }
         if !record.is_empty() || sizes.iter().any(|size| size.is_some_and(|size| size > 0)) {
             record.0.extend(long.iter().zip(sizes).map(|(field, size)| (*field, Content::not_loaded(size))));
@@ -164,11 +178,11 @@ async fn read_sizes(link: &Link, hashes: &[String], selection: Selection<'_>) ->
 
 /// Fills in cached values, and returns those that remain to be fetched, hash by hash with the labels last.
 fn plan(
-    link: &Link,
+    conn: &Connection,
     hashes: &[String],
     records: &mut [Record],
     selection: Selection<'_>,
-    room: Room,
+    headroom: Headroom,
 ) -> Result<Vec<Fetch>, Error> {
     let mut fields = selection.values.to_vec();
     fields.sort_by_key(|field| LABELS.contains(field));
@@ -183,10 +197,10 @@ fn plan(
         let version = record.version();
         for &field in &fields {
             let Some(bytes) = record.get(field).map(Content::bytes) else { continue };
-            if let Some(value) = cached(link, hash, field, &version, bytes, selection.allow_stale) {
+            if let Some(value) = cached(conn, hash, field, &version, bytes, selection.allow_stale) {
                 record.set(field, value);
-            } else if field == KEY || bytes.is_none_or(|bytes| bytes <= room.value_max() as u64) {
-                room.check_read("a deduplication key", bytes.filter(|_| field == KEY).unwrap_or(0))?;
+            } else if field == KEY || bytes.is_none_or(|bytes| bytes <= headroom.value_max() as u64) {
+                headroom.check_read("a deduplication key", bytes.filter(|_| field == KEY).unwrap_or(0))?;
                 fetches.push(Fetch { row, field, bytes });
             }
         }
@@ -196,7 +210,7 @@ fn plan(
 
 /// Returns the cached value of a field if it is still valid. The inner `None` means that the field does not exist.
 fn cached(
-    link: &Link,
+    conn: &Connection,
     hash: &str,
     field: &'static str,
     version: &str,
@@ -209,7 +223,7 @@ fn cached(
     // Without a timestamp the hash is not a job, and its version says nothing.
     let is_mutable = MUTABLE.contains(&field) || version.starts_with('/');
     let max_age = if is_mutable { MUTABLE_MAX_AGE } else { Duration::MAX };
-    let value = link.cache().get(hash, field, version, max_age)?.pop();
+    let value = conn.cache().get(hash, field, version, max_age)?.pop();
     let is_same_size = bytes.is_none() || bytes == value.as_ref().and_then(Content::bytes);
     let is_large = value.as_ref().is_some_and(|value| !value.is_loaded());
     (is_same_size && (!is_mutable || allow_stale || is_large)).then_some(value)
@@ -217,28 +231,28 @@ fn cached(
 
 /// Fetches values in one round trip.
 async fn fetch(
-    link: &Link,
+    conn: &Connection,
     hashes: &[String],
     records: &mut [Record],
     fetches: &[Fetch],
-    room: Room,
+    headroom: Headroom,
 ) -> Result<(), Error> {
     let mut commands = Pipeline::new();
-    for of_hash in fetches.chunk_by(|one, next| one.row == next.row) {
-        commands.cmd("HMGET").arg(&hashes[of_hash[0].row]);
-        for fetch in of_hash {
+    for same_hash in fetches.chunk_by(|previous, next| previous.row == next.row) {
+        commands.cmd("HMGET").arg(&hashes[same_hash[0].row]);
+        for fetch in same_hash {
             commands.arg(fetch.field);
         }
     }
-    let responses = link.all(&commands).await?;
+    let responses = conn.query(&commands).await?;
     let values: Vec<&Value> = responses.iter().flat_map(list).collect();
     for (&Fetch { row, field, bytes }, value) in fetches.iter().zip(values) {
         let value = text(value).map(|text| match text.len() {
-            length if length > room.value_max() && field != KEY => Content::not_loaded(Some(length as u64)),
+            length if length > headroom.value_max() && field != KEY => Content::not_loaded(Some(length as u64)),
             _ => Content::Loaded(text),
         });
         if bytes.is_none_or(|bytes| bytes >= CACHED_BYTES_MIN) {
-            link.cache().insert(&hashes[row], field, &records[row].version(), value.iter().cloned().collect());
+            conn.cache().insert(&hashes[row], field, &records[row].version(), value.iter().cloned().collect());
         }
         records[row].set(field, value);
     }

@@ -1,11 +1,11 @@
 //! Lists of jobs.
 
+use crate::connection::Connection;
 use crate::detail::{self, Scope};
+use crate::discovery::Discovery;
 use crate::fields::{self, Record, Selection};
-use crate::finder::Finder;
-use crate::link::Link;
-use crate::names::Names;
-use crate::owners::{AT_ONCE, mark};
+use crate::keyspace::Keyspace;
+use crate::owners::{BATCH_SIZE, job_version};
 use crate::state;
 use crate::value::{list, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
@@ -16,7 +16,7 @@ use redis::Pipeline;
 use std::collections::{HashSet, VecDeque};
 
 /// Where jobs are, in which order they are read, and the state that it means. The right end of a list is next.
-const PLACES: [(&str, Order, JobState); 8] = [
+const COLLECTIONS: [(&str, Order, JobState); 8] = [
     ("active", Order::ListFromRight, JobState::Active),
     ("prioritized", Order::LowestFirst, JobState::Prioritized),
     ("wait", Order::ListFromRight, JobState::Waiting),
@@ -40,90 +40,105 @@ enum Order {
 
 /// The jobs that a query finds.
 pub struct Jobs {
-    finder: Finder,
+    discovery: Discovery,
     query: JobsQuery,
     /// Queues that are still to be read; the first is being read.
-    queues: VecDeque<(Link, Names)>,
+    queues: VecDeque<(Connection, Keyspace)>,
     /// The place in it, by its number in `PLACES`, and how many of its jobs were read. None: a job with the words as its id comes
     /// first.
-    at: Option<(usize, isize)>,
+    position: Option<(usize, isize)>,
     /// Jobs of this queue that were told. They move while they are read.
-    told: HashSet<String>,
-    seen: u64,
+    reported: HashSet<String>,
+    scanned: u64,
     unsearched: u64,
 }
 
 impl Jobs {
     /// From the beginning.
-    pub fn new(finder: Finder, query: JobsQuery) -> Jobs {
-        Jobs { finder, query, queues: VecDeque::new(), at: None, told: HashSet::new(), seen: 0, unsearched: 0 }
+    pub fn new(discovery: Discovery, query: JobsQuery) -> Jobs {
+        Jobs {
+            discovery,
+            query,
+            queues: VecDeque::new(),
+            position: None,
+            reported: HashSet::new(),
+            scanned: 0,
+            unsearched: 0,
+        }
     }
 
     async fn step(&mut self) -> Result<Option<Page<Job>>, Error> {
         let mut rows = Vec::new();
         for _ in 0..READS_MAX {
-            let Some((link, names)) = self.queues.front().cloned() else {
-                match self.finder.next().await? {
-                    Some((link, found)) => {
-                        self.queues.extend(found.into_iter().map(|names| (link.clone(), names)));
+            let Some((conn, keyspace)) = self.queues.front().cloned() else {
+                match self.discovery.next().await? {
+                    Some((conn, found)) => {
+                        self.queues.extend(found.into_iter().map(|keyspace| (conn.clone(), keyspace)));
                         continue;
                     }
                     None => return Ok(None),
                 }
             };
-            let link = self.finder.servers.still(&link, &names).await?;
-            rows = match self.at {
-                None => self.by_id(&link, &names).await?,
-                Some((place, from)) => self.by_place(&link, &names, place, from).await?,
+            let conn = self.discovery.servers.reconnect_if_lost(&conn, &keyspace).await?;
+            rows = match self.position {
+                None => self.by_id(&conn, &keyspace).await?,
+                Some((collection, offset)) => self.by_collection(&conn, &keyspace, collection, offset).await?,
             };
             if !rows.is_empty() {
                 break;
             }
         }
-        Ok(Some(Page { rows, scanned: self.seen, total: None }))
+        Ok(Some(Page { rows, scanned: self.scanned, total: None }))
     }
 
     /// Whoever searches for an id has it at once, however many jobs there are.
-    async fn by_id(&mut self, link: &Link, names: &Names) -> Result<Vec<Job>, Error> {
+    async fn by_id(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Job>, Error> {
         let id = self.query.words.trim();
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
         let is_id = is_plain || id.starts_with("repeat:");
         let found =
-            if is_id { detail::read(link, names, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };
-        self.at = Some((0, 0));
+            if is_id { detail::read(conn, keyspace, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };
+        self.position = Some((0, 0));
         let found = found.filter(|job| self.query.wants(job.state));
-        self.told.extend(found.as_ref().map(|job| job.id.clone()));
+        self.reported.extend(found.as_ref().map(|job| job.id.clone()));
         Ok(found.into_iter().collect())
     }
 
-    async fn by_place(&mut self, link: &Link, names: &Names, place: usize, from: isize) -> Result<Vec<Job>, Error> {
-        let Some((name, order, state)) = PLACES.get(place) else {
+    async fn by_collection(
+        &mut self,
+        conn: &Connection,
+        keyspace: &Keyspace,
+        collection: usize,
+        offset: isize,
+    ) -> Result<Vec<Job>, Error> {
+        let Some((name, order, state)) = COLLECTIONS.get(collection) else {
             self.queues.pop_front();
-            self.told.clear();
-            self.at = None;
+            self.reported.clear();
+            self.position = None;
             return Ok(Vec::new());
         };
         if !self.query.wants(*state) {
-            self.at = Some((place + 1, 0));
+            self.position = Some((collection + 1, 0));
             return Ok(Vec::new());
         }
-        let ids = ids(link, names, name, *order, from).await?;
+        let ids = read_ids(conn, keyspace, name, *order, offset).await?;
         let (mut jobs, mut unsearched) = (Vec::new(), 0);
         let skip_data = self.query.skip_data && self.query.words.trim().is_empty();
-        for job in read(link, names, &ids, *state, skip_data).await? {
-            if self.told.contains(&job.id) {
+        for job in read(conn, keyspace, &ids, *state, skip_data).await? {
+            if self.reported.contains(&job.id) {
                 continue;
             }
-            match search(link, names, &self.query, &job).await? {
+            match search(conn, keyspace, &self.query, &job).await? {
                 Some(true) => jobs.push(job),
                 Some(false) => {}
                 None => unsearched += 1,
             }
         }
-        self.seen += ids.len() as u64;
+        self.scanned += ids.len() as u64;
         self.unsearched += unsearched;
-        self.at = Some(if ids.len() < AT_ONCE { (place + 1, 0) } else { (place, from + AT_ONCE as isize) });
-        jobs.retain(|job| self.told.insert(job.id.clone()));
+        self.position =
+            Some(if ids.len() < BATCH_SIZE { (collection + 1, 0) } else { (collection, offset + BATCH_SIZE as isize) });
+        jobs.retain(|job| self.reported.insert(job.id.clone()));
         Ok(jobs)
     }
 }
@@ -140,21 +155,25 @@ impl Pages<Job> for Jobs {
 }
 
 /// Some jobs of a list or set, with their scores there.
-async fn ids(
-    link: &Link,
-    names: &Names,
-    place: &str,
+async fn read_ids(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    collection: &str,
     order: Order,
-    from: isize,
+    offset: isize,
 ) -> Result<Vec<(String, Option<String>)>, Error> {
-    let (to, mut command) = (from + AT_ONCE as isize - 1, Pipeline::new());
+    let (last, mut command) = (offset + BATCH_SIZE as isize - 1, Pipeline::new());
     match order {
-        Order::ListFromRight => command.cmd("LRANGE").arg(names.at(place)).arg(-1 - to).arg(-1 - from),
-        Order::LowestFirst => command.cmd("ZRANGE").arg(names.at(place)).arg(from).arg(to).arg("WITHSCORES"),
-        Order::HighestFirst => command.cmd("ZREVRANGE").arg(names.at(place)).arg(from).arg(to).arg("WITHSCORES"),
+        Order::ListFromRight => command.cmd("LRANGE").arg(keyspace.key(collection)).arg(-1 - last).arg(-1 - offset),
+        Order::LowestFirst => {
+            command.cmd("ZRANGE").arg(keyspace.key(collection)).arg(offset).arg(last).arg("WITHSCORES")
+        }
+        Order::HighestFirst => {
+            command.cmd("ZREVRANGE").arg(keyspace.key(collection)).arg(offset).arg(last).arg("WITHSCORES")
+        }
     };
-    let answers = link.all(&command).await?;
-    let texts: Vec<Option<String>> = answers.first().map_or(&[][..], list).iter().map(text).collect();
+    let responses = conn.query(&command).await?;
+    let texts: Vec<Option<String>> = responses.first().map_or(&[][..], list).iter().map(text).collect();
     Ok(match order {
         Order::ListFromRight => texts.into_iter().rev().flatten().map(|id| (id, None)).collect(),
         _ => texts.chunks(2).filter_map(|pair| Some((pair[0].clone()?, pair.get(1)?.clone()))).collect(),
@@ -163,8 +182,8 @@ async fn ids(
 
 /// Jobs that stand in one state. Those that are gone by now are left out.
 async fn read(
-    link: &Link,
-    names: &Names,
+    conn: &Connection,
+    keyspace: &Keyspace,
     ids: &[(String, Option<String>)],
     state: JobState,
     skip_data: bool,
@@ -172,18 +191,18 @@ async fn read(
     let fields = ["name", "deid", "failedReason", "data"];
     let (values, sizes) = fields.split_at(fields.len() - usize::from(skip_data));
     let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true };
-    let hashes: Vec<String> = ids.iter().map(|(id, _)| names.at(id)).collect();
-    let records = fields::read(link, &hashes, selection).await?;
+    let hashes: Vec<String> = ids.iter().map(|(id, _)| keyspace.key(id)).collect();
+    let records = fields::read(conn, &hashes, selection).await?;
     let jobs = ids.iter().zip(records).filter(|(_, record)| !record.is_empty()).map(|((id, score), mut record)| {
-        let runs_at = score.as_deref().filter(|_| state == JobState::Delayed).and_then(state::moment);
-        row(names, id, state, runs_at, &mut record)
+        let runs_at = score.as_deref().filter(|_| state == JobState::Delayed).and_then(state::delayed_until);
+        row(keyspace, id, state, runs_at, &mut record)
     });
     Ok(jobs.collect())
 }
 
 /// Returns whether a job has the words of a query, fetching its large values if that is necessary and safe. `None` means that
 /// the result depends on a value that could not be fetched.
-async fn search(link: &Link, names: &Names, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Error> {
+async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Error> {
     if let Some(found) = query.has_words(job) {
         return Ok(Some(found));
     }
@@ -192,32 +211,32 @@ async fn search(link: &Link, names: &Names, query: &JobsQuery, job: &Job) -> Res
         let Some(value) = value.filter(|value| value.bytes().is_some_and(|bytes| bytes <= SEARCHED_BYTES_MAX)) else {
             continue;
         };
-        match fields::load(link, &names.at(&job.id), field, value, field).await {
+        match fields::load(conn, &keyspace.key(&job.id), field, value, field).await {
             Ok(loaded) => *value = loaded.unwrap_or_default(),
-            Err(failure) if failure.kind == ErrorKind::TooLarge => {}
-            Err(failure) => return Err(failure),
+            Err(error) if error.kind == ErrorKind::TooLarge => {}
+            Err(error) => return Err(error),
         }
     }
     Ok(query.has_words(&job))
 }
 
 /// Moves the fields that lists show out of a record.
-pub fn row(names: &Names, id: &str, state: JobState, runs_at: Option<i64>, record: &mut Record) -> Job {
+pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>, record: &mut Record) -> Job {
     let (name, error, data) = (record.take("name"), record.take("failedReason"), record.take("data"));
     let field = |name| record.text(name);
-    let moment = |name| field(name).and_then(|value| value.parse().ok());
+    let timestamp = |name| field(name).and_then(|value| value.parse().ok());
     Job {
-        queue: names.queue(),
+        queue: keyspace.queue(),
         id: id.to_owned(),
         name: name.map(label).unwrap_or_default(),
         state,
-        version: mark(field("timestamp"), field("finishedOn")),
+        version: job_version(field("timestamp"), field("finishedOn")),
         key: field("deid").map(str::to_owned),
         attempts: field("atm").or_else(|| field("attemptsMade")).and_then(|made| made.parse().ok()).unwrap_or(0),
-        added_at: moment("timestamp"),
+        added_at: timestamp("timestamp"),
         runs_at,
-        started_at: moment("processedOn"),
-        finished_at: moment("finishedOn"),
+        started_at: timestamp("processedOn"),
+        finished_at: timestamp("finishedOn"),
         error,
         data: data.unwrap_or_default(),
     }

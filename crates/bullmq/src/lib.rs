@@ -8,44 +8,44 @@ mod address;
 mod adds;
 mod budget;
 mod cache;
+mod capture;
 mod change;
 mod children;
+mod connection;
 mod decide;
 mod describe;
 mod detail;
+mod discovery;
 mod error;
 mod events;
 mod fields;
-mod finder;
 mod jobs;
-mod link;
-mod lists;
+mod key_scan;
+mod keyspace;
 mod logs;
 mod metrics;
 mod monitor;
-mod names;
 mod owners;
-mod pass;
 mod queues;
 mod ranges;
 mod release;
 mod replay;
+mod scan;
 mod schedules;
-mod sent;
 mod servers;
 mod state;
 mod value;
-mod walk;
+mod waiting;
 
 pub use address::Address;
 pub use onceover_backend::AddressError;
 
+use crate::connection::Connection;
 use crate::detail::Scope;
-use crate::finder::Finder;
-use crate::link::Link;
-use crate::lists::Lists;
-use crate::owners::Wanted;
+use crate::discovery::Discovery;
+use crate::owners::KeyRef;
 use crate::servers::Servers;
+use crate::waiting::WaitingJobs;
 use onceover_backend::{
     Add, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery,
     Key, MinuteCount, Outcome, Pages, Queue, Replayed, Schedule, async_trait,
@@ -66,26 +66,26 @@ impl BullMq {
         Ok(BullMq { servers: Servers::open(address).await? })
     }
 
-    fn find(&self, queue: Option<&str>) -> Finder {
-        Finder::new(self.servers.clone(), queue)
+    fn discover(&self, queue: Option<&str>) -> Discovery {
+        Discovery::new(self.servers.clone(), queue)
     }
 }
 
 /// The clock of a server.
-async fn now(link: &Link) -> Result<i64, Error> {
-    let mut question = Pipeline::new();
-    question.cmd("TIME");
-    Ok(link.all(&question).await?.first().map_or(0, value::clock))
+async fn now(conn: &Connection) -> Result<i64, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("TIME");
+    Ok(conn.query(&command).await?.first().map_or(0, value::time_ms))
 }
 
 #[async_trait]
 impl Backend for BullMq {
     fn title(&self) -> &str {
-        &self.servers.about.title
+        &self.servers.info.title
     }
 
     fn warnings(&self) -> Vec<String> {
-        let policy = self.servers.about.eviction.iter();
+        let policy = self.servers.info.eviction_policy.iter();
         let text = |policy| {
             format!(
                 "This Redis server evicts keys when its memory is full (`{policy}`). BullMQ requires `maxmemory-policy noeviction`."
@@ -98,7 +98,7 @@ impl Backend for BullMq {
         let capabilities = Capabilities::all()
             .without(Capability::AddClient, "BullMQ does not record which client sent an add.")
             .without(Capability::DuplicatePayloads, "The payloads of duplicates are not stored in Redis.");
-        if !self.servers.about.is_replica {
+        if !self.servers.info.is_replica {
             return capabilities;
         }
         let reason = "This server is a read-only replica. To make changes, connect to its primary.";
@@ -107,37 +107,37 @@ impl Backend for BullMq {
     }
 
     async fn now(&self) -> Result<i64, Error> {
-        let links = self.servers.all().await?;
-        let link = links.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
-        now(link).await
+        let conns = self.servers.all().await?;
+        let conn = conns.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
+        now(conn).await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
-        Box::new(queues::Queues(self.find(None)))
+        Box::new(queues::Queues(self.discover(None)))
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
-        let (link, names) = queues::named(&self.servers, queue).await?;
-        let found = queues::read(&link, &[names]).await?.pop();
+        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
+        let found = queues::read(&conn, &[keyspace]).await?.pop();
         found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue `{queue}` was not found.")))
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
-        Box::new(pass::KeyPass::new(self.servers.clone(), queue))
+        Box::new(key_scan::KeyScan::new(self.servers.clone(), queue))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
-        let (link, names) = queues::named(&self.servers, queue).await?;
-        let wanted = [Wanted { names, key: key.to_owned() }];
-        Ok(owners::read(&link, &mut Lists::default(), &wanted).await?.pop())
+        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
+        let refs = [KeyRef { keyspace, key: key.to_owned() }];
+        Ok(owners::read(&conn, &mut WaitingJobs::default(), &refs).await?.pop())
     }
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
-        release::renew(&self.servers, keys).await
+        release::refresh(&self.servers, keys).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        Box::new(jobs::Jobs::new(self.find(query.queue.as_deref()), query))
+        Box::new(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
     }
 
     async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
@@ -154,23 +154,23 @@ impl Backend for BullMq {
     }
 
     async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
-        metrics::minutes(&self.servers, queue, since).await
+        metrics::counts_per_minute(&self.servers, queue, since).await
     }
 
-    fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
-        match way {
-            AddsMode::Past => Box::new(adds::Back::new(self.find(queue))),
-            AddsMode::Live => Box::new(adds::Live::new(self.find(queue))),
-            AddsMode::Capture => Box::new(adds::Live::closely(self.find(queue))),
+    fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        match mode {
+            AddsMode::Past => Box::new(adds::PastAdds::new(self.discover(queue))),
+            AddsMode::Live => Box::new(adds::LiveAdds::new(self.discover(queue))),
+            AddsMode::Capture => Box::new(adds::LiveAdds::with_capture(self.discover(queue))),
         }
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
-        Box::new(schedules::Schedules(self.find(queue)))
+        Box::new(schedules::Schedules(self.discover(queue)))
     }
 
-    async fn release(&self, keys: &[Key], kept: bool) -> Result<Vec<Outcome>, Error> {
-        release::release(&self.servers, keys, kept).await
+    async fn release(&self, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
+        release::release(&self.servers, keys, with_deferred).await
     }
 
     async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
@@ -186,6 +186,6 @@ impl Backend for BullMq {
     }
 
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String, Error> {
-        queues::nothing(&self.servers, queue).await
+        queues::explain_empty(&self.servers, queue).await
     }
 }

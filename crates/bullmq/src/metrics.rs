@@ -11,27 +11,28 @@ use redis::{Pipeline, Value};
 
 const MINUTE_MS: i64 = 60_000;
 /// Minutes that one command reads: a fifth of a millisecond.
-const AT_ONCE: i64 = 2_000;
+const BATCH_SIZE: i64 = 2_000;
 
 /// None when no worker of the queue has the option.
-pub async fn minutes(servers: &Servers, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
-    let (link, names) = queues::named(servers, queue).await?;
+pub async fn counts_per_minute(servers: &Servers, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
+    let (conn, keyspace) = queues::resolve(servers, queue).await?;
     let mut found: Option<Vec<MinuteCount>> = None;
     for (name, failed) in [("metrics:completed", false), ("metrics:failed", true)] {
-        for first in (0..).step_by(AT_ONCE as usize) {
+        for first in (0..).step_by(BATCH_SIZE as usize) {
             let mut commands = Pipeline::new();
             commands.cmd("MULTI");
-            commands.cmd("HMGET").arg(names.at(name)).arg(&["count", "prevCount", "prevTS"]);
-            commands.cmd("LRANGE").arg(names.at(&format!("{name}:data"))).arg(first).arg(first + AT_ONCE - 1);
+            commands.cmd("HMGET").arg(keyspace.key(name)).arg(&["count", "prevCount", "prevTS"]);
+            commands.cmd("LRANGE").arg(keyspace.key(&format!("{name}:data"))).arg(first).arg(first + BATCH_SIZE - 1);
             commands.cmd("EXEC");
-            let answers = link.all(&commands).await?;
-            let [head, counts] = answers.last().map_or(&[][..], list) else { break };
-            let [count, before, newest] = numbers(head)[..] else { break };
+            let responses = conn.query(&commands).await?;
+            let [summary, counts] = responses.last().map_or(&[][..], list) else { break };
+            let [count, previous_count, newest] = numbers(summary)[..] else { break };
             let earlier = numbers(counts);
-            let is_last = earlier.len() < AT_ONCE as usize || newest - (first + AT_ONCE) * MINUTE_MS < since;
-            let minutes = (first == 0).then_some((0, count - before)).into_iter().chain((first + 1..).zip(earlier));
-            let minute = |(back, jobs): (i64, i64)| MinuteCount {
-                at: newest - back * MINUTE_MS,
+            let is_last = earlier.len() < BATCH_SIZE as usize || newest - (first + BATCH_SIZE) * MINUTE_MS < since;
+            let minutes =
+                (first == 0).then_some((0, count - previous_count)).into_iter().chain((first + 1..).zip(earlier));
+            let minute = |(minutes_ago, jobs): (i64, i64)| MinuteCount {
+                at: newest - minutes_ago * MINUTE_MS,
                 failed,
                 jobs: jobs.unsigned_abs(),
             };
@@ -44,6 +45,6 @@ pub async fn minutes(servers: &Servers, queue: &str, since: i64) -> Result<Optio
     Ok(found)
 }
 
-fn numbers(answer: &Value) -> Vec<i64> {
-    list(answer).iter().filter_map(number).collect()
+fn numbers(response: &Value) -> Vec<i64> {
+    list(response).iter().filter_map(number).collect()
 }

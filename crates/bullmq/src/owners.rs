@@ -1,167 +1,177 @@
 //! Who holds a key, and where that job stands. Each key is read in one `MULTI`, so that its facts belong together.
 
+use crate::connection::Connection;
 use crate::fields::{self, Selection};
-use crate::link::Link;
-use crate::lists::Lists;
-use crate::names::Names;
+use crate::keyspace::Keyspace;
 use crate::state;
-use crate::value::{clock, list, number, text};
+use crate::value::{list, number, text, time_ms};
+use crate::waiting::WaitingJobs;
 use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 
 /// Keys that are read in one go. Redis serves nobody else meanwhile.
-pub const AT_ONCE: usize = 50;
+pub const BATCH_SIZE: usize = 50;
 /// How often a key is read again because it went to another owner between two commands.
-const CHASES_MAX: usize = 5;
+const RETRIES_MAX: usize = 5;
 /// How often the text of a key appears in the commands that read it and in their responses.
 const KEY_COPIES: usize = 4;
 
 /// A key that is to be read.
 #[derive(Clone, Debug)]
-pub struct Wanted {
+pub struct KeyRef {
     /// Its queue.
-    pub names: Names,
+    pub keyspace: Keyspace,
     /// Its text.
     pub key: String,
 }
 
 /// What was read of a key at one moment.
 #[derive(Debug)]
-enum Seen {
+enum Snapshot {
     /// Complete.
-    Key(Key),
+    Complete(Key),
     /// Neither held nor is anything kept for it.
-    Nothing,
+    Free,
     /// Another job holds it by now: its id, and the moment.
-    Moved(String, i64),
+    OwnerChanged(String, i64),
     /// Its owner is in none of the sets, so it waits, or it is in no list.
     Unlisted(Key),
 }
 
 /// Reads keys. Those that are free, with nothing kept for them, are left out.
-pub async fn read(link: &Link, lists: &mut Lists, wanted: &[Wanted]) -> Result<Vec<Key>, Error> {
+pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef]) -> Result<Vec<Key>, Error> {
     let mut found = Vec::new();
     let mut unlisted = Vec::new();
-    for part in key_batches(link, wanted, |one| &one.key).await? {
-        let mut held = holders(link, part, &mut found).await?;
-        for chase in 0.. {
-            let seen = look(link, &held).await?;
-            let mut moved = Vec::new();
-            for ((one, _), seen) in held.into_iter().zip(seen) {
-                match seen {
-                    Seen::Key(key) => found.push(key),
-                    Seen::Nothing => {}
-                    Seen::Unlisted(key) => unlisted.push((one, key)),
+    for batch in key_batches(conn, refs, |key_ref| &key_ref.key).await? {
+        let mut held = read_owner_ids(conn, batch, &mut found).await?;
+        for attempt in 0.. {
+            let snapshots = read_snapshots(conn, &held).await?;
+            let mut changed = Vec::new();
+            for ((key_ref, _), snapshot) in held.into_iter().zip(snapshots) {
+                match snapshot {
+                    Snapshot::Complete(key) => found.push(key),
+                    Snapshot::Free => {}
+                    Snapshot::Unlisted(key) => unlisted.push((key_ref, key)),
                     // Owners follow each other faster than they can be read. The newest has only just been added.
-                    Seen::Moved(owner, now) if chase == CHASES_MAX => found.push(just_added(&one, owner, now)),
-                    Seen::Moved(owner, _) => moved.push((one, owner)),
+                    Snapshot::OwnerChanged(owner, now) if attempt == RETRIES_MAX => {
+                        found.push(just_added(&key_ref, owner, now))
+                    }
+                    Snapshot::OwnerChanged(owner, _) => changed.push((key_ref, owner)),
                 }
             }
-            if moved.is_empty() {
+            if changed.is_empty() {
                 break;
             }
-            held = moved;
+            held = changed;
         }
     }
-    find_in_lists(link, lists, unlisted, &mut found).await?;
-    read_options(link, &mut found).await?;
+    find_in_lists(conn, waiting, unlisted, &mut found).await?;
+    read_options(conn, &mut found).await?;
     Ok(found)
 }
 
 /// Splits keys into batches that fit into one round trip. A key can be as long as a payload.
-pub async fn key_batches<'a, T>(link: &Link, keys: &'a [T], text: fn(&T) -> &String) -> Result<Vec<&'a [T]>, Error> {
+pub async fn key_batches<'a, T>(
+    conn: &Connection,
+    keys: &'a [T],
+    text: fn(&T) -> &String,
+) -> Result<Vec<&'a [T]>, Error> {
     if keys.is_empty() {
         return Ok(Vec::new());
     }
-    Ok(batches(keys, AT_ONCE, link.room().await?.budget(), |key| KEY_COPIES * text(key).len()))
+    Ok(batches(keys, BATCH_SIZE, conn.headroom().await?.budget(), |key| KEY_COPIES * text(key).len()))
 }
 
 /// Fills in how each owner asked for deduplication. That stays unknown where the job's options are too large to load.
-async fn read_options(link: &Link, keys: &mut [Key]) -> Result<(), Error> {
-    let owners = keys.iter_mut().filter_map(|key| Some((Names::from(&key.queue), key.owner.as_mut()?)));
+async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
+    let owners = keys.iter_mut().filter_map(|key| Some((Keyspace::from(&key.queue), key.owner.as_mut()?)));
     let owners = owners.filter(|(_, owner)| owner.state != JobState::Gone);
     let (hashes, owners): (Vec<String>, Vec<&mut Owner>) =
-        owners.map(|(names, owner)| (names.at(&owner.id), owner)).unzip();
-    let records = match fields::read(link, &hashes, Selection { values: &["opts"], ..Selection::default() }).await {
-        Err(failure) if failure.kind == ErrorKind::TooLarge => return Ok(()),
+        owners.map(|(keyspace, owner)| (keyspace.key(&owner.id), owner)).unzip();
+    let records = match fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await {
+        Err(error) if error.kind == ErrorKind::TooLarge => return Ok(()),
         records => records?,
     };
     for (owner, record) in owners.into_iter().zip(records) {
-        owner.dedup = record.text("opts").and_then(dedup);
+        owner.dedup = record.text("opts").and_then(parse_dedup);
     }
     Ok(())
 }
 
 /// The keys that somebody holds, with the id of that job. Adds that are kept for a free key go to `found`.
-async fn holders(link: &Link, wanted: &[Wanted], found: &mut Vec<Key>) -> Result<Vec<(Wanted, String)>, Error> {
+async fn read_owner_ids(
+    conn: &Connection,
+    refs: &[KeyRef],
+    found: &mut Vec<Key>,
+) -> Result<Vec<(KeyRef, String)>, Error> {
     let mut commands = Pipeline::new();
-    for one in wanted {
-        commands.cmd("GET").arg(one.names.owner(&one.key));
-        commands.cmd("EXISTS").arg(one.names.next(&one.key));
+    for key_ref in refs {
+        commands.cmd("GET").arg(key_ref.keyspace.dedup_key(&key_ref.key));
+        commands.cmd("EXISTS").arg(key_ref.keyspace.deferred_key(&key_ref.key));
     }
     commands.cmd("TIME");
-    let answers = link.all(&commands).await?;
-    let now = answers.last().map_or(0, clock);
+    let responses = conn.query(&commands).await?;
+    let now = responses.last().map_or(0, time_ms);
     let mut held = Vec::new();
-    for (one, answers) in wanted.iter().zip(answers.chunks(2)) {
-        match text(&answers[0]) {
-            Some(owner) => held.push((one.clone(), owner)),
-            None if number(&answers[1]) == Some(1) => found.push(key_of(one, None, None, true, now)),
+    for (key_ref, responses) in refs.iter().zip(responses.chunks(2)) {
+        match text(&responses[0]) {
+            Some(owner) => held.push((key_ref.clone(), owner)),
+            None if number(&responses[1]) == Some(1) => found.push(build_key(key_ref, None, None, true, now)),
             None => {}
         }
     }
     Ok(held)
 }
 
-async fn look(link: &Link, held: &[(Wanted, String)]) -> Result<Vec<Seen>, Error> {
+async fn read_snapshots(conn: &Connection, held: &[(KeyRef, String)]) -> Result<Vec<Snapshot>, Error> {
     let mut commands = Pipeline::new();
     let mut length = 0;
-    for (one, owner) in held {
-        ask(&mut commands, one, owner);
+    for (key_ref, owner) in held {
+        push_commands(&mut commands, key_ref, owner);
         length = if length == 0 { commands.len() } else { length };
     }
     if held.is_empty() {
         return Ok(Vec::new());
     }
     commands.cmd("TIME");
-    let answers = link.all(&commands).await?;
-    let now = answers.last().map_or(0, clock);
+    let responses = conn.query(&commands).await?;
+    let now = responses.last().map_or(0, time_ms);
     Ok(held
         .iter()
-        .zip(answers.chunks(length))
-        .map(|((one, owner), answers)| understand(one, owner, list(&answers[length - 1]), now))
+        .zip(responses.chunks(length))
+        .map(|((key_ref, owner), responses)| parse_snapshot(key_ref, owner, list(&responses[length - 1]), now))
         .collect())
 }
 
 /// Adds the commands that read a key and its owner at one moment; the last answer has it all.
-pub fn ask(commands: &mut Pipeline, one: &Wanted, owner: &str) {
-    let (names, job) = (&one.names, one.names.at(owner));
+pub fn push_commands(commands: &mut Pipeline, key_ref: &KeyRef, owner: &str) {
+    let (keyspace, job) = (&key_ref.keyspace, key_ref.keyspace.key(owner));
     commands.cmd("MULTI");
-    commands.cmd("GET").arg(names.owner(&one.key));
-    commands.cmd("PTTL").arg(names.owner(&one.key));
-    commands.cmd("EXISTS").arg(names.next(&one.key));
+    commands.cmd("GET").arg(keyspace.dedup_key(&key_ref.key));
+    commands.cmd("PTTL").arg(keyspace.dedup_key(&key_ref.key));
+    commands.cmd("EXISTS").arg(keyspace.deferred_key(&key_ref.key));
     commands.cmd("EXISTS").arg(&job);
     commands.cmd("HMGET").arg(&job).arg(&["deid", "gid", "timestamp", "finishedOn"]);
-    state::ask(commands, names, owner);
+    state::push_commands(commands, keyspace, owner);
     commands.cmd("EXEC");
 }
 
-fn understand(one: &Wanted, owner: &str, facts: &[Value], now: i64) -> Seen {
-    let [holder, ttl, next, exists, job, standing @ ..] = facts else { return Seen::Nothing };
-    let next = number(next) == Some(1);
-    match text(holder) {
-        Some(holder) if holder == owner => {}
-        Some(other) => return Seen::Moved(other, now),
-        None if next => return Seen::Key(key_of(one, None, None, true, now)),
-        None => return Seen::Nothing,
+fn parse_snapshot(key_ref: &KeyRef, owner: &str, results: &[Value], now: i64) -> Snapshot {
+    let [current_owner, ttl, has_deferred_add, exists, job, status @ ..] = results else { return Snapshot::Free };
+    let has_deferred_add = number(has_deferred_add) == Some(1);
+    match text(current_owner) {
+        Some(current_owner) if current_owner == owner => {}
+        Some(other) => return Snapshot::OwnerChanged(other, now),
+        None if has_deferred_add => return Snapshot::Complete(build_key(key_ref, None, None, true, now)),
+        None => return Snapshot::Free,
     }
     let job: Vec<Option<String>> = list(job).iter().map(text).collect();
-    let [carries, group, added, ended] = &job[..] else { return Seen::Nothing };
-    let standing = state::understand(standing);
-    let state = match standing.state {
+    let [job_key, group, added, finished] = &job[..] else { return Snapshot::Free };
+    let status = state::parse(status);
+    let state = match status.state {
         _ if number(exists) == Some(0) => Some(JobState::Gone),
-        _ if carries.as_deref() != Some(&one.key) => Some(JobState::OtherJob),
+        _ if job_key.as_deref() != Some(&key_ref.key) => Some(JobState::OtherJob),
         // Jobs of groups are kept elsewhere.
         None if group.is_some() => Some(JobState::Waiting),
         state => state,
@@ -169,88 +179,88 @@ fn understand(one: &Wanted, owner: &str, facts: &[Value], now: i64) -> Seen {
     let owner = Owner {
         id: owner.to_owned(),
         state: state.unwrap_or(JobState::InNoList),
-        version: mark(added.as_deref(), ended.as_deref()),
-        abandoned: state == Some(JobState::Active) && !standing.is_locked,
+        version: job_version(added.as_deref(), finished.as_deref()),
+        abandoned: state == Some(JobState::Active) && !status.is_locked,
         added_at: added.as_ref().and_then(|added| added.parse().ok()),
-        runs_at: standing.runs_at,
-        finished_at: ended.as_ref().and_then(|ended| ended.parse().ok()),
+        runs_at: status.runs_at,
+        finished_at: finished.as_ref().and_then(|finished| finished.parse().ok()),
         dedup: None,
     };
     let ttl_ms = number(ttl).and_then(|ttl| u64::try_from(ttl).ok());
-    let key = key_of(one, Some(owner), ttl_ms, next, now);
-    if state.is_some() { Seen::Key(key) } else { Seen::Unlisted(key) }
+    let key = build_key(key_ref, Some(owner), ttl_ms, has_deferred_add, now);
+    if state.is_some() { Snapshot::Complete(key) } else { Snapshot::Unlisted(key) }
 }
 
 /// Changes when another job takes the id, when the job ends, and when it is retried.
-pub fn mark(added: Option<&str>, ended: Option<&str>) -> String {
-    ended.or(added).unwrap_or("0").to_owned()
+pub fn job_version(added: Option<&str>, finished: Option<&str>) -> String {
+    finished.or(added).unwrap_or("0").to_owned()
 }
 
 /// What an add asked for, from the options of its job.
-fn dedup(options: &str) -> Option<Dedup> {
+fn parse_dedup(options: &str) -> Option<Dedup> {
     let options: serde_json::Value = serde_json::from_str(options).ok()?;
-    let asked = options.get("de")?;
-    let is = |name: &str| asked[name] == true;
-    let ttl_ms = asked["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
-    Some(Dedup { ttl_ms, extend: is("extend"), replace: is("replace"), keep_last: is("keepLastIfActive") })
+    let dedup = options.get("de")?;
+    let flag = |name: &str| dedup[name] == true;
+    let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
+    Some(Dedup { ttl_ms, extend: flag("extend"), replace: flag("replace"), keep_last: flag("keepLastIfActive") })
 }
 
 /// Looks for owners that are in none of the sets.
 async fn find_in_lists(
-    link: &Link,
-    lists: &mut Lists,
-    unlisted: Vec<(Wanted, Key)>,
+    conn: &Connection,
+    waiting: &mut WaitingJobs,
+    unlisted: Vec<(KeyRef, Key)>,
     found: &mut Vec<Key>,
 ) -> Result<(), Error> {
     let mut missing = Vec::new();
-    for (one, mut key) in unlisted {
+    for (key_ref, mut key) in unlisted {
         let Some(owner) = &mut key.owner else { continue };
-        if lists.has(link, &one.names, &owner.id).await? {
+        if waiting.contains(conn, &key_ref.keyspace, &owner.id).await? {
             owner.state = JobState::Waiting;
             found.push(key);
         } else {
-            missing.push((one, owner.id.clone()));
+            missing.push((key_ref, owner.id.clone()));
         }
     }
-    missing.iter().for_each(|(one, _)| lists.forget(&one.names));
-    for part in key_batches(link, &missing, |(one, _)| &one.key).await? {
-        find_again(link, lists, part, found).await?;
+    missing.iter().for_each(|(key_ref, _)| waiting.invalidate(&key_ref.keyspace));
+    for batch in key_batches(conn, &missing, |(key_ref, _)| &key_ref.key).await? {
+        recheck_missing(conn, waiting, batch, found).await?;
     }
     Ok(())
 }
 
 /// A job that was found nowhere may have moved from one place to another meanwhile, so all of them are looked at once more.
-async fn find_again(
-    link: &Link,
-    lists: &mut Lists,
-    missing: &[(Wanted, String)],
+async fn recheck_missing(
+    conn: &Connection,
+    waiting: &mut WaitingJobs,
+    missing: &[(KeyRef, String)],
     found: &mut Vec<Key>,
 ) -> Result<(), Error> {
-    for (one, owner) in missing {
-        lists.has(link, &one.names, owner).await?;
+    for (key_ref, owner) in missing {
+        waiting.contains(conn, &key_ref.keyspace, owner).await?;
     }
-    for ((one, _), seen) in missing.iter().zip(look(link, missing).await?) {
-        match seen {
-            Seen::Unlisted(mut key) => {
+    for ((key_ref, _), snapshot) in missing.iter().zip(read_snapshots(conn, missing).await?) {
+        match snapshot {
+            Snapshot::Unlisted(mut key) => {
                 if let Some(owner) = &mut key.owner
-                    && lists.has(link, &one.names, &owner.id).await?
+                    && waiting.contains(conn, &key_ref.keyspace, &owner.id).await?
                 {
                     owner.state = JobState::Waiting;
                 }
                 found.push(key);
             }
-            Seen::Key(key) => found.push(key),
-            Seen::Moved(owner, now) => found.push(just_added(one, owner, now)),
-            Seen::Nothing => {}
+            Snapshot::Complete(key) => found.push(key),
+            Snapshot::OwnerChanged(owner, now) => found.push(just_added(key_ref, owner, now)),
+            Snapshot::Free => {}
         }
     }
     Ok(())
 }
 
-fn just_added(one: &Wanted, owner: String, now: i64) -> Key {
-    key_of(one, Some(Owner::new(owner, JobState::Waiting)), None, false, now)
+fn just_added(key_ref: &KeyRef, owner: String, now: i64) -> Key {
+    build_key(key_ref, Some(Owner::new(owner, JobState::Waiting)), None, false, now)
 }
 
-fn key_of(one: &Wanted, owner: Option<Owner>, ttl_ms: Option<u64>, next: bool, seen_at: i64) -> Key {
-    Key { queue: one.names.queue(), key: one.key.clone(), owner, ttl_ms, has_deferred_add: next, read_at: seen_at }
+fn build_key(key_ref: &KeyRef, owner: Option<Owner>, ttl_ms: Option<u64>, has_deferred_add: bool, read_at: i64) -> Key {
+    Key { queue: key_ref.keyspace.queue(), key: key_ref.key.clone(), owner, ttl_ms, has_deferred_add, read_at }
 }

@@ -1,70 +1,74 @@
 //! Takes keys from their owners, if all is as it was read, and gives them back. What is left in Redis is what BullMQ's own
 //! `removeDeduplicationKey` leaves.
 
-use crate::link::{Again, Link};
-use crate::lists::Lists;
-use crate::names::Names;
-use crate::owners::{Wanted, key_batches, read};
+use crate::connection::{Connection, Retry};
+use crate::keyspace::Keyspace;
+use crate::owners::{KeyRef, key_batches, read};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
+use crate::waiting::WaitingJobs;
 use onceover_backend::{Error, JobState, Key, Outcome, Verdict};
-use redis::{Connection, Pipeline, Value};
+use redis::{Pipeline, Value};
 use std::ops::Range;
 
 const RELEASE: &str = include_str!("scripts/release.lua");
 const RESTORE: &str = include_str!("scripts/restore.lua");
 
 /// What stays the same as long as nothing has happened to a key.
-struct AsRead {
+struct Expected {
     owner: String,
-    mark: String,
+    version: String,
     /// The key, the hash of its owner, the add that is kept.
-    names: [String; 3],
+    redis_keys: [String; 3],
 }
 
-impl AsRead {
-    fn new(key: &Key) -> AsRead {
-        let names = Names::from(&key.queue);
-        let (owner, mark) = key.owner.as_ref().map_or(("", "0"), |owner| (owner.id.as_str(), owner.version.as_str()));
+impl Expected {
+    fn new(key: &Key) -> Expected {
+        let keyspace = Keyspace::from(&key.queue);
+        let (owner, version) =
+            key.owner.as_ref().map_or(("", "0"), |owner| (owner.id.as_str(), owner.version.as_str()));
         // A free key has no owner; the name of one that cannot exist stands for it.
-        let hash = if owner.is_empty() { names.lock("") } else { names.at(owner) };
-        let names = [names.owner(&key.key), hash, names.next(&key.key)];
-        AsRead { owner: owner.to_owned(), mark: mark.to_owned(), names }
+        let hash = if owner.is_empty() { keyspace.lock_key("") } else { keyspace.key(owner) };
+        let redis_keys = [keyspace.dedup_key(&key.key), hash, keyspace.deferred_key(&key.key)];
+        Expected { owner: owner.to_owned(), version: version.to_owned(), redis_keys }
     }
 }
 
 /// Releases keys, with the adds that are kept for them if `next`.
-pub async fn release(servers: &Servers, keys: &[Key], next: bool) -> Result<Vec<Outcome>, Error> {
+pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
-    for (link, part) in parts(servers, keys).await? {
+    for (conn, batch) in batches_by_server(servers, keys).await? {
         // A script compares who holds the key. Where that job stands is compared here, for what was said depends on it.
-        let now = now_of(&link, &mut Lists::default(), part).await?;
-        let same: Vec<bool> =
-            part.iter().zip(now).map(|(key, now)| now.is_some_and(|now| now.is_unchanged_since(key))).collect();
+        let current = read_current(&conn, &mut WaitingJobs::default(), batch).await?;
+        let unchanged: Vec<bool> = batch
+            .iter()
+            .zip(current)
+            .map(|(key, current)| current.is_some_and(|current| current.is_unchanged_since(key)))
+            .collect();
         let mut commands = Pipeline::new();
-        for (key, _) in part.iter().zip(&same).filter(|(_, same)| **same) {
-            let read = AsRead::new(key);
+        for (key, _) in batch.iter().zip(&unchanged).filter(|(_, unchanged)| **unchanged) {
+            let expected = Expected::new(key);
             commands
                 .cmd("EVAL")
                 .arg(RELEASE)
                 .arg(3)
-                .arg(&read.names)
-                .arg(read.owner)
-                .arg(read.mark)
-                .arg(u8::from(next));
+                .arg(&expected.redis_keys)
+                .arg(expected.owner)
+                .arg(expected.version)
+                .arg(u8::from(with_deferred));
         }
-        let answers = if commands.is_empty() { Vec::new() } else { link.change(&commands).await? };
-        let mut answers = answers.into_iter();
-        for (key, same) in part.iter().zip(same) {
-            let answer = if same { answers.next() } else { None };
-            let is_done = match answer {
+        let responses = if commands.is_empty() { Vec::new() } else { conn.write(&commands).await? };
+        let mut responses = responses.into_iter();
+        for (key, unchanged) in batch.iter().zip(unchanged) {
+            let response = if unchanged { responses.next() } else { None };
+            let is_released = match response {
                 None => false,
                 Some(Value::ServerError(error)) if error.code() == "NOPERM" => {
-                    without_script(&link, AsRead::new(key), next).await?
+                    release_without_script(&conn, Expected::new(key), with_deferred).await?
                 }
-                Some(answer) => number(&link.good(answer)?) == Some(1),
+                Some(response) => number(&conn.check(response)?) == Some(1),
             };
-            outcomes.push(if is_done { Outcome::Applied } else { Outcome::Stale });
+            outcomes.push(if is_released { Outcome::Applied } else { Outcome::Stale });
         }
     }
     Ok(outcomes)
@@ -73,28 +77,28 @@ pub async fn release(servers: &Servers, keys: &[Key], next: bool) -> Result<Vec<
 /// Gives released keys back to their owners.
 pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
-    for (link, part) in parts(servers, keys).await? {
-        let now = crate::now(&link).await?;
-        for key in part {
-            let left = key.expires_at().map(|end| end - now);
-            outcomes.push(match (key.verdict(), left) {
+    for (conn, batch) in batches_by_server(servers, keys).await? {
+        let now = crate::now(&conn).await?;
+        for key in batch {
+            let remaining_ms = key.expires_at().map(|expiry| expiry - now);
+            outcomes.push(match (key.verdict(), remaining_ms) {
                 (Verdict::LeftOver, _) => Outcome::Refused("The key had no owner.".to_owned()),
                 (Verdict::Stuck, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
                 (_, Some(..=0)) => Outcome::Refused("The key's TTL has already expired.".to_owned()),
-                (_, left) => {
-                    let read = AsRead::new(key);
+                (_, remaining_ms) => {
+                    let expected = Expected::new(key);
                     let mut command = Pipeline::new();
-                    let names = &read.names[..2];
+                    let redis_keys = &expected.redis_keys[..2];
                     command
                         .cmd("EVAL")
                         .arg(RESTORE)
                         .arg(2)
-                        .arg(names)
-                        .arg(read.owner)
-                        .arg(read.mark)
-                        .arg(left.unwrap_or(0));
-                    let answer = link.change(&command).await?.pop().unwrap_or_default();
-                    if number(&link.good(answer)?) == Some(1) { Outcome::Applied } else { Outcome::Stale }
+                        .arg(redis_keys)
+                        .arg(expected.owner)
+                        .arg(expected.version)
+                        .arg(remaining_ms.unwrap_or(0));
+                    let response = conn.write(&command).await?.pop().unwrap_or_default();
+                    if number(&conn.check(response)?) == Some(1) { Outcome::Applied } else { Outcome::Stale }
                 }
             });
         }
@@ -103,78 +107,80 @@ pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Er
 }
 
 /// Keys as they are now.
-pub async fn renew(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
-    let mut fresh = Vec::with_capacity(keys.len());
-    for (link, part) in parts(servers, keys).await? {
-        let mut lists = Lists::default();
-        for key in part {
+pub async fn refresh(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+    let mut refreshed = Vec::with_capacity(keys.len());
+    for (conn, batch) in batches_by_server(servers, keys).await? {
+        let mut waiting = WaitingJobs::default();
+        for key in batch {
             // A job that waited does so until it is found elsewhere. To look for it would be to read all that wait.
             if let Some(owner) = key.owner.as_ref().filter(|owner| owner.state == JobState::Waiting) {
-                lists.remember(&Names::from(&key.queue), &owner.id);
+                waiting.insert(&Keyspace::from(&key.queue), &owner.id);
             }
         }
-        fresh.extend(now_of(&link, &mut lists, part).await?);
+        refreshed.extend(read_current(&conn, &mut waiting, batch).await?);
     }
-    Ok(fresh)
+    Ok(refreshed)
 }
 
-async fn now_of(link: &Link, lists: &mut Lists, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
-    let wanted: Vec<Wanted> =
-        keys.iter().map(|key| Wanted { names: Names::from(&key.queue), key: key.key.clone() }).collect();
-    let found = read(link, lists, &wanted).await?;
-    let now = |key: &Key| found.iter().find(|now| now.queue == key.queue && now.key == key.key).cloned();
-    Ok(keys.iter().map(now).collect())
+async fn read_current(conn: &Connection, waiting: &mut WaitingJobs, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+    let refs: Vec<KeyRef> =
+        keys.iter().map(|key| KeyRef { keyspace: Keyspace::from(&key.queue), key: key.key.clone() }).collect();
+    let found = read(conn, waiting, &refs).await?;
+    let current =
+        |key: &Key| found.iter().find(|current| current.queue == key.queue && current.key == key.key).cloned();
+    Ok(keys.iter().map(current).collect())
 }
 
 /// Keys in their order, a bounded number at a time, and the server that has them.
-async fn parts<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Link, &'a [Key])>, Error> {
-    let (mut same_server, mut end): (Vec<(Link, Range<usize>)>, usize) = (Vec::new(), 0);
+async fn batches_by_server<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Connection, &'a [Key])>, Error> {
+    let (mut same_server, mut end): (Vec<(Connection, Range<usize>)>, usize) = (Vec::new(), 0);
     for same_queue in keys.chunk_by(|a, b| a.queue == b.queue) {
-        let (link, from) = (servers.of(&Names::from(&same_queue[0].queue)).await?, end);
+        let (conn, from) = (servers.for_queue(&Keyspace::from(&same_queue[0].queue)).await?, end);
         end += same_queue.len();
         match same_server.last_mut() {
-            Some((last, part)) if last.is_same(&link) => part.end = end,
-            _ => same_server.push((link, from..end)),
+            Some((last, range)) if last.is_same(&conn) => range.end = end,
+            _ => same_server.push((conn, from..end)),
         }
     }
-    let mut parts = Vec::new();
-    for (link, range) in same_server {
-        parts.extend(
-            key_batches(&link, &keys[range], |key| &key.key).await?.into_iter().map(|part| (link.clone(), part)),
+    let mut batches = Vec::new();
+    for (conn, range) in same_server {
+        batches.extend(
+            key_batches(&conn, &keys[range], |key| &key.key).await?.into_iter().map(|batch| (conn.clone(), batch)),
         );
     }
-    Ok(parts)
+    Ok(batches)
 }
 
 /// The same for users who may not run scripts.
-async fn without_script(link: &Link, read: AsRead, next: bool) -> Result<bool, Error> {
-    let exchange = move |connection: &mut Connection| {
-        let [key, hash, kept] = &read.names;
-        let (mut look, mut change) = (Pipeline::new(), Pipeline::new());
-        look.cmd("WATCH").arg(key).arg(hash);
-        look.cmd("GET").arg(key);
-        look.cmd("HMGET").arg(hash).arg(&["timestamp", "finishedOn"]);
+async fn release_without_script(conn: &Connection, expected: Expected, with_deferred: bool) -> Result<bool, Error> {
+    let exchange = move |raw: &mut redis::Connection| {
+        let [key, hash, deferred] = &expected.redis_keys;
+        let (mut check, mut change) = (Pipeline::new(), Pipeline::new());
+        check.cmd("WATCH").arg(key).arg(hash);
+        check.cmd("GET").arg(key);
+        check.cmd("HMGET").arg(hash).arg(&["timestamp", "finishedOn"]);
         change.cmd("MULTI");
-        let seen: Vec<Value> = look.ignore_errors().query(connection)?;
+        let checked: Vec<Value> = check.ignore_errors().query(raw)?;
         // Nothing is watched any more after a transaction, even an empty one.
-        if is_as_read(&seen, &read) {
+        if is_unchanged(&checked, &expected) {
             change.cmd("DEL").arg(key);
-            if next {
-                change.cmd("DEL").arg(kept);
+            if with_deferred {
+                change.cmd("DEL").arg(deferred);
             }
         }
         change.cmd("EXEC");
-        let done: Vec<Value> = change.ignore_errors().query(connection)?;
-        Ok([seen, done].concat())
+        let result: Vec<Value> = change.ignore_errors().query(raw)?;
+        Ok([checked, result].concat())
     };
-    let answers = link.with(Again::No, exchange).await?;
-    let answers = answers.into_iter().map(|answer| link.good(answer)).collect::<Result<Vec<Value>, Error>>()?;
+    let responses = conn.with_raw(Retry::No, exchange).await?;
+    let responses =
+        responses.into_iter().map(|response| conn.check(response)).collect::<Result<Vec<Value>, Error>>()?;
     // Nil when something changed since.
-    Ok(answers.last().is_some_and(|done| list(done).iter().any(|removed| number(removed) == Some(1))))
+    Ok(responses.last().is_some_and(|result| list(result).iter().any(|removed| number(removed) == Some(1))))
 }
 
-fn is_as_read(seen: &[Value], read: &AsRead) -> bool {
-    let [Value::Okay, holder, job] = seen else { return false };
-    let mark = list(job).iter().rev().find_map(text);
-    text(holder).unwrap_or_default() == read.owner && mark.as_deref().unwrap_or("0") == read.mark
+fn is_unchanged(responses: &[Value], expected: &Expected) -> bool {
+    let [Value::Okay, owner, job] = responses else { return false };
+    let version = list(job).iter().rev().find_map(text);
+    text(owner).unwrap_or_default() == expected.owner && version.as_deref().unwrap_or("0") == expected.version
 }

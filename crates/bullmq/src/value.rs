@@ -39,12 +39,12 @@ pub fn size(value: &Value) -> usize {
 }
 
 /// Whether there is anything.
-pub fn is_there(value: &Value) -> bool {
+pub fn is_present(value: &Value) -> bool {
     !matches!(value, Value::Nil | Value::ServerError(_))
 }
 
 /// The answer to `TIME`, in ms.
-pub fn clock(time: &Value) -> i64 {
+pub fn time_ms(time: &Value) -> i64 {
     match list(time) {
         [seconds, micros] => number(seconds).unwrap_or(0) * 1_000 + number(micros).unwrap_or(0) / 1_000,
         _ => 0,

@@ -6,62 +6,62 @@
 --   is free, "1" where the older form of an event is told as well, prefix of the queue's job hashes
 -- Returns what was decided, and the job; "again" when the key has another holder by now.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
-local extend, replace, keep, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
+local extend, replace, keep_last, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
 local owner, decision = ARGV[15], 'created'
 local meta = redis.call('HMGET', KEYS[4], 'paused', 'concurrency', 'opts.maxLenEvents', 'version')
 local list = ready_list(KEYS[5], KEYS[6], meta[1], meta[4])
 
-local function tell(...)
+local function emit(...)
   redis.call('XADD', KEYS[12], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', ...)
 end
 
 -- `other` had to make room for the job, or is the add that was absorbed.
-local function tell_held(job, other)
-  if ARGV[17] == '1' then tell('debounced', 'jobId', job, 'debounceId', ARGV[9]) end
-  tell('deduplicated', 'jobId', job, 'deduplicationId', ARGV[9], 'deduplicatedJobId', other)
+local function emit_deduplicated(job, other)
+  if ARGV[17] == '1' then emit('debounced', 'jobId', job, 'debounceId', ARGV[9]) end
+  emit('deduplicated', 'jobId', job, 'deduplicationId', ARGV[9], 'deduplicatedJobId', other)
 end
 
-local function hold(job)
-  if ttl > 0 and not keep then redis.call('SET', KEYS[2], job, 'PX', ttl) else redis.call('SET', KEYS[2], job) end
+local function set_owner(job)
+  if ttl > 0 and not keep_last then redis.call('SET', KEYS[2], job, 'PX', ttl) else redis.call('SET', KEYS[2], job) end
 end
 
-local function put_off(job, moment)
-  local first, last = moment * 4096, moment * 4096 + 4095
+local function delay_job(job, timestamp)
+  local first, last = timestamp * 4096, timestamp * 4096 + 4095
   local newest = redis.call('ZREVRANGEBYSCORE', KEYS[8], last, first, 'WITHSCORES', 'LIMIT', 0, 1)[2]
   redis.call('ZADD', KEYS[8], newest and math.min(tonumber(newest) + 1, last) or first, job)
-  tell('delayed', 'jobId', job, 'delay', moment)
+  emit('delayed', 'jobId', job, 'delay', timestamp)
   redis.call('ZADD', KEYS[11], tonumber(redis.call('ZRANGE', KEYS[8], 0, 0, 'WITHSCORES')[2]) / 4096, '1')
 end
 
 -- What becomes of the add when another job holds its key; nil: it makes a job.
-local function held()
+local function deduplicate()
   if replace and redis.call('ZREM', KEYS[8], owner) == 1 then
     redis.call('DEL', KEYS[13], KEYS[14], KEYS[15], KEYS[16], KEYS[17], KEYS[18])
     redis.call('XADD', KEYS[12], '*', 'event', 'removed', 'jobId', owner, 'prev', 'delayed')
-    tell_held(id, owner)
+    emit_deduplicated(id, owner)
     if ARGV[16] == '1' then redis.call('DEL', KEYS[3]) end
-    if ttl > 0 and not keep and not extend then redis.call('SET', KEYS[2], id, 'KEEPTTL') else hold(id) end
+    if ttl > 0 and not keep_last and not extend then redis.call('SET', KEYS[2], id, 'KEEPTTL') else set_owner(id) end
     decision = 'replaced'
     return nil
   end
   if ARGV[16] == '1' and redis.call('PTTL', KEYS[2]) == -1 and redis.call('EXISTS', KEYS[13]) == 0 then
     redis.call('DEL', KEYS[3])
-    hold(id)
+    set_owner(id)
     return nil
   end
-  if keep and redis.call('LPOS', KEYS[7], owner) then
-    local before = redis.call('DEL', KEYS[3])
+  if keep_last and redis.call('LPOS', KEYS[7], owner) then
+    local had_deferred = redis.call('DEL', KEYS[3])
     redis.call('HSET', KEYS[3], 'name', ARGV[2], 'data', ARGV[3], 'opts', ARGV[4], 'jid', id)
     redis.call('PERSIST', KEYS[2])
-    tell_held(owner, id)
-    return before == 1 and 'next.updated' or 'next.held'
+    emit_deduplicated(owner, id)
+    return had_deferred == 1 and 'next.updated' or 'next.held'
   end
   if replace then return 'existing.key' end
-  if ttl > 0 and extend then hold(owner) end
-  tell_held(owner, id)
+  if ttl > 0 and extend then set_owner(owner) end
+  emit_deduplicated(owner, id)
   if reschedule and redis.call('ZSCORE', KEYS[8], owner) then
     redis.call('HSET', KEYS[13], 'delay', delay)
-    put_off(owner, now + delay)
+    delay_job(owner, now + delay)
   end
   return ttl > 0 and extend and 'extended' or 'existing.key'
 end
@@ -72,22 +72,22 @@ local number = redis.call('INCR', KEYS[1])
 if id == '' then id = string.format('%d', number) end
 local hash = ARGV[18] .. id
 if redis.call('EXISTS', hash) == 1 then
-  tell('duplicated', 'jobId', id)
+  emit('duplicated', 'jobId', id)
   return {'existing.job_id', id}
 end
 if ARGV[9] ~= '' then
   if owner == '' then
-    hold(id)
+    set_owner(id)
   else
-    local absorbed = held()
-    if absorbed then return {absorbed, owner} end
+    local duplicate_decision = deduplicate()
+    if duplicate_decision then return {duplicate_decision, owner} end
   end
 end
 redis.call('HSET', hash, 'name', ARGV[2], 'data', ARGV[3], 'opts', ARGV[4], 'timestamp', ARGV[5], 'delay', ARGV[6], 'priority', ARGV[7])
 if ARGV[9] ~= '' then redis.call('HSET', hash, 'deid', ARGV[9]) end
 redis.call('XADD', KEYS[12], '*', 'event', 'added', 'jobId', id, 'name', ARGV[2])
 if delay > 0 then
-  put_off(id, now + delay)
+  delay_job(id, now + delay)
   return {decision, id}
 end
 if priority > 0 then
@@ -98,5 +98,5 @@ end
 if not meta[1] and not (meta[2] and redis.call('LLEN', KEYS[7]) >= tonumber(meta[2])) then
   redis.call('ZADD', KEYS[11], 0, '0')
 end
-tell('waiting', 'jobId', id)
+emit('waiting', 'jobId', id)
 return {decision, id}

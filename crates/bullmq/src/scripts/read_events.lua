@@ -2,7 +2,7 @@
 -- KEYS events, id
 -- ARGV XRANGE or XREVRANGE, first ID, last ID, entries at most, bytes to examine at most, size of the largest value to return
 -- Returns the entries, the queue's job counter, and 1 if there are no more entries.
-local wanted = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true}
+local included = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true}
 local from, budget, value_max = ARGV[2], tonumber(ARGV[5]), tonumber(ARGV[6])
 local entries, at_end = {}, 0
 for index = 1, tonumber(ARGV[4]) do
@@ -11,16 +11,16 @@ for index = 1, tonumber(ARGV[4]) do
     at_end = 1
     break
   end
-  local fields, kept = entry[2], {}
-  for at = 1, #fields, 2 do
-    local name, value = fields[at], fields[at + 1]
+  local fields, selected = entry[2], {}
+  for i = 1, #fields, 2 do
+    local name, value = fields[i], fields[i + 1]
     budget = budget - #value
-    if wanted[name] and #value <= value_max then
-      kept[#kept + 1] = name
-      kept[#kept + 1] = value
+    if included[name] and #value <= value_max then
+      selected[#selected + 1] = name
+      selected[#selected + 1] = value
     end
   end
-  entries[index] = {entry[1], kept}
+  entries[index] = {entry[1], selected}
   if budget <= 0 then break end
   -- Exclusive ranges need Redis 6.2.
   local ms, sequence = string.match(entry[1], '(%d+)-(%d+)')

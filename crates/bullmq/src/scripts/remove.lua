@@ -10,7 +10,7 @@ local from
 for i = 12, 16 do
   if not from and redis.call('ZREM', KEYS[i], ARGV[1]) == 1 then from = KEYS[i] end
 end
-local deep = false
+local too_deep = false
 for i = 17, 19 do
   if not from then
     local depth = tonumber(ARGV[3])
@@ -21,11 +21,11 @@ for i = 17, 19 do
       redis.call('LREM', KEYS[i], -1, ARGV[1])
       from = KEYS[i]
     elseif redis.call('LLEN', KEYS[i]) > 2 * depth then
-      deep = true
+      too_deep = true
     end
   end
 end
-if not from and deep then return -3 end
+if not from and too_deep then return -3 end
 if redis.call('GET', KEYS[8]) == ARGV[1] then redis.call('DEL', KEYS[8], KEYS[9]) end
 redis.call('DEL', KEYS[1], KEYS[7])
 redis.call('XADD', KEYS[10], 'MAXLEN', '~', redis.call('HMGET', KEYS[11], 'opts.maxLenEvents')[1] or 10000, '*',

@@ -1,13 +1,13 @@
 //! Adds as programs send them, read from what `MONITOR` shows. An add is a script whose first argument is BullMQ's list of prefix, id,
 //! name and so on. The commands of the script follow, and with them the event by which the add is known later.
 
-use crate::names::Names;
+use crate::keyspace::Keyspace;
 use onceover_backend::{Content, LARGE_BYTES};
 use std::str::{Bytes, from_utf8};
 
 /// An add as its program sent it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sent {
+pub struct AddRequest {
     /// The address of the program's connection.
     pub client: String,
     /// The name of the job that it asked for.
@@ -22,78 +22,78 @@ pub struct Sent {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
     /// It made this job.
-    Made(String),
+    Added(String),
     /// It was absorbed: its own number or id, or the job in its place where that is not told.
-    Absorbed(String),
+    Duplicate(String),
     /// Nothing.
     Silent,
 }
 
 /// An add, and how to find it among the events of its queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct CapturedAdd {
     /// Its queue.
-    pub names: Names,
+    pub keyspace: Keyspace,
     /// What its queue's stream tells of it.
     pub event: Event,
     /// What was sent.
-    pub sent: Sent,
+    pub request: AddRequest,
 }
 
 /// Reads the lines in their order.
-pub struct Reader {
+pub struct Parser {
     /// Lines of others are left out.
     database: String,
     /// The add whose script runs; whether it has run any command.
-    open: Option<(Found, bool)>,
+    current: Option<(CapturedAdd, bool)>,
 }
 
-impl Reader {
+impl Parser {
     /// For one database of the server.
-    pub fn new(database: i64) -> Reader {
-        Reader { database: database.to_string(), open: None }
+    pub fn new(database: i64) -> Parser {
+        Parser { database: database.to_string(), current: None }
     }
 
     /// Takes a line such as `1700000000.123456 [0 127.0.0.1:60866] "get" "a"`. Answers its moment in ms, and the add that ended
     /// before it. Commands of scripts have no moment of their own.
-    pub fn take(&mut self, line: &str) -> Option<(i64, Option<Found>)> {
-        let (at, rest) = line.split_once(" [")?;
-        let (from, command) = rest.split_once("] ")?;
-        let (database, client) = from.split_once(' ')?;
+    pub fn read_line(&mut self, line: &str) -> Option<(i64, Option<CapturedAdd>)> {
+        let (timestamp, rest) = line.split_once(" [")?;
+        let (source, command) = rest.split_once("] ")?;
+        let (database, client) = source.split_once(' ')?;
         if client == "lua" {
-            if let Some((found, has_run)) = &mut self.open {
+            if let Some((add, has_run)) = &mut self.current {
                 *has_run = true;
-                found.hear(command);
+                add.record_event(command);
             }
             return None;
         }
         // A script that the server does not know yet runs nothing, and is sent again as a whole.
-        let ended = self.open.take().filter(|(_, has_run)| *has_run).map(|(found, _)| found);
-        if database == self.database && is(command, "eval") {
-            self.open = Found::read(client, command).map(|found| (found, false));
+        let finished = self.current.take().filter(|(_, has_run)| *has_run).map(|(add, _)| add);
+        if database == self.database && is_command(command, "eval") {
+            self.current = CapturedAdd::parse(client, command).map(|add| (add, false));
         }
-        Some((moment(at)?, ended))
+        Some((parse_timestamp(timestamp)?, finished))
     }
 }
 
-impl Found {
-    fn read(client: &str, command: &str) -> Option<Found> {
-        let words = words(command);
+impl CapturedAdd {
+    fn parse(client: &str, command: &str) -> Option<CapturedAdd> {
+        let words = split_words(command);
         let [_, _, count, rest @ ..] = &words[..] else { return None };
         let (keys, arguments) = rest.split_at_checked(from_utf8(count).ok()?.parse().ok()?)?;
-        let [asked, data, ..] = arguments else { return None };
-        let [0x90..=0x9f, list @ ..] = &asked[..] else { return None };
-        let (beginning, list) = text(list)?;
-        let (_own_id, list) = text(list)?;
-        let (name, _) = text(list)?;
-        if !beginning.ends_with(':') || !keys.first()?.starts_with(beginning.as_bytes()) {
+        let [packed, data, ..] = arguments else { return None };
+        let [0x90..=0x9f, list @ ..] = &packed[..] else { return None };
+        let (prefix, list) = msgpack_str(list)?;
+        let (_custom_id, list) = msgpack_str(list)?;
+        let (name, _) = msgpack_str(list)?;
+        if !prefix.ends_with(':') || !keys.first()?.starts_with(prefix.as_bytes()) {
             return None;
         }
         // The name of the key stands last.
-        let before = format!("{beginning}de:");
-        let key = asked.windows(before.len()).rposition(|part| part == before.as_bytes());
-        let key = key.and_then(|at| from_utf8(&asked[at + before.len()..]).ok());
-        let sent = Sent {
+        let key_prefix = format!("{prefix}de:");
+        let key = packed.windows(key_prefix.len()).rposition(|window| window == key_prefix.as_bytes());
+        let key = key.and_then(|index| from_utf8(&packed[index + key_prefix.len()..]).ok());
+        let request = AddRequest {
             client: client.to_owned(),
             name: Some(name.to_owned()),
             key: key.map(str::to_owned),
@@ -102,25 +102,25 @@ impl Found {
                 bytes => Some(Content::not_loaded(Some(bytes as u64))),
             },
         };
-        Some(Found { names: Names::new(&beginning[..beginning.len() - 1]), event: Event::Silent, sent })
+        Some(CapturedAdd { keyspace: Keyspace::new(&prefix[..prefix.len() - 1]), event: Event::Silent, request })
     }
 
     /// A command of its script: an event tells what became of it.
-    fn hear(&mut self, command: &str) {
-        if !is(command, "xadd") {
+    fn record_event(&mut self, command: &str) {
+        if !is_command(command, "xadd") {
             return;
         }
-        let words = words(command);
-        let fields = words.iter().position(|word| word == b"*").map_or(&[][..], |at| &words[at + 1..]);
+        let words = split_words(command);
+        let fields = words.iter().position(|word| word == b"*").map_or(&[][..], |index| &words[index + 1..]);
         let field = |name: &str| {
             let pair = fields.chunks_exact(2).find(|pair| pair[0] == name.as_bytes())?;
             from_utf8(&pair[1]).ok().map(str::to_owned)
         };
         let (Some(event), Some(job)) = (field("event"), field("jobId")) else { return };
         match event.as_str() {
-            "added" => self.event = Event::Made(job),
-            "deduplicated" | "debounced" | "duplicated" if !matches!(self.event, Event::Made(_)) => {
-                self.event = Event::Absorbed(field("deduplicatedJobId").unwrap_or(job));
+            "added" => self.event = Event::Added(job),
+            "deduplicated" | "debounced" | "duplicated" if !matches!(self.event, Event::Added(_)) => {
+                self.event = Event::Duplicate(field("deduplicatedJobId").unwrap_or(job));
             }
             _ => {}
         }
@@ -128,29 +128,29 @@ impl Found {
 }
 
 /// Whether a line's command begins so, in any case.
-fn is(command: &str, name: &str) -> bool {
+fn is_command(command: &str, name: &str) -> bool {
     command.get(1..=name.len()).is_some_and(|word| word.eq_ignore_ascii_case(name))
 }
 
-fn moment(text: &str) -> Option<i64> {
+fn parse_timestamp(text: &str) -> Option<i64> {
     let (seconds, micros) = text.split_once('.')?;
     Some(seconds.parse::<i64>().ok()? * 1_000 + micros.parse::<i64>().ok()? / 1_000)
 }
 
 /// The words of a command. Each stands in quotes, and what cannot be printed is escaped.
-fn words(command: &str) -> Vec<Vec<u8>> {
+fn split_words(command: &str) -> Vec<Vec<u8>> {
     let (mut words, mut bytes) = (Vec::new(), command.bytes());
     while bytes.any(|byte| byte == b'"') {
         let mut word = Vec::new();
         while let Some(byte) = bytes.next().filter(|byte| *byte != b'"') {
-            word.extend(if byte == b'\\' { escaped(&mut bytes) } else { Some(byte) });
+            word.extend(if byte == b'\\' { unescape(&mut bytes) } else { Some(byte) });
         }
         words.push(word);
     }
     words
 }
 
-fn escaped(bytes: &mut Bytes<'_>) -> Option<u8> {
+fn unescape(bytes: &mut Bytes<'_>) -> Option<u8> {
     Some(match bytes.next()? {
         b'n' => b'\n',
         b'r' => b'\r',
@@ -166,7 +166,7 @@ fn escaped(bytes: &mut Bytes<'_>) -> Option<u8> {
 }
 
 /// A text of MessagePack, and what follows it.
-fn text(bytes: &[u8]) -> Option<(&str, &[u8])> {
+fn msgpack_str(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let (length, rest) = match bytes {
         [tag @ 0xa0..=0xbf, rest @ ..] => (usize::from(tag & 0x1f), rest),
         [0xd9, length, rest @ ..] => (usize::from(*length), rest),
@@ -178,5 +178,5 @@ fn text(bytes: &[u8]) -> Option<(&str, &[u8])> {
 }
 
 #[cfg(test)]
-#[path = "sent_tests.rs"]
-mod sent_tests;
+#[path = "capture_tests.rs"]
+mod capture_tests;

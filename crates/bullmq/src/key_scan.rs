@@ -1,0 +1,194 @@
+//! All deduplication keys: first those that absorbed adds lately, then the rest, found by one walk over all names.
+
+use crate::connection::Connection;
+use crate::events;
+use crate::keyspace::{Keyspace, escape_glob, parse_dedup_key};
+use crate::owners::{BATCH_SIZE, KeyRef, read};
+use crate::queues;
+use crate::scan::{Scanner, are_queues, key_count, sample_queues};
+use crate::servers::Servers;
+use crate::waiting::WaitingJobs;
+use onceover_backend::{Error, Key, Page, Pages, async_trait};
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::hash::{BuildHasher, RandomState};
+
+/// Steps after which somebody who watches hears of the progress.
+const SCANS_PER_PAGE: usize = 100;
+/// Names that end in `:de:…`, `:dn:…` or `:meta`, and a few others.
+const KEYS_AND_QUEUES: &str = "*:[dm][en][:t]*";
+
+/// All deduplication keys, or those of a queue.
+pub struct KeyScan {
+    servers: Servers,
+    /// What somebody typed.
+    queue: Option<String>,
+    /// Servers that are still to be walked through; none before the first step.
+    pending: Option<VecDeque<Connection>>,
+    scanner: Option<Scanner>,
+    /// What names begin with that may be those of a queue, and whether there is one.
+    queues: HashMap<String, bool>,
+    /// Keys told so far, as numbers: a walk can come across a name twice.
+    reported: HashSet<u64>,
+    hasher: RandomState,
+    waiting: WaitingJobs,
+    found: Vec<KeyRef>,
+    scanned: u64,
+    total: Option<u64>,
+}
+
+impl KeyScan {
+    /// From the beginning.
+    pub fn new(servers: Servers, queue: Option<&str>) -> KeyScan {
+        KeyScan {
+            servers,
+            queue: queue.map(str::to_owned),
+            pending: None,
+            scanner: None,
+            queues: HashMap::new(),
+            reported: HashSet::new(),
+            hasher: RandomState::new(),
+            waiting: WaitingJobs::default(),
+            found: Vec::new(),
+            scanned: 0,
+            total: None,
+        }
+    }
+
+    async fn step(&mut self) -> Result<Option<Page<Key>>, Error> {
+        if self.pending.is_none() {
+            self.start().await?;
+        }
+        if self.scanner.is_none() {
+            let Some(conn) = self.pending.as_mut().and_then(VecDeque::pop_front) else { return Ok(None) };
+            let queues = self.initial_queues(&conn).await;
+            self.scanner = Some(Scanner::new(conn, self.pattern()));
+            self.add_queues(queues?).await?;
+            return self.read_page().await;
+        }
+        for _ in 0..SCANS_PER_PAGE {
+            let Some(scanner) = &mut self.scanner else { break };
+            match scanner.next().await? {
+                Some(redis_keys) => self.collect_keys(redis_keys).await?,
+                None if self.found.is_empty() => {
+                    (self.scanner, self.scanned) = (None, self.scanned + scanner.scanned);
+                    return Ok(Some(Page { rows: Vec::new(), scanned: self.scanned, total: self.total }));
+                }
+                None => break,
+            }
+            if self.found.len() >= BATCH_SIZE {
+                break;
+            }
+        }
+        self.read_page().await
+    }
+
+    /// Reads the keys that were found.
+    async fn read_page(&mut self) -> Result<Option<Page<Key>>, Error> {
+        let Some(scanner) = &self.scanner else { return Ok(None) };
+        let rows = read(&scanner.conn, &mut self.waiting, &self.found).await?;
+        self.found.clear();
+        Ok(Some(Page { rows, scanned: self.scanned + scanner.scanned, total: self.total }))
+    }
+
+    async fn start(&mut self) -> Result<(), Error> {
+        let conns = match &self.queue {
+            Some(queue) if queue.contains(':') => vec![self.servers.for_queue(&Keyspace::new(queue)).await?],
+            _ => self.servers.all().await?,
+        };
+        let mut total = Some(0);
+        for conn in &conns {
+            total = total.zip(key_count(conn).await?).map(|(total, count)| total + count);
+        }
+        (self.total, self.pending) = (total, Some(conns.into()));
+        Ok(())
+    }
+
+    fn pattern(&self) -> String {
+        match &self.queue {
+            Some(queue) if queue.contains(':') => format!("{}:d[en]:*", escape_glob(queue)),
+            Some(queue) => format!("*:{}:d[en]:*", escape_glob(queue)),
+            None => KEYS_AND_QUEUES.to_owned(),
+        }
+    }
+
+    /// The queues that can be found without a walk.
+    async fn initial_queues(&self, conn: &Connection) -> Result<Vec<String>, Error> {
+        let found = match &self.queue {
+            Some(queue) => queues::find_exact(conn, queue).await?.into_iter().collect(),
+            None => sample_queues(conn).await?,
+        };
+        Ok(found.iter().map(|keyspace| keyspace.base().to_owned()).collect())
+    }
+
+    /// Whether a queue is wanted whose names begin so.
+    fn matches_filter(&self, base: &str) -> bool {
+        match &self.queue {
+            Some(queue) if queue.contains(':') => base == queue,
+            Some(queue) => base.rsplit(':').next() == Some(queue),
+            None => true,
+        }
+    }
+
+    /// Looks for keys in the newest events of queues that are new: those that absorb adds are there.
+    async fn add_queues(&mut self, queues: Vec<String>) -> Result<(), Error> {
+        let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
+        for base in queues {
+            let keyspace = Keyspace::new(&base);
+            for key in events::recent_keys(&conn, &keyspace).await? {
+                self.add_key(&keyspace, &key);
+            }
+            self.queues.insert(base, true);
+        }
+        Ok(())
+    }
+
+    /// Keeps the names of deduplication keys that are new.
+    async fn collect_keys(&mut self, redis_keys: Vec<String>) -> Result<(), Error> {
+        let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
+        let unknown: HashSet<&str> = redis_keys
+            .iter()
+            .flat_map(|redis_key| {
+                parse_dedup_key(redis_key).map(|(base, _)| base).chain(redis_key.strip_suffix(":meta"))
+            })
+            .filter(|base| self.matches_filter(base) && !self.queues.contains_key(*base))
+            .collect();
+        let unknown: Vec<&str> = unknown.into_iter().collect();
+        let exists = are_queues(&conn, &unknown).await?;
+        let (queues, others): (Vec<_>, Vec<_>) = unknown.into_iter().zip(exists).partition(|(_, exists)| *exists);
+        self.queues.extend(others.into_iter().map(|(base, _)| (base.to_owned(), false)));
+        self.add_queues(queues.into_iter().map(|(base, _)| base.to_owned()).collect()).await?;
+        for redis_key in &redis_keys {
+            let is_queue = |(base, _): &(&str, &str)| self.queues.get(*base) == Some(&true);
+            let Some((base, key)) = parse_dedup_key(redis_key).find(is_queue) else { continue };
+            self.add_key(&Keyspace::new(base), key);
+        }
+        Ok(())
+    }
+
+    /// After a failure: another server may have taken the place, and one that was started anew has other cursors. What was told is
+    /// not told again.
+    fn restart(&mut self) {
+        for key_ref in std::mem::take(&mut self.found) {
+            self.reported.remove(&self.hasher.hash_one((&key_ref.keyspace, key_ref.key.as_str())));
+        }
+        self.queues.clear();
+        (self.pending, self.scanner, self.scanned) = (None, None, 0);
+    }
+
+    fn add_key(&mut self, keyspace: &Keyspace, key: &str) {
+        if self.reported.insert(self.hasher.hash_one((keyspace, key))) {
+            self.found.push(KeyRef { keyspace: keyspace.clone(), key: key.to_owned() });
+        }
+    }
+}
+
+#[async_trait]
+impl Pages<Key> for KeyScan {
+    async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
+        let page = self.step().await;
+        if page.is_err() {
+            self.restart();
+        }
+        page
+    }
+}
