@@ -1,4 +1,4 @@
-//! Adds and what became of them: backwards through the past that BullMQ keeps, or live.
+//! Lists adds and their decisions, either from BullMQ's retained events (newest first) or live.
 
 use crate::connection::Connection;
 use crate::decide::{DecidedAdd, Decider, settled};
@@ -10,42 +10,40 @@ use crate::monitor::Monitor;
 use onceover_backend::{Add, Error, Page, Pages, async_trait};
 use std::time::{Duration, Instant};
 
-/// Parts of a queue's stream that are read at most before a part is given out.
+/// Maximum number of event pages read for one page of adds.
 const READS_MAX: usize = 10;
 /// Pages and time after which a live read of one queue returns, even if events arrive faster than they are read.
 const LIVE_PAGES_MAX: usize = 200;
 const LIVE_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// From the newest add back.
+/// Pages through past adds, newest first.
 pub struct PastAdds {
     discovery: Discovery,
     queues: Vec<QueueHistory>,
-    /// All queues are known.
     is_discovery_done: bool,
 }
 
-/// The stream of one queue, as far as it was read.
+/// The part of one queue's event stream that has been read so far.
 struct QueueHistory {
     conn: Connection,
     keyspace: Keyspace,
     /// Oldest first.
     entries: Vec<Entry>,
-    /// The number of the newest add when it was read first.
+    /// The queue's ID counter at the first read.
     counter: Option<u64>,
-    /// Nothing is older.
+    /// Whether the oldest entry has been read.
     at_end: bool,
-    /// Adds given out so far, from the newest.
+    /// Number of adds returned so far, or `usize::MAX` once all have been returned.
     returned: usize,
     describer: Describer,
 }
 
 impl PastAdds {
-    /// Nothing is read yet.
     pub fn new(discovery: Discovery) -> PastAdds {
         PastAdds { discovery, queues: Vec::new(), is_discovery_done: false }
     }
 
-    /// The queues take turns: whichever was read back the least comes next.
+    /// Reads a page from the queue whose history has been read back the least.
     async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
         let page = |rows| Ok(Some(Page { rows, scanned: 0, total: None }));
         if !self.is_discovery_done {
@@ -90,7 +88,7 @@ impl QueueHistory {
         self.at_end && self.returned == usize::MAX
     }
 
-    /// Some adds, newest first.
+    /// Returns the next adds, newest first. The result can be empty before the end of the stream.
     async fn next(&mut self) -> Result<Vec<Add>, Error> {
         for _ in 0..READS_MAX {
             if !self.at_end {
@@ -114,7 +112,7 @@ impl QueueHistory {
         Ok(Vec::new())
     }
 
-    /// What is certain by now and was not given out, newest first. What is read later does not change it.
+    /// Returns the adds that older entries cannot change and that were not yet returned, newest first.
     fn newly_settled(&self) -> Vec<DecidedAdd> {
         let mut decided = settled(&self.entries, self.counter, self.at_end);
         decided.split_off(self.returned.min(decided.len()))
@@ -128,38 +126,36 @@ impl Pages<Add> for PastAdds {
     }
 }
 
-/// As they come.
+/// Follows new adds as they happen.
 pub struct LiveAdds {
     discovery: Discovery,
     queues: Vec<QueueTail>,
-    /// All queues that there were are known.
     is_discovery_done: bool,
-    /// Read, but not given out yet.
+    /// Adds that were read but not yet returned. They survive an error in another queue.
     rows: Vec<Add>,
-    /// One for each server that is watched closely; none when none is to be.
+    /// One monitor per server, or `None` without live capture.
     monitors: Option<Vec<Monitor>>,
 }
 
-/// The stream of one queue from now on.
+/// Follows the end of one queue's event stream.
 struct QueueTail {
     conn: Connection,
     keyspace: Keyspace,
     last_id: (u64, u64),
     decider: Decider,
-    /// Read, but their last command may go on.
+    /// Entries held back because their command may have written more.
     entries: Vec<Entry>,
-    /// Decided, but not described yet.
+    /// Adds that still have to be described.
     decided: Vec<DecidedAdd>,
     describer: Describer,
 }
 
 impl LiveAdds {
-    /// Nothing is read yet.
     pub fn new(discovery: Discovery) -> LiveAdds {
         LiveAdds { discovery, queues: Vec::new(), is_discovery_done: false, rows: Vec::new(), monitors: None }
     }
 
-    /// The same, with what programs sent.
+    /// Creates a reader that also captures each add's request with `MONITOR`.
     pub fn with_capture(discovery: Discovery) -> LiveAdds {
         LiveAdds { monitors: Some(Vec::new()), ..LiveAdds::new(discovery) }
     }
@@ -187,7 +183,7 @@ impl LiveAdds {
     }
 }
 
-/// The one that watches a server.
+/// Returns the monitor for a server, starting one if none is running.
 fn monitor_for<'a>(monitors: &'a mut Vec<Monitor>, conn: &Connection) -> &'a Monitor {
     let index = monitors.iter().position(|monitor| monitor.is_active_on(conn)).unwrap_or_else(|| {
         monitors.retain(|monitor| !monitor.is_for(conn));
@@ -198,7 +194,7 @@ fn monitor_for<'a>(monitors: &'a mut Vec<Monitor>, conn: &Connection) -> &'a Mon
 }
 
 impl QueueTail {
-    /// Begins at the newest entry.
+    /// Starts after the newest entry of the stream.
     async fn open(conn: &Connection, keyspace: Keyspace) -> Result<QueueTail, Error> {
         let EventPage { entries, counter, .. } = events::newest(conn, &keyspace).await?;
         Ok(QueueTail {

@@ -1,5 +1,5 @@
-//! How many bytes one round trip may carry. Redis counts requests and responses in transit against `maxmemory`, so a large
-//! response can evict keys or make another client's write fail.
+//! Limits the bytes per round trip by the server's free memory. Redis counts requests and responses in transit against
+//! `maxmemory`, so a large response can evict keys or make another client's write fail.
 
 use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
 use onceover_backend::{Error, ErrorKind, format_bytes};
@@ -16,7 +16,8 @@ const UNKNOWN_VALUE_MAX: u64 = 2 * 1024 * 1024;
 const UNSIZED_READ_FREE_MIN: u64 = 1536 * 1024;
 /// Free memory needed to read a value, as a multiple of its size.
 const READ_FACTOR: u64 = 2;
-/// The same to write one: Redis holds it in the query buffer, as an argument, in the job and in the replication buffer.
+/// Free memory needed to write a value, as a multiple of its size. Redis holds it in the query buffer, as an argument,
+/// in the job and in the replication buffer.
 const WRITE_FACTOR: u64 = 4;
 
 /// The memory that a server has left below its `maxmemory`.
@@ -24,9 +25,9 @@ const WRITE_FACTOR: u64 = 4;
 pub enum Headroom {
     /// `maxmemory` is not set.
     Unlimited,
-    /// This many bytes.
+    /// Free memory in bytes.
     Free(u64),
-    /// `INFO` is denied or does not say.
+    /// `INFO` is denied or does not report memory usage.
     Unknown,
 }
 

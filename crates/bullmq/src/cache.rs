@@ -1,4 +1,4 @@
-//! Values that were read from a server, so that a list that is refreshed does not fetch them again.
+//! Caches values read from a server, so that refreshing a list does not fetch them again.
 
 use onceover_backend::Content;
 use std::collections::HashMap;
@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 /// Bytes kept per server. A full cache is emptied.
 const BYTES_MAX: usize = 32 * 1024 * 1024;
-/// Bytes that an entry takes besides its key and values, roughly.
+/// Approximate overhead of an entry, in bytes.
 const ENTRY_BYTES: usize = 200;
-/// How long a value is reused that can change without a trace in its job, such as data after `updateData`.
+/// Maximum age of a value that can change without changing its job's version, such as the payload after `updateData`.
 pub const MUTABLE_MAX_AGE: Duration = Duration::from_secs(60);
 
 /// Values by Redis key and field.

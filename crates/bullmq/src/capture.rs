@@ -1,61 +1,58 @@
-//! Adds as programs send them, read from what `MONITOR` shows. An add is a script whose first argument is BullMQ's list of prefix, id,
-//! name and so on. The commands of the script follow, and with them the event by which the add is known later.
+//! Parses add requests from `MONITOR` output. An add is a script call whose first argument is a MessagePack array of
+//! the key prefix, job ID, name and more. The script's commands follow, including the event that identifies the add in
+//! the stream.
 
 use crate::keyspace::Keyspace;
 use onceover_backend::{Content, LARGE_BYTES};
 use std::str::{Bytes, from_utf8};
 
-/// An add as its program sent it.
+/// An add as the client sent it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AddRequest {
-    /// The address of the program's connection.
+    /// The client's address.
     pub client: String,
-    /// The name of the job that it asked for.
+    /// The job name.
     pub name: Option<String>,
-    /// Its deduplication key.
+    /// The deduplication key.
     pub key: Option<String>,
-    /// Its data, as JSON.
+    /// The payload as JSON.
     pub data: Option<Content>,
 }
 
-/// What the events tell of an add.
+/// The event that an add wrote to its queue's stream.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
-    /// It made this job.
+    /// The add created the job with this ID.
     Added(String),
-    /// It was absorbed: its own number or id, or the job in its place where that is not told.
+    /// The add was a duplicate. Holds its number or custom ID if the event has one, otherwise the existing job's ID.
     Duplicate(String),
-    /// Nothing.
+    /// The add wrote no event.
     Silent,
 }
 
-/// An add, and how to find it among the events of its queue.
+/// A request with the queue and event that match it to a stream entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CapturedAdd {
-    /// Its queue.
     pub keyspace: Keyspace,
-    /// What its queue's stream tells of it.
     pub event: Event,
-    /// What was sent.
     pub request: AddRequest,
 }
 
-/// Reads the lines in their order.
+/// Parses `MONITOR` lines, which must be passed in order.
 pub struct Parser {
-    /// Lines of others are left out.
+    /// Adds in other databases are ignored.
     database: String,
-    /// The add whose script runs; whether it has run any command.
+    /// The add whose script is running, and whether the script has run a command yet.
     current: Option<(CapturedAdd, bool)>,
 }
 
 impl Parser {
-    /// For one database of the server.
     pub fn new(database: i64) -> Parser {
         Parser { database: database.to_string(), current: None }
     }
 
-    /// Takes a line such as `1700000000.123456 [0 127.0.0.1:60866] "get" "a"`. Answers its moment in ms, and the add that ended
-    /// before it. Commands of scripts have no moment of their own.
+    /// Parses a line such as `1700000000.123456 [0 127.0.0.1:60866] "get" "a"`. Returns its timestamp in milliseconds
+    /// and the add whose script finished before it. Returns `None` for commands that a script runs.
     pub fn read_line(&mut self, line: &str) -> Option<(i64, Option<CapturedAdd>)> {
         let (timestamp, rest) = line.split_once(" [")?;
         let (source, command) = rest.split_once("] ")?;
@@ -67,7 +64,7 @@ impl Parser {
             }
             return None;
         }
-        // A script that the server does not know yet runs nothing, and is sent again as a whole.
+        // A script that the server has not cached runs nothing, and the client resends it in full.
         let finished = self.current.take().filter(|(_, has_run)| *has_run).map(|(add, _)| add);
         if database == self.database && is_command(command, "eval") {
             self.current = CapturedAdd::parse(client, command).map(|add| (add, false));
@@ -89,7 +86,7 @@ impl CapturedAdd {
         if !prefix.ends_with(':') || !keys.first()?.starts_with(prefix.as_bytes()) {
             return None;
         }
-        // The name of the key stands last.
+        // The deduplication key is the last element.
         let key_prefix = format!("{prefix}de:");
         let key = packed.windows(key_prefix.len()).rposition(|window| window == key_prefix.as_bytes());
         let key = key.and_then(|index| from_utf8(&packed[index + key_prefix.len()..]).ok());
@@ -105,7 +102,7 @@ impl CapturedAdd {
         Some(CapturedAdd { keyspace: Keyspace::new(&prefix[..prefix.len() - 1]), event: Event::Silent, request })
     }
 
-    /// A command of its script: an event tells what became of it.
+    /// Records the event if this command of the add's script writes one.
     fn record_event(&mut self, command: &str) {
         if !is_command(command, "xadd") {
             return;
@@ -127,7 +124,7 @@ impl CapturedAdd {
     }
 }
 
-/// Whether a line's command begins so, in any case.
+/// Returns whether the quoted command starts with `name`, ignoring case.
 fn is_command(command: &str, name: &str) -> bool {
     command.get(1..=name.len()).is_some_and(|word| word.eq_ignore_ascii_case(name))
 }
@@ -137,7 +134,7 @@ fn parse_timestamp(text: &str) -> Option<i64> {
     Some(seconds.parse::<i64>().ok()? * 1_000 + micros.parse::<i64>().ok()? / 1_000)
 }
 
-/// The words of a command. Each stands in quotes, and what cannot be printed is escaped.
+/// Splits a command into its arguments. `MONITOR` quotes each one and escapes unprintable bytes.
 fn split_words(command: &str) -> Vec<Vec<u8>> {
     let (mut words, mut bytes) = (Vec::new(), command.bytes());
     while bytes.any(|byte| byte == b'"') {
@@ -165,7 +162,7 @@ fn unescape(bytes: &mut Bytes<'_>) -> Option<u8> {
     })
 }
 
-/// A text of MessagePack, and what follows it.
+/// Decodes a MessagePack string, and returns it with the remaining bytes.
 fn msgpack_str(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let (length, rest) = match bytes {
         [tag @ 0xa0..=0xbf, rest @ ..] => (usize::from(tag & 0x1f), rest),

@@ -1,4 +1,4 @@
-//! Lines of `MONITOR`, as Redis 7 writes them for BullMQ 5.81.6.
+//! Tests with `MONITOR` lines as Redis 7 prints them for BullMQ 5.81.6.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Lets jobs run now or again, and removes them, as BullMQ's own methods do. What belongs to a flow is left to BullMQ.
+//! Promotes, retries and removes jobs as BullMQ's own methods do. Jobs in a flow are refused.
 
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
@@ -8,10 +8,10 @@ use redis::Pipeline;
 
 const RUN: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/run.lua"));
 const REMOVE: &str = include_str!("scripts/remove.lua");
-/// Entries of a list that are searched from each end: less than a millisecond.
+/// Number of list entries searched from each end, which takes less than a millisecond.
 const SEARCH_DEPTH: u64 = 10_000;
 
-/// Does the same with each of these jobs.
+/// Applies the change to each job, and returns one outcome per job.
 pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(jobs.len());
     for job in jobs {
@@ -55,7 +55,7 @@ fn remove(keyspace: &Keyspace, job: &Job) -> Pipeline {
         ["dependencies", "processed", "failed", "unsuccessful", "logs"]
             .map(|suffix| keyspace.key(&format!("{id}:{suffix}"))),
     );
-    // A job without a key has none that could be removed with it.
+    // For a job without a deduplication key, pass placeholder keys that never exist.
     let key = job.key.as_deref();
     keys.push(key.map_or_else(|| keyspace.lock_key(""), |key| keyspace.dedup_key(key)));
     keys.push(key.map_or_else(|| keyspace.lock_key(""), |key| keyspace.deferred_key(key)));
@@ -75,7 +75,7 @@ fn remove(keyspace: &Keyspace, job: &Job) -> Pipeline {
     eval(REMOVE, keys, &[id, &job.version, &SEARCH_DEPTH.to_string()])
 }
 
-/// A script with its keys and other arguments.
+/// Builds an `EVAL` command.
 pub fn eval(script: &str, keys: Vec<String>, args: &[&str]) -> Pipeline {
     let mut command = Pipeline::new();
     command.cmd("EVAL").arg(script).arg(keys.len()).arg(keys).arg(args);

@@ -1,4 +1,5 @@
-//! The children of a job in a flow. BullMQ stores their results and errors beside their names; only the names are needed.
+//! Lists the children of a job in a flow. BullMQ stores their results and errors with their names, but only the names
+//! are needed.
 
 use crate::connection::Connection;
 use crate::error;
@@ -8,9 +9,9 @@ use onceover_backend::Error;
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use redis::{Pipeline, Value};
 
-/// Children of each kind that one scan asks for.
+/// The `COUNT` of one scan.
 const SCAN_COUNT: usize = 20;
-/// Finished children up to which all their names are read in one command.
+/// Maximum number of finished children whose names are read in one command.
 const NAMES_MAX: i64 = 1_000;
 
 /// Returns some of the jobs that a job waits or waited for, and whether there are more. A user without permission gets none.
@@ -18,7 +19,7 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<(V
     let key = |kind: &str| keyspace.key(&format!("{id}:{kind}"));
     let mut commands = Pipeline::new();
     commands.cmd("SSCAN").arg(key("dependencies")).arg(0).arg("COUNT").arg(SCAN_COUNT);
-    // Those that made it fail.
+    // Children that caused the parent to fail.
     commands.cmd("ZSCAN").arg(key("unsuccessful")).arg(0).arg("COUNT").arg(SCAN_COUNT);
     commands.cmd("EXISTS").arg(key("processed"));
     commands.cmd("EXISTS").arg(key("failed"));

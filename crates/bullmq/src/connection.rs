@@ -1,4 +1,4 @@
-//! The connection to one server. It is opened when it is needed, and anew after it was lost.
+//! The connection to one Redis server. It opens on first use and reconnects after it is lost.
 
 use crate::address::Address;
 use crate::budget::Headroom;
@@ -18,10 +18,9 @@ const HEADROOM_MAX_AGE: Duration = Duration::from_millis(250);
 /// How long a denied command is not tried again. Each attempt adds to the server's `ACL LOG`.
 const DENIAL_MAX_AGE: Duration = Duration::from_secs(300);
 
-/// A way to a server. All copies share one connection.
+/// A handle to a server. Clones share one socket.
 #[derive(Clone)]
 pub struct Connection {
-    /// Where it leads.
     pub address: Address,
     socket: Arc<Mutex<Option<redis::Connection>>>,
     lost: Arc<AtomicBool>,
@@ -30,17 +29,17 @@ pub struct Connection {
     cache: Arc<Mutex<Cache>>,
 }
 
-/// Whether commands may be sent a second time when the connection turns out to have been closed.
+/// Whether commands may be sent again if the connection turns out to be closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retry {
-    /// They only ask.
+    /// The commands only read.
     Yes,
-    /// They change something.
+    /// The commands must run at most once.
     No,
 }
 
 impl Connection {
-    /// Nothing is opened yet.
+    /// Creates a handle without connecting.
     pub fn new(address: Address) -> Connection {
         Connection {
             address,
@@ -52,7 +51,7 @@ impl Connection {
         }
     }
 
-    /// Returns the server's free memory as of a moment ago.
+    /// Returns the server's free memory, reusing a recent reading.
     pub async fn headroom(&self) -> Result<Headroom, Error> {
         let cached = *locked(&self.headroom);
         match cached {
@@ -61,7 +60,7 @@ impl Connection {
         }
     }
 
-    /// Asks the server for its free memory.
+    /// Queries the server's current free memory.
     pub async fn current_headroom(&self) -> Result<Headroom, Error> {
         if self.is_denied("INFO") {
             return Ok(Headroom::Unknown);
@@ -87,25 +86,26 @@ impl Connection {
         locked(&self.denied).get(command).is_some_and(|at| at.elapsed() < DENIAL_MAX_AGE)
     }
 
-    /// Locks the values that were read from this server.
+    /// Locks this server's value cache.
     pub fn cache(&self) -> MutexGuard<'_, Cache> {
         locked(&self.cache)
     }
 
-    /// Whether the last question found nobody, or a server that has become a replica: others may have taken its place.
+    /// Returns whether the last request found the server unreachable, demoted to a replica or no longer serving the
+    /// slot. Another server may have replaced it.
     pub fn is_lost(&self) -> bool {
         self.lost.load(Ordering::Relaxed)
     }
 
-    /// Whether both use the same connection.
+    /// Returns whether both handles share one socket.
     pub fn is_same(&self, other: &Connection) -> bool {
         Arc::ptr_eq(&self.socket, &other.socket)
     }
 
-    /// Does something with the connection, which nobody else uses meanwhile.
+    /// Runs `work` with exclusive access to the underlying connection.
     ///
-    /// Redis answers in the order in which it is asked, and one connection is enough for all questions. So a thread that waits
-    /// does as well as a connection of the runtime's, for a third of the dependencies.
+    /// Redis responds in request order and one connection is enough, so a blocking thread does as well as an async
+    /// client with a third of the dependencies.
     pub async fn with_raw<T: Send + 'static>(
         &self,
         retry: Retry,
@@ -125,27 +125,27 @@ impl Connection {
         result
     }
 
-    /// Sends questions in one go. Each has its answer, which may be an error.
+    /// Sends read-only commands in one round trip. Individual responses can be errors.
     pub async fn try_query(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let mut commands = commands.clone();
         commands.ignore_errors();
         self.with_raw(Retry::Yes, move |raw| commands.query(raw)).await
     }
 
-    /// The same, when no answer may be an error.
+    /// Sends read-only commands in one round trip, and fails if any response is an error.
     pub async fn query(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let responses = self.try_query(commands).await?;
         responses.into_iter().map(|response| self.check(response)).collect()
     }
 
-    /// Sends commands that change something, once. Each has its answer, which may be an error.
+    /// Sends commands that modify data, at most once. Individual responses can be errors.
     pub async fn write(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let mut commands = commands.clone();
         commands.ignore_errors();
         self.with_raw(Retry::No, move |raw| commands.query(raw)).await
     }
 
-    /// The answer, or the failure that it is.
+    /// Converts an error response into an `Err`.
     pub fn check(&self, response: Value) -> Result<Value, Error> {
         match response {
             Value::ServerError(error) => {
@@ -170,7 +170,8 @@ fn exchange<T>(
     retry: Retry,
     work: &impl Fn(&mut redis::Connection) -> RedisResult<T>,
 ) -> RedisResult<T> {
-    // It may have been closed while nobody asked. That shows when it is used, and a change must not be made twice.
+    // An idle connection may have been closed, which only shows on use. Writes cannot be retried, so check before
+    // sending one.
     if let Some(mut raw) = socket.take()
         && (retry == Retry::Yes || raw.check_connection())
     {
@@ -179,7 +180,7 @@ fn exchange<T>(
                 *socket = Some(raw);
                 return Ok(result);
             }
-            // After an error nobody knows which answer comes next, so the connection is not used again.
+            // After an error, responses may be out of step with requests, so the connection is dropped.
             Err(error) if retry == Retry::No || !error.is_connection_dropped() => return Err(error),
             Err(_) => {}
         }

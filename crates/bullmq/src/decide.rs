@@ -1,45 +1,44 @@
-//! What became of each add, from the entries of a queue's stream.
+//! Reconstructs the decision for each add from a queue's event stream.
 //!
-//! The entries of one command stand together, though not always at the same millisecond. BullMQ writes down neither the adds that
-//! `replace` absorbed nor who sent an add. But each add takes a number, so that a gap between two known numbers tells how many there
-//! were.
+//! The entries of one command are consecutive, but their timestamps can differ. BullMQ writes no event for an add that
+//! is deduplicated under `replace`. However, every add takes a number from the queue's ID counter, so a gap between two
+//! known numbers shows how many adds left no event.
 
 use crate::capture::{AddRequest, Event};
 use crate::events::{Entry, EventKind};
 use onceover_backend::Decision;
 use std::collections::{HashMap, HashSet};
 
-/// Entries that one command writes at most.
+/// Maximum number of entries that one command writes.
 const COMMAND_MAX: usize = 8;
-/// Jobs and absorbed adds that are remembered, in case they are met again.
+/// Maximum number of jobs and duplicates to track. Above it, tracking starts over.
 const REMEMBERED_MAX: usize = 20_000;
 
-/// An add as the stream tells it.
+/// An add as reconstructed from the event stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecidedAdd {
-    /// The entry that decides.
+    /// ID of the stream entry that shows the decision.
     pub id: (u64, u64),
-    /// What was decided.
     pub decision: Decision,
-    /// How many adds it stands for.
+    /// Number of adds. Only a gap (`Decision::Unknown`) has more than one.
     pub count: u64,
-    /// The job that was made or returned.
+    /// ID of the new job, or of the existing job for a duplicate.
     pub job: Option<String>,
-    /// The name of the job that was made.
+    /// Name of the new job.
     pub name: Option<String>,
-    /// The key.
     pub key: Option<String>,
-    /// The number or id that an absorbed add had.
+    /// The number or custom ID that a duplicate would have had.
     pub number: Option<String>,
-    /// The job that had to make room.
+    /// ID of the job that was replaced.
     pub removed: Option<String>,
-    /// The owner was put off until then.
+    /// The owner's new run time, if this add postponed it.
     pub postponed_until: Option<i64>,
-    /// More of the past could tell that it was no add, but one that had been kept.
+    /// Whether older entries could show that this is a deferred add becoming a job, not a new add.
     pub is_uncertain: bool,
-    /// It was no add if this job carried the same key: then it had been kept for that job's end.
+    /// A job that finished in the same command. If it had the same key, this is a deferred add becoming a job, not a
+    /// new add.
     pub maybe_deferred_by: Option<String>,
-    /// How its program sent it, if that was watched.
+    /// The request, if live capture saw it.
     pub request: Option<AddRequest>,
 }
 
@@ -50,7 +49,7 @@ impl DecidedAdd {
         (if is_new { &self.job } else { &self.number }).as_deref().and_then(parse_number).is_some()
     }
 
-    /// The event by which it is known.
+    /// Returns the event that matches this add to its captured request.
     pub fn event(&self) -> Event {
         let job = self.job.clone().unwrap_or_default();
         match self.decision {
@@ -61,31 +60,31 @@ impl DecidedAdd {
     }
 }
 
-/// Reads entries in their order, over any number of calls.
+/// Turns stream entries into adds. Entries must be passed in order, over any number of calls.
 #[derive(Default)]
 pub struct Decider {
-    /// The newest known number.
+    /// The most recent known value of the ID counter.
     last_number: Option<u64>,
-    /// Adds since then whose numbers are not told.
+    /// Adds since `last_number` whose numbers the stream does not show.
     unnumbered: u64,
-    /// Absorbed adds: by their numbers or ids, who held which key.
+    /// The owners and keys that deduplicated an add, by the add's number or custom ID.
     duplicates: HashMap<String, Vec<(String, String)>>,
-    /// Keys that jobs carry, as far as they absorbed an add.
+    /// Deduplication keys by job ID, where an event has shown them.
     keys: HashMap<String, String>,
-    /// Jobs whose beginning was seen.
+    /// Jobs that were seen being added or becoming active.
     seen: HashSet<String>,
-    /// Jobs that workers have.
     active: HashSet<String>,
     adds: Vec<DecidedAdd>,
 }
 
 impl Decider {
-    /// From here on, when the newest add has this number.
+    /// Creates a decider for the entries written after the ID counter had this value.
     pub fn starting_at(counter: Option<u64>) -> Decider {
         Decider { last_number: Some(counter.unwrap_or(0)), ..Decider::default() }
     }
 
-    /// Reads entries, and says how many. `whole`: the last command is complete; else its entries are left for the next time.
+    /// Returns the number of entries consumed and the adds in them. Unless `is_complete`, the last command may have
+    /// more entries, so it is left for the next call.
     pub fn read(&mut self, entries: &[Entry], is_complete: bool) -> (usize, Vec<DecidedAdd>) {
         let end = if is_complete { entries.len() } else { entries.len().saturating_sub(COMMAND_MAX) };
         let mut index = 0;
@@ -100,13 +99,13 @@ impl Decider {
         (index, std::mem::take(&mut self.adds))
     }
 
-    /// Adds without an entry since the last known one, when the newest add has this number.
+    /// Returns the adds that left no event between the last known number and `counter`.
     pub fn trailing_gap(&mut self, id: (u64, u64), counter: Option<u64>) -> Option<DecidedAdd> {
         let missing = self.advance_to(counter?, 0)?;
         Some(gap(id, missing))
     }
 
-    /// Reads one entry, with those that belong to it, and says how many that were.
+    /// Handles one entry and any that belong to it. Returns the number of entries consumed.
     fn read_entry(&mut self, entry: &Entry, rest: &[Entry]) -> usize {
         match &entry.kind {
             EventKind::Removed { job } => self.on_removed(job, rest),
@@ -130,7 +129,7 @@ impl Decider {
                 1
             }
             EventKind::Duplicated { job } => {
-                // A schedule takes no number for a job that is there already.
+                // A schedule does not take a number for a job that already exists.
                 if !job.starts_with("repeat:") {
                     self.count_add(entry.id, None);
                 }
@@ -154,9 +153,9 @@ impl Decider {
         }
     }
 
-    /// A delayed job that was removed, perhaps to make room for a new one with its key.
+    /// Handles a `removed` entry, which can be the start of a replacement. Returns the number of entries consumed.
     fn on_removed(&mut self, old: &str, rest: &[Entry]) -> usize {
-        // Versions that tell an event in two forms tell the older one first.
+        // Versions that write both `debounced` and `deduplicated` write `debounced` first.
         let skip = usize::from(matches!(rest.first(), Some(Entry { kind: EventKind::Debounced { .. }, .. })));
         let Some(Entry { kind: EventKind::Deduplicated { job, key, other: Some(other) }, .. }) = rest.get(skip) else {
             return 1;
@@ -168,7 +167,7 @@ impl Decider {
         skip + 3
     }
 
-    /// Records the add whose `added` entry took the place of the job `old`.
+    /// Records an add that replaced the job `old`.
     fn on_replaced(&mut self, added: &Entry, key: Option<&String>, old: &str) {
         let Entry { id, kind: EventKind::Added { job, name } } = added else { return };
         self.count_add(*id, parse_number(job));
@@ -177,7 +176,7 @@ impl Decider {
         self.adds.push(DecidedAdd { key: key.cloned(), removed, name, ..single_add(*id, Decision::Replaced, job) });
     }
 
-    /// An add whose key another job holds.
+    /// Records an add that was deduplicated because `job` holds its key.
     fn on_deduplicated(
         &mut self,
         entry: &Entry,
@@ -191,7 +190,7 @@ impl Decider {
         if let (Some(other), Some(key)) = (other, key) {
             self.duplicates.entry(other.clone()).or_default().push((job.to_owned(), key.clone()));
         }
-        // An active job that waits for another attempt is told of in the same way.
+        // An active job that backs off for a retry also writes a `delayed` entry.
         let postponed_until = match next {
             Some(Entry { kind: EventKind::Delayed { job: same, until }, .. })
                 if same == job && !self.active.contains(job) =>
@@ -209,7 +208,8 @@ impl Decider {
         });
     }
 
-    /// A new job: an add, or one that was kept for the end of another job, which the same command then tells.
+    /// Handles an `added` entry. This is a new add, or a deferred add becoming a job in the command that finishes the
+    /// owner.
     fn on_added(&mut self, entry: &Entry, job: &str, name: Option<&String>, rest: &[Entry]) {
         let number = parse_number(job);
         let finished = next_finished(rest);
@@ -217,7 +217,7 @@ impl Decider {
         let is_old = number.zip(self.last_number).is_some_and(|(number, last)| number <= last);
         let is_deferred = match (finished, number, duplicates) {
             (None, ..) => false,
-            // A number is used once.
+            // Numbers are never reused, so one that was already taken belongs to a deferred add.
             (Some(_), Some(_), duplicates) => is_old || duplicates.is_some(),
             (Some(_), None, None) => false,
             (Some(finished), None, Some(duplicates)) => {
@@ -229,14 +229,14 @@ impl Decider {
             self.unnumbered += 1;
             let key = duplicates.and_then(|duplicates| duplicates.last()).map(|(_, key)| key.clone());
             self.record_key(job, key.as_ref());
-            // An id of its own may have been absorbed more than once.
+            // A custom ID can be deduplicated more than once, so only a number identifies the earlier add.
             let earlier = self.adds.iter_mut().rev().find(|add| number.is_some() && add.number.as_deref() == Some(job));
             if let Some(add) = earlier {
                 add.decision = Decision::Deferred;
             }
             return;
         }
-        // A deferred add can be older than the job whose end releases it, so only an earlier number rules one out.
+        // A deferred add can be older than the job that it waited for, so only an earlier number rules one out.
         let is_uncertain = match number {
             Some(_) => finished.is_some() && self.last_number.is_none(),
             None => duplicates.is_none() && finished.is_some_and(|finished| !self.seen.contains(finished)),
@@ -260,7 +260,7 @@ impl Decider {
         }
     }
 
-    /// Counts an add, and tells those between it and the one before.
+    /// Counts an add, and records any gap between it and the previous one.
     fn count_add(&mut self, id: (u64, u64), number: Option<u64>) {
         let Some(number) = number else {
             self.unnumbered += 1;
@@ -271,7 +271,8 @@ impl Decider {
         }
     }
 
-    /// How many adds are missing up to this number, of which the last `own` are not.
+    /// Advances to `number`, and returns how many adds left no event, if any. `known` is 1 if the add with this number
+    /// has an event.
     fn advance_to(&mut self, number: u64, known: u64) -> Option<u64> {
         let missing = self.last_number.and_then(|last| number.checked_sub(last + self.unnumbered + known));
         (self.last_number, self.unnumbered) = (Some(number), 0);
@@ -279,8 +280,9 @@ impl Decider {
     }
 }
 
-/// Returns the adds in the newest `entries` of a stream, newest first, without those that older entries could change. Calling it
-/// again with more entries only appends to the result. `newest` is the number of the newest add; `is_all`: no older entry exists.
+/// Returns the adds in the newest `entries` of a stream, newest first, except those that older entries could change.
+/// Calling it again with more entries only appends to the result. `counter` is the queue's ID counter, and `is_all`
+/// means that no older entry exists.
 pub fn settled(entries: &[Entry], counter: Option<u64>, is_all: bool) -> Vec<DecidedAdd> {
     let mut decider = Decider::default();
     let (_, mut adds) = decider.read(entries, true);
@@ -308,7 +310,7 @@ fn is_added_next(job: &str, rest: &[Entry]) -> bool {
     matches!(rest.first(), Some(Entry { kind: EventKind::Added { job: added, .. }, .. }) if added == job)
 }
 
-/// The job whose end is told next, but for where the new one and others go.
+/// Returns the job that finishes next in the stream, skipping `waiting` and `delayed` entries.
 fn next_finished(rest: &[Entry]) -> Option<&str> {
     let next = rest.iter().take(COMMAND_MAX / 2);
     let mut next = next.skip_while(|entry| matches!(entry.kind, EventKind::Waiting { .. } | EventKind::Delayed { .. }));
@@ -339,7 +341,7 @@ fn gap(id: (u64, u64), count: u64) -> DecidedAdd {
     DecidedAdd { count, job: None, ..single_add(id, Decision::Unknown, "") }
 }
 
-/// The number of an add whose job has no id of its own.
+/// Parses a generated job ID. Returns `None` for a custom ID.
 fn parse_number(job: &str) -> Option<u64> {
     job.bytes().all(|digit| digit.is_ascii_digit()).then(|| job.parse().ok())?
 }

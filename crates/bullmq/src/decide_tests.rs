@@ -1,4 +1,4 @@
-//! Entries as BullMQ 5 and 6 write them.
+//! Tests for reconstructing decisions from the events that BullMQ 5 and 6 write.
 
 use super::*;
 
@@ -26,7 +26,7 @@ fn finished(job: &str) -> EventKind {
     EventKind::Finished { job: job.to_owned() }
 }
 
-/// Each decision with its job, and how many adds it stands for.
+/// Returns the decision, job ID and count of each add.
 fn read(decider: &mut Decider, events: Vec<(u64, EventKind)>) -> Vec<(Decision, String, u64)> {
     let (_, adds) = decider.read(&entries(events), true);
     adds.into_iter().map(|add| (add.decision, add.job.unwrap_or_default(), add.count)).collect()
@@ -115,7 +115,7 @@ fn gaps_between_numbers_count_as_adds_without_events() {
     assert_eq!(read(&mut decider, events), expected);
     assert_eq!(decider.trailing_gap((9, 0), Some(5)), None);
     assert_eq!(decider.trailing_gap((9, 0), Some(8)).map(|add| add.count), Some(3));
-    // The queue was obliterated, and begins anew.
+    // The queue was obliterated, so its counter starts over.
     assert_eq!(read(&mut decider, vec![(10, added("1"))]), [single(Decision::Created, "1")]);
 }
 

@@ -1,4 +1,4 @@
-//! What else can be said of adds: from the jobs that they made, and from the keys that held them off.
+//! Completes reconstructed adds with details from the jobs they created and the keys that deduplicated them.
 
 use crate::connection::Connection;
 use crate::decide::DecidedAdd;
@@ -12,27 +12,28 @@ use onceover_backend::{Add, Content, Decision, Error, Key};
 use redis::Pipeline;
 use std::collections::{BTreeSet, HashMap};
 
-/// A window whose end has moved by more than this was set anew; less can lie between two looks at the clock.
+/// An expiry that moves by more than this was extended. Smaller differences come from reading the TTL and the clock
+/// separately.
 const EXPIRY_TOLERANCE_MS: i64 = 20;
 
-/// Keys that are remembered.
+/// Maximum number of keys to track. Above it, tracking starts over.
 const KEYS_MAX: usize = 20_000;
-/// Bytes of data that are loaded for one batch of adds. Further adds have only the size of theirs.
+/// Payload bytes loaded for one batch of adds. Further adds report only their payload size.
 const DATA_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Remembers what it saw of a queue's keys, so that changes tell what an add did.
+/// Tracks a queue's keys between calls, because changes to a key show what an add did.
 #[derive(Default)]
 pub struct Describer {
     waiting: WaitingJobs,
-    /// The ends of keys.
+    /// The last known expiry of each key.
     expiries: HashMap<String, i64>,
-    /// Adds that were kept for the end of an owner, and that owner.
+    /// For each key with a deferred add, the owner that the add waits for.
     deferred_owners: HashMap<String, String>,
-    /// The entry beside which adds without one were told last, and how many.
+    /// The entry at which the last gap was reported, and the number of adds reported there.
     last_gap: ((u64, u64), u64),
 }
 
-/// What is read of a job that an add made.
+/// Fields of a job that an add created.
 #[derive(Default)]
 struct NewJob {
     name: Option<String>,
@@ -42,7 +43,7 @@ struct NewJob {
 }
 
 impl Describer {
-    /// `live`: what is told has only just happened, so that the keys still show it.
+    /// Completes the adds. `live` means that they just happened, so the keys still show their effect.
     pub async fn describe(
         &mut self,
         conn: &Connection,
@@ -85,7 +86,7 @@ impl Describer {
                 decision = self.refine_duplicate(key, add, held, is_deferred, live && is_newest);
             }
             if let Some(key) = key.as_ref().filter(|_| live && is_new) {
-                // A new job in place of another one may have inherited the time that was left.
+                // A replacement may have inherited the remaining TTL, so its expiry is unknown.
                 match job.ttl_ms.filter(|_| decision == Decision::Created) {
                     Some(ttl) => self.expiries.insert(key.clone(), add.id.0 as i64 + ttl),
                     None => self.expiries.remove(key),
@@ -127,7 +128,7 @@ impl Describer {
         format!("{timestamp}-{seq}/{offset}")
     }
 
-    /// What became of an add whose key was held. Only the newest of a key can be told from what is there now.
+    /// Refines the decision for a duplicate. A key's current state only reflects its newest add.
     fn refine_duplicate(
         &mut self,
         key: &str,
@@ -149,7 +150,7 @@ impl Describer {
     }
 }
 
-/// The jobs that adds made, as far as they still exist.
+/// Reads the jobs that the adds created. The fields of a removed job are empty.
 async fn read_new_jobs(
     conn: &Connection,
     keyspace: &Keyspace,
@@ -175,7 +176,7 @@ async fn read_new_jobs(
     Ok(found)
 }
 
-/// Whether it was no add, but one that had been kept for the end of another job with its key.
+/// Returns whether this is a deferred add becoming a job, not a new add.
 async fn was_deferred(
     conn: &Connection,
     keyspace: &Keyspace,
@@ -192,7 +193,7 @@ async fn was_deferred(
     Ok(responses.first().and_then(|response| list(response).first()).and_then(text).as_ref() == Some(key))
 }
 
-/// The numbers of the adds that are kept for these keys.
+/// Returns the job ID of the deferred add for each key that has one.
 async fn read_deferred_ids(
     conn: &Connection,
     keyspace: &Keyspace,
@@ -213,7 +214,7 @@ async fn read_deferred_ids(
     Ok(found)
 }
 
-/// The schedule whose job this is: `repeat:SCHEDULE:MOMENT`.
+/// Extracts the schedule ID from a job ID of the form `repeat:SCHEDULE:TIMESTAMP`.
 fn schedule(job: &str) -> Option<String> {
     let (schedule, _) = job.strip_prefix("repeat:")?.rsplit_once(':')?;
     Some(schedule.to_owned())

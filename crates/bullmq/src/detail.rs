@@ -1,4 +1,4 @@
-//! One job with all that is known of it.
+//! Reads the details of one job.
 
 use crate::connection::Connection;
 use crate::fields::{self, Record, Selection};
@@ -12,7 +12,7 @@ use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use redis::Pipeline;
 
 const SHORT_FIELDS: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
-/// The fields of the hash behind each field of a job, and what errors call them.
+/// The hash field behind each job field, and its name in error messages.
 const LOADABLE: [(JobField, &str, &str); 6] = [
     (JobField::Data, "data", "the job's payload"),
     (JobField::Options, "opts", "the job's options"),
@@ -25,13 +25,13 @@ const LOADABLE: [(JobField, &str, &str); 6] = [
 /// How much of a job to read.
 #[derive(Clone, Copy)]
 pub enum Scope<'a> {
-    /// What a flow tree shows: no data, result, progress, stack traces or log.
+    /// What a flow tree shows: no payload, result, progress, stack traces or log.
     Relative,
-    /// Everything, but of large values only those in these fields.
+    /// All fields. Large values are loaded only for the listed ones.
     Full(&'a [JobField]),
 }
 
-/// Reads a job of the queue with this name.
+/// Resolves a queue name and reads one of its jobs.
 pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
     let (conn, keyspace) = queues::resolve(servers, queue).await?;
     read(&conn, &keyspace, id, scope).await
@@ -51,13 +51,13 @@ pub async fn read(
     commands.cmd("EXEC");
     let responses = conn.query(&commands).await?;
     let [kind, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
-    // An id may be a name that BullMQ uses for something else.
+    // The ID could be the name of another of BullMQ's keys.
     if text(kind).as_deref() != Some("hash") || ["meta", "repeat"].contains(&id) {
         return Ok(None);
     }
     let status = state::parse(status);
     let mut record = read_hash(conn, &keyspace.key(id), scope).await?;
-    // A schedule and its jobs are called alike.
+    // Schedules and their jobs share the `repeat:` prefix, but only jobs have a timestamp.
     if id.starts_with("repeat:") && record.get("timestamp").is_none() {
         return Ok(None);
     }

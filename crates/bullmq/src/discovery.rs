@@ -1,4 +1,4 @@
-//! Finds queues: those with many keys at once, the others by a walk over all names.
+//! Discovers queues: large ones quickly from a sample of Redis keys, and the rest with a full `SCAN`.
 
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
@@ -8,32 +8,30 @@ use crate::servers::Servers;
 use onceover_backend::Error;
 use std::collections::{HashSet, VecDeque};
 
-/// Steps after which somebody who watches hears of the progress.
+/// Number of `SCAN` calls between progress reports.
 const SCANS_PER_PAGE: usize = 20;
 
-/// All queues, or the one that somebody named.
+/// Yields every queue once, or only the named queue.
 pub struct Discovery {
-    /// Where it looks.
     pub servers: Servers,
     queue: Option<String>,
-    /// Servers that are still to be walked through; none before the first step.
+    /// Servers that remain to be scanned, or `None` before the first step.
     pending: Option<VecDeque<Connection>>,
     scanner: Option<Scanner>,
     reported: HashSet<Keyspace>,
-    /// Names looked at so far, about.
+    /// Approximate number of Redis keys scanned so far.
     pub scanned: u64,
-    /// Out of how many.
+    /// Total number of Redis keys, if the servers report it.
     pub total: Option<u64>,
 }
 
 impl Discovery {
-    /// From the beginning.
     pub fn new(servers: Servers, queue: Option<&str>) -> Discovery {
         let queue = queue.map(str::to_owned);
         Discovery { servers, queue, pending: None, scanner: None, reported: HashSet::new(), scanned: 0, total: None }
     }
 
-    /// Queues of one server that were not told before; none at the end. After a failure it begins anew.
+    /// Returns newly found queues of one server, or `None` at the end. After an error, the scan restarts.
     pub async fn next(&mut self) -> Result<Option<(Connection, Vec<Keyspace>)>, Error> {
         let found = self.step().await;
         if found.is_err() {
@@ -42,7 +40,8 @@ impl Discovery {
         found
     }
 
-    /// Tells these queues once more, because something went wrong with them. Another server may have taken the place.
+    /// Restarts the scan and yields these queues again. Call it after an error, because a failover may have replaced
+    /// the server.
     pub fn restart(&mut self, queues: &[Keyspace]) {
         for keyspace in queues {
             self.reported.remove(keyspace);

@@ -1,10 +1,10 @@
-//! What went wrong between Redis and us, in words that say what helps.
+//! Converts Redis errors into messages that give the cause and the fix.
 
 use crate::address::Address;
 use onceover_backend::{Error, ErrorKind};
 use redis::{ErrorKind as RedisKind, RedisError, ServerError, Value};
 
-/// Of a connection, or of the answer to a single command.
+/// Converts a connection error, or the error of a single command.
 pub fn from_redis(error: &RedisError, address: &Address) -> Error {
     let text = error.to_string();
     if error.kind() == RedisKind::AuthenticationFailed {
@@ -50,12 +50,12 @@ pub fn from_redis(error: &RedisError, address: &Address) -> Error {
     unreachable(format!("The connection to {address} was closed.{hint}"))
 }
 
-/// Of one answer among many.
+/// Converts an error response within a pipeline.
 pub fn from_response(error: &ServerError, address: &Address) -> Error {
     server_error(error.code(), error.details().unwrap_or_default(), address)
 }
 
-/// Whether an answer says that this user may not use a command at all, with any key.
+/// Returns whether a response says that this user may not run the command on any key.
 pub fn is_command_denied(response: &Value) -> bool {
     match response {
         Value::ServerError(error) => {
@@ -109,7 +109,7 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
     Error::new(kind, text)
 }
 
-/// `… has no permissions to run the 'scan' command`, or about keys.
+/// Explains a `NOPERM` error about a command (`… has no permissions to run the 'scan' command`) or about keys.
 fn explain_noperm(detail: &str) -> String {
     let command = detail.split('\'').nth(1).unwrap_or_default();
     match command {

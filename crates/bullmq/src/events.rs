@@ -1,4 +1,4 @@
-//! What BullMQ tells of a queue: a stream of events, in which the entries of one command stand together.
+//! Reads and parses a queue's event stream, in which the entries of one command are consecutive.
 
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
@@ -11,9 +11,9 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 const READ_EVENTS: &str = include_str!("scripts/read_events.lua");
-/// Entries of a page at most.
+/// Maximum number of entries in a page.
 const PAGE_ENTRIES: usize = 200;
-/// Entries that one script call reads: less than a millisecond.
+/// Entries read per script call, which takes less than a millisecond.
 const SCRIPT_ENTRIES: usize = 100;
 /// A page that takes many round trips ends after this time.
 const PAGE_TIME_MAX: Duration = Duration::from_millis(250);
@@ -22,13 +22,12 @@ const PAGE_TIME_MAX: Duration = Duration::from_millis(250);
 pub struct EventPage {
     /// Oldest first. Empty only at the end of the stream.
     pub entries: Vec<Entry>,
-    /// The number of the newest add, read together with the newest of the entries.
+    /// The queue's ID counter, read atomically with the newest of the entries.
     pub counter: Option<u64>,
     /// Whether no entry follows in the direction of reading.
     pub at_end: bool,
 }
 
-/// Where to read.
 #[derive(Clone, Copy)]
 enum Start {
     /// Backwards from the newest entry.
@@ -52,37 +51,52 @@ impl Start {
     }
 }
 
-/// An entry of the stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its id there: a moment in ms, and a number.
+    /// The stream ID: a timestamp in milliseconds and a sequence number.
     pub id: (u64, u64),
-    /// What it tells.
     pub kind: EventKind,
 }
 
-/// What entries tell, as far as it has to do with adds. Jobs and keys by their texts.
+/// The events that matter for reconstructing adds. `job` is a job ID and `key` a deduplication key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EventKind {
-    /// A job came to be.
-    Added { job: String, name: Option<String> },
-    /// An add named a job that exists.
-    Duplicated { job: String },
-    /// A job holds the key of an add. `other` is the number or id that the add had, or the job that had to make room.
-    Deduplicated { job: String, key: Option<String>, other: Option<String> },
-    /// The same, as older versions tell it; newer ones tell both.
-    Debounced { job: String, key: Option<String> },
-    /// A job was removed.
-    Removed { job: String },
-    /// A job may run at a moment.
-    Delayed { job: String, until: Option<i64> },
-    /// A job waits for a worker.
-    Waiting { job: String },
-    /// A worker took a job.
-    Active { job: String },
-    /// A job completed, or failed for good.
-    Finished { job: String },
-    /// Something else.
+    Added {
+        job: String,
+        name: Option<String>,
+    },
+    /// An add used the ID of an existing job.
+    Duplicated {
+        job: String,
+    },
+    /// `job` holds the key of an add. `other` is the duplicate's number or custom ID, or the job that was replaced.
+    Deduplicated {
+        job: String,
+        key: Option<String>,
+        other: Option<String>,
+    },
+    /// The older form of `Deduplicated`. Some versions write both.
+    Debounced {
+        job: String,
+        key: Option<String>,
+    },
+    Removed {
+        job: String,
+    },
+    Delayed {
+        job: String,
+        until: Option<i64>,
+    },
+    Waiting {
+        job: String,
+    },
+    Active {
+        job: String,
+    },
+    /// A job completed or failed permanently.
+    Finished {
+        job: String,
+    },
     Other,
 }
 
@@ -101,8 +115,8 @@ pub async fn newest(conn: &Connection, keyspace: &Keyspace) -> Result<EventPage,
     read(conn, keyspace, Start::Newest, 1).await
 }
 
-/// Reads up to `wanted` entries in as many round trips as the byte budget requires. Entries carry results, progress and errors,
-/// so any of them can be large.
+/// Reads up to `limit` entries in as many round trips as the byte budget requires. Entries carry results, progress and
+/// errors, so any of them can be large.
 async fn read(conn: &Connection, keyspace: &Keyspace, mut start: Start, limit: usize) -> Result<EventPage, Error> {
     let mut page = EventPage { entries: Vec::new(), counter: None, at_end: false };
     let (started, is_forward) = (Instant::now(), matches!(start, Start::After(_)));
@@ -164,7 +178,8 @@ async fn read_plain(conn: &Connection, keyspace: &Keyspace, start: Start, count:
     Ok(Value::Array(response))
 }
 
-/// Keys that absorbed one of the newest adds. They only come first in the list, so they are skipped if Redis has no room.
+/// Returns the keys that deduplicated a recent add. They only affect the order of the key list, so none are returned if
+/// Redis is low on memory.
 pub async fn recent_keys(conn: &Connection, keyspace: &Keyspace) -> Result<HashSet<String>, Error> {
     let entries = match before(conn, keyspace, None).await {
         Err(error) if error.kind == ErrorKind::TooLarge => Vec::new(),

@@ -14,23 +14,22 @@ use std::time::Duration;
 
 /// Fields that together change whenever a job is added again, started, finished or retried.
 const VERSION: [&str; 4] = ["timestamp", "processedOn", "finishedOn", "atm"];
-/// Fields that can change while those stay the same.
+/// Fields that can change without changing the version.
 const MUTABLE: [&str; 2] = ["data", "progress"];
-/// The deduplication key identifies something, so it is read whatever its size.
+/// The deduplication key is an identifier, so it is read regardless of its size.
 const KEY: &str = "deid";
 /// Fields that are short in practice. When sizes cannot be checked, they share a round trip with another field.
 const LABELS: [&str; 3] = ["name", KEY, "pb"];
 /// Values below this size are cheaper to read again than to cache.
 const CACHED_BYTES_MIN: u64 = 256;
 
-/// Which fields to read.
 #[derive(Clone, Copy, Default)]
 pub struct Selection<'a> {
     /// Numbers and IDs, which are read without checking their size. Those of [`VERSION`] are always included.
     pub short: &'a [&'static str],
     /// Fields of any size. Large values are reported by their size.
     pub values: &'a [&'static str],
-    /// Fields of which only the size is needed.
+    /// Fields for which only the size is needed.
     pub sizes: &'a [&'static str],
     /// Whether [`MUTABLE`] fields may come from the cache as long as their size is unchanged.
     pub allow_stale: bool,
@@ -56,7 +55,6 @@ impl Record {
         self.get(field)?.text()
     }
 
-    /// Removes a field and returns it.
     pub fn take(&mut self, field: &str) -> Option<Content> {
         self.0.remove(field)
     }
@@ -136,7 +134,7 @@ pub async fn load(
     Ok(conn.query(&command).await?.first().and_then(|values| text(list(values).first()?)).map(Content::Loaded))
 }
 
-/// Reads the short fields, and enters the others as not loaded. Also returns whether this user may read their sizes.
+/// Reads the short fields, and marks the others as not loaded. Also returns whether this user may read their sizes.
 async fn read_sizes(
     conn: &Connection,
     hashes: &[String],

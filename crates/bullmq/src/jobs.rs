@@ -1,4 +1,4 @@
-//! Lists of jobs.
+//! Lists and searches jobs.
 
 use crate::connection::Connection;
 use crate::detail::{self, Scope};
@@ -15,7 +15,8 @@ use onceover_backend::{
 use redis::Pipeline;
 use std::collections::{HashSet, VecDeque};
 
-/// Where jobs are, in which order they are read, and the state that it means. The right end of a list is next.
+/// The lists and sorted sets that hold jobs, with their read order and job state. Workers take from the right end of a
+/// list.
 const COLLECTIONS: [(&str, Order, JobState); 8] = [
     ("active", Order::ListFromRight, JobState::Active),
     ("prioritized", Order::LowestFirst, JobState::Prioritized),
@@ -26,7 +27,7 @@ const COLLECTIONS: [(&str, Order, JobState); 8] = [
     ("failed", Order::HighestFirst, JobState::Failed),
     ("completed", Order::HighestFirst, JobState::Completed),
 ];
-/// Parts that are read at most before somebody hears of the progress.
+/// Maximum number of reads between progress reports.
 const READS_MAX: usize = 20;
 /// Size of the largest value that a search fetches, in a round trip of its own.
 const SEARCHED_BYTES_MAX: u64 = ROUND_TRIP_BYTES as u64 * 5 / 4;
@@ -38,23 +39,22 @@ enum Order {
     HighestFirst,
 }
 
-/// The jobs that a query finds.
+/// Pages through the jobs that match a query.
 pub struct Jobs {
     discovery: Discovery,
     query: JobsQuery,
-    /// Queues that are still to be read; the first is being read.
+    /// Remaining queues, starting with the current one.
     queues: VecDeque<(Connection, Keyspace)>,
-    /// The place in it, by its number in `PLACES`, and how many of its jobs were read. None: a job with the words as its id comes
-    /// first.
+    /// The index into `COLLECTIONS` and the offset within that collection. `None` until the search text has been tried
+    /// as a job ID.
     position: Option<(usize, isize)>,
-    /// Jobs of this queue that were told. They move while they are read.
+    /// IDs already returned for the current queue. Jobs change state during the read, so one can be found twice.
     reported: HashSet<String>,
     scanned: u64,
     unsearched: u64,
 }
 
 impl Jobs {
-    /// From the beginning.
     pub fn new(discovery: Discovery, query: JobsQuery) -> Jobs {
         Jobs {
             discovery,
@@ -91,7 +91,7 @@ impl Jobs {
         Ok(Some(Page { rows, scanned: self.scanned, total: None }))
     }
 
-    /// Whoever searches for an id has it at once, however many jobs there are.
+    /// Looks up the search text as a job ID, which is fast regardless of the queue's size.
     async fn by_id(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Job>, Error> {
         let id = self.query.words.trim();
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
@@ -154,7 +154,7 @@ impl Pages<Job> for Jobs {
     }
 }
 
-/// Some jobs of a list or set, with their scores there.
+/// Reads one batch of job IDs from a list, or IDs and scores from a sorted set.
 async fn read_ids(
     conn: &Connection,
     keyspace: &Keyspace,
@@ -180,7 +180,7 @@ async fn read_ids(
     })
 }
 
-/// Jobs that stand in one state. Those that are gone by now are left out.
+/// Reads jobs that are in the given state, skipping those that no longer exist.
 async fn read(
     conn: &Connection,
     keyspace: &Keyspace,
@@ -200,8 +200,8 @@ async fn read(
     Ok(jobs.collect())
 }
 
-/// Returns whether a job has the words of a query, fetching its large values if that is necessary and safe. `None` means that
-/// the result depends on a value that could not be fetched.
+/// Returns whether a job matches the search text, fetching its large values if that is necessary and safe. `None` means
+/// that the result depends on a value that could not be fetched.
 async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Error> {
     if let Some(found) = query.has_words(job) {
         return Ok(Some(found));

@@ -1,4 +1,4 @@
-//! All deduplication keys: first those that absorbed adds lately, then the rest, found by one walk over all names.
+//! Lists deduplication keys: first those that recently deduplicated an add, then the rest from one full `SCAN`.
 
 use crate::connection::Connection;
 use crate::events;
@@ -12,22 +12,22 @@ use onceover_backend::{Error, Key, Page, Pages, async_trait};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
-/// Steps after which somebody who watches hears of the progress.
+/// Maximum number of `SCAN` calls between progress reports.
 const SCANS_PER_PAGE: usize = 100;
-/// Names that end in `:de:…`, `:dn:…` or `:meta`, and a few others.
+/// Matches Redis keys that contain `:de:` or `:dn:` or end in `:meta`, and a few others.
 const KEYS_AND_QUEUES: &str = "*:[dm][en][:t]*";
 
-/// All deduplication keys, or those of a queue.
+/// Pages through the deduplication keys of all queues, or of one.
 pub struct KeyScan {
     servers: Servers,
-    /// What somebody typed.
+    /// The queue name as the user typed it, with or without a prefix.
     queue: Option<String>,
-    /// Servers that are still to be walked through; none before the first step.
+    /// Servers that remain to be scanned, or `None` before the first step.
     pending: Option<VecDeque<Connection>>,
     scanner: Option<Scanner>,
-    /// What names begin with that may be those of a queue, and whether there is one.
+    /// Whether a queue exists, for each base checked so far.
     queues: HashMap<String, bool>,
-    /// Keys told so far, as numbers: a walk can come across a name twice.
+    /// Hashes of the keys found so far. `SCAN` can return a key more than once.
     reported: HashSet<u64>,
     hasher: RandomState,
     waiting: WaitingJobs,
@@ -37,7 +37,6 @@ pub struct KeyScan {
 }
 
 impl KeyScan {
-    /// From the beginning.
     pub fn new(servers: Servers, queue: Option<&str>) -> KeyScan {
         KeyScan {
             servers,
@@ -82,7 +81,7 @@ impl KeyScan {
         self.read_page().await
     }
 
-    /// Reads the keys that were found.
+    /// Reads the keys found since the last page.
     async fn read_page(&mut self) -> Result<Option<Page<Key>>, Error> {
         let Some(scanner) = &self.scanner else { return Ok(None) };
         let rows = read(&scanner.conn, &mut self.waiting, &self.found).await?;
@@ -111,7 +110,7 @@ impl KeyScan {
         }
     }
 
-    /// The queues that can be found without a walk.
+    /// Returns the bases of the queues that can be found without a full scan.
     async fn initial_queues(&self, conn: &Connection) -> Result<Vec<String>, Error> {
         let found = match &self.queue {
             Some(queue) => queues::find_exact(conn, queue).await?.into_iter().collect(),
@@ -120,7 +119,7 @@ impl KeyScan {
         Ok(found.iter().map(|keyspace| keyspace.base().to_owned()).collect())
     }
 
-    /// Whether a queue is wanted whose names begin so.
+    /// Returns whether a base matches the queue filter.
     fn matches_filter(&self, base: &str) -> bool {
         match &self.queue {
             Some(queue) if queue.contains(':') => base == queue,
@@ -129,7 +128,7 @@ impl KeyScan {
         }
     }
 
-    /// Looks for keys in the newest events of queues that are new: those that absorb adds are there.
+    /// Registers new queues, and collects the keys that deduplicated their most recent adds.
     async fn add_queues(&mut self, queues: Vec<String>) -> Result<(), Error> {
         let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
         for base in queues {
@@ -142,7 +141,7 @@ impl KeyScan {
         Ok(())
     }
 
-    /// Keeps the names of deduplication keys that are new.
+    /// Collects the new deduplication keys from one `SCAN` response.
     async fn collect_keys(&mut self, redis_keys: Vec<String>) -> Result<(), Error> {
         let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
         let unknown: HashSet<&str> = redis_keys
@@ -165,8 +164,8 @@ impl KeyScan {
         Ok(())
     }
 
-    /// After a failure: another server may have taken the place, and one that was started anew has other cursors. What was told is
-    /// not told again.
+    /// Restarts the scan after an error, because cursors are invalid after a failover or restart. Keys that were
+    /// already returned are not repeated.
     fn restart(&mut self) {
         for key_ref in std::mem::take(&mut self.found) {
             self.reported.remove(&self.hasher.hash_one((&key_ref.keyspace, key_ref.key.as_str())));

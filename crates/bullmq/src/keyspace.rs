@@ -1,52 +1,50 @@
-//! How BullMQ calls what it keeps: everything of a queue begins with `<prefix>:<queue>:`. A prefix may have colons, the name of
-//! a queue has none.
+//! BullMQ's Redis key names. All keys of a queue start with its base, `<prefix>:<queue>`, and a colon. A prefix can
+//! contain colons, but a queue name cannot.
 
 use onceover_backend::QueueName;
 
-/// The prefix of programs that set none.
+/// The prefix that BullMQ uses unless another is configured.
 pub const DEFAULT_PREFIX: &str = "bull";
 
-/// The names of one queue's keys.
+/// Builds the Redis keys of one queue.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Keyspace(String);
 
 impl Keyspace {
-    /// From what all of them begin with, the last colon left out.
+    /// Creates the keyspace for a base such as `bull:orders`.
     pub fn new(base: &str) -> Keyspace {
         Keyspace(format!("{base}:"))
     }
 
-    /// One of the fixed ones, or the hash of a job.
+    /// Returns the Redis key for a fixed name such as `wait`, or for a job ID.
     pub fn key(&self, name: &str) -> String {
         format!("{}{name}", self.0)
     }
 
-    /// Holds the id of the job that has a deduplication key.
+    /// Returns the Redis key that stores the ID of a deduplication key's owner.
     pub fn dedup_key(&self, key: &str) -> String {
         format!("{}de:{key}", self.0)
     }
 
-    /// Holds the add that is kept for the end of that job.
+    /// Returns the Redis key that stores the add deferred until the owner finishes.
     pub fn deferred_key(&self, key: &str) -> String {
         format!("{}dn:{key}", self.0)
     }
 
-    /// Holds the token of the worker that has a job.
+    /// Returns the Redis key that stores the lock token of the worker running a job.
     pub fn lock_key(&self, job: &str) -> String {
         format!("{}{job}:lock", self.0)
     }
 
-    /// Holds the lines that workers logged about a job.
     pub fn logs_key(&self, job: &str) -> String {
         format!("{}{job}:logs", self.0)
     }
 
-    /// What all of them begin with, the last colon left out.
+    /// Returns `<prefix>:<queue>`.
     pub fn base(&self) -> &str {
         self.0.trim_end_matches(':')
     }
 
-    /// What a person calls the queue.
     pub fn queue(&self) -> QueueName {
         let base = self.base();
         match base.rsplit_once(':') {
@@ -62,8 +60,8 @@ impl From<&QueueName> for Keyspace {
     }
 }
 
-/// The ways in which a name can be that of a deduplication key, or of an add that is kept for one: what the queue's names begin
-/// with, and the key. A key may hold anything, even what looks like another queue; queues that exist decide.
+/// Returns every way to split a `de:` or `dn:` Redis key into a base and a deduplication key. A deduplication key can
+/// contain anything, even what looks like another base, so the caller must check which queue exists.
 pub fn parse_dedup_key(redis_key: &str) -> impl Iterator<Item = (&str, &str)> {
     let colons = redis_key.match_indices(':').map(|(index, _)| index);
     colons.filter_map(|index| {
@@ -74,12 +72,12 @@ pub fn parse_dedup_key(redis_key: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// What the names of a queue may begin with to which this name belongs.
+/// Returns the bases of all queues that this Redis key could belong to.
 pub fn candidate_bases(redis_key: &str) -> impl Iterator<Item = &str> {
     redis_key.match_indices(':').skip(1).map(|(index, _)| &redis_key[..index])
 }
 
-/// A text as a pattern of `SCAN` that matches only itself.
+/// Escapes text so that it matches only itself in a `SCAN` pattern.
 pub fn escape_glob(text: &str) -> String {
     let mut pattern = String::with_capacity(text.len());
     for character in text.chars() {

@@ -1,4 +1,4 @@
-//! Names with colons where nobody expects them.
+//! Tests for Redis keys with colons in unexpected positions.
 
 use super::*;
 
@@ -15,7 +15,7 @@ fn every_split_of_a_redis_key_is_returned() {
     assert_eq!(splits("bull:orders:de:42"), [("bull:orders", "42")]);
     assert_eq!(splits("bull:orders:dn:42"), [("bull:orders", "42")]);
     assert_eq!(splits("bull:orders:de:a:de:b"), [("bull:orders", "a:de:b"), ("bull:orders:de:a", "b")]);
-    // A prefix `shop:de`; the first reading has no prefix.
+    // The prefix is `shop:de`. Splitting at the first `:de:` would leave no prefix.
     assert_eq!(splits("shop:de:orders:de:b"), [("shop:de:orders", "b")]);
     assert_eq!(splits("bull:orders:42"), []);
     assert_eq!(splits("de:de:de"), []);

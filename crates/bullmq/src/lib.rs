@@ -1,8 +1,8 @@
-//! Reads the queues that BullMQ keeps in Redis, and mends them, without BullMQ and without getting into its way.
+//! Inspects and repairs BullMQ queues directly in Redis, without the BullMQ library and without disturbing its clients.
 //!
-//! Guarantees: looking never changes anything. A change is made by one script or transaction that compares first, so it acts only
-//! if all is as it was read. Every round trip is bounded in rows and bytes (see `budget`), however much Redis holds. A password is
-//! shown nowhere.
+//! Reads never modify anything. Each change is one script or transaction that first checks that the data is unchanged
+//! since it was read. Every round trip is limited in rows and bytes, regardless of how much Redis holds. Passwords are
+//! never displayed.
 
 mod address;
 mod adds;
@@ -52,16 +52,16 @@ use onceover_backend::{
 };
 use redis::Pipeline;
 
-/// The queues in one database of a server, of a cluster, or of the servers that a Sentinel watches.
+/// The BullMQ queues in one Redis database, on a single server, a cluster or a primary that a Sentinel monitors.
 pub struct BullMq {
     servers: Servers,
 }
 
 impl BullMq {
-    /// Connects, and asks what kind of server it is.
+    /// Connects and detects the server's topology.
     ///
     /// # Errors
-    /// Nobody answers, the login is refused, or it is a Sentinel that watches several servers.
+    /// The server is unreachable, authentication fails, or the address does not identify one of a Sentinel's masters.
     pub async fn open(address: Address) -> Result<BullMq, Error> {
         Ok(BullMq { servers: Servers::open(address).await? })
     }
@@ -71,7 +71,7 @@ impl BullMq {
     }
 }
 
-/// The clock of a server.
+/// Returns the server's time in milliseconds.
 async fn now(conn: &Connection) -> Result<i64, Error> {
     let mut command = Pipeline::new();
     command.cmd("TIME");

@@ -1,4 +1,4 @@
-//! The newest lines of a job's log.
+//! Reads the newest lines of a job's log.
 
 use crate::cache::MUTABLE_MAX_AGE;
 use crate::connection::Connection;
@@ -9,7 +9,6 @@ use onceover_backend::{Content, Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 
 const READ_LOG: &str = include_str!("scripts/read_log.lua");
-/// Lines that are read at most.
 const LINES_MAX: u64 = 100;
 
 /// Returns the newest lines, oldest first, and the total number of lines. Unless `load` is set, large lines are reported by their

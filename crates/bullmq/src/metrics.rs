@@ -1,7 +1,7 @@
-//! What workers with the option `metrics` count: jobs that completed and failed, by the minute.
+//! Reads the completed and failed jobs per minute that workers record with the `metrics` option.
 //!
-//! A hash has the count of all time, and count and moment at which the newest minute began. A list has the minutes before that one,
-//! newest first.
+//! A hash holds the total count, and the count and timestamp at the start of the newest minute. A list holds the
+//! earlier minutes, newest first.
 
 use crate::queues;
 use crate::servers::Servers;
@@ -10,10 +10,10 @@ use onceover_backend::{Error, MinuteCount};
 use redis::{Pipeline, Value};
 
 const MINUTE_MS: i64 = 60_000;
-/// Minutes that one command reads: a fifth of a millisecond.
+/// Minutes read per command, which takes about 0.2ms.
 const BATCH_SIZE: i64 = 2_000;
 
-/// None when no worker of the queue has the option.
+/// Returns `None` if no worker has recorded metrics for the queue.
 pub async fn counts_per_minute(servers: &Servers, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
     let (conn, keyspace) = queues::resolve(servers, queue).await?;
     let mut found: Option<Vec<MinuteCount>> = None;

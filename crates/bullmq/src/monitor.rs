@@ -1,7 +1,7 @@
-//! Watches a server closely: `MONITOR` shows every command with its client as it is carried out.
+//! Live capture: `MONITOR` reports every command and its client as it runs.
 //!
-//! It can halve what a busy server does, so it ends as soon as nobody asks. Its connection is read at all times by a thread: Redis
-//! keeps without limit what a slow reader has not taken.
+//! It can halve the throughput of a busy server, so it stops soon after polling does. A thread reads the connection
+//! continuously, because Redis buffers output for a slow reader without limit.
 
 use crate::budget::Headroom;
 use crate::capture::{AddRequest, CapturedAdd, Event, Parser};
@@ -14,41 +14,41 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// It ends when nobody has asked for so long.
+/// Capture stops when it has not been polled for this long.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
-/// A server that tells more in a second is too busy to be watched.
+/// Capture stops when the server sends more than this per second.
 const BYTES_PER_S_MAX: usize = 20_000_000;
-/// Adds that are remembered until their events are read.
+/// Maximum number of requests buffered until their events are read.
 const ADDS_MAX: usize = 20_000;
-/// Bytes of their names, keys and data.
+/// Maximum size of the buffered names, keys and payloads.
 const ADD_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Free memory that Redis needs. It buffers a copy of every command for us, and counts that against `maxmemory`.
 const FREE_BYTES_MIN: u64 = 64 * 1024 * 1024;
-/// How often it is looked whether the lines of a moment have come, and how long between.
+/// Maximum number of checks for `MONITOR` output to catch up with the event stream.
 const CATCH_UP_ATTEMPTS: usize = 200;
 const CATCH_UP_INTERVAL: Duration = Duration::from_millis(2);
 
-/// One server that is watched.
+/// A live capture of one server.
 pub struct Monitor {
-    /// Where it is asked for everything else.
+    /// The regular connection. `MONITOR` runs on a separate one.
     conn: Connection,
     shared: Arc<Mutex<Shared>>,
 }
 
-/// What the thread has read.
+/// State shared with the capture thread.
 struct Shared {
-    /// All adds up to this moment are here.
+    /// Timestamp of the last captured command. All earlier adds have been captured.
     captured_until: i64,
     adds: HashMap<(Keyspace, Event), VecDeque<AddRequest>>,
     count: usize,
     bytes: usize,
     polled_at: Instant,
-    /// How it ended.
+    /// Set once capture has stopped.
     result: Option<Result<(), Error>>,
 }
 
 impl Monitor {
-    /// Begins to watch. Whether that is allowed shows with the first question.
+    /// Starts capturing. Errors such as a missing permission are reported by [`Monitor::attach_requests`].
     pub fn new(conn: &Connection) -> Monitor {
         let (count, polled_at) = (0, Instant::now());
         let shared = Arc::new(Mutex::new(Shared {
@@ -77,17 +77,17 @@ impl Monitor {
         Monitor { conn: conn.clone(), shared }
     }
 
-    /// Whether it watched this server, be it over or not.
+    /// Returns whether this monitor belongs to the connection, even if it has stopped.
     pub fn is_for(&self, conn: &Connection) -> bool {
         self.conn.is_same(conn)
     }
 
-    /// Whether it does so still, or has something to say about why not.
+    /// Returns whether this monitor belongs to the connection and is still running or has an error to report.
     pub fn is_active_on(&self, conn: &Connection) -> bool {
         self.is_for(conn) && !matches!(locked(&self.shared).result, Some(Ok(())))
     }
 
-    /// Adds to what the events of a queue tell how the programs sent it.
+    /// Attaches the captured request to each add, after waiting briefly for the capture to catch up.
     pub async fn attach_requests(&self, keyspace: &Keyspace, adds: Vec<DecidedAdd>) -> Result<Vec<DecidedAdd>, Error> {
         if let Err(error) = check_headroom(&self.conn).await {
             locked(&self.shared).result = Some(Ok(()));
@@ -98,7 +98,7 @@ impl Monitor {
             if locked(&self.shared).has_caught_up(newest)? {
                 break;
             }
-            // The next line is this question.
+            // Send a command so that `MONITOR` prints a line with a newer timestamp.
             crate::now(&self.conn).await?;
             tokio::time::sleep(CATCH_UP_INTERVAL).await;
         }
@@ -120,7 +120,7 @@ async fn check_headroom(conn: &Connection) -> Result<(), Error> {
     Err(Error::new(ErrorKind::TooLarge, format!("Live capture (MONITOR) needs {needed} of free memory, but {reason}")))
 }
 
-/// Reads until nobody asks any more. Says whether the server was calm enough.
+/// Reads `MONITOR` output until polling stops. Returns `false` if it gave up because of too much traffic.
 fn capture(raw: &mut redis::Connection, database: i64, shared: &Mutex<Shared>) -> RedisResult<bool> {
     redis::cmd("MONITOR").exec(raw)?;
     let (mut parser, mut started, mut bytes) = (Parser::new(database), Instant::now(), 0);
@@ -128,7 +128,7 @@ fn capture(raw: &mut redis::Connection, database: i64, shared: &Mutex<Shared>) -
         let line = match raw.recv_response() {
             Ok(Value::SimpleString(line)) => line,
             Ok(_) => continue,
-            // Not even our own questions came.
+            // Not even our own commands arrived, so polling has stopped.
             Err(error) if error.is_timeout() => return Ok(true),
             Err(error) => return Err(error),
         };
@@ -152,10 +152,10 @@ fn capture(raw: &mut redis::Connection, database: i64, shared: &Mutex<Shared>) -
 }
 
 impl Shared {
-    /// Whether all adds before the end of a moment are here.
+    /// Returns whether all adds up to and including `timestamp` have been captured, or capture has stopped.
     fn has_caught_up(&mut self, timestamp: i64) -> Result<bool, Error> {
         self.polled_at = Instant::now();
-        // A failure is told once. Then it is over, and somebody may try anew.
+        // Report an error only once. The monitor then counts as stopped, so that a new one can start.
         match self.result.take() {
             None => Ok(self.captured_until > timestamp),
             Some(result) => {
@@ -187,7 +187,7 @@ impl Shared {
         request
     }
 
-    /// An event that stands for several adds, of which it tells only how many, becomes one for each that was seen.
+    /// Attaches the request to an add. A gap is split into one add per captured request, plus a gap for the rest.
     fn attach_request(&mut self, keyspace: &Keyspace, add: DecidedAdd) -> Vec<DecidedAdd> {
         if add.request.is_some() {
             return vec![add];

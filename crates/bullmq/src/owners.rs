@@ -1,4 +1,4 @@
-//! Who holds a key, and where that job stands. Each key is read in one `MULTI`, so that its facts belong together.
+//! Reads deduplication keys with their owners' states. Each key is read in one `MULTI`, so the result is consistent.
 
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
@@ -10,36 +10,33 @@ use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 
-/// Keys that are read in one go. Redis serves nobody else meanwhile.
+/// Rows read per round trip. Redis serves no other client meanwhile.
 pub const BATCH_SIZE: usize = 50;
-/// How often a key is read again because it went to another owner between two commands.
+/// Maximum number of times a key is read again because its owner changed between two commands.
 const RETRIES_MAX: usize = 5;
 /// How often the text of a key appears in the commands that read it and in their responses.
 const KEY_COPIES: usize = 4;
 
-/// A key that is to be read.
+/// Identifies a deduplication key in a queue.
 #[derive(Clone, Debug)]
 pub struct KeyRef {
-    /// Its queue.
     pub keyspace: Keyspace,
-    /// Its text.
     pub key: String,
 }
 
-/// What was read of a key at one moment.
+/// The result of one atomic read of a key.
 #[derive(Debug)]
 enum Snapshot {
-    /// Complete.
     Complete(Key),
-    /// Neither held nor is anything kept for it.
+    /// The key has no owner and no deferred add.
     Free,
-    /// Another job holds it by now: its id, and the moment.
+    /// The owner has changed: the new owner's ID, and the time of the read.
     OwnerChanged(String, i64),
-    /// Its owner is in none of the sets, so it waits, or it is in no list.
+    /// The owner is neither active nor in a sorted set, so it is waiting or in no list.
     Unlisted(Key),
 }
 
-/// Reads keys. Those that are free, with nothing kept for them, are left out.
+/// Reads keys, omitting those with no owner and no deferred add.
 pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef]) -> Result<Vec<Key>, Error> {
     let mut found = Vec::new();
     let mut unlisted = Vec::new();
@@ -53,7 +50,7 @@ pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef])
                     Snapshot::Complete(key) => found.push(key),
                     Snapshot::Free => {}
                     Snapshot::Unlisted(key) => unlisted.push((key_ref, key)),
-                    // Owners follow each other faster than they can be read. The newest has only just been added.
+                    // The owner changes faster than it can be read, so the newest one was only just added.
                     Snapshot::OwnerChanged(owner, now) if attempt == RETRIES_MAX => {
                         found.push(just_added(&key_ref, owner, now))
                     }
@@ -83,7 +80,7 @@ pub async fn key_batches<'a, T>(
     Ok(batches(keys, BATCH_SIZE, conn.headroom().await?.budget(), |key| KEY_COPIES * text(key).len()))
 }
 
-/// Fills in how each owner asked for deduplication. That stays unknown where the job's options are too large to load.
+/// Fills in each owner's deduplication options. They stay unknown if the job's options are too large to load.
 async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
     let owners = keys.iter_mut().filter_map(|key| Some((Keyspace::from(&key.queue), key.owner.as_mut()?)));
     let owners = owners.filter(|(_, owner)| owner.state != JobState::Gone);
@@ -99,7 +96,7 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
     Ok(())
 }
 
-/// The keys that somebody holds, with the id of that job. Adds that are kept for a free key go to `found`.
+/// Returns the held keys with their owners' IDs. Free keys that have a deferred add are appended to `found`.
 async fn read_owner_ids(
     conn: &Connection,
     refs: &[KeyRef],
@@ -144,7 +141,7 @@ async fn read_snapshots(conn: &Connection, held: &[(KeyRef, String)]) -> Result<
         .collect())
 }
 
-/// Adds the commands that read a key and its owner at one moment; the last answer has it all.
+/// Appends a transaction that reads a key and its owner. The response to its `EXEC` contains all results.
 pub fn push_commands(commands: &mut Pipeline, key_ref: &KeyRef, owner: &str) {
     let (keyspace, job) = (&key_ref.keyspace, key_ref.keyspace.key(owner));
     commands.cmd("MULTI");
@@ -172,7 +169,7 @@ fn parse_snapshot(key_ref: &KeyRef, owner: &str, results: &[Value], now: i64) ->
     let state = match status.state {
         _ if number(exists) == Some(0) => Some(JobState::Gone),
         _ if job_key.as_deref() != Some(&key_ref.key) => Some(JobState::OtherJob),
-        // Jobs of groups are kept elsewhere.
+        // Jobs in a group wait in separate lists.
         None if group.is_some() => Some(JobState::Waiting),
         state => state,
     };
@@ -191,12 +188,12 @@ fn parse_snapshot(key_ref: &KeyRef, owner: &str, results: &[Value], now: i64) ->
     if state.is_some() { Snapshot::Complete(key) } else { Snapshot::Unlisted(key) }
 }
 
-/// Changes when another job takes the id, when the job ends, and when it is retried.
+/// Returns a token that changes when the job finishes, is retried, or its ID is reused.
 pub fn job_version(added: Option<&str>, finished: Option<&str>) -> String {
     finished.or(added).unwrap_or("0").to_owned()
 }
 
-/// What an add asked for, from the options of its job.
+/// Extracts the deduplication options from a job's options.
 fn parse_dedup(options: &str) -> Option<Dedup> {
     let options: serde_json::Value = serde_json::from_str(options).ok()?;
     let dedup = options.get("de")?;
@@ -205,7 +202,7 @@ fn parse_dedup(options: &str) -> Option<Dedup> {
     Some(Dedup { ttl_ms, extend: flag("extend"), replace: flag("replace"), keep_last: flag("keepLastIfActive") })
 }
 
-/// Looks for owners that are in none of the sets.
+/// Searches the waiting lists for owners whose state is still unknown.
 async fn find_in_lists(
     conn: &Connection,
     waiting: &mut WaitingJobs,
@@ -229,7 +226,7 @@ async fn find_in_lists(
     Ok(())
 }
 
-/// A job that was found nowhere may have moved from one place to another meanwhile, so all of them are looked at once more.
+/// Reads missing owners once more, because a job can change state between two reads and be missed by both.
 async fn recheck_missing(
     conn: &Connection,
     waiting: &mut WaitingJobs,

@@ -1,4 +1,4 @@
-//! Which queues there are, how they stand, and which one somebody means.
+//! Resolves queue names, and reads each queue's job counts and workers.
 
 use crate::connection::Connection;
 use crate::discovery::Discovery;
@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use onceover_backend::{Error, ErrorKind, JobState, Page, Pages, Queue, async_trait};
 use redis::{Pipeline, Value};
 
-/// Where jobs are, and how their number is asked for. Those of a paused queue can be in a list of their own.
+/// The command and key that count the jobs in each state. A paused queue can keep its waiting jobs in `paused`.
 const COUNTS: [(&str, &str, JobState); 8] = [
     ("LLEN", "active", JobState::Active),
     ("ZCARD", "prioritized", JobState::Prioritized),
@@ -23,12 +23,12 @@ const COUNTS: [(&str, &str, JobState); 8] = [
     ("ZCARD", "failed", JobState::Failed),
     ("ZCARD", "completed", JobState::Completed),
 ];
-/// Clients of a server up to which it is asked for their names: 1 ms.
+/// Maximum number of clients for which `CLIENT LIST` is sent, which then takes about 1ms.
 const CLIENTS_MAX: usize = 500;
 /// Bytes that `CLIENT LIST` returns per client, roughly.
 const CLIENT_BYTES: usize = 400;
 
-/// The queue under the typed name, or under the usual prefix.
+/// Looks up a queue by its full name, or under the default prefix, without scanning.
 pub async fn find_exact(conn: &Connection, queue: &str) -> Result<Option<Keyspace>, Error> {
     let prefixed = format!("{DEFAULT_PREFIX}:{queue}");
     let exact = if queue.contains(':') { queue } else { &prefixed };
@@ -36,8 +36,8 @@ pub async fn find_exact(conn: &Connection, queue: &str) -> Result<Option<Keyspac
     Ok(exists.then(|| Keyspace::new(exact)))
 }
 
-/// The queue that is called so, and where it is: `PREFIX:QUEUE`, or the name alone. Then the usual prefix comes first, and others
-/// only if there is no such queue, because they have to be searched for.
+/// Resolves `PREFIX:QUEUE` or a bare queue name to its server and keyspace. A bare name is tried under the default
+/// prefix first, because other prefixes require a scan.
 pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keyspace), Error> {
     let has_prefix = queue.contains(':');
     let exact = if has_prefix { Keyspace::new(queue) } else { Keyspace::new(&format!("{DEFAULT_PREFIX}:{queue}")) };
@@ -75,7 +75,7 @@ pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keys
     }
 }
 
-/// How queues of one server stand.
+/// Reads the counts and settings of queues on one server.
 pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, Error> {
     if queues.is_empty() {
         return Ok(Vec::new());
@@ -117,7 +117,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, 
         .collect())
 }
 
-/// Names of the connections of all clients; none when the server does not tell, or has so many that it would take long.
+/// Returns the names of all client connections, or `None` if the server does not report them or has too many.
 async fn client_names(conn: &Connection) -> Result<Option<Vec<String>>, Error> {
     let info = text(&try_command(conn, &["INFO", "clients"]).await?).unwrap_or_default();
     let clients = info.lines().find_map(|line| line.strip_prefix("connected_clients:")?.trim().parse().ok());
@@ -130,14 +130,14 @@ async fn client_names(conn: &Connection) -> Result<Option<Vec<String>>, Error> {
     Ok(clients.map(|clients| clients.lines().filter_map(name).collect()))
 }
 
-/// The answer to one question, which may be an error.
+/// Sends one command. The response can be an error.
 async fn try_command(conn: &Connection, args: &[&str]) -> Result<Value, Error> {
     let mut command = Pipeline::new();
     command.cmd(args[0]).arg(&args[1..]);
     Ok(conn.try_query(&command).await?.pop().unwrap_or_default())
 }
 
-/// How many of these connections are those of a queue's workers.
+/// Counts the connection names that belong to a queue's workers.
 fn count_workers(clients: &[String], keyspace: &Keyspace) -> u64 {
     let queue = keyspace.queue();
     let worker = format!("{}:{}", queue.prefix.unwrap_or_default(), STANDARD.encode(queue.name));
@@ -146,7 +146,7 @@ fn count_workers(clients: &[String], keyspace: &Keyspace) -> u64 {
     clients.iter().filter(is_worker).count() as u64
 }
 
-/// All queues.
+/// Pages through all queues.
 pub struct Queues(pub Discovery);
 
 #[async_trait]
@@ -158,7 +158,7 @@ impl Pages<Queue> for Queues {
     }
 }
 
-/// Why no key was found.
+/// Explains an empty key list, for example a wrong database number.
 pub async fn explain_empty(servers: &Servers, queue: Option<&str>) -> Result<String, Error> {
     if let Some(queue) = queue {
         return Ok(format!("No keys are held in {}.", resolve(servers, queue).await?.1.queue()));

@@ -39,8 +39,8 @@ pub async fn run_script(
     Ok(None)
 }
 
-/// Returns how many entries of a key one plain command may read: `wanted` if the whole key fits into the budget, otherwise 1.
-/// Fails if Redis has no room even for one entry of unknown size; `what` names the key in that error.
+/// Returns how many entries of a key one plain command may read: `limit` if the whole key fits into the budget,
+/// otherwise 1. Fails if Redis has no room even for one entry of unknown size; `what` names the key in that error.
 pub async fn safe_count(conn: &Connection, key: &str, limit: usize, what: &str) -> Result<usize, Error> {
     let headroom = conn.headroom().await?;
     match total_bytes(conn, key).await? {

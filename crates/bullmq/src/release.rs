@@ -1,5 +1,5 @@
-//! Takes keys from their owners, if all is as it was read, and gives them back. What is left in Redis is what BullMQ's own
-//! `removeDeduplicationKey` leaves.
+//! Releases deduplication keys that are unchanged since they were read, and restores them. A release leaves Redis in
+//! the same state as BullMQ's `removeDeduplicationKey`.
 
 use crate::connection::{Connection, Retry};
 use crate::keyspace::Keyspace;
@@ -14,11 +14,11 @@ use std::ops::Range;
 const RELEASE: &str = include_str!("scripts/release.lua");
 const RESTORE: &str = include_str!("scripts/restore.lua");
 
-/// What stays the same as long as nothing has happened to a key.
+/// The state that a key must still have for a change to apply.
 struct Expected {
     owner: String,
     version: String,
-    /// The key, the hash of its owner, the add that is kept.
+    /// The deduplication key, the owner's hash and the deferred add.
     redis_keys: [String; 3],
 }
 
@@ -27,18 +27,19 @@ impl Expected {
         let keyspace = Keyspace::from(&key.queue);
         let (owner, version) =
             key.owner.as_ref().map_or(("", "0"), |owner| (owner.id.as_str(), owner.version.as_str()));
-        // A free key has no owner; the name of one that cannot exist stands for it.
+        // A free key has no owner, so use a placeholder that never exists.
         let hash = if owner.is_empty() { keyspace.lock_key("") } else { keyspace.key(owner) };
         let redis_keys = [keyspace.dedup_key(&key.key), hash, keyspace.deferred_key(&key.key)];
         Expected { owner: owner.to_owned(), version: version.to_owned(), redis_keys }
     }
 }
 
-/// Releases keys, with the adds that are kept for them if `next`.
+/// Releases keys, and also deletes their deferred adds if `with_deferred` is set.
 pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
     for (conn, batch) in batches_by_server(servers, keys).await? {
-        // A script compares who holds the key. Where that job stands is compared here, for what was said depends on it.
+        // The script checks the owner's ID and version. The owner's state is checked here, because the verdict depends
+        // on it.
         let current = read_current(&conn, &mut WaitingJobs::default(), batch).await?;
         let unchanged: Vec<bool> = batch
             .iter()
@@ -74,7 +75,7 @@ pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Re
     Ok(outcomes)
 }
 
-/// Gives released keys back to their owners.
+/// Restores released keys to their owners, with the remaining TTL.
 pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
     for (conn, batch) in batches_by_server(servers, keys).await? {
@@ -106,13 +107,14 @@ pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Er
     Ok(outcomes)
 }
 
-/// Keys as they are now.
+/// Reads keys again. A key that is free and has no deferred add is `None`.
 pub async fn refresh(servers: &Servers, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
     let mut refreshed = Vec::with_capacity(keys.len());
     for (conn, batch) in batches_by_server(servers, keys).await? {
         let mut waiting = WaitingJobs::default();
         for key in batch {
-            // A job that waited does so until it is found elsewhere. To look for it would be to read all that wait.
+            // Assume that a waiting job still waits unless it is found in another state. Checking would read the whole
+            // list.
             if let Some(owner) = key.owner.as_ref().filter(|owner| owner.state == JobState::Waiting) {
                 waiting.insert(&Keyspace::from(&key.queue), &owner.id);
             }
@@ -131,7 +133,7 @@ async fn read_current(conn: &Connection, waiting: &mut WaitingJobs, keys: &[Key]
     Ok(keys.iter().map(current).collect())
 }
 
-/// Keys in their order, a bounded number at a time, and the server that has them.
+/// Splits keys into batches for one server each, preserving their order.
 async fn batches_by_server<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec<(Connection, &'a [Key])>, Error> {
     let (mut same_server, mut end): (Vec<(Connection, Range<usize>)>, usize) = (Vec::new(), 0);
     for same_queue in keys.chunk_by(|a, b| a.queue == b.queue) {
@@ -151,7 +153,7 @@ async fn batches_by_server<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec
     Ok(batches)
 }
 
-/// The same for users who may not run scripts.
+/// Releases a key with `WATCH` and `MULTI`, for users who may not run scripts.
 async fn release_without_script(conn: &Connection, expected: Expected, with_deferred: bool) -> Result<bool, Error> {
     let exchange = move |raw: &mut redis::Connection| {
         let [key, hash, deferred] = &expected.redis_keys;
@@ -161,7 +163,7 @@ async fn release_without_script(conn: &Connection, expected: Expected, with_defe
         check.cmd("HMGET").arg(hash).arg(&["timestamp", "finishedOn"]);
         change.cmd("MULTI");
         let checked: Vec<Value> = check.ignore_errors().query(raw)?;
-        // Nothing is watched any more after a transaction, even an empty one.
+        // Always run the transaction: even an empty one clears the `WATCH`.
         if is_unchanged(&checked, &expected) {
             change.cmd("DEL").arg(key);
             if with_deferred {
@@ -175,7 +177,7 @@ async fn release_without_script(conn: &Connection, expected: Expected, with_defe
     let responses = conn.with_raw(Retry::No, exchange).await?;
     let responses =
         responses.into_iter().map(|response| conn.check(response)).collect::<Result<Vec<Value>, Error>>()?;
-    // Nil when something changed since.
+    // `EXEC` returns nil if a watched key changed.
     Ok(responses.last().is_some_and(|result| list(result).iter().any(|removed| number(removed) == Some(1))))
 }
 

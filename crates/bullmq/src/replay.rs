@@ -1,4 +1,4 @@
-//! Sends the add of a job again. It leaves the same in Redis as BullMQ's own `add`.
+//! Replays the add of a job, leaving Redis in the same state as BullMQ's `add`.
 
 use crate::change::eval;
 use crate::connection::Connection;
@@ -11,22 +11,20 @@ use redis::Pipeline;
 use serde_json::Value as Json;
 
 const ADD: &str = concat!(include_str!("scripts/layout.lua"), include_str!("scripts/add.lua"));
-/// Attempts at one add. Another is needed when the key has passed to another job since its holder was read.
+/// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 
-/// What an add consists of.
 struct NewJob {
     name: String,
     data: String,
     /// The job's options as JSON, as BullMQ stored them.
     options: String,
-    /// `options`, parsed.
     parsed_options: Json,
-    /// Its deduplication key; empty for none.
+    /// The deduplication key, or empty if there is none.
     key: String,
 }
 
-/// Adds a job again, with `data` (JSON) in place of its own if given.
+/// Adds a job again. If `data` (JSON) is given, it replaces the payload.
 pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
@@ -86,14 +84,14 @@ async fn read(conn: &Connection, keyspace: &Keyspace, job: &Job, with_data: bool
     Ok(NewJob { name: name.to_owned(), data: data.to_owned(), options: options.to_owned(), parsed_options, key })
 }
 
-/// The job that holds a key; empty for none.
+/// Returns the ID of a key's owner, or an empty string if the key is free.
 async fn read_owner(conn: &Connection, keyspace: &Keyspace, key: &str) -> Result<String, Error> {
     let mut command = Pipeline::new();
     command.cmd("GET").arg(keyspace.dedup_key(key));
     Ok(conn.query(&command).await?.first().and_then(text).unwrap_or_default())
 }
 
-/// The version of BullMQ that opened the queue last.
+/// Returns the version of BullMQ that last opened the queue.
 async fn read_version(conn: &Connection, keyspace: &Keyspace) -> Result<Option<(u64, u64, u64)>, Error> {
     let mut command = Pipeline::new();
     command.cmd("HMGET").arg(keyspace.key("meta")).arg("version");
@@ -102,14 +100,14 @@ async fn read_version(conn: &Connection, keyspace: &Keyspace) -> Result<Option<(
     Ok(version.as_deref().and_then(parse_version))
 }
 
-/// The numbers in a text such as `bullmq:5.81.6`.
+/// Parses a version such as `bullmq:5.81.6`.
 fn parse_version(version: &str) -> Option<(u64, u64, u64)> {
     let digits = |part: &str| part.split(|other: char| !other.is_ascii_digit()).next()?.parse().ok();
     let mut parts = version.rsplit(':').next()?.split('.').map(digits);
     Some((parts.next()??, parts.next()??, parts.next()??))
 }
 
-/// The call of `scripts/add.lua`, which lists its keys and arguments in this order.
+/// Builds the call to `scripts/add.lua`, which documents the keys and arguments.
 fn command(keyspace: &Keyspace, new_job: &NewJob, owner: &str, now: i64, version: Option<(u64, u64, u64)>) -> Pipeline {
     let key = new_job.key.as_str();
     let mut keys = vec![keyspace.key("id"), keyspace.dedup_key(key), keyspace.deferred_key(key)];
@@ -123,8 +121,8 @@ fn command(keyspace: &Keyspace, new_job: &NewJob, owner: &str, now: i64, version
     let flag = |value: bool| if value { "1" } else { "0" };
     let dedup_flag = |name: &str| flag(dedup[name] == true);
     let push = if options["lifo"] == true { "RPUSH" } else { "LPUSH" };
-    // From 6.3.7 on, a key without a TTL is free once its owner is gone. Before 6.0.0, an event has an older form as
-    // well, and `reschedule` is ignored. An unknown version counts as the oldest.
+    // Since 6.3.7, a key without a TTL counts as free once its owner is gone. Versions before 6.0.0 also write
+    // `debounced` events and ignore `reschedule`. An unknown version counts as the oldest.
     let (frees_orphans, is_before_v6) = (version >= Some((6, 3, 7)), version < Some((6, 0, 0)));
     let args = [
         options["jobId"].as_str().unwrap_or_default(),

@@ -1,5 +1,5 @@
-//! Goes through the names of all keys of a server, for what cannot be found otherwise: there is no list of them. It takes its
-//! time, so that the server has a fifth of a core to do for it at most.
+//! Scans a server's Redis keys, because BullMQ keeps no index of queues or deduplication keys. The scan is throttled to
+//! use at most a fifth of a core on the server.
 
 use crate::connection::Connection;
 use crate::error;
@@ -12,34 +12,32 @@ use redis::{Pipeline, Value};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// Names that Redis looks at in one go: 0.4 ms.
+/// Maximum `COUNT` of one `SCAN`, which takes about 0.4ms.
 const COUNT_MAX: u64 = 250;
-/// A walk starts with one name, because deduplication keys can be as long as payloads, and grows by this factor.
+/// `COUNT` starts at 1, because deduplication keys can be as long as payloads, and grows by this factor.
 const GROWTH: u64 = 4;
-/// Five times as long as that.
+/// Minimum time between two `SCAN` calls: five times the duration of one.
 const PAUSE: Duration = Duration::from_millis(2);
-/// Names of a first glance. The names are in no order, so a queue with many keys shows in any thousand of them.
+/// Number of Redis keys in a sample. `SCAN` order is effectively random, so a queue with many keys appears in any
+/// sample.
 const SAMPLE_SIZE: u64 = 1_000;
 
-/// The names that match a pattern.
+/// Iterates over the Redis keys that match a pattern.
 pub struct Scanner {
-    /// Where it goes.
     pub conn: Connection,
     pattern: String,
-    /// Where it goes on; none at the end.
+    /// `None` once the scan is complete.
     cursor: Option<String>,
-    /// Names looked at so far, about.
+    /// Approximate number of keys scanned so far.
     pub scanned: u64,
-    /// Names to look at in the next step.
+    /// The `COUNT` of the next call.
     count: u64,
-    /// Bytes of the longest name so far.
+    /// Length of the longest key so far, in bytes.
     longest: usize,
-    /// When the last names came.
     last_response_at: Option<Instant>,
 }
 
 impl Scanner {
-    /// From the beginning.
     pub fn new(conn: Connection, pattern: String) -> Scanner {
         Scanner {
             conn,
@@ -52,10 +50,10 @@ impl Scanner {
         }
     }
 
-    /// Some names, which may have been told before; none at the end.
+    /// Returns the next keys, or `None` at the end. A key can be returned more than once.
     pub async fn next(&mut self) -> Result<Option<Vec<String>>, Error> {
         let Some(cursor) = self.cursor.clone() else { return Ok(None) };
-        // What was asked of the names meanwhile took time, too.
+        // Time that the caller spent on the previous keys counts toward the pause.
         if let Some(remaining) = self.last_response_at.and_then(|previous| PAUSE.checked_sub(previous.elapsed())) {
             tokio::time::sleep(remaining).await;
         }
@@ -73,12 +71,12 @@ impl Scanner {
         self.longest = list(keys).iter().map(value::size).fold(self.longest, usize::max);
         let fitting = (budget / self.longest) as u64;
         self.count = (self.count * GROWTH).min(fitting).clamp(1, COUNT_MAX);
-        // BullMQ writes no name that is not UTF-8.
+        // BullMQ's keys are always UTF-8, so others can be skipped.
         Ok(Some(list(keys).iter().filter_map(text).collect()))
     }
 }
 
-/// The queues that show at once, without a walk to the end.
+/// Returns the queues that appear in a sample of the keys, without a full scan.
 pub async fn sample_queues(conn: &Connection) -> Result<Vec<Keyspace>, Error> {
     let (mut scanner, mut candidates) = (Scanner::new(conn.clone(), "*".to_owned()), BTreeSet::new());
     while scanner.scanned < SAMPLE_SIZE {
@@ -90,7 +88,8 @@ pub async fn sample_queues(conn: &Connection) -> Result<Vec<Keyspace>, Error> {
     Ok(candidates.iter().zip(is_queue).filter(|(_, is_queue)| *is_queue).map(|(base, _)| Keyspace::new(base)).collect())
 }
 
-/// Whether BullMQ keeps a queue under these beginnings. Other programs have names with `:de:` too, such as translations.
+/// Returns for each base whether it is a BullMQ queue. Other applications also use `:de:` in keys, for example for
+/// translations.
 pub async fn are_queues(conn: &Connection, bases: &[&str]) -> Result<Vec<bool>, Error> {
     let mut found = Vec::with_capacity(bases.len());
     if bases.is_empty() {
@@ -101,11 +100,11 @@ pub async fn are_queues(conn: &Connection, bases: &[&str]) -> Result<Vec<bool>, 
         for base in batch {
             let keyspace = Keyspace::new(base);
             commands.cmd("HMGET").arg(keyspace.key("meta")).arg(&["opts.maxLenEvents", "version"]);
-            // What only a flow has added to has no such settings.
+            // A queue that only a flow has added to has no such settings.
             commands.cmd("TYPE").arg(keyspace.key("events"));
         }
         let responses = conn.try_query(&commands).await?;
-        // A user may be kept from some keys, whose queues are then none of his; but he has to have the commands.
+        // Queues whose keys this user may not read are skipped, but a denied command is an error.
         if let Some(denied) = responses.iter().find(|response| error::is_command_denied(response)) {
             conn.check(denied.clone())?;
         }
@@ -117,7 +116,7 @@ pub async fn are_queues(conn: &Connection, bases: &[&str]) -> Result<Vec<bool>, 
     Ok(found)
 }
 
-/// How many keys a server has, as far as it tells.
+/// Returns the number of keys in the database, if the server reports it.
 pub async fn key_count(conn: &Connection) -> Result<Option<u64>, Error> {
     let mut command = Pipeline::new();
     command.cmd("DBSIZE");

@@ -1,4 +1,4 @@
-//! What adds jobs by the clock.
+//! Lists schedules (BullMQ's job schedulers and repeatable jobs).
 
 use crate::connection::Connection;
 use crate::discovery::Discovery;
@@ -10,7 +10,7 @@ use crate::value::{list, text};
 use onceover_backend::{Error, Page, Pages, Schedule, async_trait};
 use redis::Pipeline;
 
-/// All schedules, queue by queue, in each the next one first.
+/// Pages through schedules queue by queue, ordered by next run within a queue.
 pub struct Schedules(pub Discovery);
 
 #[async_trait]

@@ -1,4 +1,5 @@
-//! The servers that have the queues: a single one, the primary that a Sentinel names, or those of a cluster.
+//! Finds the servers that hold the queues: a single server, the primary behind a Sentinel, or the primaries of a
+//! cluster.
 
 use crate::address::Address;
 use crate::connection::Connection;
@@ -10,17 +11,14 @@ use onceover_backend::{Error, ErrorKind};
 use redis::{Pipeline, Value};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How servers belong together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mode {
     Single,
-    /// A Sentinel says who is the primary.
     Sentinel,
-    /// Each has some of the queues.
     Cluster,
 }
 
-/// What was found at an address.
+/// The servers discovered at an address.
 #[derive(Clone)]
 struct Topology {
     mode: Mode,
@@ -28,37 +26,32 @@ struct Topology {
     info: ServerInfo,
 }
 
-/// What a server says of itself.
 #[derive(Clone, Debug)]
 pub struct ServerInfo {
-    /// What it is and where.
+    /// The product, version and address.
     pub title: String,
-    /// It takes no changes.
     pub is_replica: bool,
-    /// Ways in which it throws keys away.
+    /// The `maxmemory-policy`, if the server can evict keys.
     pub eviction_policy: Option<String>,
 }
 
-/// All of them. Copies share their connections.
+/// The servers behind one address. Clones share their connections.
 #[derive(Clone)]
 pub struct Servers {
     address: Address,
-    /// What was found at first.
+    /// Server information from the first connection.
     pub info: ServerInfo,
     topology: Arc<Mutex<Topology>>,
 }
 
 impl Servers {
-    /// Connects, and asks what kind of server it is.
-    ///
-    /// # Errors
-    /// Nobody answers, the login is refused, or a Sentinel leaves a choice.
+    /// Connects and detects the topology.
     pub async fn open(address: Address) -> Result<Servers, Error> {
         let topology = discover(&address).await?;
         Ok(Servers { address, info: topology.info.clone(), topology: Arc::new(Mutex::new(topology)) })
     }
 
-    /// Those that have queues. They are looked for anew after one was lost.
+    /// Returns the servers that hold queues, discovering them again if one was lost.
     pub async fn all(&self) -> Result<Vec<Connection>, Error> {
         let current = self.topology();
         if current.mode == Mode::Single || !current.conns.iter().any(Connection::is_lost) {
@@ -70,14 +63,14 @@ impl Servers {
         Ok(conns)
     }
 
-    /// The one that has this queue.
+    /// Returns the server that holds a queue.
     pub async fn for_queue(&self, keyspace: &Keyspace) -> Result<Connection, Error> {
         let conns = self.all().await?;
         let first = conns.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
         if conns.len() == 1 {
             return Ok(first.clone());
         }
-        // Whichever is asked names the right one.
+        // Any node either serves the key or redirects to the node that does.
         let mut command = Pipeline::new();
         command.cmd("EXISTS").arg(keyspace.key("meta"));
         let response = first.try_query(&command).await?.pop().unwrap_or_default();
@@ -93,7 +86,7 @@ impl Servers {
         Ok(existing.cloned().unwrap_or_else(|| Connection::new(address)))
     }
 
-    /// The same way to a queue as before, or a new one if the server was lost.
+    /// Returns the same connection, or looks up the queue's server again if it was lost.
     pub async fn reconnect_if_lost(&self, conn: &Connection, keyspace: &Keyspace) -> Result<Connection, Error> {
         if conn.is_lost() { self.for_queue(keyspace).await } else { Ok(conn.clone()) }
     }
@@ -142,7 +135,8 @@ async fn discover(address: &Address) -> Result<Topology, Error> {
     }
 }
 
-/// The login in an address may be meant for the servers behind a Sentinel, which has none itself.
+/// Connects and reads `INFO`. If authentication fails, tries again without credentials and accepts only a Sentinel,
+/// because they may be meant for the servers behind it.
 async fn handshake(address: &Address) -> Result<(Connection, RawInfo), Error> {
     let conn = Connection::new(address.clone());
     match RawInfo::read(&conn).await {
@@ -158,7 +152,7 @@ async fn handshake(address: &Address) -> Result<(Connection, RawInfo), Error> {
     }
 }
 
-/// The address of the primary that a Sentinel watches.
+/// Returns the address of the primary that a Sentinel monitors.
 async fn sentinel_primary(sentinel: &Connection, address: &Address) -> Result<Address, Error> {
     let mut command = Pipeline::new();
     command.cmd("SENTINEL").arg("MASTERS");
@@ -187,7 +181,7 @@ async fn sentinel_primary(sentinel: &Connection, address: &Address) -> Result<Ad
     Ok(address.at(&field(selected, "ip").unwrap_or_default(), port))
 }
 
-/// The primaries of a cluster.
+/// Returns the primaries of a cluster.
 async fn cluster_primaries(conn: &Connection) -> Result<Vec<Connection>, Error> {
     let mut command = Pipeline::new();
     command.cmd("CLUSTER").arg("SLOTS");
@@ -195,7 +189,7 @@ async fn cluster_primaries(conn: &Connection) -> Result<Vec<Connection>, Error> 
     let mut primaries: Vec<Connection> = Vec::new();
     for range in response.iter().flat_map(list) {
         let Some([host, port, ..]) = list(range).get(2).map(list) else { continue };
-        // A server that does not know its own name leaves it out.
+        // A node that does not know its own host name omits it.
         let host = text(host).filter(|host| !host.is_empty() && host != "?").unwrap_or_else(|| conn.address.host());
         let port = number(port).and_then(|port| u16::try_from(port).ok()).unwrap_or_default();
         let address = conn.address.at(&host, port);
@@ -206,7 +200,7 @@ async fn cluster_primaries(conn: &Connection) -> Result<Vec<Connection>, Error> 
     Ok(primaries)
 }
 
-/// What `INFO` tells.
+/// The text of an `INFO` response.
 struct RawInfo(String);
 
 impl RawInfo {
@@ -217,7 +211,7 @@ impl RawInfo {
         }
         let mut sections = String::new();
         for response in conn.try_query(&commands).await? {
-            // Some services and users may not tell. What can be read shows later.
+            // Some managed services and ACLs deny `INFO`. Other missing permissions are reported when they matter.
             if !error::is_command_denied(&response) {
                 sections.push_str(&text(&conn.check(response)?).unwrap_or_default());
             }

@@ -1,13 +1,13 @@
-//! Where a job stands, from one moment: it moves between lists.
+//! Determines a job's state. The commands must run in one transaction, because jobs move between lists.
 
 use crate::keyspace::Keyspace;
 use crate::value::{is_present, number, text};
 use onceover_backend::JobState;
 use redis::{Pipeline, Value};
 
-/// What BullMQ multiplies the moment of a delayed job by, to have room for a counter.
+/// BullMQ multiplies a delayed job's timestamp by this to make room for a counter in the score.
 const DELAYED_SCALE: f64 = 4096.0;
-/// The sets that name a job's state.
+/// The sorted sets that determine a job's state.
 const SETS: [(&str, JobState); 5] = [
     ("completed", JobState::Completed),
     ("failed", JobState::Failed),
@@ -15,27 +15,27 @@ const SETS: [(&str, JobState); 5] = [
     ("prioritized", JobState::Prioritized),
     ("waiting-children", JobState::WaitingChildren),
 ];
-/// What was found.
+/// A job's state at one instant.
 pub struct Status {
-    /// None: it is in none of the sets, so it waits, or it is in no list.
+    /// `None` if the job is neither active nor in a sorted set: it is waiting, or in no list.
     pub state: Option<JobState>,
-    /// When it may run, if it is delayed.
+    /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
-    /// A worker holds it.
+    /// Whether a worker holds the job's lock.
     pub is_locked: bool,
 }
 
-/// Adds the commands that find a job.
+/// Appends the commands whose responses [`parse`] takes.
 pub fn push_commands(commands: &mut Pipeline, keyspace: &Keyspace, job: &str) {
     commands.cmd("EXISTS").arg(keyspace.lock_key(job));
-    // Short: no longer than the workers have jobs.
+    // This search is cheap: the list only has the jobs that workers are running.
     commands.cmd("LPOS").arg(keyspace.key("active")).arg(job);
     for (set, _) in SETS {
         commands.cmd("ZSCORE").arg(keyspace.key(set)).arg(job);
     }
 }
 
-/// Reads their answers.
+/// Parses the responses to [`push_commands`].
 pub fn parse(responses: &[Value]) -> Status {
     let [lock, active, sets @ ..] = responses else {
         return Status { state: None, runs_at: None, is_locked: false };
@@ -46,7 +46,7 @@ pub fn parse(responses: &[Value]) -> Status {
     Status { state, runs_at: score.as_deref().and_then(delayed_until), is_locked: number(lock) == Some(1) }
 }
 
-/// The moment in the score of a delayed job.
+/// Extracts the timestamp from a delayed job's score.
 pub fn delayed_until(score: &str) -> Option<i64> {
     score.parse::<f64>().ok().map(|score| (score / DELAYED_SCALE) as i64)
 }

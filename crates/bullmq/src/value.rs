@@ -1,8 +1,8 @@
-//! Answers of Redis as texts and numbers.
+//! Converts Redis responses to strings, numbers and lists.
 
 use redis::Value;
 
-/// A text; none for nil and for what is no text.
+/// Returns a string or integer as text. Returns `None` for other types and for invalid UTF-8.
 pub fn text(value: &Value) -> Option<String> {
     match value {
         Value::BulkString(bytes) => String::from_utf8(bytes.clone()).ok(),
@@ -12,7 +12,7 @@ pub fn text(value: &Value) -> Option<String> {
     }
 }
 
-/// A number, written as one or as text.
+/// Returns an integer, parsing it from a string if necessary.
 pub fn number(value: &Value) -> Option<i64> {
     match value {
         Value::Int(number) => Some(*number),
@@ -21,7 +21,7 @@ pub fn number(value: &Value) -> Option<i64> {
     }
 }
 
-/// A list; empty for nil.
+/// Returns the items of an array, or an empty slice for any other type.
 pub fn list(value: &Value) -> &[Value] {
     match value {
         Value::Array(items) => items,
@@ -38,12 +38,12 @@ pub fn size(value: &Value) -> usize {
     }
 }
 
-/// Whether there is anything.
+/// Returns whether a response is neither nil nor an error.
 pub fn is_present(value: &Value) -> bool {
     !matches!(value, Value::Nil | Value::ServerError(_))
 }
 
-/// The answer to `TIME`, in ms.
+/// Converts the response to `TIME` to milliseconds.
 pub fn time_ms(time: &Value) -> i64 {
     match list(time) {
         [seconds, micros] => number(seconds).unwrap_or(0) * 1_000 + number(micros).unwrap_or(0) / 1_000,

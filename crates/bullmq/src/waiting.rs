@@ -1,5 +1,5 @@
-//! Which jobs wait. Lists can have millions of entries, and Redis serves nobody else while it searches one, so they are read in
-//! parts, once for all keys of a queue.
+//! Finds out whether a job is in a queue's waiting lists. These can have millions of entries and a search would block
+//! Redis, so they are read in chunks, once for all keys of a queue.
 
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
@@ -9,23 +9,24 @@ use redis::{Pipeline, Value};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
-/// Entries of a part: 0.1 ms.
+/// Entries per read, which takes about 0.1ms.
 const CHUNK_SIZE: isize = 1_000;
-/// Entries that are read twice: a list that loses entries while it is read moves up.
+/// Overlap between chunks, because entries shift when the list shrinks during the read.
 const OVERLAP: isize = 100;
-/// Ready jobs. BullMQ 4 and 5 keep those of a paused queue in the second.
+/// The lists of waiting jobs. BullMQ 4 and 5 use `paused` while the queue is paused.
 const LISTS: [&str; 2] = ["wait", "paused"];
 
-/// The jobs that were seen to wait, of each queue that was asked for.
+/// A cache of the jobs that were seen waiting, by queue.
 #[derive(Default)]
 pub struct WaitingJobs {
-    /// Ids as numbers, so that millions of them fit.
+    /// Job IDs are hashed so that millions of them fit in memory.
     queues: HashMap<Keyspace, HashSet<u64>>,
     hasher: RandomState,
 }
 
 impl WaitingJobs {
-    /// Whether a job waits, or did when its queue was read. Jobs that came since are looked for at both ends.
+    /// Returns whether a job is waiting, or was when its queue was read. Newer jobs are searched for at both ends of
+    /// the lists.
     pub async fn contains(&mut self, conn: &Connection, keyspace: &Keyspace, job: &str) -> Result<bool, Error> {
         let id = self.hasher.hash_one(job.as_bytes());
         match self.queues.get(keyspace) {
@@ -36,12 +37,12 @@ impl WaitingJobs {
         Ok(self.queues.get(keyspace).is_some_and(|ids| ids.contains(&id)))
     }
 
-    /// It waited when it was read before, and is in no other place now.
+    /// Records a job as waiting without reading the lists.
     pub fn insert(&mut self, keyspace: &Keyspace, job: &str) {
         self.queues.entry(keyspace.clone()).or_default().insert(self.hasher.hash_one(job.as_bytes()));
     }
 
-    /// The next question about this queue reads it anew.
+    /// Discards a queue's cached IDs, so that the next lookup reads its lists again.
     pub fn invalidate(&mut self, keyspace: &Keyspace) {
         self.queues.remove(keyspace);
     }
@@ -62,7 +63,7 @@ impl WaitingJobs {
         Ok(())
     }
 
-    /// Reads parts of lists, each from one place to another, and says how many entries that were.
+    /// Reads inclusive ranges of lists into the cache, and returns the number of entries read.
     async fn read(
         &mut self,
         conn: &Connection,

@@ -1,10 +1,10 @@
--- Adds a job, or does what the holder of its key demands.
--- KEYS ID counter, de:<key>, dn:<key>, meta, wait, paused, active, delayed, prioritized, pc, marker, events,
---   then hash, logs, dependencies, processed, failed, unsuccessful of the job that holds the key
--- ARGV custom ID (empty: none), name, data, options, now, delay, priority, push command, key (empty: none), its ttl (0: none),
---   extend, replace, keepLastIfActive, reschedule ("1" or "0"), who holds the key (empty: nobody), "1" where a key whose owner is gone
---   is free, "1" where the older form of an event is told as well, prefix of the queue's job hashes
--- Returns what was decided, and the job; "again" when the key has another holder by now.
+-- Adds a job, applying deduplication.
+-- KEYS: ID counter, de:<key>, dn:<key>, meta, wait, paused, active, delayed, prioritized, pc, marker, events, then the
+--   owner's hash, logs, dependencies, processed, failed, unsuccessful
+-- ARGV: custom ID or "", name, data, options, now, delay, priority, push command, key or "", TTL or 0, extend, replace,
+--   keepLastIfActive, reschedule ("1" or "0"), expected owner or "", "1" if a key whose owner is gone is free, "1" to
+--   also emit `debounced`, prefix of the queue's job hashes
+-- Returns the decision and the job ID. The decision is "again" if the key's owner has changed.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
 local extend, replace, keep_last, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
 local owner, decision = ARGV[15], 'created'
@@ -15,7 +15,7 @@ local function emit(...)
   redis.call('XADD', KEYS[12], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', ...)
 end
 
--- `other` had to make room for the job, or is the add that was absorbed.
+-- `other` is the replaced job or the duplicate.
 local function emit_deduplicated(job, other)
   if ARGV[17] == '1' then emit('debounced', 'jobId', job, 'debounceId', ARGV[9]) end
   emit('deduplicated', 'jobId', job, 'deduplicationId', ARGV[9], 'deduplicatedJobId', other)
@@ -33,7 +33,7 @@ local function delay_job(job, timestamp)
   redis.call('ZADD', KEYS[11], tonumber(redis.call('ZRANGE', KEYS[8], 0, 0, 'WITHSCORES')[2]) / 4096, '1')
 end
 
--- What becomes of the add when another job holds its key; nil: it makes a job.
+-- Handles an add whose key is held. Returns the decision, or nil if a job is to be created.
 local function deduplicate()
   if replace and redis.call('ZREM', KEYS[8], owner) == 1 then
     redis.call('DEL', KEYS[13], KEYS[14], KEYS[15], KEYS[16], KEYS[17], KEYS[18])

@@ -1,7 +1,7 @@
--- Reads stream entries one at a time, and returns only the short fields that describe adds. Changes nothing.
--- KEYS events, id
--- ARGV XRANGE or XREVRANGE, first ID, last ID, entries at most, bytes to examine at most, size of the largest value to return
--- Returns the entries, the queue's job counter, and 1 if there are no more entries.
+-- Reads stream entries one at a time, and returns only the short fields that describe adds. Read-only.
+-- KEYS: events, id
+-- ARGV: XRANGE or XREVRANGE, first ID, last ID, maximum entries, maximum bytes to examine, maximum value size
+-- Returns the entries, the queue's ID counter, and 1 if there are no more entries.
 local included = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true}
 local from, budget, value_max = ARGV[2], tonumber(ARGV[5]), tonumber(ARGV[6])
 local entries, at_end = {}, 0

@@ -1,6 +1,6 @@
--- Reads log lines backwards, and returns the size of a large line in its place. Changes nothing.
--- KEYS log
--- ARGV index of the newest line, index of the oldest line, bytes to examine at most, size of the largest line to return
+-- Reads log lines backward, and returns the size of a large line instead of its text. Read-only.
+-- KEYS: log
+-- ARGV: index of the newest line, index of the oldest line, maximum bytes to examine, maximum line size
 local budget, value_max, lines = tonumber(ARGV[3]), tonumber(ARGV[4]), {}
 for index = tonumber(ARGV[1]), tonumber(ARGV[2]), -1 do
   local line = redis.call('LRANGE', KEYS[1], index, index)[1]

@@ -1,6 +1,7 @@
--- Takes a key from its owner, if both are as they were read.
--- KEYS key, hash of its owner, add that is kept
--- ARGV owner (empty: nobody), its mark, "1" to remove the kept add as well
+-- Releases a deduplication key if it and its owner are unchanged.
+-- KEYS: de:<key>, owner's hash, dn:<key>
+-- ARGV: owner ID or "", owner's version, "1" to also delete the deferred add
+-- Returns 1 if anything was deleted, otherwise 0.
 local owner = redis.call('GET', KEYS[1]) or ''
 local job = redis.call('HMGET', KEYS[2], 'timestamp', 'finishedOn')
 if owner ~= ARGV[1] or (job[2] or job[1] or '0') ~= ARGV[2] then return 0 end

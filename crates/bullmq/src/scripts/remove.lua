@@ -1,7 +1,8 @@
--- Removes a job with its key.
--- KEYS hash, lock, dependencies, processed, failed, unsuccessful, logs, de:<key>, dn:<key>, events, meta, then five sets and three lists
--- ARGV id, its mark, entries of a list that may be searched from each end
--- 1: done, 0: not as it was read, -1: belongs to a flow or a schedule, -2: a worker has it, -3: too deep in a long list
+-- Removes a job, and its deduplication key if the job owns it.
+-- KEYS: hash, lock, dependencies, processed, failed, unsuccessful, logs, de:<key>, dn:<key>, events, meta, then five
+--   sorted sets and three lists
+-- ARGV: job ID, job version, list entries to search from each end
+-- Returns: 1 removed, 0 changed since read, -1 in a flow or schedule, -2 locked, -3 too deep in a long list
 local job = redis.call('HMGET', KEYS[1], 'timestamp', 'finishedOn', 'parentKey', 'rjk')
 if redis.call('EXISTS', KEYS[1]) == 0 or (job[2] or job[1] or '0') ~= ARGV[2] then return 0 end
 if redis.call('EXISTS', KEYS[2]) == 1 then return -2 end

@@ -1,5 +1,7 @@
--- Gives a released key back to its owner, unless it would then never end.
--- KEYS key, hash of its owner   ARGV owner, its mark, milliseconds left or "0" for a key without an end
+-- Restores a released key to its owner, unless the key would be stuck.
+-- KEYS: de:<key>, owner's hash
+-- ARGV: owner ID, owner's version, remaining TTL in milliseconds or "0" for none
+-- Returns 1 if the key was restored, otherwise 0.
 local job = redis.call('HMGET', KEYS[2], 'timestamp', 'finishedOn')
 if (job[2] or job[1] or '0') ~= ARGV[2] then return 0 end
 if ARGV[3] == '0' and (job[2] or not job[1]) then return 0 end

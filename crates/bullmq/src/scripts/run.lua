@@ -1,7 +1,7 @@
--- Lets a job run: a delayed one now, a failed one again.
--- KEYS hash, set it is in, wait, paused, prioritized, pc, marker, meta, events, active
--- ARGV id, its mark, name of the set
--- 1: done, 0: not as it was read, -1: belongs to a flow
+-- Promotes a delayed job or retries a failed one.
+-- KEYS: hash, the job's sorted set, wait, paused, prioritized, pc, marker, meta, events, active
+-- ARGV: job ID, job version, name of the sorted set
+-- Returns: 1 applied, 0 changed since read, -1 in a flow
 local job = redis.call('HMGET', KEYS[1], 'timestamp', 'finishedOn', 'parentKey', 'priority', 'opts')
 if (job[2] or job[1] or '0') ~= ARGV[2] then return 0 end
 if job[3] then return -1 end
