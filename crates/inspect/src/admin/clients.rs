@@ -1,6 +1,6 @@
-//! Who is connected, grouped by program, and what clients sent that could not be taken.
+//! Connected clients, grouped by process, and their protocol errors.
 //!
-//! The wire carries no name of a program, so nothing is guessed from commands but what a program does with them.
+//! The protocol carries no program name, so commands are used only to infer a client's role.
 
 use crate::api::view::{ClientProcess, ClientRole, ClientsView, Lease, ProtocolProblem, WorkerRow};
 use crate::query::limits::{LEASES_SHOWN_MAX, PROBLEMS_MAX};
@@ -12,14 +12,14 @@ use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_state::JobState;
 use std::collections::{BTreeMap, HashMap};
 
-/// What connections are grouped by: the program, else the connection itself.
+/// Connections are grouped by process if it is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Group {
     Process(u32),
     Connection(u64),
 }
 
-/// Runs on the core thread.
+/// Lists clients, most recently connected first. Runs on the core thread.
 pub fn view(core: &CoreView<'_>) -> ClientsView {
     let mut groups: BTreeMap<Group, Vec<&ConnInfo>> = BTreeMap::new();
     for conn in core.connections.iter() {
@@ -36,7 +36,7 @@ pub fn view(core: &CoreView<'_>) -> ClientsView {
     }
 }
 
-/// How many programs are connected.
+/// Counts clients. Connections from the same process count as one.
 pub fn count(core: &CoreView<'_>) -> u64 {
     let mut groups: Vec<Group> = core.connections.iter().map(group).collect();
     groups.sort_unstable();
@@ -44,24 +44,24 @@ pub fn count(core: &CoreView<'_>) -> u64 {
     groups.len() as u64
 }
 
-/// Registered workers, and connections that take jobs without registering.
+/// Counts registered workers and connections that pull jobs without registering.
 pub fn workers(core: &CoreView<'_>) -> u32 {
     let registered = core.engine.workers().count();
     let is_registered = |conn: &ConnInfo| core.engine.workers().any(|worker| worker.conn == conn.client.conn.0);
-    let silent = core.connections.iter().filter(|conn| conn.pulls > 0 && !is_registered(conn)).count();
-    u32::try_from(registered + silent).unwrap_or(u32::MAX)
+    let unregistered = core.connections.iter().filter(|conn| conn.pulls > 0 && !is_registered(conn)).count();
+    u32::try_from(registered + unregistered).unwrap_or(u32::MAX)
 }
 
 fn group(conn: &ConnInfo) -> Group {
     conn.client.process().map_or(Group::Connection(conn.client.conn.0), |process| Group::Process(process.pid))
 }
 
-/// Jobs that each connection has. Active jobs are few: as many as workers run at once.
+/// Returns the active jobs of each connection. The scan is cheap because worker concurrency bounds their number.
 fn leases(core: &CoreView<'_>) -> HashMap<ConnId, Vec<Lease>> {
     let query = JobsQuery { state: Some(JobState::Active), limit: usize::MAX, ..JobsQuery::default() };
     let mut leases: HashMap<ConnId, Vec<Lease>> = HashMap::new();
     core.engine.jobs_page(&query, core.now, &mut |job| {
-        if let Some((delivery, conn)) = job.delivery.as_deref().and_then(|held| Some((held, held.conn?))) {
+        if let Some((delivery, conn)) = job.delivery.as_deref().and_then(|delivery| Some((delivery, delivery.conn?))) {
             leases.entry(conn).or_default().push(Lease {
                 id: job.id.to_string(),
                 queue: job.spec.queue.to_string(),
@@ -80,18 +80,18 @@ fn process(core: &CoreView<'_>, conns: &[&ConnInfo], leases: &HashMap<ConnId, Ve
     let newest = conns.iter().filter(|conn| conn.last_cmd.is_some()).max_by_key(|conn| conn.last_at);
     let owns = |worker: &&WorkerRecord| conns.iter().any(|conn| conn.client.conn.0 == worker.conn);
     let workers: Vec<WorkerRow> = core.engine.workers().filter(owns).map(worker).collect();
-    let has = |does: fn(&ConnInfo) -> bool| conns.iter().any(|conn| does(conn));
+    let any_conn = |predicate: fn(&ConnInfo) -> bool| conns.iter().any(|conn| predicate(conn));
     let roles = [
-        (ClientRole::Producer, has(|conn| conn.adds > 0)),
-        (ClientRole::Worker, has(|conn| conn.pulls > 0) || !workers.is_empty()),
-        (ClientRole::Observer, has(|conn| conn.subscribed.is_some() || conn.commands > conn.adds + conn.pulls)),
+        (ClientRole::Producer, any_conn(|conn| conn.adds > 0)),
+        (ClientRole::Worker, any_conn(|conn| conn.pulls > 0) || !workers.is_empty()),
+        (ClientRole::Observer, any_conn(|conn| conn.subscribed.is_some() || conn.commands > conn.adds + conn.pulls)),
     ];
-    let mut roles: Vec<ClientRole> = roles.into_iter().filter_map(|(role, plays)| plays.then_some(role)).collect();
+    let mut roles: Vec<ClientRole> = roles.into_iter().filter_map(|(role, applies)| applies.then_some(role)).collect();
     if roles.len() > 1 {
-        // Everybody asks a question now and then; that alone makes nobody an observer.
+        // Producers and workers also send queries, so report Observer only if it is the sole role.
         roles.retain(|role| *role != ClientRole::Observer);
     }
-    let held = || conns.iter().filter_map(|conn| leases.get(&conn.client.conn)).flatten();
+    let held_leases = || conns.iter().filter_map(|conn| leases.get(&conn.client.conn)).flatten();
     ClientProcess {
         label: first.client.process().map_or_else(|| first.client.peer.to_string(), |process| process.name.clone()),
         pid: first.client.process().map(|process| process.pid),
@@ -102,8 +102,8 @@ fn process(core: &CoreView<'_>, conns: &[&ConnInfo], leases: &HashMap<ConnId, Ve
         commands: conns.iter().map(|conn| conn.commands).sum(),
         last_command: newest.and_then(|conn| conn.last_cmd.as_deref()).unwrap_or_default().to_owned(),
         last_command_at: newest.and_then(|conn| conn.last_at).map(|at| at.0),
-        leases: u32::try_from(held().count()).unwrap_or(u32::MAX),
-        leased: held().take(LEASES_SHOWN_MAX).cloned().collect(),
+        leases: u32::try_from(held_leases().count()).unwrap_or(u32::MAX),
+        leased: held_leases().take(LEASES_SHOWN_MAX).cloned().collect(),
         errors: conns.iter().map(|conn| conn.errors).sum(),
         workers,
     }

@@ -1,37 +1,34 @@
-//! The HTTP interface, as the host of the window runs it.
+//! Turns the host program's HTTP API on and off.
 
 use crate::admin::settings::Settings;
 use crate::api::view::{ActionResult, RefusalCode};
 use crate::query::core_access::{done, refused};
 use std::net::SocketAddr;
 
-/// Whoever serves it.
+/// Controls the HTTP server, which the host program runs.
 pub trait HttpHost: Send + Sync {
-    /// Where; none while it is closed.
+    /// Returns the listening address, or `None` if the server is off.
     fn addr(&self) -> Option<SocketAddr>;
 
-    /// The address that opens the app in a browser. It holds a secret.
+    /// Returns the web UI's link, which contains a secret.
     fn page_link(&self) -> Option<String>;
 
-    /// Opens or closes it.
-    ///
-    /// # Errors
-    /// The text says why it cannot be opened.
+    /// Starts or stops the server. The error is a message for the user.
     fn switch(&self, on: bool) -> Result<(), String>;
 }
 
-/// Opens or closes the interface now, and at the next start.
+/// Starts or stops the HTTP API and saves the choice for the next start.
 pub fn switch(settings: &Settings, on: bool) -> ActionResult {
-    let Some(host) = settings.http_host().filter(|_| settings.keeps()) else {
+    let Some(host) = settings.http_host().filter(|_| settings.is_persistent()) else {
         let text = "This setting can be changed only at startup. Use --no-ui.";
         return refused(RefusalCode::NotPossible, text.to_owned());
     };
-    if let Err(why) = host.switch(on) {
-        return refused(RefusalCode::NotPossible, why);
+    if let Err(error) = host.switch(on) {
+        return refused(RefusalCode::NotPossible, error);
     }
     let message = match host.addr() {
         Some(addr) => format!("The HTTP API is listening on http://{addr}."),
         None => "The HTTP API is off.".to_owned(),
     };
-    ActionResult { detail: settings.keep(|kept| kept.http = Some(on)), ..done(message) }
+    ActionResult { detail: settings.save(|saved| saved.http = Some(on)), ..done(message) }
 }

@@ -1,32 +1,32 @@
-//! The port on which clients connect.
+//! Changes the port that the broker listens on.
 
 use crate::api::view::{ApiError, ApiErrorCode, RefusalCode};
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use onceover_broker::{BrokerHandle, BrokerStatus};
 use std::net::SocketAddr;
 
-/// Listens for clients on another port of the same host.
+/// Listens on another port at the same IP address.
 pub async fn use_port(broker: &BrokerHandle, port: u16) -> Outcome {
     if port == 0 {
         let message = "port: must be between 1 and 65535".to_owned();
         return Err(ApiError { code: ApiErrorCode::BadRequest, message });
     }
-    match wanted(broker) {
+    match configured_addr(broker) {
         Some(addr) => listen(broker, SocketAddr::new(addr.ip(), port)).await,
         None => read_core(broker, |_| done(String::new())).await,
     }
 }
 
-/// Tries the wanted address once more.
+/// Retries listening on the configured address.
 pub async fn retry_port(broker: &BrokerHandle) -> Outcome {
-    match wanted(broker) {
+    match configured_addr(broker) {
         Some(addr) => listen(broker, addr).await,
         None => read_core(broker, |_| done(String::new())).await,
     }
 }
 
-/// The configured address; none once the broker has stopped.
-fn wanted(broker: &BrokerHandle) -> Option<SocketAddr> {
+/// Returns the configured address, or `None` if the broker has stopped or failed.
+fn configured_addr(broker: &BrokerHandle) -> Option<SocketAddr> {
     match broker.status() {
         BrokerStatus::Listening { addr } | BrokerStatus::NotListening { wanted: addr, .. } => Some(addr),
         BrokerStatus::Failed { .. } | BrokerStatus::Stopped => None,

@@ -1,4 +1,4 @@
-//! Queues, clients, schedules, webhooks, settings.
+//! Administration of the local broker: queues, clients, rules, schedules, webhooks and settings.
 
 pub(crate) mod clients;
 pub(crate) mod http;

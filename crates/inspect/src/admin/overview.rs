@@ -1,5 +1,5 @@
-//! The broker as a whole: what it does, where, and the numbers beside the navigation. Answered without a running broker too,
-//! because that is when the app has most to explain.
+//! The broker's status, address and navigation counts. The overview is also available without a running broker, so that
+//! the UI can explain what went wrong.
 
 use crate::adds::row::client;
 use crate::admin::clients;
@@ -16,28 +16,28 @@ use onceover_engine::model::limits::{SWEEP_EVERY, WORKER_SILENT_MAX};
 use onceover_engine::time::{Millis, Timestamp};
 use std::net::SocketAddr;
 
-/// Newest adds among which the last client is searched for once none is connected.
-const ADDS_LOOKED_AT: usize = 100;
+/// Number of recent adds searched for the last client when none is connected.
+const RECENT_ADDS_SEARCHED: usize = 100;
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// A host whose broker could not be opened: what the app shows instead.
+/// Describes a broker that failed to start, for display in the UI.
 #[derive(Clone, Debug)]
 pub struct Closed {
-    /// What happened: cause, consequence, next step.
+    /// The cause, its consequence and the next step.
     pub message: String,
-    /// The address that clients would have found.
+    /// The address that the broker would have listened on.
     pub addr: SocketAddr,
-    /// The file that could not be used.
+    /// The database that the broker tried to open.
     pub data_file: String,
-    /// When it was tried, in ms since 1970.
+    /// Time of the attempt, in Unix milliseconds.
     pub at: i64,
 }
 
-/// What the core knows; runs on its thread. Without `health` there are no keys that need attention.
+/// Builds the fields that come from the core. Runs on the core thread. Without `health`, the key alert count is zero.
 pub fn of_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
     let newest = core.connections.newest().map(|client| client.label());
-    let newest_adds = || core.activity.iter().take(ADDS_LOOKED_AT);
-    let newest_add = || newest_adds().find(|entry| is_clients(entry)).map(|entry| client(&entry.source));
+    let newest_adds = || core.activity.iter().take(RECENT_ADDS_SEARCHED);
+    let newest_add = || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client(&entry.source));
     let totals = core.engine.totals();
     Overview {
         revision: core.revision,
@@ -59,7 +59,7 @@ pub fn of_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
         connections: u32::try_from(core.connections.len()).unwrap_or(u32::MAX),
         workers: clients::workers(core),
         dedup_window: dedup_window(core.engine.config().dedup_window),
-        // Jobs that were there at the start came from clients; those since then may all be the app's own.
+        // Jobs that existed at startup imply an earlier client. Jobs added since may all come from the UI.
         ever_connected: core.connections.connected_ever() > 0 || core.engine.jobs_len() as u64 > totals.pushed,
         last_client: newest.or_else(newest_add),
         first_add_seq: core.activity.oldest_seq(),
@@ -68,48 +68,48 @@ pub fn of_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
     }
 }
 
-/// The next moment at which time alone changes something: a rate, what there is to look at about the keys, or that a silent
-/// worker is not listed any more.
+/// Returns when the overview next changes through time alone: a rate decays, a key alert changes or a silent worker
+/// expires.
 fn stale_at(core: &CoreView<'_>, health: Option<&Health>) -> Option<Timestamp> {
     let next_second = Timestamp((core.now.0 / 1_000 + 1) * 1_000);
-    let heard = core.engine.workers().map(|worker| worker.last_seen).min();
-    let moments = [
+    let oldest_heartbeat = core.engine.workers().map(|worker| worker.last_seen).min();
+    let deadlines = [
         core.has_moving_rate().then_some(next_second),
         health.and_then(Health::stale_at),
-        heard.map(|at| at.plus(WORKER_SILENT_MAX).plus(SWEEP_EVERY)),
+        oldest_heartbeat.map(|at| at.plus(WORKER_SILENT_MAX).plus(SWEEP_EVERY)),
     ];
-    moments.into_iter().flatten().min()
+    deadlines.into_iter().flatten().min()
 }
 
 fn notice(notice: &HealthNotice) -> Notice {
     let text = match &notice.what {
         Event::File(text) => text.clone(),
         Event::WorksAgain { since, error } => {
-            let lasted = duration(notice.at.since(*since));
-            format!("The database is writable again. Writes failed for {lasted}: {error}")
+            let outage = duration(notice.at.since(*since));
+            format!("The database is writable again. Writes failed for {outage}: {error}")
         }
         Event::Clock(Jump::Ahead(by)) => format!(
             "The system clock jumped forward by {}, or the computer was asleep. Key TTLs and delays follow the clock. Locks, timeouts and waiting requests keep their remaining time.",
-            jump_length(*by)
+            format_jump(*by)
         ),
         Event::Clock(Jump::Back { by, .. }) => format!(
             "The system clock was set back by {}. Delays, key TTLs, locks and waiting requests keep their remaining time. Timestamps recorded in that period were adjusted, and times of day follow the clock.",
-            jump_length(*by)
+            format_jump(*by)
         ),
     };
     Notice { at: notice.at.0, text }
 }
 
-/// To the second: a jump is measured from one look at the clock to the next.
-fn jump_length(by: Millis) -> String {
+/// Formats a clock jump rounded to seconds, because it is measured only between two clock readings.
+fn format_jump(by: Millis) -> String {
     duration(Millis(by.0.saturating_add(500) / 1_000 * 1_000))
 }
 
-fn is_clients(entry: &AddEntry) -> bool {
+fn is_from_client(entry: &AddEntry) -> bool {
     matches!(entry.source, onceover_broker::observe::add_log::AddSource::Client(_))
 }
 
-/// The engine's setting in the words of the views.
+/// Converts the engine's setting to the API type.
 pub fn dedup_window(window: key::DedupWindow) -> DedupWindow {
     match window {
         key::DedupWindow::Ttl => DedupWindow::Ttl,
@@ -117,7 +117,7 @@ pub fn dedup_window(window: key::DedupWindow) -> DedupWindow {
     }
 }
 
-/// The same with what the broker's handle knows.
+/// Fills in the fields that come from the broker's handle.
 pub fn with_handle(overview: Overview, broker: &BrokerHandle) -> Overview {
     let (state, addr) = state(broker.status());
     let (host, port) = addr.map_or_else(Default::default, |addr| (addr.ip().to_string(), addr.port()));
@@ -147,26 +147,26 @@ fn state(status: BrokerStatus) -> (BrokerState, Option<SocketAddr>) {
     }
 }
 
-/// Without a core: it ended.
+/// Builds the overview of a broker that has stopped.
 pub fn of_ended(broker: &BrokerHandle) -> Overview {
     with_handle(Overview { revision: *broker.changes().borrow(), now: broker.now().0, ..blank() }, broker)
 }
 
-/// Without a broker: it could not be opened.
-pub fn of_closed(closed: &Closed) -> Overview {
+/// Builds the overview of a broker that failed to start.
+pub fn of_closed(failure: &Closed) -> Overview {
     let remedy = "Fix the problem, then restart Onceover.".to_owned();
     Overview {
-        now: closed.at,
-        broker: BrokerState::Failed { message: closed.message.clone(), remedy },
-        host: closed.addr.ip().to_string(),
-        port: closed.addr.port(),
-        data_file: Some(closed.data_file.clone()),
-        started_at: closed.at,
+        now: failure.at,
+        broker: BrokerState::Failed { message: failure.message.clone(), remedy },
+        host: failure.addr.ip().to_string(),
+        port: failure.addr.port(),
+        data_file: Some(failure.data_file.clone()),
+        started_at: failure.at,
         ..blank()
     }
 }
 
-/// Nothing is known yet.
+/// Returns an overview with placeholder values.
 pub fn blank() -> Overview {
     Overview {
         revision: 0,

@@ -1,4 +1,4 @@
-//! Actions on a whole queue, on the path that clients' commands take.
+//! Actions on an entire queue, executed with the same commands that clients use.
 
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, QueueConfigured, RefusalCode};
 use crate::query::core_access::{Done, Outcome, act, act_for, done, read_core, refused};
@@ -10,22 +10,25 @@ use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// Stops handing out jobs of a queue.
 pub async fn pause(broker: &BrokerHandle, queue: String) -> Outcome {
     let message = format!("Paused {}. Adds are still accepted, but no jobs will start.", code(&queue));
-    switch(broker, queue, message, |queue| Command::Queue(QueueCommand::Pause { queue })).await
+    run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Pause { queue })).await
 }
 
-/// Hands out jobs of a queue again.
 pub async fn resume(broker: &BrokerHandle, queue: String) -> Outcome {
     let message = format!("Resumed {}.", code(&queue));
-    switch(broker, queue, message, |queue| Command::Queue(QueueCommand::Resume { queue })).await
+    run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Resume { queue })).await
 }
 
-async fn switch(broker: &BrokerHandle, queue: String, message: String, command: fn(Arc<str>) -> Command) -> Outcome {
+async fn run_on_queue(
+    broker: &BrokerHandle,
+    queue: String,
+    message: String,
+    command: fn(Arc<str>) -> Command,
+) -> Outcome {
     let name: Arc<str> = Arc::from(queue);
-    if let Some(gone) = gone(broker, &name).await? {
-        return Ok(gone);
+    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+        return Ok(refusal);
     }
     let result = match act(broker, command(name)).await? {
         Done::Yes => done(message),
@@ -34,19 +37,24 @@ async fn switch(broker: &BrokerHandle, queue: String, message: String, command: 
     Ok(result)
 }
 
-/// Only of a queue that is there: a client may pause one that is to come, but the app shows what is.
-pub(crate) async fn gone(broker: &BrokerHandle, name: &Arc<str>) -> Result<Option<ActionResult>, ApiError> {
-    let asked = Arc::clone(name);
-    let known = read_core(broker, move |core| core.engine.queues().iter().any(|queue| queue.name == asked)).await?;
+/// Returns a refusal if the queue does not exist. Clients may pause a future queue, but the UI acts only on existing
+/// ones.
+pub(crate) async fn refuse_if_missing(
+    broker: &BrokerHandle,
+    name: &Arc<str>,
+) -> Result<Option<ActionResult>, ApiError> {
+    let queue_name = Arc::clone(name);
+    let exists =
+        read_core(broker, move |core| core.engine.queues().iter().any(|queue| queue.name == queue_name)).await?;
     let refusal = || refused(RefusalCode::Gone, format!("Queue {} no longer exists.", code(name)));
-    Ok((!known).then(refusal))
+    Ok((!exists).then(refusal))
 }
 
-/// Removes what waits or is delayed.
+/// Removes waiting and delayed jobs.
 pub async fn drain(broker: &BrokerHandle, queue: String) -> Outcome {
     let name: Arc<str> = Arc::from(queue);
-    if let Some(gone) = gone(broker, &name).await? {
-        return Ok(gone);
+    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+        return Ok(refusal);
     }
     let result = match act_for(broker, Command::Chunked(ChunkedCommand::Drain { queue: Arc::clone(&name) })).await? {
         Ok(Reply::Count(0)) => done(format!("{} has no waiting jobs. Nothing was removed.", code(&name))),
@@ -57,19 +65,15 @@ pub async fn drain(broker: &BrokerHandle, queue: String) -> Outcome {
     Ok(result)
 }
 
-/// Removes jobs of one state that are old enough.
-///
-/// # Errors
-/// Also when jobs of that state are never cleaned.
+/// Removes the jobs in `state` that are older than `older_than_ms`. Fails for states that cannot be cleaned.
 pub async fn clean(broker: &BrokerHandle, queue: String, state: JobState, older_than_ms: u64) -> Outcome {
-    let wanted = clean_state(state)?;
+    let state = clean_state(state)?;
     let name: Arc<str> = Arc::from(queue);
-    if let Some(gone) = gone(broker, &name).await? {
-        return Ok(gone);
+    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+        return Ok(refusal);
     }
     let grace = Millis(i64::try_from(older_than_ms).unwrap_or(i64::MAX));
-    let command =
-        Command::Chunked(ChunkedCommand::Clean { queue: Arc::clone(&name), grace, state: wanted, limit: usize::MAX });
+    let command = Command::Chunked(ChunkedCommand::Clean { queue: Arc::clone(&name), grace, state, limit: usize::MAX });
     let result = match act_for(broker, command).await? {
         Ok(Reply::Cleaned(jobs)) if jobs.is_empty() => done("No jobs are that old. Nothing was removed.".to_owned()),
         Ok(Reply::Cleaned(jobs)) => {
@@ -95,19 +99,16 @@ fn clean_state(state: JobState) -> Result<CleanState, ApiError> {
     }
 }
 
-/// Sets what becomes of stalled jobs and dead letters.
-///
-/// # Errors
-/// Also when no dead letters at all are to be kept.
-pub async fn configure(broker: &BrokerHandle, asked: QueueConfigured) -> Outcome {
-    let QueueConfigured { queue, config } = asked;
+/// Sets the queue's stall and dead letter options. `dead_max` must be at least 1.
+pub async fn configure(broker: &BrokerHandle, request: QueueConfigured) -> Outcome {
+    let QueueConfigured { queue, config } = request;
     if config.dead_max == 0 {
         let message = "config.deadMax: must be at least 1".to_owned();
         return Err(ApiError { code: ApiErrorCode::BadRequest, message });
     }
     let name: Arc<str> = Arc::from(queue);
-    if let Some(gone) = gone(broker, &name).await? {
-        return Ok(gone);
+    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+        return Ok(refusal);
     }
     let ms = |time: u64| Millis(i64::try_from(time).unwrap_or(i64::MAX));
     let patch = StallPatch {
@@ -116,7 +117,8 @@ pub async fn configure(broker: &BrokerHandle, asked: QueueConfigured) -> Outcome
         max_stalls: Some(config.stalls_max),
         grace_period: Some(ms(config.stall_grace_ms)),
     };
-    let stalls = act(broker, Command::Queue(QueueCommand::SetStallConfig { queue: Arc::clone(&name), patch })).await?;
+    let stall_result =
+        act(broker, Command::Queue(QueueCommand::SetStallConfig { queue: Arc::clone(&name), patch })).await?;
     let patch = DlqPatch {
         auto_retry: Some(config.auto_retry),
         auto_retry_interval: Some(ms(config.auto_retry_interval_ms)),
@@ -124,16 +126,17 @@ pub async fn configure(broker: &BrokerHandle, asked: QueueConfigured) -> Outcome
         max_age: Some(config.dead_age_ms.map(ms)),
         max_entries: Some(config.dead_max),
     };
-    let letters = act(broker, Command::Dead(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
-    let result = match (stalls, letters) {
+    let dead_letter_result =
+        act(broker, Command::Dead(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
+    let result = match (stall_result, dead_letter_result) {
         (Done::Yes, Done::Yes) => done(format!("Saved the settings for {}.", code(&name))),
         (Done::No(text), _) | (_, Done::No(text)) => refused(RefusalCode::NotPossible, text),
     };
     Ok(result)
 }
 
-/// Removes a queue with everything in it.
+/// Deletes a queue with all its jobs, results and keys.
 pub async fn obliterate(broker: &BrokerHandle, queue: String) -> Outcome {
     let message = format!("Obliterated {}: its jobs, results and keys were deleted.", code(&queue));
-    switch(broker, queue, message, |queue| Command::Chunked(ChunkedCommand::Obliterate { queue })).await
+    run_on_queue(broker, queue, message, |queue| Command::Chunked(ChunkedCommand::Obliterate { queue })).await
 }

@@ -1,6 +1,6 @@
-//! Limits of a queue and of its groups: what they are, and their change, on the path that clients' commands take.
+//! Reads and changes queue and group limits, using the same commands that clients use.
 
-use crate::admin::queue_actions::gone;
+use crate::admin::queue_actions::refuse_if_missing;
 use crate::api::request::{GroupPause, LimitChange, OfQueue};
 use crate::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
 use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
@@ -13,30 +13,27 @@ use onceover_engine::model::settings::{Limits, Rate};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// The largest whole number that every client counts exactly.
-const SAFE_MAX: u64 = 9_007_199_254_740_991;
+/// The largest integer that JavaScript clients can represent exactly.
+const MAX_SAFE_INTEGER: u64 = 9_007_199_254_740_991;
 
-/// What limits a queue and its groups.
-///
-/// # Errors
-/// The broker does not run.
+/// Returns the limits of a queue and its groups.
 pub async fn view(broker: &BrokerHandle, OfQueue { queue }: OfQueue) -> Result<GroupsView, ApiError> {
     read_core(broker, move |core| groups(core, &queue)).await
 }
 
 fn groups(core: &CoreView<'_>, queue: &str) -> GroupsView {
-    let known = core.engine.queues().into_iter().find(|known| *known.name == *queue);
-    let limits = known.as_ref().map_or(QueueLimits::default(), |queue| limits(&queue.limits));
+    let found = core.engine.queues().into_iter().find(|candidate| *candidate.name == *queue);
+    let limits = found.as_ref().map_or(QueueLimits::default(), |queue| limits(&queue.limits));
     let rows = core.engine.groups(queue).take(GROUPS_SHOWN_MAX).map(|group| row(&group, core.now)).collect();
-    GroupsView { limits, rows, total: known.map_or(0, |queue| queue.groups as u64) }
+    GroupsView { limits, rows, total: found.map_or(0, |queue| queue.groups as u64) }
 }
 
-/// A queue's limits as the app shows them.
+/// Converts a queue's limits to the API type.
 pub fn limits(limits: &Limits) -> QueueLimits {
     QueueLimits {
         concurrency: limits.concurrency,
         rate: limits.rate.map(rate),
-        temporary_rate: limits.temporary.map(|(shown, _)| rate(shown)),
+        temporary_rate: limits.temporary.map(|(temporary, _)| rate(temporary)),
         temporary_until: limits.temporary.map(|(_, end)| end.0),
     }
 }
@@ -57,77 +54,76 @@ fn period(duration: Millis) -> String {
 }
 
 fn row(group: &GroupView, now: Timestamp) -> GroupRow {
-    let held = group.settings.held_until.map(|end| format!("rate-limited for {}", left(end.since(now))));
+    let rate_limited = group.settings.held_until.map(|end| format!("rate-limited for {}", left(end.since(now))));
     let rate = group.settings.rate.map(|rate| format!("{} per {}", rate.max, period(rate.duration)));
-    let most = group.settings.concurrency.map(|most| format!("{most} at a time"));
+    let concurrency = group.settings.concurrency.map(|limit| format!("{limit} at a time"));
     GroupRow {
         name: group.name.to_string(),
         waiting: group.queued,
         active: group.active,
         paused: group.settings.paused,
-        limits: [held, rate, most].into_iter().flatten().collect::<Vec<_>>().join(", "),
+        limits: [rate_limited, rate, concurrency].into_iter().flatten().collect::<Vec<_>>().join(", "),
     }
 }
 
-/// Sets a queue's limits as they are given; what is absent is cleared.
-///
-/// # Errors
-/// A number out of its bounds is named.
+/// Replaces a queue's limits. A limit that is omitted is cleared.
 pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
     let LimitChange { queue, concurrency, rate } = change;
-    let over = |most: Option<u64>| most.is_some_and(|most| most > SAFE_MAX);
-    let is_bad_rate =
-        rate.is_some_and(|rate| over(Some(rate.max)) || rate.duration_ms == 0 || over(Some(rate.duration_ms)));
-    let wrong = [("concurrency", over(concurrency)), ("rate", is_bad_rate)].into_iter().find(|(_, wrong)| *wrong);
-    if let Some((field, _)) = wrong {
+    let is_too_large = |limit: Option<u64>| limit.is_some_and(|limit| limit > MAX_SAFE_INTEGER);
+    let is_bad_rate = rate.is_some_and(|rate| {
+        is_too_large(Some(rate.max)) || rate.duration_ms == 0 || is_too_large(Some(rate.duration_ms))
+    });
+    let invalid =
+        [("concurrency", is_too_large(concurrency)), ("rate", is_bad_rate)].into_iter().find(|(_, invalid)| *invalid);
+    if let Some((field, _)) = invalid {
         let message =
-            format!("{field}: values must be integers up to {SAFE_MAX}, and the duration must be at least 1ms");
+            format!("{field}: values must be integers up to {MAX_SAFE_INTEGER}, and the duration must be at least 1ms");
         return Err(ApiError { code: ApiErrorCode::BadRequest, message });
     }
     let name: Arc<str> = Arc::from(queue);
-    if let Some(gone) = gone(broker, &name).await? {
-        return Ok(gone);
+    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+        return Ok(refusal);
     }
     let queue = || Arc::clone(&name);
-    let of_rate = match rate {
+    let rate_command = match rate {
         Some(RateLimit { max, duration_ms }) => {
             let rate = Rate { max, duration: Millis(duration_ms.cast_signed()) };
             LimitCommand::SetRate { queue: queue(), rate, ttl: None }
         }
         None => LimitCommand::ClearRate { queue: queue() },
     };
-    let of_concurrency = match concurrency {
+    let concurrency_command = match concurrency {
         Some(limit) => LimitCommand::SetConcurrency { queue: queue(), limit },
         None => LimitCommand::ClearConcurrency { queue: queue() },
     };
-    for command in [of_rate, of_concurrency] {
+    for command in [rate_command, concurrency_command] {
         if let Done::No(text) = act(broker, Command::Limit(command)).await? {
             return Ok(refused(RefusalCode::NotPossible, text));
         }
     }
-    Ok(done(told(&name, concurrency, rate)))
+    Ok(done(describe_limits(&name, concurrency, rate)))
 }
 
-/// What holds from now on.
-fn told(name: &str, concurrency: Option<u64>, rate: Option<RateLimit>) -> String {
-    let most = concurrency.map(|most| format!("{} at a time", plural(most, "job")));
+/// Describes a queue's new limits.
+fn describe_limits(name: &str, concurrency: Option<u64>, rate: Option<RateLimit>) -> String {
+    let concurrency = concurrency.map(|limit| format!("{} at a time", plural(limit, "job")));
     let rate = rate.map(|rate| {
         let time = period(Millis(i64::try_from(rate.duration_ms).unwrap_or(i64::MAX)));
         format!("{} per {time}", plural(rate.max, "job"))
     });
-    let parts: Vec<String> = [most, rate].into_iter().flatten().collect();
+    let parts: Vec<String> = [concurrency, rate].into_iter().flatten().collect();
     match parts.is_empty() {
         true => format!("{} has no limits.", code(name)),
         false => format!("{} is limited to {}.", code(name), parts.join(" and ")),
     }
 }
 
-/// Pauses a group of a queue, or resumes it.
-pub async fn pause_group(broker: &BrokerHandle, asked: GroupPause) -> Outcome {
-    let GroupPause { queue, group, paused } = asked;
+/// Pauses or resumes a group.
+pub async fn pause_group(broker: &BrokerHandle, request: GroupPause) -> Outcome {
+    let GroupPause { queue, group, paused } = request;
     let name: Arc<str> = Arc::from(queue);
-    if let Some(gone) = gone(broker, &name).await? {
-        return Ok(gone);
+    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
+        return Ok(refusal);
     }
     let about = if paused { GroupAction::Pause } else { GroupAction::Resume };
     let message = match paused {

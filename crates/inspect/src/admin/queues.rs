@@ -1,4 +1,4 @@
-//! The queues in numbers, with what each can be asked to do.
+//! The queue list, with each queue's counts, settings and available actions.
 
 use crate::admin::{queue_limits, rules};
 use crate::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
@@ -7,23 +7,23 @@ use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::Millis;
 
-/// Runs on the core thread.
+/// Lists queues by name. Runs on the core thread.
 pub fn view(core: &CoreView<'_>) -> QueuesView {
     let mut rows: Vec<QueueRow> = core.engine.queues().iter().map(|queue| row(core, queue)).collect();
     for rule in core.engine.rules() {
-        let of_rule = rows.iter_mut().find(|row| *row.name == *rule.queue);
-        of_rule.into_iter().for_each(|row| row.rule = Some(rules::in_force(&rule)));
+        let queue_row = rows.iter_mut().find(|row| *row.name == *rule.queue);
+        queue_row.into_iter().for_each(|row| row.rule = Some(rules::to_view(&rule)));
     }
-    rows.sort_by(|one, other| one.name.cmp(&other.name));
+    rows.sort_by(|a, b| a.name.cmp(&b.name));
     QueuesView { revision: core.revision, now: core.now.0, rows }
 }
 
 fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
     let seconds = core.last_minute.of(&queue.name, core.now);
     let waiting = queue.counts.waiting + queue.counts.prioritized + queue.counts.paused;
-    let serving = core.engine.workers().filter(|worker| worker.queues.contains(&queue.name)).count();
-    // Clients that pull without registering count by the pulls that wait.
-    let workers = u32::try_from(serving.max(queue.parked)).unwrap_or(u32::MAX);
+    let registered = core.engine.workers().filter(|worker| worker.queues.contains(&queue.name)).count();
+    // Clients that pull without registering are counted by their parked pulls.
+    let workers = u32::try_from(registered.max(queue.parked)).unwrap_or(u32::MAX);
     let idle = waiting > 0 && workers == 0 && queue.counts.active == 0;
     let jobs = counts_of(queue.counts);
     let note = match (queue.paused, idle) {
@@ -61,11 +61,15 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
             dead_max: queue.dlq.max_entries.unwrap_or(u32::MAX),
         },
         can: vec![
-            can(Action::Pause, queue.paused, "The queue is already paused."),
-            can(Action::Resume, !queue.paused, "The queue is not paused."),
-            can(Action::Drain, waiting + queue.counts.delayed == 0, "The queue has no waiting or delayed jobs."),
-            can(Action::Clean, jobs == 0, "The queue has no jobs."),
-            can(Action::Obliterate, false, ""),
+            action_status(Action::Pause, queue.paused, "The queue is already paused."),
+            action_status(Action::Resume, !queue.paused, "The queue is not paused."),
+            action_status(
+                Action::Drain,
+                waiting + queue.counts.delayed == 0,
+                "The queue has no waiting or delayed jobs.",
+            ),
+            action_status(Action::Clean, jobs == 0, "The queue has no jobs."),
+            action_status(Action::Obliterate, false, ""),
         ],
     }
 }
@@ -74,6 +78,6 @@ fn ms(time: Millis) -> u64 {
     time.0.max(0).unsigned_abs()
 }
 
-fn can(action: Action, refused: bool, reason: &str) -> ActionStatus {
+fn action_status(action: Action, refused: bool, reason: &str) -> ActionStatus {
     ActionStatus { action, allowed: !refused, reason: refused.then(|| reason.to_owned()) }
 }

@@ -1,4 +1,4 @@
-//! The deduplication rules of queues: which there are, and their change, on the path that clients' commands take.
+//! Reads and changes deduplication rules, using the same commands that clients use.
 
 use crate::api::request::{BrokerAction, Request, RuleAsked, RuleUse};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RuleInForce};
@@ -11,20 +11,17 @@ use onceover_engine::model::deduplication_rule::DeduplicationRule;
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// The rule that is meant.
-///
-/// # Errors
-/// It cannot be; the text names the field.
-pub fn meant(queue: &str, asked: RuleAsked, mark: bool) -> Result<DeduplicationRule, ApiError> {
-    let RuleAsked { same, ttl_ms, extend, replace } = asked;
-    let same = same.map(|parts| parts.into_iter().map(Into::into).collect());
+/// Converts a requested rule to the engine's type and validates it. The error names the invalid field.
+pub fn parse(queue: &str, spec: RuleAsked, dry_run: bool) -> Result<DeduplicationRule, ApiError> {
+    let RuleAsked { same, ttl_ms, extend, replace } = spec;
+    let same = same.map(|fields| fields.into_iter().map(Into::into).collect());
     let ttl = ttl_ms.map(|ttl| Millis(i64::try_from(ttl).unwrap_or(i64::MAX)));
-    let rule = DeduplicationRule { queue: queue.into(), same, ttl, extend, replace, mark };
-    rule.checked().map_err(|why| ApiError { code: ApiErrorCode::BadRequest, message: format!("rule.{why}") })
+    let rule = DeduplicationRule { queue: queue.into(), same, ttl, extend, replace, mark: dry_run };
+    rule.checked().map_err(|error| ApiError { code: ApiErrorCode::BadRequest, message: format!("rule.{error}") })
 }
 
-/// A rule as the app asks for it.
-pub fn asked(rule: &DeduplicationRule) -> RuleAsked {
+/// Converts a rule to the form used in requests.
+pub fn to_spec(rule: &DeduplicationRule) -> RuleAsked {
     RuleAsked {
         same: rule.same.as_ref().map(|same| same.iter().map(ToString::to_string).collect()),
         ttl_ms: rule.ttl.map(|ttl| ttl.0.unsigned_abs()),
@@ -33,25 +30,22 @@ pub fn asked(rule: &DeduplicationRule) -> RuleAsked {
     }
 }
 
-/// The rule of a queue as its row has it.
-pub fn in_force(rule: &DeduplicationRule) -> RuleInForce {
-    RuleInForce { rule: asked(rule), mark: rule.mark, text: sentence(rule) }
+/// Converts a rule for display in the queue list.
+pub fn to_view(rule: &DeduplicationRule) -> RuleInForce {
+    RuleInForce { rule: to_spec(rule), mark: rule.mark, text: sentence(rule) }
 }
 
-/// Gives a queue another rule, or none.
-///
-/// # Errors
-/// The rule cannot be meant; the text names the field. Or the broker does not run.
-pub async fn change(broker: &BrokerHandle, wanted: RuleUse) -> Outcome {
-    let RuleUse { queue, rule, mark } = wanted;
+/// Sets or removes a queue's rule. The result includes a request that undoes the change.
+pub async fn change(broker: &BrokerHandle, request: RuleUse) -> Outcome {
+    let RuleUse { queue, rule, mark: dry_run } = request;
     let name: Arc<str> = queue.as_str().into();
-    let rule = rule.map(|rule| meant(&queue, rule, mark)).transpose()?;
-    let of_queue = Arc::clone(&name);
-    let before = read_core(broker, move |core: &CoreView<'_>| core.engine.rule_of(&of_queue)).await?;
-    let message = match (&rule, &before) {
+    let rule = rule.map(|rule| parse(&queue, rule, dry_run)).transpose()?;
+    let queue_name = Arc::clone(&name);
+    let previous = read_core(broker, move |core: &CoreView<'_>| core.engine.rule_of(&queue_name)).await?;
+    let message = match (&rule, &previous) {
         (None, None) => return Ok(refused(RefusalCode::Gone, format!("{} no longer has a rule.", code(&queue)))),
         (None, Some(_)) => format!("Removed the {} rule and released its keys. Existing jobs were kept.", code(&queue)),
-        (Some(_), _) if mark => format!(
+        (Some(_), _) if dry_run => format!(
             "The {} rule is in dry-run mode. Duplicates are flagged, but every add still creates a job.",
             code(&queue)
         ),
@@ -61,9 +55,9 @@ pub async fn change(broker: &BrokerHandle, wanted: RuleUse) -> Outcome {
     if let Done::No(text) = act(broker, Command::Rule(command)).await? {
         return Ok(refused(RefusalCode::NotPossible, text));
     }
-    let mark = before.as_ref().is_some_and(|before| before.mark);
-    let back = RuleUse { queue, rule: before.as_deref().map(asked), mark };
-    Ok(ActionResult { undo: Some(Box::new(Request::BrokerAction(BrokerAction::UseRule(back)))), ..done(message) })
+    let dry_run = previous.as_ref().is_some_and(|previous| previous.mark);
+    let undo = RuleUse { queue, rule: previous.as_deref().map(to_spec), mark: dry_run };
+    Ok(ActionResult { undo: Some(Box::new(Request::BrokerAction(BrokerAction::UseRule(undo)))), ..done(message) })
 }
 
 #[cfg(test)]

@@ -1,35 +1,35 @@
-//! Rules are used, marked and stopped from the app, and each step can be undone.
+//! Tests enforcing, dry-running and removing a rule, and undoing each change.
 
 use crate::testing::Bench;
 use serde_json::{Value, json};
 
-fn change(bench: &Bench, rule: Value, mark: bool) -> Value {
-    bench.ask(json!({ "type": "useRule", "queue": "q", "rule": rule, "mark": mark }))
+fn change(bench: &Bench, rule: Value, dry_run: bool) -> Value {
+    bench.ask(json!({ "type": "useRule", "queue": "q", "rule": rule, "mark": dry_run }))
 }
 
-/// Whether a second add of the same data is taken for a repeat, as the log has it.
-fn repeat(bench: &Bench) -> Value {
+/// Adds the same payload twice and returns the logged decision for the second add.
+fn duplicate_decision(bench: &Bench) -> Value {
     let plain = || bench.add(json!({ "dedupId": null, "ttlMs": null }));
     let seq = [plain(), plain()][1]["seq"].clone();
     bench.ask(json!({ "type": "add", "seq": seq }))["row"]["decision"].clone()
 }
 
 #[test]
-fn a_rule_marks_absorbs_and_stops_and_each_can_be_undone() {
+fn rule_changes_take_effect_and_can_be_undone() {
     let bench = Bench::new("rules");
     let rule = json!({ "same": null, "ttlMs": 60_000, "extend": false, "replace": false });
-    assert_eq!(repeat(&bench), "created");
+    assert_eq!(duplicate_decision(&bench), "created");
     assert_eq!(change(&bench, Value::Null, false)["code"], "gone");
-    let marked = change(&bench, rule.clone(), true);
-    assert_eq!(repeat(&bench), "created.marked");
+    let dry_run = change(&bench, rule.clone(), true);
+    assert_eq!(duplicate_decision(&bench), "created.marked");
     change(&bench, rule.clone(), false);
-    assert_eq!(repeat(&bench), "existing.hash");
+    assert_eq!(duplicate_decision(&bench), "existing.hash");
     let row = &bench.ask(json!({ "type": "queues" }))["rows"][0];
     assert_eq!((&row["rule"]["rule"], &row["rule"]["mark"]), (&rule, &json!(false)));
     let stopped = change(&bench, Value::Null, false);
-    assert_eq!((stopped["ok"].as_bool(), repeat(&bench)), (Some(true), json!("created")));
+    assert_eq!((stopped["ok"].as_bool(), duplicate_decision(&bench)), (Some(true), json!("created")));
     bench.ask(stopped["undo"].clone());
-    assert_eq!(repeat(&bench), "existing.hash");
-    bench.ask(marked["undo"].clone());
-    assert_eq!(repeat(&bench), "created", "there was none before the first");
+    assert_eq!(duplicate_decision(&bench), "existing.hash");
+    bench.ask(dry_run["undo"].clone());
+    assert_eq!(duplicate_decision(&bench), "created", "undoing the first change removes the rule");
 }

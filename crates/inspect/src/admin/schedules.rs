@@ -1,4 +1,4 @@
-//! Schedules as the app shows them, and what it can do with one.
+//! The schedule list and its actions.
 
 use crate::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
 use crate::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
@@ -11,13 +11,13 @@ use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
 use std::sync::Arc;
 
-/// Most rows in one answer.
+/// Maximum rows per page.
 const ROWS_MAX: usize = 200;
 
-/// Where a schedule stands in an order: by number, then text, then name.
+/// Sorts by a number, then a string, then the schedule's name. Also serves as the page cursor.
 type SortKey = (i64, String, String);
 
-fn place(schedule: &Schedule, sort: SchedulesSort) -> SortKey {
+fn sort_key(schedule: &Schedule, sort: SchedulesSort) -> SortKey {
     let name = schedule.rule.name.to_string();
     match sort {
         SchedulesSort::Name => (0, String::new(), name),
@@ -27,37 +27,34 @@ fn place(schedule: &Schedule, sort: SchedulesSort) -> SortKey {
     }
 }
 
-/// A page of the schedules that match.
-///
-/// # Errors
-/// The filter is too long, the cursor is none of ours, or the broker does not run.
+/// Returns a page of matching schedules. Fails if the filter is too long or the cursor is invalid.
 pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
     let after: Option<SortKey> =
         query.after.as_deref().map(serde_json::from_str).transpose().map_err(|_| bad_cursor())?;
     let SchedulesQuery { filter, sort, reverse, after: _, limit } = query;
-    let (word, limit) = (Needle::new(&filter)?, (limit as usize).min(ROWS_MAX));
+    let (needle, limit) = (Needle::new(&filter)?, (limit as usize).min(ROWS_MAX));
     let found = read_core(broker, move |core| {
-        let is_wanted = |text: &str| word.is_in(text.as_bytes());
+        let is_match = |text: &str| needle.is_in(text.as_bytes());
         let order = |a: &SortKey, b: &SortKey| if reverse { b.cmp(a) } else { a.cmp(b) };
         let (mut all, mut total) = (0, 0);
-        let mut places: Vec<(SortKey, &Schedule)> = Vec::new();
+        let mut entries: Vec<(SortKey, &Schedule)> = Vec::new();
         for schedule in core.engine.schedules() {
             all += 1;
-            if !is_wanted(&schedule.rule.name) && !is_wanted(&schedule.rule.spec.queue) {
+            if !is_match(&schedule.rule.name) && !is_match(&schedule.rule.spec.queue) {
                 continue;
             }
             total += 1;
-            let place = place(schedule, sort);
-            if after.as_ref().is_none_or(|after| order(after, &place).is_lt()) {
-                places.push((place, schedule));
+            let key = sort_key(schedule, sort);
+            if after.as_ref().is_none_or(|after| order(after, &key).is_lt()) {
+                entries.push((key, schedule));
             }
         }
-        places.sort_unstable_by(|(a, _), (b, _)| order(a, b));
-        let more = places.len() > limit;
-        places.truncate(limit);
-        let next = places.last().filter(|_| more).map(|(place, _)| place.clone());
-        let rows: Vec<Schedule> = places.into_iter().map(|(_, schedule)| schedule.clone()).collect();
-        let own = core.engine.config().zones.own.name().clone();
+        entries.sort_unstable_by(|(a, _), (b, _)| order(a, b));
+        let more = entries.len() > limit;
+        entries.truncate(limit);
+        let next = entries.last().filter(|_| more).map(|(key, _)| key.clone());
+        let rows: Vec<Schedule> = entries.into_iter().map(|(_, schedule)| schedule.clone()).collect();
+        let local_zone = core.engine.config().zones.own.name().clone();
         (
             SchedulesView {
                 revision: core.revision,
@@ -70,14 +67,14 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
                 next: None,
             },
             next,
-            own,
+            local_zone,
             rows,
         )
     });
-    let (view, next, own, rows) = found.await?;
-    // Sentences are made here, off the core thread.
-    let rows = rows.iter().map(|schedule| row(schedule, &own)).collect();
-    let next = next.and_then(|place| serde_json::to_string(&place).ok());
+    let (view, next, local_zone, rows) = found.await?;
+    // Format the rows off the core thread.
+    let rows = rows.iter().map(|schedule| row(schedule, &local_zone)).collect();
+    let next = next.and_then(|key| serde_json::to_string(&key).ok());
     Ok(SchedulesView { rows, next, ..view })
 }
 
@@ -85,12 +82,12 @@ fn bad_cursor() -> ApiError {
     ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() }
 }
 
-fn row(schedule: &Schedule, own: &Arc<str>) -> ScheduleRow {
+fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
     let rule = &*schedule.rule;
     let (pattern, words, zone) = match &rule.timing {
         Timing::Every(every) => (None, format!("Every {}", span(*every)), None),
         Timing::Calendar(pattern) => {
-            let zone = pattern.zone().unwrap_or(own);
+            let zone = pattern.zone().unwrap_or(local_zone);
             (Some(pattern.text().to_string()), pattern.words(), Some(zone))
         }
     };
@@ -108,13 +105,12 @@ fn row(schedule: &Schedule, own: &Arc<str>) -> ScheduleRow {
         limit: rule.limit,
         finished: schedule.is_exhausted(),
         last_at: last.map(|last| last.at.0),
-        last: last.map_or("", |last| outcome(last.outcome)).to_owned(),
+        last: last.map_or("", |last| outcome_label(last.outcome)).to_owned(),
         last_job: last.and_then(|last| Some(last.job.as_ref()?.to_string())),
     }
 }
 
-/// What came of a run, in a word or two.
-fn outcome(outcome: RunOutcome) -> &'static str {
+fn outcome_label(outcome: RunOutcome) -> &'static str {
     match outcome {
         RunOutcome::Added => "added",
         RunOutcome::Collapsed => "deduplicated",
@@ -124,31 +120,28 @@ fn outcome(outcome: RunOutcome) -> &'static str {
     }
 }
 
-/// Runs or deletes a schedule.
-///
-/// # Errors
-/// The broker does not run.
-pub async fn act(broker: &BrokerHandle, asked: ScheduleAct) -> Outcome {
-    let name: Arc<str> = Arc::from(asked.name);
-    let shown = code(&name);
-    let request = match asked.act {
+/// Runs a schedule immediately or deletes it.
+pub async fn act(broker: &BrokerHandle, request: ScheduleAct) -> Outcome {
+    let name: Arc<str> = Arc::from(request.name);
+    let label = code(&name);
+    let command = match request.act {
         ScheduleVerb::Run => ScheduleCommand::RunNow { name },
         ScheduleVerb::Delete => ScheduleCommand::Delete { name },
     };
-    let result = match act_for(broker, Command::Schedule(request)).await? {
+    let result = match act_for(broker, Command::Schedule(command)).await? {
         Ok(Reply::Schedule(ScheduleReply::One(schedule))) => {
             done(match schedule.last.as_ref().map(|last| last.outcome) {
                 Some(RunOutcome::Collapsed) => {
-                    format!("Ran {shown}, but the add was deduplicated because the schedule already has a job.")
+                    format!("Ran {label}, but the add was deduplicated because the schedule already has a job.")
                 }
                 Some(RunOutcome::Refused) => {
-                    format!("Ran {shown}, but the add was rejected. See the add log for the reason.")
+                    format!("Ran {label}, but the add was rejected. See the add log for the reason.")
                 }
-                _ => format!("Ran {shown} and added a job to {}.", code(&schedule.rule.spec.queue)),
+                _ => format!("Ran {label} and added a job to {}.", code(&schedule.rule.spec.queue)),
             })
         }
-        Ok(_) => done(format!("Deleted schedule {shown}. Its existing jobs were kept.")),
-        Err(_) => refused(RefusalCode::Gone, format!("Schedule {shown} no longer exists.")),
+        Ok(_) => done(format!("Deleted schedule {label}. Its existing jobs were kept.")),
+        Err(_) => refused(RefusalCode::Gone, format!("Schedule {label} no longer exists.")),
     };
     Ok(result)
 }

@@ -1,4 +1,4 @@
-//! Schedules in the words of the app, and what it does with them.
+//! Tests listing, running and deleting schedules.
 
 use super::*;
 use crate::testing::Bench;
@@ -65,7 +65,7 @@ fn a_schedule_is_listed_run_and_deleted() {
         "Ran `nightly`, but the add was deduplicated because the schedule already has a job."
     );
     let row = list(&bench, "nightly")["rows"][0].clone();
-    assert_eq!((&row["last"], &row["executions"]), (&json!("deduplicated"), &json!(0)), "runs by hand do not count");
+    assert_eq!((&row["last"], &row["executions"]), (&json!("deduplicated"), &json!(0)), "manual runs are not counted");
     assert!(row["lastJob"].is_string() && row["nextRun"] == found["rows"][0]["nextRun"], "{row}");
     assert_eq!(act("delete")["message"], "Deleted schedule `nightly`. Its existing jobs were kept.");
     assert_eq!(act("run")["message"], "Schedule `nightly` no longer exists.");
@@ -73,12 +73,12 @@ fn a_schedule_is_listed_run_and_deleted() {
 }
 
 #[test]
-fn pages_go_through_all_in_each_order_and_none_comes_twice() {
+fn pagination_returns_each_schedule_once_in_every_order() {
     let bench = Bench::new("schedule-pages");
-    for at in 0..450 {
-        save(&bench, &format!("s{at:03}"), Timing::Every(Millis(1_000_000 - 1_000 * (at / 2))), None, None);
+    for index in 0..450 {
+        save(&bench, &format!("s{index:03}"), Timing::Every(Millis(1_000_000 - 1_000 * (index / 2))), None, None);
     }
-    let through = |sort: &str, reverse: bool| {
+    let read_all_pages = |sort: &str, reverse: bool| {
         let (mut names, mut after, mut pages) = (Vec::new(), Value::Null, 0);
         loop {
             let page = bench.ask(json!({ "type": "schedules", "filter": "", "sort": sort, "reverse": reverse, "after": after, "limit": 200 }));
@@ -91,14 +91,14 @@ fn pages_go_through_all_in_each_order_and_none_comes_twice() {
             }
         }
     };
-    let (by_name, pages) = through("name", false);
+    let (by_name, pages) = read_all_pages("name", false);
     assert_eq!((by_name.len(), pages, by_name.is_sorted()), (450, 3, true));
-    let (soonest, _) = through("next", false);
+    let (soonest, _) = read_all_pages("next", false);
     assert_eq!((soonest[0].as_str(), soonest.len()), ("s448", 450));
     for sort in ["name", "queue", "next", "executions"] {
-        let (mut there, back) = (through(sort, false).0, through(sort, true).0);
-        there.reverse();
-        assert_eq!(there, back, "{sort}");
+        let (mut forward, backward) = (read_all_pages(sort, false).0, read_all_pages(sort, true).0);
+        forward.reverse();
+        assert_eq!(forward, backward, "{sort}");
     }
     bench.refused(json!({ "type": "schedules", "after": "x" }));
 }

@@ -1,8 +1,7 @@
-//! Settings that the app shows and changes: where clients connect, who may, which data is open, and whether the app is
-//! read-only. They change while the broker runs; what only a start can change says so.
+//! Settings that the UI shows and changes: the listening address, tokens, the database and read-only mode.
 //!
-//! What is changed is handed to the host to be kept for the next start. A host that keeps nothing says so by giving no
-//! keeper.
+//! Most changes take effect immediately. If the host program supplies a [`Keeper`] callback, they are also saved
+//! for the next start.
 
 use crate::admin::http::{self, HttpHost};
 use crate::api::view::{
@@ -21,74 +20,73 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
-/// What was changed in the app, for the next start. An absent member was never changed.
+/// Settings changed in the UI, saved for the next start. `None` means that a setting was never changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct Kept {
-    /// Address for clients.
+    /// The IP address to listen on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host: Option<IpAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u16>,
-    /// A client must send one of them; if the list is empty, they need none.
+    /// Clients must send one of these tokens. An empty list disables authentication.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub auth_tokens: Option<Vec<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_file: Option<PathBuf>,
-    /// Whether the HTTP interface is open.
+    /// Whether the HTTP API is on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http: Option<bool>,
-    /// When a key with TTL ends.
+    /// When keys that have a TTL are released.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dedup_window: Option<DedupWindow>,
-    /// Whether the app is read-only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read_only: Option<bool>,
 }
 
-/// Keeps settings for the next start, or says why that failed.
+/// Saves the settings for the next start, or returns the reason why it could not.
 pub type Keeper = Arc<dyn Fn(&Kept) -> Result<(), String> + Send + Sync>;
 
-/// Settings as one host has them: the app for its window, or `onceoverd` for its page. Clones share them.
+/// The settings of one host program, the desktop app or `onceoverd`. Clones share the same state.
 #[derive(Clone, Default)]
 pub struct Settings(Arc<Inner>);
 
 #[derive(Default)]
 struct Inner {
     read_only: AtomicBool,
-    /// The host was started read-only, and no window can switch that off.
+    /// The host was started in read-only mode, which the UI cannot turn off.
     locked: bool,
-    /// Settings that the start itself gave, by flag or environment: they win over what is kept.
+    /// Settings given by flag or environment variable, which override saved values.
     pinned: Vec<String>,
-    kept: Mutex<Kept>,
-    keeper: Option<Keeper>,
-    /// Weak, because it answers through an inspector with these settings.
+    saved: Mutex<Kept>,
+    on_save: Option<Keeper>,
+    /// Weak to avoid a cycle: the server holds an inspector, which holds these settings.
     http: OnceLock<Weak<dyn HttpHost>>,
 }
 
 impl Settings {
-    /// For a host that keeps nothing. `locked`: it is read-only, and no window can switch that off.
+    /// Creates settings that are not saved. If `locked` is set, read-only mode is on and cannot be turned off.
     #[must_use]
     pub fn fixed(locked: bool) -> Settings {
         Settings(Arc::new(Inner { read_only: AtomicBool::new(locked), locked, ..Inner::default() }))
     }
 
-    /// For a host that keeps changes. `pinned` names what this start was given by flag or environment.
+    /// Creates settings that are saved on every change. `pinned` names those given by flag or environment variable.
     #[must_use]
-    pub fn keeping(kept: Kept, pinned: Vec<String>, keeper: Keeper) -> Settings {
-        let read_only = AtomicBool::new(kept.read_only.unwrap_or(false));
+    pub fn keeping(saved: Kept, pinned: Vec<String>, on_save: Keeper) -> Settings {
+        let read_only = AtomicBool::new(saved.read_only.unwrap_or(false));
         let inner = Inner {
             read_only,
             locked: false,
             pinned,
-            kept: Mutex::new(kept),
-            keeper: Some(keeper),
+            saved: Mutex::new(saved),
+            on_save: Some(on_save),
             http: OnceLock::new(),
         };
         Settings(Arc::new(inner))
     }
 
-    /// Sets who serves the HTTP interface. Only the first call counts.
+    /// Registers the HTTP server. Only the first call has an effect.
     pub fn served_by(&self, http: Weak<dyn HttpHost>) {
         let _ = self.0.http.set(http);
     }
@@ -97,51 +95,50 @@ impl Settings {
         self.0.http.get()?.upgrade()
     }
 
-    /// Where the HTTP interface is open.
+    /// Returns the HTTP API's URL, or `None` if it is off.
     pub(crate) fn http_url(&self) -> Option<String> {
         self.http_host()?.addr().map(|addr| format!("http://{addr}"))
     }
 
-    /// Whether changes are kept for the next start.
-    pub(crate) fn keeps(&self) -> bool {
-        self.0.keeper.is_some()
+    pub(crate) fn is_persistent(&self) -> bool {
+        self.0.on_save.is_some()
     }
 
-    /// Whether actions are refused.
     #[must_use]
     pub fn read_only(&self) -> bool {
         self.0.read_only.load(Ordering::Relaxed)
     }
 
-    /// What would be kept now.
+    /// Returns a copy of the settings to use at the next start.
     #[must_use]
     pub fn kept(&self) -> Kept {
-        self.locked().clone()
+        self.lock_saved().clone()
     }
 
-    /// Keeps a change for the next start. Returns a text only if that failed.
-    pub(crate) fn keep(&self, change: impl FnOnce(&mut Kept)) -> Option<String> {
-        let keeper = self.0.keeper.as_ref()?;
-        let mut kept = self.locked();
-        change(&mut kept);
-        keeper(&kept).err().map(|why| format!("The setting could not be saved and will be lost on restart: {why}"))
+    /// Applies and saves a change, if the settings are persistent. Returns a warning if saving failed.
+    pub(crate) fn save(&self, change: impl FnOnce(&mut Kept)) -> Option<String> {
+        let on_save = self.0.on_save.as_ref()?;
+        let mut saved = self.lock_saved();
+        change(&mut saved);
+        on_save(&saved)
+            .err()
+            .map(|error| format!("The setting could not be saved and will be lost on restart: {error}"))
     }
 
-    /// Each member is replaced as a whole, so a panic elsewhere cannot leave one half changed.
-    fn locked(&self) -> MutexGuard<'_, Kept> {
-        self.0.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Ignores poisoning: each field is replaced in one assignment, so a panic cannot leave it half written.
+    fn lock_saved(&self) -> MutexGuard<'_, Kept> {
+        self.0.saved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// All settings as they are.
 pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<SettingsView, ApiError> {
-    let in_core = |core: &onceover_broker::CoreView<'_>| {
+    let read = |core: &onceover_broker::CoreView<'_>| {
         let window = crate::admin::overview::dedup_window(core.engine.config().dedup_window);
         (core.revision, core.now.0, core.store_bytes, window)
     };
-    let (revision, now, data_bytes, dedup_window) = read_core(broker, in_core).await?;
+    let (revision, now, data_bytes, dedup_window) = read_core(broker, read).await?;
     let addr = address(broker);
-    let kept = settings.kept();
+    let saved = settings.kept();
     let tokens = broker.auth_tokens();
     Ok(SettingsView {
         revision,
@@ -160,17 +157,17 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
         data_file: broker.data_file().display().to_string(),
         data_bytes,
         dedup_window,
-        dedup_window_next: kept.dedup_window.unwrap_or(dedup_window),
+        dedup_window_next: saved.dedup_window.unwrap_or(dedup_window),
         read_only: settings.read_only(),
         read_only_locked: settings.0.locked,
         http_url: settings.http_url(),
-        page_link: settings.http_host().filter(|_| settings.keeps()).and_then(|host| host.page_link()),
-        kept: settings.keeps(),
+        page_link: settings.http_host().filter(|_| settings.is_persistent()).and_then(|host| host.page_link()),
+        kept: settings.is_persistent(),
         pinned: settings.0.pinned.clone(),
     })
 }
 
-/// The address that is or should be open.
+/// Returns the address that the broker listens on or is trying to listen on.
 fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
     match broker.status() {
         BrokerStatus::Listening { addr } | BrokerStatus::NotListening { wanted: addr, .. } => Some(addr),
@@ -178,10 +175,7 @@ fn address(broker: &BrokerHandle) -> Option<SocketAddr> {
     }
 }
 
-/// Changes one setting.
-///
-/// # Errors
-/// The value makes no sense; the text begins with its field.
+/// Changes one setting or runs a maintenance action. The error for an invalid value starts with the field's name.
 pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingChange) -> Outcome {
     let result = match change {
         SettingChange::Address { host, port } => set_address(broker, settings, &host, port)?,
@@ -197,45 +191,50 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
                         )
                     }
                 };
-                ActionResult { detail: settings.keep(|kept| kept.auth_tokens = Some(tokens)), ..done(message) }
+                ActionResult { detail: settings.save(|saved| saved.auth_tokens = Some(tokens)), ..done(message) }
             }
-            Err(error) => refused(RefusalCode::NotPossible, sentence(&error.to_string())),
+            Err(error) => refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
         },
         SettingChange::Data { data } => open_data(broker, settings, data).await?,
-        SettingChange::Empty => empty(broker).await?,
+        SettingChange::Empty => clear_workspace(broker).await?,
         SettingChange::BackUp { path } => {
-            let target = whole_path(&path)?;
-            let written = format!("Saved the backup to {}.", code(&target.display().to_string()));
-            exchanged(broker.back_up(target).await.map(|()| written))
+            let target = absolute_path(&path)?;
+            let message = format!("Saved the backup to {}.", code(&target.display().to_string()));
+            database_result(broker.back_up(target).await.map(|()| message))
         }
         SettingChange::Restore { path } => {
-            let restored = broker.restore(whole_path(&path)?, Progress::default()).await;
-            exchanged(restored.map(|kept| format!("Restored the backup. {}", kept_in(&kept))))
+            let restored = broker.restore(absolute_path(&path)?, Progress::default()).await;
+            database_result(
+                restored.map(|previous| format!("Restored the backup. {}", previous_database_note(&previous))),
+            )
         }
-        SettingChange::StartAfresh => exchanged(
-            broker.reset(Progress::default()).await.map(|kept| format!("Reset the database. {}", kept_in(&kept))),
+        SettingChange::StartAfresh => database_result(
+            broker
+                .reset(Progress::default())
+                .await
+                .map(|previous| format!("Reset the database. {}", previous_database_note(&previous))),
         ),
         SettingChange::Import { path } => {
-            let import = Import { file: whole_path(&path)?, rename_queues: Vec::new() };
+            let import = Import { file: absolute_path(&path)?, rename_queues: Vec::new() };
             match onceover_migrate::import(broker, import, Progress::default()).await {
                 Ok(report) => done(report.to_string()),
-                Err(error) => refused(RefusalCode::NotPossible, sentence(&error.to_string())),
+                Err(error) => refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
             }
         }
         SettingChange::MoveOut { address, queue, preview } => {
             let request = Move { address, token: None, queue, dry_run: preview };
             let moved = onceover_migrate::move_out(broker, request, Progress::default()).await;
-            moved.map_or_else(|error| refused(RefusalCode::NotPossible, sentence(&error.to_string())), done)
+            moved.map_or_else(|error| refused(RefusalCode::NotPossible, capitalize(&error.to_string())), done)
         }
         SettingChange::Http { on } => http::switch(settings, on),
         SettingChange::ReadOnly { on } => set_read_only(settings, on),
         SettingChange::DedupWindow { window } => {
-            if !settings.keeps() {
+            if !settings.is_persistent() {
                 let text = "This setting can be changed only at startup. Use --dedup-window.";
                 refused(RefusalCode::NotPossible, text.to_owned())
             } else {
-                let failed = settings.keep(|kept| kept.dedup_window = Some(window));
-                ActionResult { detail: failed, ..done("Saved. The change takes effect after a restart.".to_owned()) }
+                let warning = settings.save(|saved| saved.dedup_window = Some(window));
+                ActionResult { detail: warning, ..done("Saved. The change takes effect after a restart.".to_owned()) }
             }
         }
     };
@@ -243,12 +242,12 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
     read_core(broker, |_| result).await
 }
 
-fn bad(message: &str) -> ApiError {
+fn bad_request(message: &str) -> ApiError {
     ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
 }
 
-/// Makes a sentence of an error of the broker, which begins in lower case for the log.
-fn sentence(text: &str) -> String {
+/// Capitalizes a broker error, which starts in lowercase for the log.
+fn capitalize(text: &str) -> String {
     let mut chars = text.chars();
     chars.next().map_or_else(String::new, |first| first.to_uppercase().chain(chars).collect())
 }
@@ -256,52 +255,52 @@ fn sentence(text: &str) -> String {
 fn set_address(broker: &BrokerHandle, settings: &Settings, host: &str, port: u16) -> Result<ActionResult, ApiError> {
     let ip: IpAddr = match host.trim() {
         "localhost" => IpAddr::from([127, 0, 0, 1]),
-        other => other.parse().map_err(|_| bad("host: must be an IP address or localhost"))?,
+        other => other.parse().map_err(|_| bad_request("host: must be an IP address or localhost"))?,
     };
     if port == 0 {
-        return Err(bad("port: must be between 1 and 65535"));
+        return Err(bad_request("port: must be between 1 and 65535"));
     }
     Ok(match broker.listen(SocketAddr::new(ip, port)) {
         Ok(bound) => {
-            let failed = settings.keep(|kept| (kept.host, kept.port) = (Some(ip), Some(port)));
+            let warning = settings.save(|saved| (saved.host, saved.port) = (Some(ip), Some(port)));
             let message = format!("Listening for clients on {bound}. Existing connections stay open.");
-            ActionResult { detail: failed, ..done(message) }
+            ActionResult { detail: warning, ..done(message) }
         }
-        Err(error) => refused(RefusalCode::NotPossible, sentence(&error.to_string())),
+        Err(error) => refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
     })
 }
 
-fn whole_path(text: &str) -> Result<PathBuf, ApiError> {
+fn absolute_path(text: &str) -> Result<PathBuf, ApiError> {
     let expanded = parse_path("path", text.trim(), &|name| std::env::var(name).ok());
-    match expanded.map_err(|error| bad(&error.to_string()))? {
-        path if path.as_os_str().is_empty() => Err(bad("path: must name a file or a folder")),
-        path if !path.is_absolute() => Err(bad("path: must be an absolute path or start with ~/")),
+    match expanded.map_err(|error| bad_request(&error.to_string()))? {
+        path if path.as_os_str().is_empty() => Err(bad_request("path: must name a file or a folder")),
+        path if !path.is_absolute() => Err(bad_request("path: must be an absolute path or start with ~/")),
         path => Ok(path),
     }
 }
 
-fn kept_in(file: &Path) -> String {
+fn previous_database_note(file: &Path) -> String {
     format!("The previous database was saved as {}.", code(&file.display().to_string()))
 }
 
-fn exchanged(result: Result<String, DataError>) -> ActionResult {
+fn database_result(result: Result<String, DataError>) -> ActionResult {
     match result {
         Ok(message) => done(message),
         Err(error) => {
-            refused(RefusalCode::NotPossible, format!("Nothing was changed. {}", sentence(&error.to_string())))
+            refused(RefusalCode::NotPossible, format!("Nothing was changed. {}", capitalize(&error.to_string())))
         }
     }
 }
 
 async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice) -> Result<ActionResult, ApiError> {
-    let place = match &data {
+    let location = match &data {
         DataChoice::File { path } => {
-            let path = whole_path(path)?;
+            let path = absolute_path(path)?;
             if path.is_dir() { DataPlace::Folder(path) } else { DataPlace::File(path) }
         }
         DataChoice::Temporary => DataPlace::temporary(),
     };
-    Ok(match broker.open_data(place).await {
+    Ok(match broker.open_data(location).await {
         Ok(()) => {
             let file = broker.data_file();
             let message = match &data {
@@ -310,19 +309,19 @@ async fn open_data(broker: &BrokerHandle, settings: &Settings, data: DataChoice)
                     format!("Opened {}. Clients must reconnect.", code(&file.display().to_string()))
                 }
             };
-            let failed = match data {
-                // The next start goes back to what was open before.
+            let warning = match data {
+                // The next start reopens the previous database.
                 DataChoice::Temporary => None,
-                DataChoice::File { .. } => settings.keep(|kept| kept.data_file = Some(file)),
+                DataChoice::File { .. } => settings.save(|saved| saved.data_file = Some(file)),
             };
-            ActionResult { detail: failed, ..done(message) }
+            ActionResult { detail: warning, ..done(message) }
         }
-        Err(error) => exchanged(Err(error)),
+        Err(error) => database_result(Err(error)),
     })
 }
 
-/// Removes every queue with everything in it.
-async fn empty(broker: &BrokerHandle) -> Result<ActionResult, ApiError> {
+/// Deletes all queues with their jobs and keys.
+async fn clear_workspace(broker: &BrokerHandle) -> Result<ActionResult, ApiError> {
     let names = |core: &onceover_broker::CoreView<'_>| {
         core.engine.queues().into_iter().map(|queue| queue.name).collect::<Vec<_>>()
     };
@@ -340,9 +339,9 @@ fn set_read_only(settings: &Settings, on: bool) -> ActionResult {
         return refused(RefusalCode::NotPossible, text.to_owned());
     }
     settings.0.read_only.store(on, Ordering::Relaxed);
-    let failed = settings.keep(|kept| kept.read_only = Some(on));
+    let warning = settings.save(|saved| saved.read_only = Some(on));
     let message = if on { "Read-only mode is on." } else { "Read-only mode is off." };
-    ActionResult { detail: failed, ..done(message.to_owned()) }
+    ActionResult { detail: warning, ..done(message.to_owned()) }
 }
 
 #[cfg(test)]

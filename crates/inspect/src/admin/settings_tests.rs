@@ -1,4 +1,4 @@
-//! Settings as the app changes them, on a broker that runs.
+//! Tests changing settings on a running broker.
 
 use super::*;
 use crate::testing::Bench;
@@ -8,22 +8,22 @@ fn change(bench: &Bench, change: Value) -> Value {
     bench.ask(json!({ "type": "changeSetting", "change": change }))
 }
 
-/// A bench whose changes are kept in the returned place.
-fn keeping(name: &str) -> (Bench, Arc<Mutex<Kept>>) {
+/// Returns a bench with persistent settings, and the storage that they are saved to.
+fn persistent_bench(name: &str) -> (Bench, Arc<Mutex<Kept>>) {
     let mut bench = Bench::new(name);
-    let place = Arc::new(Mutex::new(Kept::default()));
-    let to = Arc::clone(&place);
-    let keeper: Keeper = Arc::new(move |kept: &Kept| {
-        *to.lock().unwrap() = kept.clone();
+    let storage = Arc::new(Mutex::new(Kept::default()));
+    let target = Arc::clone(&storage);
+    let on_save: Keeper = Arc::new(move |saved: &Kept| {
+        *target.lock().unwrap() = saved.clone();
         Ok(())
     });
     bench.inspector =
-        bench.inspector.clone().with_settings(Settings::keeping(Kept::default(), vec!["port".to_owned()], keeper));
-    (bench, place)
+        bench.inspector.clone().with_settings(Settings::keeping(Kept::default(), vec!["port".to_owned()], on_save));
+    (bench, storage)
 }
 
 #[test]
-fn values_that_make_no_sense_are_named() {
+fn invalid_values_name_the_field() {
     let bench = Bench::new("settings-bad");
     let table = [
         (json!({ "setting": "address", "host": "nowhere", "port": 1 }), "host: must be an IP address or localhost"),
@@ -34,8 +34,8 @@ fn values_that_make_no_sense_are_named() {
             "path: must be an absolute path or start with ~/",
         ),
     ];
-    for (wanted, message) in table {
-        assert_eq!(bench.refused(json!({ "type": "changeSetting", "change": wanted })).message, message);
+    for (setting, message) in table {
+        assert_eq!(bench.refused(json!({ "type": "changeSetting", "change": setting })).message, message);
     }
     let open = change(&bench, json!({ "setting": "address", "host": "0.0.0.0", "port": 47_013 }));
     assert_eq!((&open["ok"], open["message"].as_str().unwrap().contains("token")), (&json!(false), true), "{open}");
@@ -44,26 +44,26 @@ fn values_that_make_no_sense_are_named() {
 }
 
 #[test]
-fn address_and_tokens_change_while_it_runs_and_are_kept() {
-    let (bench, kept) = keeping("settings-kept");
+fn address_and_tokens_change_at_runtime_and_are_saved() {
+    let (bench, saved) = persistent_bench("settings-kept");
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let moved = change(&bench, json!({ "setting": "address", "host": "localhost", "port": port }));
     assert_eq!(moved["message"], format!("Listening for clients on 127.0.0.1:{port}. Existing connections stay open."));
     assert_eq!(change(&bench, json!({ "setting": "tokens", "tokens": ["one", "two"] }))["ok"], true);
-    let seen = bench.ask(json!({ "type": "settings" }));
-    assert_eq!((&seen["port"], &seen["authTokens"]), (&json!(port), &json!(["one", "two"])));
-    assert_eq!((&seen["kept"], &seen["pinned"], &seen["loopback"]), (&json!(true), &json!(["port"]), &json!(true)));
-    let kept = kept.lock().unwrap();
+    let view = bench.ask(json!({ "type": "settings" }));
+    assert_eq!((&view["port"], &view["authTokens"]), (&json!(port), &json!(["one", "two"])));
+    assert_eq!((&view["kept"], &view["pinned"], &view["loopback"]), (&json!(true), &json!(["port"]), &json!(true)));
+    let saved = saved.lock().unwrap();
     assert_eq!(
-        (kept.port, kept.auth_tokens.as_deref()),
+        (saved.port, saved.auth_tokens.as_deref()),
         (Some(port), Some(["one".to_owned(), "two".to_owned()].as_slice()))
     );
-    assert_eq!((kept.data_file.as_ref(), kept.read_only), (None, None));
+    assert_eq!((saved.data_file.as_ref(), saved.read_only), (None, None));
 }
 
 #[test]
-fn other_data_is_opened_and_what_cannot_be_leaves_everything() {
-    let (bench, kept) = keeping("settings-data");
+fn switching_databases_works_and_an_invalid_file_changes_nothing() {
+    let (bench, saved) = persistent_bench("settings-data");
     bench.add(json!({}));
     let notes = bench.folder.join("notes.txt");
     std::fs::write(&notes, "these are notes, not a data file").unwrap();
@@ -78,39 +78,39 @@ fn other_data_is_opened_and_what_cannot_be_leaves_everything() {
         true
     );
     assert_eq!(bench.ask(json!({ "type": "overview" }))["counts"]["jobs"], 0);
-    assert_eq!(kept.lock().unwrap().data_file.as_deref().and_then(|file| file.file_name()).unwrap(), "x.db");
+    assert_eq!(saved.lock().unwrap().data_file.as_deref().and_then(|file| file.file_name()).unwrap(), "x.db");
     assert_eq!(change(&bench, json!({ "setting": "data", "data": { "kind": "temporary" } }))["ok"], true);
     assert_eq!(bench.ask(json!({ "type": "settings" }))["data"], "temporary");
-    assert_eq!(kept.lock().unwrap().data_file.as_deref().and_then(|file| file.file_name()).unwrap(), "x.db");
+    assert_eq!(saved.lock().unwrap().data_file.as_deref().and_then(|file| file.file_name()).unwrap(), "x.db");
 }
 
 #[test]
-fn a_backup_is_made_and_opened_and_what_was_open_is_kept() {
+fn restore_and_reset_preserve_the_previous_database() {
     let bench = Bench::new("settings-backup");
     bench.add(json!({}));
     let backup = bench.folder.join("monday.db");
-    let made = change(&bench, json!({ "setting": "backUp", "path": backup }));
-    assert_eq!(made["message"], format!("Saved the backup to `{}`.", backup.display()));
+    let backed_up = change(&bench, json!({ "setting": "backUp", "path": backup }));
+    assert_eq!(backed_up["message"], format!("Saved the backup to `{}`.", backup.display()));
     let again = change(&bench, json!({ "setting": "backUp", "path": backup }));
     assert!(again["ok"] == false && again["message"].as_str().unwrap().contains("monday.db"), "{again}");
     bench.add(json!({ "queue": "later" }));
 
     let jobs = |bench: &Bench| bench.ask(json!({ "type": "overview" }))["counts"]["jobs"].clone();
-    let kept = |result: &Value| {
+    let previous_database = |result: &Value| {
         let text = result["message"].as_str().unwrap().to_owned();
-        let path = text.split('`').nth(1).unwrap_or_else(|| panic!("no place in {text}")).to_owned();
+        let path = text.split('`').nth(1).unwrap_or_else(|| panic!("no path in {text}")).to_owned();
         assert!(Path::new(&path).is_file(), "{path}");
         path
     };
-    let afresh = change(&bench, json!({ "setting": "startAfresh" }));
+    let reset = change(&bench, json!({ "setting": "startAfresh" }));
     assert_eq!(jobs(&bench), 0);
-    let both = kept(&afresh);
-    kept(&change(&bench, json!({ "setting": "restore", "path": backup })));
+    let with_two_jobs = previous_database(&reset);
+    previous_database(&change(&bench, json!({ "setting": "restore", "path": backup })));
     assert_eq!(jobs(&bench), 1);
-    kept(&change(&bench, json!({ "setting": "restore", "path": both })));
+    previous_database(&change(&bench, json!({ "setting": "restore", "path": with_two_jobs })));
     assert_eq!(jobs(&bench), 2);
-    let none = change(&bench, json!({ "setting": "restore", "path": bench.folder.join("none.db") }));
-    assert!(none["message"].as_str().unwrap().starts_with("Nothing was changed. "), "{none}");
+    let missing = change(&bench, json!({ "setting": "restore", "path": bench.folder.join("none.db") }));
+    assert!(missing["message"].as_str().unwrap().starts_with("Nothing was changed. "), "{missing}");
     assert_eq!(jobs(&bench), 2);
 }
 
@@ -125,7 +125,7 @@ fn an_emptied_workspace_has_no_queues() {
 }
 
 #[test]
-fn a_window_that_only_looks_refuses_every_action_but_the_way_back() {
+fn read_only_mode_refuses_every_action_except_turning_it_off() {
     let bench = Bench::new("settings-look");
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": true }))["ok"], true);
     assert_eq!(bench.ask(json!({ "type": "overview" }))["readOnly"], true);
@@ -144,25 +144,29 @@ fn a_window_that_only_looks_refuses_every_action_but_the_way_back() {
 
     let mut locked = Bench::new("settings-locked");
     locked.inspector = locked.inspector.clone().with_settings(Settings::fixed(true));
-    let still = change(&locked, json!({ "setting": "readOnly", "on": false }));
+    let result = change(&locked, json!({ "setting": "readOnly", "on": false }));
     assert_eq!(
-        (&still["ok"], locked.ask(json!({ "type": "settings" }))["readOnlyLocked"].clone()),
+        (&result["ok"], locked.ask(json!({ "type": "settings" }))["readOnlyLocked"].clone()),
         (&json!(false), json!(true))
     );
     assert_eq!(locked.refused(json!({ "type": "pauseQueue", "queue": "q" })).code, ApiErrorCode::ReadOnly);
     locked.broker.as_ref().unwrap().handle().set_auth_tokens(&["secret".to_owned()]).unwrap();
-    let seen = locked.ask(json!({ "type": "settings" }));
-    assert_eq!((&seen["authTokenCount"], &seen["authTokens"]), (&json!(1), &json!([])), "who may only look knows none");
+    let view = locked.ask(json!({ "type": "settings" }));
+    assert_eq!(
+        (&view["authTokenCount"], &view["authTokens"]),
+        (&json!(1), &json!([])),
+        "read-only users must not see tokens"
+    );
 }
 
 #[test]
-fn what_only_a_start_changes_is_kept_or_refused() {
-    let (bench, kept) = keeping("settings-start");
+fn startup_only_settings_are_saved_or_refused() {
+    let (bench, saved) = persistent_bench("settings-start");
     let later = change(&bench, json!({ "setting": "dedupWindow", "window": "untilDone" }));
     assert_eq!(later["message"], "Saved. The change takes effect after a restart.");
-    assert_eq!(kept.lock().unwrap().dedup_window, Some(DedupWindow::UntilDone));
-    let seen = bench.ask(json!({ "type": "settings" }));
-    assert_eq!((&seen["dedupWindow"], &seen["dedupWindowNext"]), (&json!("ttl"), &json!("untilDone")));
-    let forgetful = Bench::new("settings-forgetful");
-    assert_eq!(change(&forgetful, json!({ "setting": "dedupWindow", "window": "untilDone" }))["ok"], false);
+    assert_eq!(saved.lock().unwrap().dedup_window, Some(DedupWindow::UntilDone));
+    let view = bench.ask(json!({ "type": "settings" }));
+    assert_eq!((&view["dedupWindow"], &view["dedupWindowNext"]), (&json!("ttl"), &json!("untilDone")));
+    let transient = Bench::new("settings-forgetful");
+    assert_eq!(change(&transient, json!({ "setting": "dedupWindow", "window": "untilDone" }))["ok"], false);
 }

@@ -1,5 +1,4 @@
-//! Webhooks as the app shows them, and what it does with them. A new one is made into a client's frame, so that the same rules
-//! judge it.
+//! The webhook list and its actions. A new webhook is encoded as a client request, so that it gets the same validation.
 
 use crate::api::request::{NewWebhook, WebhookAct, WebhookVerb};
 use crate::api::view::{ApiError, RefusalCode, WebhookRow, WebhooksView};
@@ -14,10 +13,6 @@ use onceover_wire::request::Request;
 use serde_json::json;
 use std::sync::Arc;
 
-/// All webhooks.
-///
-/// # Errors
-/// The broker does not run.
 pub async fn view(broker: &BrokerHandle) -> Result<WebhooksView, ApiError> {
     let found = read_core(broker, |core| {
         let rows = core.engine.webhooks().map(|hook| row(hook, core.engine.webhook_error(&hook.id))).collect();
@@ -42,10 +37,7 @@ fn row(hook: &Webhook, error: Option<&str>) -> WebhookRow {
     }
 }
 
-/// Adds one. What a client would be told about a bad field is the refusal.
-///
-/// # Errors
-/// The broker does not run.
+/// Adds a webhook. An invalid field is refused with the same message that a client would receive.
 pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
     let mut fields = json!({ "cmd": "AddWebhook", "url": new.url, "events": new.events });
     for (name, value) in [("queue", &new.queue), ("secret", &new.secret)] {
@@ -66,18 +58,15 @@ pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
     Ok(result)
 }
 
-/// Enables, disables or removes one.
-///
-/// # Errors
-/// The broker does not run.
-pub async fn act(broker: &BrokerHandle, asked: WebhookAct) -> Outcome {
-    let id: Arc<str> = Arc::from(asked.id);
-    let (request, text) = match asked.act {
+/// Enables, disables or removes a webhook.
+pub async fn act(broker: &BrokerHandle, action: WebhookAct) -> Outcome {
+    let id: Arc<str> = Arc::from(action.id);
+    let (command, text) = match action.act {
         WebhookVerb::Enable => (WebhookCommand::SetEnabled { id, enabled: true }, "Enabled the webhook."),
         WebhookVerb::Disable => (WebhookCommand::SetEnabled { id, enabled: false }, "Disabled the webhook."),
         WebhookVerb::Remove => (WebhookCommand::Remove { id }, "Removed the webhook."),
     };
-    let result = match act_for(broker, Command::Webhook(request)).await? {
+    let result = match act_for(broker, Command::Webhook(command)).await? {
         Ok(_) => done(text.to_owned()),
         Err(_) => refused(RefusalCode::Gone, "This webhook no longer exists.".to_owned()),
     };

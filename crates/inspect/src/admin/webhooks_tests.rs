@@ -1,4 +1,4 @@
-//! Webhooks in the app: added by a client's rules, switched, removed.
+//! Tests adding, enabling, disabling and removing webhooks.
 
 use crate::testing::Bench;
 use serde_json::{Value, json};
@@ -14,11 +14,11 @@ fn add(bench: &Bench, url: &str, events: Value) -> Value {
 }
 
 #[test]
-fn one_is_added_disabled_enabled_and_removed() {
+fn webhook_is_added_disabled_enabled_and_removed() {
     let bench = Bench::new("webhooks");
     assert_eq!(add(&bench, "http://127.0.0.1:9/hook", json!(["job.failed"]))["ok"], true);
-    let shown = rows(&bench);
-    let [row] = &shown[..] else { panic!("{shown:?}") };
+    let listed = rows(&bench);
+    let [row] = &listed[..] else { panic!("{listed:?}") };
     assert_eq!(
         (&row["url"], &row["events"], &row["queue"]),
         (&json!("http://127.0.0.1:9/hook"), &json!(["job.failed"]), &json!("q"))
@@ -35,7 +35,7 @@ fn one_is_added_disabled_enabled_and_removed() {
 }
 
 #[test]
-fn bad_fields_are_answered_as_a_client_is() {
+fn invalid_fields_return_the_protocol_errors() {
     let bench = Bench::new("webhooks-bad");
     let texts = [
         add(&bench, "", json!(["job.failed"])),

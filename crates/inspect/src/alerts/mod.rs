@@ -1,4 +1,4 @@
-//! Alarms: what somebody should be told without having asked (docs/history.md, "Alerts").
+//! Alerts about queues that need attention (docs/history.md, "Alerts").
 
 pub(crate) mod local;
 pub(crate) mod watch;

@@ -1,4 +1,4 @@
-//! Finds alarms in the queues of any place, from looks at them every few seconds. It reads no clock.
+//! Detects alerts from periodic samples of any backend's queues. The caller supplies the time.
 
 use crate::api::view::{Alert, AlertCause, AlertedQueue};
 use crate::text::words::{code, plural, span};
@@ -6,25 +6,25 @@ use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 const MINUTE: i64 = 60_000;
-/// So long jobs may be ready without a worker: workers are restarted now and then.
-const UNSERVED_MAX: i64 = 2 * MINUTE;
+/// How long jobs may be ready without a worker. This allows for worker restarts.
+const NO_WORKER_GRACE: i64 = 2 * MINUTE;
 const WAIT_MAX: i64 = 15 * MINUTE;
-/// Failures of so long are compared with those of the hour before.
-const LATELY: i64 = 5 * MINUTE;
-const BEFORE: i64 = 60 * MINUTE;
-/// They rise when there are so many at least, and so many times the usual number.
+/// Failures in this period are compared with those in the preceding baseline period.
+const RECENT_PERIOD: i64 = 5 * MINUTE;
+const BASELINE_PERIOD: i64 = 60 * MINUTE;
+/// The failure rate is high if recent failures reach both this count and `FAILURES_FACTOR` times the baseline.
 const FAILURES_MIN: u64 = 5;
 const FAILURES_FACTOR: u64 = 3;
-/// An alarm that comes back sooner is not told again.
-const QUIET: i64 = 15 * MINUTE;
-/// Queues that are named with one alarm in the app.
-const NAMED_MAX: usize = 10;
+/// An alert that recurs within this period is not raised again.
+const COOLDOWN: i64 = 15 * MINUTE;
+/// Queues listed per alert in the UI.
+const QUEUES_LISTED_MAX: usize = 10;
 
 impl AlertCause {
     pub(crate) const ALL: [AlertCause; 4] =
         [AlertCause::StuckKeys, AlertCause::NoWorker, AlertCause::FailuresRise, AlertCause::LongWait];
 
-    /// As webhooks and the data file have it.
+    /// Returns the name used in webhooks and in the database.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
             AlertCause::StuckKeys => "stuck_keys",
@@ -44,135 +44,140 @@ impl AlertCause {
     }
 }
 
-/// A queue at one look.
+/// One sample of a queue's state.
 #[derive(Clone, Debug, Default)]
 pub struct Vitals {
     pub queue: String,
-    /// Jobs that could be taken now; none while it is paused.
+    /// Jobs that can be pulled now. Zero while the queue is paused.
     pub ready: u64,
-    /// Since when one of them has been, in ms.
+    /// When the oldest or the next job became ready, whichever is earlier, in Unix milliseconds.
     pub ready_since: Option<i64>,
     pub has_worker: bool,
-    /// Grows when jobs are taken.
+    /// A counter that increases when jobs are pulled.
     pub taken: u64,
-    /// Grows by the jobs that fail for good.
+    /// A counter of permanently failed jobs.
     pub failed: u64,
     pub stuck_keys: u64,
 }
 
-/// What is remembered of a queue from look to look.
+/// A queue's state carried over between samples.
 #[derive(Debug, Default)]
-struct Past {
+struct QueueHistory {
     taken: u64,
     failed: u64,
-    unserved_since: Option<i64>,
-    /// When so many had failed since the look before, oldest first.
+    no_worker_since: Option<i64>,
+    /// Sample times and the number of failures since the previous sample, oldest first.
     failures: VecDeque<(i64, u64)>,
-    /// When each cause held last.
-    held_at: BTreeMap<AlertCause, i64>,
+    /// When each alert was last active and not muted.
+    last_active_at: BTreeMap<AlertCause, i64>,
 }
 
-/// Queues by cause.
+/// Affected queues by alert cause.
 pub type Raised = BTreeMap<AlertCause, Vec<AlertedQueue>>;
 
 #[derive(Debug, Default)]
 pub struct Watch {
-    /// The first and the last look of those that followed one another closely.
-    looks: Option<(i64, i64)>,
-    queues: BTreeMap<String, Past>,
-    standing: Raised,
+    /// Times of the first and last samples in the current uninterrupted series.
+    sampled: Option<(i64, i64)>,
+    queues: BTreeMap<String, QueueHistory>,
+    active: Raised,
     pub muted: BTreeSet<AlertCause>,
 }
 
 impl Watch {
-    /// Returns what is new and not muted.
+    /// Processes a sample of all queues and returns the newly raised alerts that are not muted.
     pub fn look(&mut self, now: i64, queues: impl IntoIterator<Item = Vitals>) -> Raised {
-        // Of a time in which nobody looked, or the clock jumped, nothing is known.
-        let since = self.looks.filter(|(_, last)| (0..=LATELY).contains(&(now - last))).map(|(first, _)| first);
-        let (mut known, mut new) = (std::mem::take(&mut self.queues), Raised::new());
-        self.looks = Some((since.unwrap_or(now), now));
-        self.standing.clear();
-        for vitals in queues {
-            let first = || Past { taken: vitals.taken, failed: vitals.failed, ..Past::default() };
-            let mut past = known.remove(&vitals.queue).filter(|_| since.is_some()).unwrap_or_else(first);
-            past.learn(now, &vitals);
+        // After a gap in sampling or a clock jump, the history is unreliable and is discarded.
+        let since =
+            self.sampled.filter(|(_, last)| (0..=RECENT_PERIOD).contains(&(now - last))).map(|(first, _)| first);
+        let (mut previous, mut raised) = (std::mem::take(&mut self.queues), Raised::new());
+        self.sampled = Some((since.unwrap_or(now), now));
+        self.active.clear();
+        for metrics in queues {
+            let first = || QueueHistory { taken: metrics.taken, failed: metrics.failed, ..QueueHistory::default() };
+            let mut history = previous.remove(&metrics.queue).filter(|_| since.is_some()).unwrap_or_else(first);
+            history.update(now, &metrics);
             for cause in AlertCause::ALL {
-                let Some(text) = past.says(cause, &vitals, now, now - since.unwrap_or(now)) else { continue };
-                let queue = AlertedQueue { queue: vitals.queue.clone(), text };
-                if !self.muted.contains(&cause) && past.held_at.insert(cause, now).is_none_or(|last| now - last > QUIET)
+                let Some(text) = history.message(cause, &metrics, now, now - since.unwrap_or(now)) else { continue };
+                let queue = AlertedQueue { queue: metrics.queue.clone(), text };
+                if !self.muted.contains(&cause)
+                    && history.last_active_at.insert(cause, now).is_none_or(|last| now - last > COOLDOWN)
                 {
-                    new.entry(cause).or_default().push(queue.clone());
+                    raised.entry(cause).or_default().push(queue.clone());
                 }
-                self.standing.entry(cause).or_default().push(queue);
+                self.active.entry(cause).or_default().push(queue);
             }
-            self.queues.insert(vitals.queue, past);
+            self.queues.insert(metrics.queue, history);
         }
-        new
+        raised
     }
 
-    /// Says that a queue which was not there at the last look is a new one, so that all its failures are news.
+    /// Registers an unknown queue as newly created, so that all its failures count as recent.
     pub fn count_from_zero(&mut self, queue: &str) {
         if !self.queues.contains_key(queue) {
-            self.queues.insert(queue.to_owned(), Past::default());
+            self.queues.insert(queue.to_owned(), QueueHistory::default());
         }
     }
 
-    /// Returns a sentence that confirms it.
+    /// Mutes or unmutes an alert and returns a confirmation message.
     pub fn mute(&mut self, cause: AlertCause, muted: bool) -> String {
-        self.muted.retain(|other| *other != cause);
+        self.muted.retain(|existing| *existing != cause);
         self.muted.extend(muted.then_some(cause));
         format!("The “{}” alert is {}.", cause.title(), if muted { "muted" } else { "enabled" })
     }
 
-    /// One for each cause, as of the last look.
+    /// Returns one entry per cause, as of the last sample.
     pub fn alarms(&self) -> Vec<Alert> {
-        let alarm = |cause| {
+        let alert = |cause| {
             let queues =
-                self.standing.get(&cause).filter(|_| !self.muted.contains(&cause)).map_or(&[][..], Vec::as_slice);
-            let (named, more) = queues.split_at(queues.len().min(NAMED_MAX));
+                self.active.get(&cause).filter(|_| !self.muted.contains(&cause)).map_or(&[][..], Vec::as_slice);
+            let (listed, more) = queues.split_at(queues.len().min(QUEUES_LISTED_MAX));
             let (title, muted) = (cause.title().to_owned(), self.muted.contains(&cause));
-            Alert { cause, title, muted, queues: named.to_vec(), more: more.len() as u64, unknown: None }
+            Alert { cause, title, muted, queues: listed.to_vec(), more: more.len() as u64, unknown: None }
         };
-        AlertCause::ALL.map(alarm).into()
+        AlertCause::ALL.map(alert).into()
     }
 }
 
-impl Past {
-    fn learn(&mut self, now: i64, vitals: &Vitals) {
-        let is_served = vitals.ready == 0 || vitals.has_worker || vitals.taken != self.taken;
-        self.unserved_since = if is_served { None } else { self.unserved_since.or(Some(now)) };
-        if vitals.failed > self.failed {
-            self.failures.push_back((now, vitals.failed - self.failed));
+impl QueueHistory {
+    fn update(&mut self, now: i64, metrics: &Vitals) {
+        let is_served = metrics.ready == 0 || metrics.has_worker || metrics.taken != self.taken;
+        self.no_worker_since = if is_served { None } else { self.no_worker_since.or(Some(now)) };
+        if metrics.failed > self.failed {
+            self.failures.push_back((now, metrics.failed - self.failed));
         }
-        self.failures.retain(|(at, _)| now - at < LATELY + BEFORE);
-        (self.taken, self.failed) = (vitals.taken, vitals.failed);
+        self.failures.retain(|(at, _)| now - at < RECENT_PERIOD + BASELINE_PERIOD);
+        (self.taken, self.failed) = (metrics.taken, metrics.failed);
     }
 
-    /// The sentence of a cause, if it holds. The place has been `watched` for so long.
-    fn says(&self, cause: AlertCause, vitals: &Vitals, now: i64, watched: i64) -> Option<String> {
-        let queue = || code(&vitals.queue);
+    /// Returns the alert's message if its condition holds. `sampled_for` is the length of the current series of
+    /// samples.
+    fn message(&self, cause: AlertCause, metrics: &Vitals, now: i64, sampled_for: i64) -> Option<String> {
+        let queue = || code(&metrics.queue);
         match cause {
-            AlertCause::StuckKeys => (vitals.stuck_keys > 0)
-                .then(|| format!("{} has {} blocking new jobs.", queue(), plural(vitals.stuck_keys, "stuck key"))),
-            AlertCause::NoWorker => (now - self.unserved_since? >= UNSERVED_MAX)
-                .then(|| format!("{} has {} ready to run but no workers.", queue(), plural(vitals.ready, "job"))),
+            AlertCause::StuckKeys => (metrics.stuck_keys > 0)
+                .then(|| format!("{} has {} blocking new jobs.", queue(), plural(metrics.stuck_keys, "stuck key"))),
+            AlertCause::NoWorker => (now - self.no_worker_since? >= NO_WORKER_GRACE)
+                .then(|| format!("{} has {} ready to run but no workers.", queue(), plural(metrics.ready, "job"))),
             AlertCause::FailuresRise => {
                 let within =
                     |time| self.failures.iter().filter(|(at, _)| now - at < time).map(|(_, jobs)| jobs).sum::<u64>();
-                let (lately, before) = (within(LATELY), (watched - LATELY).clamp(1, BEFORE));
-                let usual = (within(LATELY + BEFORE) - lately) * LATELY.unsigned_abs() / before.unsigned_abs();
-                (lately >= FAILURES_MIN.max(FAILURES_FACTOR * usual)).then(|| {
+                let (recent, baseline_ms) =
+                    (within(RECENT_PERIOD), (sampled_for - RECENT_PERIOD).clamp(1, BASELINE_PERIOD));
+                let expected = (within(RECENT_PERIOD + BASELINE_PERIOD) - recent) * RECENT_PERIOD.unsigned_abs()
+                    / baseline_ms.unsigned_abs();
+                (recent >= FAILURES_MIN.max(FAILURES_FACTOR * expected)).then(|| {
                     format!(
                         "{} in {} failed permanently in the last {}.",
-                        plural(lately, "job"),
+                        plural(recent, "job"),
                         queue(),
-                        span(Millis(LATELY))
+                        span(Millis(RECENT_PERIOD))
                     )
                 })
             }
-            // Without a worker that is no news.
+            // A queue without workers already has its own alert.
             AlertCause::LongWait => {
-                (vitals.ready > 0 && self.unserved_since.is_none() && now - vitals.ready_since? >= WAIT_MAX)
+                (metrics.ready > 0 && self.no_worker_since.is_none() && now - metrics.ready_since? >= WAIT_MAX)
                     .then(|| format!("A job in {} has been waiting for more than {}.", queue(), span(Millis(WAIT_MAX))))
             }
         }
@@ -180,43 +185,47 @@ impl Past {
 }
 
 #[cfg(test)]
-mod watch_tests {
+mod monitor_tests {
     use super::*;
 
-    /// What is told at which minute of two hours in which a queue is looked at once a minute.
-    fn told(vitals: impl Fn(i64) -> Vitals) -> Vec<(i64, AlertCause)> {
-        let mut watch = Watch::default();
+    /// Samples a queue once a minute for two hours, and returns each raised alert with its minute.
+    fn raised_alerts(metrics: impl Fn(i64) -> Vitals) -> Vec<(i64, AlertCause)> {
+        let mut monitor = Watch::default();
         (0..120)
-            .flat_map(|at| watch.look(at * MINUTE, [vitals(at)]).into_keys().map(move |cause| (at, cause)))
+            .flat_map(|at| monitor.look(at * MINUTE, [metrics(at)]).into_keys().map(move |cause| (at, cause)))
             .collect()
     }
 
     #[test]
-    fn a_missing_worker_is_told_once_and_again_only_after_a_quiet_time() {
+    fn no_worker_alert_repeats_only_after_the_cooldown() {
         let has_worker = |at| at == 10 || (30..60).contains(&at);
-        let told = told(|at| Vitals { ready: 1, has_worker: has_worker(at), ..Vitals::default() });
-        assert_eq!(told, [(2, AlertCause::NoWorker), (62, AlertCause::NoWorker)]);
+        let raised = raised_alerts(|at| Vitals { ready: 1, has_worker: has_worker(at), ..Vitals::default() });
+        assert_eq!(raised, [(2, AlertCause::NoWorker), (62, AlertCause::NoWorker)]);
     }
 
     #[test]
-    fn a_long_wait_is_told_where_jobs_are_taken_and_not_where_nobody_works() {
+    fn long_wait_alert_requires_a_worker() {
         let waiting = Vitals { ready: 1, ready_since: Some(0), ..Vitals::default() };
-        assert_eq!(told(|at| Vitals { taken: at.unsigned_abs(), ..waiting.clone() }), [(15, AlertCause::LongWait)]);
-        assert_eq!(told(|_| waiting.clone()), [(2, AlertCause::NoWorker)]);
-        assert_eq!(told(|_| Vitals { ready: 0, ..waiting.clone() }), []);
+        assert_eq!(
+            raised_alerts(|at| Vitals { taken: at.unsigned_abs(), ..waiting.clone() }),
+            [(15, AlertCause::LongWait)]
+        );
+        assert_eq!(raised_alerts(|_| waiting.clone()), [(2, AlertCause::NoWorker)]);
+        assert_eq!(raised_alerts(|_| Vitals { ready: 0, ..waiting.clone() }), []);
     }
 
     #[test]
-    fn failures_are_measured_by_what_is_usual() {
-        let failed = |at: i64| 1_000 + 2 * at + if at >= 50 { 15 } else { 0 } + if at >= 100 { 40 } else { 0 };
-        let told = told(|at| Vitals { failed: failed(at).unsigned_abs(), ..Vitals::default() });
-        assert_eq!(told, [(3, AlertCause::FailuresRise), (100, AlertCause::FailuresRise)]);
+    fn failure_rate_is_compared_with_the_baseline() {
+        let failed =
+            |minute: i64| 1_000 + 2 * minute + if minute >= 50 { 15 } else { 0 } + if minute >= 100 { 40 } else { 0 };
+        let raised = raised_alerts(|minute| Vitals { failed: failed(minute).unsigned_abs(), ..Vitals::default() });
+        assert_eq!(raised, [(3, AlertCause::FailuresRise), (100, AlertCause::FailuresRise)]);
     }
 
     #[test]
-    fn what_failed_while_nobody_looked_is_no_rise() {
-        let mut watch = Watch::default();
-        watch.look(0, [Vitals::default()]);
-        assert_eq!(watch.look(600 * MINUTE, [Vitals { failed: 50, ..Vitals::default() }]), Raised::new());
+    fn failures_during_a_sampling_gap_raise_no_alert() {
+        let mut monitor = Watch::default();
+        monitor.look(0, [Vitals::default()]);
+        assert_eq!(monitor.look(600 * MINUTE, [Vitals { failed: 50, ..Vitals::default() }]), Raised::new());
     }
 }

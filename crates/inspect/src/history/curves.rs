@@ -1,4 +1,4 @@
-//! Curves of a period, beside those of the one before.
+//! Chart data for a period and for the preceding period.
 
 use crate::api::request::{HistoryPeriod, HistoryQuery};
 use crate::api::view::{ApiError, ApiErrorCode, HistoryPoint, HistoryView};
@@ -7,17 +7,14 @@ use onceover_broker::{BrokerHandle, StoreError};
 use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, Period, Tally};
 use onceover_engine::time::Timestamp;
 
-/// Those of the own broker.
-///
-/// # Errors
-/// The file cannot be read, or the broker does not run.
+/// Returns the chart data of the local broker.
 pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryView, ApiError> {
     let read = read_core(broker, move |core| {
         let curve = core.history(query.queue.as_deref().unwrap_or(ALL_QUEUES), period(query.period))?;
         Ok((core.queues_since(curve.from)?, curve, core.now))
     });
-    let unread = |error: StoreError| ApiError { code: ApiErrorCode::Internal, message: error.to_string() };
-    let (queues, curve, now) = read.await?.map_err(unread)?;
+    let storage_error = |error: StoreError| ApiError { code: ApiErrorCode::Internal, message: error.to_string() };
+    let (queues, curve, now) = read.await?.map_err(storage_error)?;
     let note = (queues.len() >= HISTORY_QUEUES_MAX).then(|| {
         format!(
             "Per-queue charts are limited to {HISTORY_QUEUES_MAX} queues. The rest are counted only under All queues."
@@ -26,8 +23,8 @@ pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryV
     Ok(shown(&curve, now, queues.into_iter().collect(), note.into_iter().collect()))
 }
 
-pub fn period(asked: HistoryPeriod) -> Period {
-    match asked {
+pub fn period(requested: HistoryPeriod) -> Period {
+    match requested {
         HistoryPeriod::Hour => Period::HOUR,
         HistoryPeriod::Day => Period::DAY,
         HistoryPeriod::Week => Period::WEEK,
@@ -35,7 +32,7 @@ pub fn period(asked: HistoryPeriod) -> Period {
     }
 }
 
-/// The view of a curve of any place.
+/// Builds the chart data for any backend. `curve` holds the preceding period followed by the requested one.
 pub fn shown(curve: &Curve, now: Timestamp, queues: Vec<String>, notes: Vec<String>) -> HistoryView {
     let steps = curve.period.steps as usize;
     let [(before, total_before), (points, total)] = [0, steps].map(|first| {

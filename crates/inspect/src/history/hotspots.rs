@@ -1,5 +1,6 @@
-//! What hurt most in some time: errors by what they say, the slowest names, and the keys that absorbed most. They are found among the
-//! jobs that are kept and the adds of the log, so each leads to rows that one can open.
+//! The most frequent errors, the slowest job names and the most deduplicated keys in a period.
+//!
+//! They are computed from retained jobs and the add log, so every entry leads to rows that the user can open.
 
 use crate::api::request::HotspotsQuery;
 use crate::api::view::{AbsorbingKey, ApiError, ErrorGroup, HotspotsView, SlowName};
@@ -18,57 +19,64 @@ use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Rows of each list.
-const ROWS: usize = 8;
-/// Names that are told with an error.
-const NAMES: usize = 4;
-/// Characters of an error that are compared.
+/// Rows per list.
+const ROWS_MAX: usize = 8;
+/// Job names listed per error.
+const NAMES_PER_ERROR_MAX: usize = 4;
+/// Length of the error prefix used for grouping.
 const ERROR_CHARS_MAX: usize = 200;
-/// Names of one queue that are timed; some programs give each job another.
+/// Job names timed per queue. Some programs give every job a unique name.
 const TIMED_NAMES_MAX: usize = 1_000;
 
-/// A job of any place that has ended.
+/// A finished job from any backend.
 pub struct EndedJob<'a> {
     pub queue: &'a str,
     pub name: &'a str,
     pub started_at: Option<i64>,
     pub ended_at: i64,
     pub failed: bool,
-    /// Of its last attempt that failed.
+    /// The error of the last failed attempt.
     pub error: Option<&'a str>,
 }
 
-/// Something for each name or key of each queue.
+/// Values by queue, then by job name or key.
 type ByQueue<T> = BTreeMap<String, BTreeMap<String, T>>;
 
-/// Hotspots in the making.
+/// Accumulates jobs and deduplicated adds into a [`HotspotsView`].
 pub struct Hotspots {
     query: HotspotsQuery,
     jobs: u64,
     adds: u64,
     errors: BTreeMap<Vec<String>, ErrorGroup>,
-    ran: ByQueue<Histogram>,
-    absorbed: ByQueue<u64>,
+    run_times: ByQueue<Histogram>,
+    deduplicated: ByQueue<u64>,
 }
 
 impl Hotspots {
     pub fn new(query: HotspotsQuery) -> Hotspots {
-        Hotspots { query, jobs: 0, adds: 0, errors: BTreeMap::new(), ran: ByQueue::new(), absorbed: ByQueue::new() }
+        Hotspots {
+            query,
+            jobs: 0,
+            adds: 0,
+            errors: BTreeMap::new(),
+            run_times: ByQueue::new(),
+            deduplicated: ByQueue::new(),
+        }
     }
 
     pub fn take_job(&mut self, job: &EndedJob<'_>) {
-        if !self.wants(job.queue, job.ended_at) {
+        if !self.matches_query(job.queue, job.ended_at) {
             return;
         }
         self.jobs += 1;
-        let names = entry(&mut self.ran, job.queue);
+        let names = entry_or_default(&mut self.run_times, job.queue);
         if let Some(started) = job.started_at.filter(|_| names.len() < TIMED_NAMES_MAX || names.contains_key(job.name))
         {
-            entry(names, job.name).record(Millis(job.ended_at - started));
+            entry_or_default(names, job.name).record(Millis(job.ended_at - started));
         }
         let Some(error) = job.error else { return };
         let example: String = error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX).collect();
-        let group = self.errors.entry(fixed_parts(&example, example.len() < error.len()));
+        let group = self.errors.entry(constant_segments(&example, example.len() < error.len()));
         let group = group.or_insert_with_key(|parts| ErrorGroup {
             parts: parts.clone(),
             example,
@@ -78,49 +86,56 @@ impl Hotspots {
         });
         group.jobs += 1;
         group.failed += u64::from(job.failed);
-        if group.names.len() < NAMES && !group.names.iter().any(|name| name == job.name) {
+        if group.names.len() < NAMES_PER_ERROR_MAX && !group.names.iter().any(|name| name == job.name) {
             group.names.push(job.name.to_owned());
         }
     }
 
     pub fn take_absorbed(&mut self, queue: &str, key: &str, at: i64) {
-        if self.wants(queue, at) {
+        if self.matches_query(queue, at) {
             self.adds += 1;
-            *entry(entry(&mut self.absorbed, queue), key) += 1;
+            *entry_or_default(entry_or_default(&mut self.deduplicated, queue), key) += 1;
         }
     }
 
     pub fn view(self) -> HotspotsView {
-        let slow = flat(self.ran).filter_map(|(queue, name, ran)| {
-            Some(SlowName { queue, name, jobs: ran.count(), median: ran.percentile(50)?.0, p95: ran.percentile(95)?.0 })
+        let slow = flatten(self.run_times).filter_map(|(queue, name, run_time)| {
+            Some(SlowName {
+                queue,
+                name,
+                jobs: run_time.count(),
+                median: run_time.percentile(50)?.0,
+                p95: run_time.percentile(95)?.0,
+            })
         });
-        let keys = flat(self.absorbed).map(|(queue, key, absorbed)| AbsorbingKey { queue, key, absorbed });
+        let keys = flatten(self.deduplicated).map(|(queue, key, absorbed)| AbsorbingKey { queue, key, absorbed });
         let (jobs, adds) = (plural(self.jobs, "finished job"), plural(self.adds, "deduplicated add"));
         HotspotsView {
-            errors: worst(self.errors.into_values(), |group| group.jobs),
-            slowest: worst(slow, |name| name.p95.unsigned_abs()),
-            keys: worst(keys, |key| key.absorbed),
+            errors: top_rows(self.errors.into_values(), |group| group.jobs),
+            slowest: top_rows(slow, |name| name.p95.unsigned_abs()),
+            keys: top_rows(keys, |key| key.absorbed),
             note: format!("Based on retained data for this period: {jobs} and {adds}."),
         }
     }
 
-    fn wants(&self, queue: &str, at: i64) -> bool {
-        (self.query.from..self.query.to).contains(&at) && self.query.queue.as_ref().is_none_or(|wanted| wanted == queue)
+    fn matches_query(&self, queue: &str, at: i64) -> bool {
+        (self.query.from..self.query.to).contains(&at)
+            && self.query.queue.as_ref().is_none_or(|selected| selected == queue)
     }
 
-    /// One step through the own broker's jobs. Returns the query for the next.
+    /// Scans one page of the local broker's jobs and returns the query for the next page.
     fn scan_jobs(mut self, core: &CoreView<'_>, query: JobsQuery) -> (Hotspots, Option<JobsQuery>) {
         let page = core.engine.jobs_page(&query, core.now, &mut |job| {
-            self.take_job(&ended(job));
+            self.take_job(&finished_job(job));
             Look::Pass
         });
         (self, page.next.map(|next| JobsQuery { after: Some(next), ..query }))
     }
 
-    /// One step through its log. Returns the number below which the next begins.
-    fn scan_adds(mut self, core: &CoreView<'_>, below: u64) -> (Hotspots, Option<u64>) {
+    /// Scans one batch of deduplicated adds and returns the cursor for the next batch.
+    fn scan_adds(mut self, core: &CoreView<'_>, cursor: u64) -> (Hotspots, Option<u64>) {
         let mut last = None;
-        for add in core.activity.marked_before(Mark::Collapsed, below).take(LOG_STEP_MAX) {
+        for add in core.activity.marked_before(Mark::Collapsed, cursor).take(LOG_STEP_MAX) {
             last = Some(add.seq);
             if let Some((queue, key)) = add.queue().zip(add.key()) {
                 self.take_absorbed(queue, key, add.at().0);
@@ -130,27 +145,24 @@ impl Hotspots {
     }
 }
 
-/// Those of the own broker, which serves its clients between the steps.
-///
-/// # Errors
-/// The broker does not run.
+/// Computes the local broker's hotspots in batches, so that clients are served in between.
 pub async fn view(broker: &BrokerHandle, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
-    let mut found = Hotspots::new(query);
+    let mut hotspots = Hotspots::new(query);
     for state in [JobState::Failed, JobState::Completed] {
-        let queue = found.query.queue.as_deref().map(Into::into);
+        let queue = hotspots.query.queue.as_deref().map(Into::into);
         let mut next = Some(JobsQuery { queue, state: Some(state), after: None, limit: usize::MAX });
         while let Some(query) = next {
-            (found, next) = read_core(broker, move |core| found.scan_jobs(core, query)).await?;
+            (hotspots, next) = read_core(broker, move |core| hotspots.scan_jobs(core, query)).await?;
         }
     }
     let mut next = Some(u64::MAX);
-    while let Some(below) = next {
-        (found, next) = read_core(broker, move |core| found.scan_adds(core, below)).await?;
+    while let Some(cursor) = next {
+        (hotspots, next) = read_core(broker, move |core| hotspots.scan_adds(core, cursor)).await?;
     }
-    Ok(found.view())
+    Ok(hotspots.view())
 }
 
-fn ended(job: &Job) -> EndedJob<'_> {
+fn finished_job(job: &Job) -> EndedJob<'_> {
     EndedJob {
         queue: &job.spec.queue,
         name: &job.spec.name,
@@ -161,37 +173,40 @@ fn ended(job: &Job) -> EndedJob<'_> {
     }
 }
 
-/// The text between the words that differ from job to job: those with a digit or an `@`. `goes_on`: more follows the line.
-fn fixed_parts(line: &str, goes_on: bool) -> Vec<String> {
-    let (mut parts, mut part) = (Vec::new(), String::new());
+/// Splits an error line at the words that vary between jobs, which are those with a digit or `@`. Appends an empty
+/// segment if the error continues after `line`.
+fn constant_segments(line: &str, is_truncated: bool) -> Vec<String> {
+    let (mut segments, mut segment) = (Vec::new(), String::new());
     for word in line.split_inclusive(' ') {
-        if word.contains(|letter: char| letter.is_ascii_digit() || letter == '@') {
-            parts.push(std::mem::take(&mut part));
-            part += &word[word.trim_end_matches(' ').len()..];
+        if word.contains(|character: char| character.is_ascii_digit() || character == '@') {
+            segments.push(std::mem::take(&mut segment));
+            segment += &word[word.trim_end_matches(' ').len()..];
         } else {
-            part += word;
+            segment += word;
         }
     }
-    parts.push(part);
-    parts.extend(goes_on.then(String::new));
-    parts
+    segments.push(segment);
+    segments.extend(is_truncated.then(String::new));
+    segments
 }
 
-/// As `BTreeMap::entry`, but the name is only copied when it is new.
-fn entry<'a, T: Default>(map: &'a mut BTreeMap<String, T>, name: &str) -> &'a mut T {
+/// Works like `BTreeMap::entry(..).or_default()`, but allocates the key only when inserting.
+fn entry_or_default<'a, T: Default>(map: &'a mut BTreeMap<String, T>, name: &str) -> &'a mut T {
     if !map.contains_key(name) {
         map.insert(name.to_owned(), T::default());
     }
-    map.get_mut(name).expect("it was just put there")
+    map.get_mut(name).expect("inserted above")
 }
 
-fn flat<T>(all: ByQueue<T>) -> impl Iterator<Item = (String, String, T)> {
-    all.into_iter().flat_map(|(queue, its)| its.into_iter().map(move |(name, value)| (queue.clone(), name, value)))
+fn flatten<T>(items: ByQueue<T>) -> impl Iterator<Item = (String, String, T)> {
+    items
+        .into_iter()
+        .flat_map(|(queue, values)| values.into_iter().map(move |(name, value)| (queue.clone(), name, value)))
 }
 
-fn worst<T>(all: impl Iterator<Item = T>, weight: impl Fn(&T) -> u64) -> Vec<T> {
-    let mut all: Vec<T> = all.collect();
-    all.sort_by_key(|one| Reverse(weight(one)));
-    all.truncate(ROWS);
-    all
+fn top_rows<T>(items: impl Iterator<Item = T>, weight: impl Fn(&T) -> u64) -> Vec<T> {
+    let mut items: Vec<T> = items.collect();
+    items.sort_by_key(|item| Reverse(weight(item)));
+    items.truncate(ROWS_MAX);
+    items
 }

@@ -1,4 +1,4 @@
-//! The past: curves, and what hurt most.
+//! The History screen: charts and hotspots.
 
 pub(crate) mod curves;
 pub(crate) mod hotspots;

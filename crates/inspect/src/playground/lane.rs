@@ -1,11 +1,10 @@
-//! A lane: a real engine, a worker, and a record of what they did.
+//! A playground lane: an engine, a simulated worker and their timeline.
 //!
-//! Guarantees: everything that is due is done at its own moment, in the same order every time; what happens comes from
-//! the engine's commands and nothing else. The engine's rows are let go after each step: nothing of a lane is stored, and
-//! nothing touches a broker. When a step is taken is not decided here.
+//! A lane changes only through engine commands, and runs due work in a deterministic order. It is never persisted and
+//! does not use a broker. The session decides when time advances.
 
-use super::record::{Record, Seen};
-use super::title;
+use super::describe;
+use super::timeline::{Snapshot, Timeline};
 use crate::api::scenario::{LaneSpec, LaneStrategy, WorkerMove, WorkerSpec};
 use crate::api::view::{LaneView, PlayLine};
 use crate::payload;
@@ -22,45 +21,42 @@ use onceover_engine::{Engine, EngineConfig};
 use onceover_wire::canonical::canonical_hash;
 use std::sync::Arc;
 
-/// How often a worker says that it is alive; at least twice in a lock.
-const BEAT_MS_MAX: i64 = 10_000;
-/// Wait before the next attempt, in ms.
+/// Upper limit on the heartbeat interval, which is otherwise half the lock duration.
+const MAX_HEARTBEAT_INTERVAL_MS: i64 = 10_000;
 const BACKOFF_MS: i64 = 1_000;
-/// Attempts of a job.
-const ATTEMPTS: u32 = 3;
-/// The connection that all of it goes over.
+const MAX_ATTEMPTS: u32 = 3;
+/// The connection ID used for every command.
 const CONN: ConnId = ConnId(1);
 
-/// An engine with its worker.
 pub struct Lane {
     spec: LaneSpec,
     worker: WorkerSpec,
     engine: Engine,
-    hands: Vec<Hand>,
-    /// Queues that were added to, in order; workers look into them in turn.
+    assignments: Vec<Assignment>,
+    /// Queues in the order of their first add, which is also the order in which workers pull from them.
     queues: Vec<Arc<str>>,
     requests: u64,
-    /// Attempts that ended, to know which one fails.
+    /// Number of automatically finished attempts, for `fail_every`.
     attempts: u32,
-    record: Record,
+    timeline: Timeline,
 }
 
-/// A job in the hands of a worker.
-struct Hand {
+/// A job that a worker has pulled.
+struct Assignment {
     id: JobId,
     key: Generation,
-    /// Which delivery; a later one is another worker's.
+    /// The delivery number. A later delivery of the same job belongs to another worker.
     number: u64,
     token: Option<String>,
-    /// Next heartbeat; none = the worker is gone.
-    beat_at: Option<Timestamp>,
-    /// When its work is done; none by hand.
+    /// Time of the next heartbeat, or `None` if the worker has crashed.
+    heartbeat_at: Option<Timestamp>,
+    /// When the work finishes. `None` if the worker is manual or has crashed.
     done_at: Option<Timestamp>,
 }
 
-impl Hand {
+impl Assignment {
     fn is_alive(&self) -> bool {
-        self.beat_at.is_some()
+        self.heartbeat_at.is_some()
     }
 
     fn claim(&self) -> Claim {
@@ -69,155 +65,165 @@ impl Hand {
 }
 
 impl Lane {
-    /// An empty lane; `at` is its number from 0.
-    pub fn new(at: u8, spec: LaneSpec, worker: WorkerSpec) -> Lane {
-        // Each lane draws other ids, so that an id in the log belongs to one lane.
-        let mut engine = Engine::new(EngineConfig::default(), u64::from(at) + 1);
-        // The sweep, which finds lost locks, counts from here.
+    /// Creates an empty lane with the given zero-based index.
+    pub fn new(index: u8, spec: LaneSpec, worker: WorkerSpec) -> Lane {
+        // A different seed per lane keeps job IDs unique in the shared log.
+        let mut engine = Engine::new(EngineConfig::default(), u64::from(index) + 1);
+        // Start the timer of the sweep that detects expired locks.
         engine.tick(Timestamp(0), &mut Effects::default());
-        let record = Record::new(at);
-        Lane { spec, worker, engine, hands: Vec::new(), queues: Vec::new(), requests: 0, attempts: 0, record }
+        let timeline = Timeline::new(index);
+        Lane { spec, worker, engine, assignments: Vec::new(), queues: Vec::new(), requests: 0, attempts: 0, timeline }
     }
 
-    /// Grows with everything that happened.
+    /// Returns a counter that increases with every change.
     pub fn revision(&self) -> u64 {
-        self.record.revision()
+        self.timeline.revision()
     }
 
-    /// The next moment at which something is due.
-    pub fn next_at(&self) -> Option<Timestamp> {
-        let hands = self.hands.iter().flat_map(|hand| [hand.beat_at, hand.done_at]);
-        hands.flatten().chain(self.engine.next_deadline()).min()
+    /// Returns the earliest heartbeat, job completion or engine deadline.
+    pub fn next_deadline(&self) -> Option<Timestamp> {
+        let assignments = self.assignments.iter().flat_map(|assignment| [assignment.heartbeat_at, assignment.done_at]);
+        assignments.flatten().chain(self.engine.next_deadline()).min()
     }
 
-    /// Whether something will happen without anybody's doing.
-    pub fn stirs(&self) -> bool {
-        self.hands.iter().any(|hand| !hand.is_alive() || hand.done_at.is_some()) || self.record.stirs()
+    /// Returns whether the lane will change without user input.
+    pub fn has_pending_events(&self) -> bool {
+        self.assignments.iter().any(|assignment| !assignment.is_alive() || assignment.done_at.is_some())
+            || self.timeline.has_pending_events()
     }
 
-    /// Whether a job is unfinished.
-    pub fn is_live(&self) -> bool {
-        self.record.has_live_job()
+    pub fn has_live_job(&self) -> bool {
+        self.timeline.has_live_job()
     }
 
-    /// Does everything that is due.
-    pub fn due(&mut self, now: Timestamp) {
+    /// Runs the engine timers, job completions and heartbeats that are due at `now`.
+    pub fn run_due(&mut self, now: Timestamp) {
         let mut effects = Effects::default();
         self.engine.tick(now, &mut effects);
-        self.take(now, effects);
-        while let Some(at) = self.hands.iter().position(|hand| hand.done_at.is_some_and(|done| done.is_due(now))) {
+        self.apply_effects(now, effects);
+        while let Some(index) =
+            self.assignments.iter().position(|assignment| assignment.done_at.is_some_and(|done| done.is_due(now)))
+        {
             self.attempts += 1;
-            let every = self.worker.fail_every;
-            let fails = every > 0 && self.attempts.is_multiple_of(every);
-            self.finish(now, at, fails);
+            let fail_every = self.worker.fail_every;
+            let fails = fail_every > 0 && self.attempts.is_multiple_of(fail_every);
+            self.finish(now, index, fails);
         }
-        self.beat(now);
-        self.settle(now);
+        self.send_heartbeats(now);
+        self.finish_step(now);
     }
 
-    /// The same add for every lane; each makes of it what its strategy says.
+    /// Adds a job with payload version `v`, using this lane's deduplication strategy.
     pub fn add(&mut self, now: Timestamp, v: u32, queue: &str, key: &str) {
-        let data = data_of(v);
-        self.record.know_version(&data, v);
-        let add = job(&self.spec, queue, key, data);
-        if !self.queues.iter().any(|known| **known == *queue) {
+        let data = versioned_payload(v);
+        self.timeline.register_version(&data, v);
+        let add = build_add(&self.spec, queue, key, data);
+        if !self.queues.iter().any(|existing| **existing == *queue) {
             self.queues.push(add.spec.queue.clone());
         }
         self.handle(now, Command::Push { add, replay_of: None });
-        self.settle(now);
+        self.finish_step(now);
     }
 
-    /// One thing that a worker does by hand.
-    pub fn work(&mut self, now: Timestamp, what: WorkerMove) {
-        let first = self.hands.iter().position(Hand::is_alive);
-        match (what, first) {
+    /// Performs a manual worker action.
+    pub fn work(&mut self, now: Timestamp, action: WorkerMove) {
+        let first = self.assignments.iter().position(Assignment::is_alive);
+        match (action, first) {
             (WorkerMove::PickUp, _) => {
-                if !self.pick_up(now) {
-                    self.record.say(now, "No job is ready to be pulled.".to_owned());
+                if !self.pull(now) {
+                    self.timeline.log(now, "No job is ready to be pulled.".to_owned());
                 }
             }
-            (WorkerMove::Complete, Some(at)) => self.finish(now, at, false),
-            (WorkerMove::Fail, Some(at)) => self.finish(now, at, true),
-            (WorkerMove::Kill, Some(at)) => self.kill(now, at),
+            (WorkerMove::Complete, Some(index)) => self.finish(now, index, false),
+            (WorkerMove::Fail, Some(index)) => self.finish(now, index, true),
+            (WorkerMove::Kill, Some(index)) => self.kill(now, index),
             (WorkerMove::Complete | WorkerMove::Fail | WorkerMove::Kill, None) => {
-                self.record.say(now, "No worker is running a job.".to_owned());
+                self.timeline.log(now, "No worker is running a job.".to_owned());
             }
         }
-        self.settle(now);
+        self.finish_step(now);
     }
 
-    /// Works otherwise from now on. What is in hand is finished the new way.
+    /// Changes the worker settings. Running jobs restart their work time under the new settings.
     pub fn set_worker(&mut self, now: Timestamp, worker: WorkerSpec) {
         let done_at = worker.auto.then(|| now.plus(Millis(i64::from(worker.duration_ms))));
-        for hand in self.hands.iter_mut().filter(|hand| hand.is_alive()) {
-            hand.done_at = done_at;
+        for assignment in self.assignments.iter_mut().filter(|assignment| assignment.is_alive()) {
+            assignment.done_at = done_at;
         }
         self.worker = worker;
-        self.settle(now);
+        self.finish_step(now);
     }
 
-    /// The lane as a window shows it.
     pub fn view(&self) -> LaneView {
         let counts = self.engine.counts(None);
         LaneView {
             spec: self.spec.clone(),
-            title: title::of(&self.spec),
-            jobs: self.record.jobs(),
-            adds: self.record.adds.clone(),
-            keys: self.record.keys(),
-            figures: self.record.figures(),
+            title: describe::title(&self.spec),
+            jobs: self.timeline.jobs(),
+            adds: self.timeline.adds.clone(),
+            keys: self.timeline.keys(),
+            figures: self.timeline.metrics(),
             ready: u32::try_from(counts.waiting + counts.prioritized).unwrap_or(u32::MAX),
-            held: u32::try_from(self.hands.iter().filter(|hand| hand.is_alive()).count()).unwrap_or(u32::MAX),
+            held: u32::try_from(self.assignments.iter().filter(|assignment| assignment.is_alive()).count())
+                .unwrap_or(u32::MAX),
         }
     }
 
-    /// Takes out the lines written since the last call.
+    /// Drains the log lines written since the last call.
     pub fn take_lines(&mut self) -> Vec<PlayLine> {
-        self.record.take_lines()
+        self.timeline.take_lines()
     }
 
-    /// Every step ends here: a free worker takes what is there, and what changed is written down.
-    fn settle(&mut self, now: Timestamp) {
-        while self.worker.auto && !self.hands.iter().any(Hand::is_alive) && self.pick_up(now) {}
+    /// Ends a step: lets an idle automatic worker pull a job, drops outdated assignments and updates the timeline.
+    fn finish_step(&mut self, now: Timestamp) {
+        while self.worker.auto && !self.assignments.iter().any(Assignment::is_alive) && self.pull(now) {}
         let engine = &self.engine;
-        self.hands.retain(|hand| {
-            let delivery = engine.job_by_key(hand.key).and_then(|job| job.delivery.as_ref());
-            delivery.is_some_and(|delivery| delivery.number == hand.number)
+        self.assignments.retain(|assignment| {
+            let delivery = engine.job_by_key(assignment.key).and_then(|job| job.delivery.as_ref());
+            delivery.is_some_and(|delivery| delivery.number == assignment.number)
         });
-        let gone = |job: &Job| self.hands.iter().any(|hand| hand.key == job.key && !hand.is_alive());
-        self.record.look(&Seen { engine, now, gone: &gone });
-        // There is no file to write: the rows are let go, so that they do not pile up.
+        let worker_crashed =
+            |job: &Job| self.assignments.iter().any(|assignment| assignment.key == job.key && !assignment.is_alive());
+        self.timeline.update(&Snapshot { engine, now, worker_crashed: &worker_crashed });
+        // Lanes have no database. Discard the changed rows so that they do not accumulate.
         self.engine.committed();
     }
 
-    fn pick_up(&mut self, now: Timestamp) -> bool {
+    fn pull(&mut self, now: Timestamp) -> bool {
         for queue in self.queues.clone() {
             let lock_ttl = Millis(i64::from(self.worker.lease_ms));
             let (timeout, owner) = (Millis(0), Some(Arc::from("playground")));
             let pull = Pull { queue, count: 1, bulk: false, timeout, owner, lock_ttl, detach: false, group: None };
             if let Some(Reply::Pulled { job: Some(delivered), .. }) = self.handle(now, Command::Pull(pull)) {
-                self.take_in_hand(now, *delivered);
+                self.assign(now, *delivered);
                 return true;
             }
         }
         false
     }
 
-    fn take_in_hand(&mut self, now: Timestamp, delivered: Delivered) {
+    fn assign(&mut self, now: Timestamp, delivered: Delivered) {
         let job = delivered.record.job;
         let delivery = self.engine.job_by_key(job.key).and_then(|job| job.delivery.as_ref());
         let number = delivery.map_or(0, |delivery| delivery.number);
         let done_at = self.worker.auto.then(|| now.plus(Millis(i64::from(self.worker.duration_ms))));
-        let beat_at = Some(self.next_beat(now));
-        self.hands.push(Hand { id: job.id, key: job.key, number, token: delivered.token, beat_at, done_at });
+        let heartbeat_at = Some(self.next_heartbeat(now));
+        self.assignments.push(Assignment {
+            id: job.id,
+            key: job.key,
+            number,
+            token: delivered.token,
+            heartbeat_at,
+            done_at,
+        });
     }
 
-    fn next_beat(&self, now: Timestamp) -> Timestamp {
-        now.plus(Millis((i64::from(self.worker.lease_ms) / 2).min(BEAT_MS_MAX)))
+    fn next_heartbeat(&self, now: Timestamp) -> Timestamp {
+        now.plus(Millis((i64::from(self.worker.lease_ms) / 2).min(MAX_HEARTBEAT_INTERVAL_MS)))
     }
 
-    fn finish(&mut self, now: Timestamp, at: usize, fails: bool) {
-        let Claim { id, token } = self.hands.remove(at).claim();
+    fn finish(&mut self, now: Timestamp, index: usize, fails: bool) {
+        let Claim { id, token } = self.assignments.remove(index).claim();
         let command = match fails {
             false => Command::Ack(Ack { id, token, result: None, remove: false }),
             true => {
@@ -228,79 +234,83 @@ impl Lane {
         self.handle(now, command);
     }
 
-    /// The worker says nothing more. The broker is not told, so nothing is sent.
-    fn kill(&mut self, now: Timestamp, at: usize) {
-        let hand = &mut self.hands[at];
-        (hand.beat_at, hand.done_at) = (None, None);
-        let delivery = self.engine.job_by_key(hand.key).and_then(|job| job.delivery.as_ref());
-        let lease = delivery.and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.expires_at.since(now));
-        let lease = lease.map_or_else(String::new, |left| format!(" Its lock expires in {}.", words::duration(left)));
-        let name = self.record.name_of(&hand.id);
-        self.record.say(now, format!("The worker running {name} crashed.{lease} The job stays active until then."));
+    /// Simulates a crash by stopping the heartbeats. The engine finds out only when the lock expires.
+    fn kill(&mut self, now: Timestamp, index: usize) {
+        let assignment = &mut self.assignments[index];
+        (assignment.heartbeat_at, assignment.done_at) = (None, None);
+        let delivery = self.engine.job_by_key(assignment.key).and_then(|job| job.delivery.as_ref());
+        let lock_left = delivery.and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.expires_at.since(now));
+        let lock_note = lock_left
+            .map_or_else(String::new, |remaining| format!(" Its lock expires in {}.", words::duration(remaining)));
+        let name = self.timeline.job_label(&assignment.id);
+        self.timeline
+            .log(now, format!("The worker running {name} crashed.{lock_note} The job stays active until then."));
     }
 
-    fn beat(&mut self, now: Timestamp) {
-        let next = self.next_beat(now);
+    fn send_heartbeats(&mut self, now: Timestamp) {
+        let next = self.next_heartbeat(now);
         let mut claims = Vec::new();
-        for hand in self.hands.iter_mut().filter(|hand| hand.beat_at.is_some_and(|at| at.is_due(now))) {
-            hand.beat_at = Some(next);
-            claims.push(hand.claim());
+        for assignment in
+            self.assignments.iter_mut().filter(|assignment| assignment.heartbeat_at.is_some_and(|at| at.is_due(now)))
+        {
+            assignment.heartbeat_at = Some(next);
+            claims.push(assignment.claim());
         }
         for claim in claims {
             self.handle(now, Command::JobHeartbeat(Renewal { claim, duration: None }));
         }
     }
 
-    /// Carries out a command as a client's, and gives its answer.
+    /// Executes a command as a client would, and returns the reply.
     fn handle(&mut self, now: Timestamp, command: Command) -> Option<Reply> {
         self.requests += 1;
         let mut effects = Effects::default();
         let origin = Origin::Client { conn: CONN, request: self.requests };
         self.engine.handle(now, origin, command, &mut effects);
-        self.take(now, effects)
+        self.apply_effects(now, effects)
     }
 
-    fn take(&mut self, now: Timestamp, effects: Effects) -> Option<Reply> {
-        let (by_clients, by_broker): (Vec<_>, Vec<_>) =
+    fn apply_effects(&mut self, now: Timestamp, effects: Effects) -> Option<Reply> {
+        let (client_adds, internal_adds): (Vec<_>, Vec<_>) =
             effects.adds.into_iter().partition(|add| add.origin != Origin::Internal);
-        for add in by_clients {
-            self.record.add(&add);
+        for add in client_adds {
+            self.timeline.record_add(&add);
         }
-        let mut answer = None;
+        let mut response = None;
         for output in effects.outputs {
             match output {
-                Output::Reply { reply, .. } => answer = Some(reply),
-                Output::Event(event) => self.record.event(now, &event, &self.engine),
+                Output::Reply { reply, .. } => response = Some(reply),
+                Output::Event(event) => self.timeline.record_event(now, &event, &self.engine),
                 Output::RulesChanged => {}
             }
         }
-        for add in by_broker {
-            self.record.add(&add);
+        for add in internal_adds {
+            self.timeline.record_add(&add);
         }
-        answer
+        response
     }
 }
 
-fn data_of(v: u32) -> Payload {
-    Payload::from(payload::parse(&format!("{{\"v\": {v}}}"), None).expect("a number in an object is JSON"))
+fn versioned_payload(v: u32) -> Payload {
+    Payload::from(payload::parse(&format!("{{\"v\": {v}}}"), None).expect("the literal is valid JSON"))
 }
 
-fn job(lane: &LaneSpec, queue: &str, key: &str, data: Payload) -> Add {
+fn build_add(lane: &LaneSpec, queue: &str, key: &str, data: Payload) -> Add {
     let strategy = lane.strategy;
     let custom_id = (strategy == LaneStrategy::JobId).then(|| JobId::parse(key));
     let hash = if strategy == LaneStrategy::Hash { canonical_hash(&data).ok() } else { None };
     let dedup_key = strategy.has_key().then(|| Arc::from(hash.as_deref().unwrap_or(key)));
     let spec = JobSpec {
-        dedup: if strategy.has_key() { dedup(lane) } else { DedupRequest::default() },
+        dedup: if strategy.has_key() { dedup_request(lane) } else { DedupRequest::default() },
         delay: Millis(i64::from(lane.delay_ms)),
-        max_attempts: ATTEMPTS,
+        max_attempts: MAX_ATTEMPTS,
         backoff: Backoff { delay: Millis(BACKOFF_MS), fixed: true, as_object: true },
         ..JobSpec::new(queue, "job")
     };
     Add { spec: spec.into(), custom_id, dedup_key, data: Some(data), notes: None }
 }
 
-fn dedup(lane: &LaneSpec) -> DedupRequest {
+fn dedup_request(lane: &LaneSpec) -> DedupRequest {
     let strategy = lane.strategy;
     DedupRequest {
         from_hash: strategy == LaneStrategy::Hash,

@@ -1,43 +1,39 @@
-//! Every bound of the playground, with its reason.
+//! Playground limits.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// Lanes beside each other: what fits a window and an eye.
+/// More lanes do not fit side by side in the UI.
 pub const LANES_MAX: usize = 3;
-/// Adds of one run. With at most four attempts each this bounds a lane's jobs, ticks and bands.
+/// Adds per run. This also bounds the size of each lane's timeline.
 pub const ADDS_MAX: usize = 200;
-/// Lines of the log that are kept; the oldest go.
+/// Log lines per run. The oldest are dropped.
 pub const LINES_MAX: usize = 600;
-/// Longest run, in ms.
+/// Maximum simulated duration of a run.
 pub const LENGTH_MS_MAX: u32 = 600_000;
-/// Delays and windows, in ms.
-pub const ZERO_MS: RangeInclusive<u32> = 0..=3_600_000;
-/// Time a job takes, in ms. A shorter one would not be seen.
+/// Allowed delays and TTLs.
+pub const DELAY_OR_TTL_MS: RangeInclusive<u32> = 0..=3_600_000;
+/// Allowed job run times. A shorter job would be invisible on the timeline.
 pub const WORK_MS: RangeInclusive<u32> = 10..=600_000;
-/// Locks, in ms.
+/// Allowed lock durations.
 pub const LEASE_MS: RangeInclusive<u32> = 1_000..=600_000;
-/// Characters of a key.
 pub const KEY_CHARS_MAX: usize = 256;
-/// Characters of a title.
 pub const TITLE_CHARS_MAX: usize = 80;
-/// Lines beside a scenario.
+/// Lines in a scenario's description.
 pub const TEXT_LINES_MAX: usize = 5;
-/// Characters of such a line.
 pub const TEXT_CHARS_MAX: usize = 400;
-/// Bytes of a scenario's file: more than the longest one that can run.
+/// Size limit of a scenario file, large enough for any valid scenario.
 pub const FILE_BYTES_MAX: usize = 256 * 1024;
-/// How fast the clock may go.
+/// Allowed multiples of real time.
 pub const SPEEDS: [u32; 3] = [1, 2, 5];
-/// A run by hand stops its clock this long after the last thing that happened, when nothing is left that could, in ms.
-pub const QUIET_MS: i64 = 2_000;
-/// Between two looks the clock goes on at most this far: a window that nobody looks at stands still.
-pub const LOOK_GAP_MAX: Duration = Duration::from_secs(2);
-/// How far one step may go, in ms: a window of an hour is left out of a picture of seconds.
+/// A manual run with no pending events pauses this long after its last event.
+pub const AUTO_PAUSE_MS: i64 = 2_000;
+/// The most real time that one poll accounts for, so that a run stops advancing when the UI stops polling.
+pub const POLL_GAP_MAX: Duration = Duration::from_secs(2);
+/// How far a single step may advance, so that an hour-long TTL does not stretch a timeline of seconds.
 pub const STEP_MS_MAX: i64 = 60_000;
-/// Windows with a run of their own; the one looked at longest ago ends first.
+/// Concurrent sessions. The least recently polled session is evicted first.
 pub const SESSIONS_MAX: usize = 8;
-/// A run that nobody looked at this long ends.
+/// A session expires after this long without a poll.
 pub const SESSION_IDLE_MAX: Duration = Duration::from_secs(15 * 60);
-/// Characters of a session's name.
 pub const SESSION_NAME_MAX: usize = 64;

@@ -1,14 +1,14 @@
-//! The playground: the same adds into lanes with different strategies, each lane a real engine of its own.
+//! The playground, which sends the same adds to several lanes, each with its own engine and deduplication strategy.
 //!
-//! Guarantees: nothing here touches a broker or its file, so it works without one; every window has its own run; what is
-//! kept is bounded (`limits.rs`). Nothing runs between two questions: a look lets the time pass that has passed meanwhile.
+//! It needs no broker or database. Each UI instance has its own session, bounded by [`limits`]. Nothing runs in the
+//! background: each request first advances its session by the time elapsed since the previous one.
 
+mod describe;
 mod lane;
 mod limits;
-mod record;
 mod scenario;
 mod session;
-mod title;
+mod timeline;
 
 use crate::api::request::PlaygroundAct;
 use crate::api::scenario::Scenario;
@@ -19,31 +19,28 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-/// The runs of all windows. Clones share them.
+/// The sessions of all UI instances. Clones share the same sessions.
 #[derive(Clone, Default)]
 pub struct Playgrounds {
     sessions: Arc<Mutex<HashMap<String, Session>>>,
 }
 
 impl Playgrounds {
-    /// Does something in a window's run and says how it stands. A run that is not known is made first.
-    ///
-    /// # Errors
-    /// What was requested makes no sense; the text names the field.
-    pub fn act(&self, name: &str, act: PlaygroundAct, at: Instant) -> Result<PlaygroundView, ApiError> {
+    /// Applies an action to the named session, creating it if necessary, and returns its state.
+    pub fn act(&self, name: &str, act: PlaygroundAct, now: Instant) -> Result<PlaygroundView, ApiError> {
         if name.is_empty() || name.len() > SESSION_NAME_MAX {
-            return Err(bad(format!("session: must be 1 to {SESSION_NAME_MAX} characters long")));
+            return Err(bad_request(format!("session: must be 1 to {SESSION_NAME_MAX} characters long")));
         }
-        // A panic in another run leaves the others as they were.
+        // A panic in one session does not affect the others.
         let mut sessions = self.sessions.lock().unwrap_or_else(PoisonError::into_inner);
-        make_room(&mut sessions, name, at);
+        evict_sessions(&mut sessions, name, now);
         let is_new = !sessions.contains_key(name);
-        let session = sessions.entry(name.to_owned()).or_insert_with(|| Session::new(first(), 1, at));
-        session.catch_up(at);
+        let session = sessions.entry(name.to_owned()).or_insert_with(|| Session::new(default_scenario(), 1, now));
+        session.catch_up(now);
         let since = match act {
             PlaygroundAct::Look { since } => since.filter(|_| !is_new),
             act => {
-                carry_out(session, act, at).map_err(bad)?;
+                apply(session, act, now).map_err(bad_request)?;
                 None
             }
         };
@@ -51,33 +48,33 @@ impl Playgrounds {
     }
 }
 
-/// What comes with the program.
+/// Returns the built-in scenarios.
 #[must_use]
 pub fn scenarios() -> ScenariosView {
-    ScenariosView { scenarios: scenario::shipped() }
+    ScenariosView { scenarios: scenario::builtin() }
 }
 
-fn first() -> Scenario {
-    scenario::shipped().swap_remove(0)
+fn default_scenario() -> Scenario {
+    scenario::builtin().swap_remove(0)
 }
 
-fn carry_out(session: &mut Session, act: PlaygroundAct, at: Instant) -> Result<(), String> {
+fn apply(session: &mut Session, act: PlaygroundAct, now: Instant) -> Result<(), String> {
     match act {
         PlaygroundAct::Look { .. } => Ok(()),
         PlaygroundAct::Load { scenario } => {
-            scenario.check().map_err(|why| format!("scenario.{why}"))?;
-            load(session, scenario, at);
+            scenario.validate().map_err(|error| format!("scenario.{error}"))?;
+            load(session, scenario, now);
             Ok(())
         }
         PlaygroundAct::Open { text } if text.len() > FILE_BYTES_MAX => {
             Err(format!("Invalid scenario: the file is larger than {} KiB.", FILE_BYTES_MAX / 1024))
         }
         PlaygroundAct::Open { text } => {
-            load(session, scenario::parse(&text)?, at);
+            load(session, scenario::parse(&text)?, now);
             Ok(())
         }
         PlaygroundAct::Run => {
-            session.run(at);
+            session.run(now);
             Ok(())
         }
         PlaygroundAct::Pause => {
@@ -89,33 +86,33 @@ fn carry_out(session: &mut Session, act: PlaygroundAct, at: Instant) -> Result<(
             Ok(())
         }
         PlaygroundAct::Reset => {
-            session.reset(at);
+            session.reset(now);
             Ok(())
         }
         PlaygroundAct::Speed { speed } => session.set_speed(speed),
-        PlaygroundAct::Add { v, key, queue } => session.add(v, key, queue, at),
-        PlaygroundAct::Work { lane, what } => session.work(lane, what, at),
+        PlaygroundAct::Add { v, key, queue } => session.add(v, key, queue, now),
+        PlaygroundAct::Work { lane, what } => session.work(lane, what, now),
         PlaygroundAct::SetWorker { worker } => session.set_worker(worker),
     }
 }
 
-fn load(session: &mut Session, scenario: Scenario, at: Instant) {
-    *session = Session::new(scenario, session.revision() + 1, at);
+fn load(session: &mut Session, scenario: Scenario, now: Instant) {
+    *session = Session::new(scenario, session.revision() + 1, now);
 }
 
-/// Ends what nobody looks at, and what is one too many.
-fn make_room(sessions: &mut HashMap<String, Session>, name: &str, at: Instant) {
-    sessions.retain(|_, session| at.saturating_duration_since(session.looked_at()) < SESSION_IDLE_MAX);
+/// Removes idle sessions, then the least recently polled one if there is no room for `name`.
+fn evict_sessions(sessions: &mut HashMap<String, Session>, name: &str, now: Instant) {
+    sessions.retain(|_, session| now.saturating_duration_since(session.polled_at()) < SESSION_IDLE_MAX);
     if sessions.contains_key(name) || sessions.len() < SESSIONS_MAX {
         return;
     }
-    let oldest = sessions.iter().min_by_key(|(_, session)| session.looked_at()).map(|(name, _)| name.clone());
+    let oldest = sessions.iter().min_by_key(|(_, session)| session.polled_at()).map(|(name, _)| name.clone());
     if let Some(oldest) = oldest {
         sessions.remove(&oldest);
     }
 }
 
-fn bad(message: String) -> ApiError {
+fn bad_request(message: String) -> ApiError {
     ApiError { code: ApiErrorCode::BadRequest, message }
 }
 

@@ -1,17 +1,17 @@
-//! A scenario: what the lanes do, how the worker works, and what is sent when. The same JSON is shipped, shared and loaded.
+//! Parsing and validation of scenarios. Built-in, shared and imported scenarios use the same JSON format.
 //!
-//! A scenario from a file is checked in full before anything runs: every mistake names its field. It runs nothing itself.
+//! Validation stops at the first invalid field, and the error starts with that field's path.
 
 use super::limits::{
-    ADDS_MAX, KEY_CHARS_MAX, LANES_MAX, LEASE_MS, LENGTH_MS_MAX, TEXT_CHARS_MAX, TEXT_LINES_MAX, TITLE_CHARS_MAX,
-    WORK_MS, ZERO_MS,
+    ADDS_MAX, DELAY_OR_TTL_MS, KEY_CHARS_MAX, LANES_MAX, LEASE_MS, LENGTH_MS_MAX, TEXT_CHARS_MAX, TEXT_LINES_MAX,
+    TITLE_CHARS_MAX, WORK_MS,
 };
 use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAct, ScriptStep, WorkerSpec};
 use crate::compose::send::check_queue;
 use std::ops::RangeInclusive;
 
 impl LaneStrategy {
-    /// Whether it has a key, and so may have a window.
+    /// Returns whether the strategy uses a deduplication key, and therefore accepts a TTL.
     #[must_use]
     pub fn has_key(self) -> bool {
         match self {
@@ -26,7 +26,6 @@ impl LaneStrategy {
         }
     }
 
-    /// Whether it means nothing without a window.
     #[must_use]
     fn needs_ttl(self) -> bool {
         matches!(self, LaneStrategy::Ttl | LaneStrategy::Extend | LaneStrategy::ExtendReplace)
@@ -34,83 +33,78 @@ impl LaneStrategy {
 }
 
 impl Scenario {
-    /// Whether it plays by itself.
     #[must_use]
     pub fn is_scripted(&self) -> bool {
         !self.script.is_empty()
     }
 
-    /// # Errors
-    /// The first mistake, with the name of its field.
-    pub fn check(&self) -> Result<(), String> {
-        chars("title", &self.title, TITLE_CHARS_MAX)?;
+    pub fn validate(&self) -> Result<(), String> {
+        validate_length("title", &self.title, TITLE_CHARS_MAX)?;
         if self.text.len() > TEXT_LINES_MAX || self.text.iter().any(|line| line.chars().count() > TEXT_CHARS_MAX) {
             return Err(format!(
                 "text: must have at most {TEXT_LINES_MAX} lines of up to {TEXT_CHARS_MAX} characters each"
             ));
         }
-        check_queue(&self.queue).map_err(|why| format!("queue: {why}"))?;
-        chars("key", &self.key, KEY_CHARS_MAX)?;
+        check_queue(&self.queue).map_err(|error| format!("queue: {error}"))?;
+        validate_length("key", &self.key, KEY_CHARS_MAX)?;
         if !(1..=LANES_MAX).contains(&self.lanes.len()) {
             return Err(format!("lanes: must have 1 to {LANES_MAX} entries"));
         }
-        for (at, lane) in self.lanes.iter().enumerate() {
-            lane.check().map_err(|why| format!("lanes[{at}].{why}"))?;
+        for (index, lane) in self.lanes.iter().enumerate() {
+            lane.validate().map_err(|error| format!("lanes[{index}].{error}"))?;
         }
-        self.worker.check().map_err(|why| format!("worker.{why}"))?;
-        ranged("lengthMs", self.length_ms, 0..=LENGTH_MS_MAX)?;
-        self.check_script()
+        self.worker.validate().map_err(|error| format!("worker.{error}"))?;
+        validate_range("lengthMs", self.length_ms, 0..=LENGTH_MS_MAX)?;
+        self.validate_script()
     }
 
-    fn check_script(&self) -> Result<(), String> {
+    fn validate_script(&self) -> Result<(), String> {
         if self.script.len() > ADDS_MAX {
             return Err(format!("script: must have at most {ADDS_MAX} steps"));
         }
-        let mut before = 0;
-        for (at, step) in self.script.iter().enumerate() {
-            if step.at_ms < before {
-                return Err(format!("script[{at}].atMs: must not be earlier than the previous step"));
+        let mut previous_ms = 0;
+        for (index, step) in self.script.iter().enumerate() {
+            if step.at_ms < previous_ms {
+                return Err(format!("script[{index}].atMs: must not be earlier than the previous step"));
             }
             if step.at_ms > self.length_ms {
-                return Err(format!("script[{at}].atMs: must not exceed lengthMs ({})", self.length_ms));
+                return Err(format!("script[{index}].atMs: must not exceed lengthMs ({})", self.length_ms));
             }
-            before = step.at_ms;
-            step.check(self.lanes.len()).map_err(|why| format!("script[{at}].{why}"))?;
+            previous_ms = step.at_ms;
+            step.validate(self.lanes.len()).map_err(|error| format!("script[{index}].{error}"))?;
         }
         Ok(())
     }
 }
 
 impl LaneSpec {
-    fn check(&self) -> Result<(), String> {
-        ranged("delayMs", self.delay_ms, ZERO_MS)?;
+    fn validate(&self) -> Result<(), String> {
+        validate_range("delayMs", self.delay_ms, DELAY_OR_TTL_MS)?;
         match self.ttl_ms {
             Some(_) if !self.strategy.has_key() => Err("ttlMs: not allowed for a strategy without a key".to_owned()),
             None if self.strategy.needs_ttl() => Err("ttlMs: required for this strategy".to_owned()),
-            Some(ttl) => ranged("ttlMs", ttl, ZERO_MS),
+            Some(ttl) => validate_range("ttlMs", ttl, DELAY_OR_TTL_MS),
             None => Ok(()),
         }
     }
 }
 
 impl WorkerSpec {
-    /// # Errors
-    /// The first mistake, with the name of its field.
-    pub fn check(&self) -> Result<(), String> {
-        ranged("durationMs", self.duration_ms, WORK_MS)?;
-        ranged("failEvery", self.fail_every, 0..=100)?;
-        ranged("leaseMs", self.lease_ms, LEASE_MS)
+    pub fn validate(&self) -> Result<(), String> {
+        validate_range("durationMs", self.duration_ms, WORK_MS)?;
+        validate_range("failEvery", self.fail_every, 0..=100)?;
+        validate_range("leaseMs", self.lease_ms, LEASE_MS)
     }
 }
 
 impl ScriptStep {
-    fn check(&self, lanes: usize) -> Result<(), String> {
+    fn validate(&self, lanes: usize) -> Result<(), String> {
         if self.note.as_ref().is_some_and(|note| note.chars().count() > TEXT_CHARS_MAX) {
             return Err(format!("note: must be at most {TEXT_CHARS_MAX} characters"));
         }
         match &self.act {
             ScriptAct::Add { v, key, queue } => {
-                check_add(*v, key.as_deref(), queue.as_deref()).map_err(|why| format!("act.{why}"))
+                validate_add(*v, key.as_deref(), queue.as_deref()).map_err(|error| format!("act.{error}"))
             }
             ScriptAct::Work { lane: Some(lane), .. } if usize::from(*lane) >= lanes => {
                 Err(format!("act.lane: must be between 0 and {}", lanes - 1))
@@ -120,17 +114,15 @@ impl ScriptStep {
     }
 }
 
-/// # Errors
-/// The first mistake of an add, with the name of its field.
-pub fn check_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<(), String> {
-    ranged("v", v, 1..=u32::MAX)?;
+pub fn validate_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<(), String> {
+    validate_range("v", v, 1..=u32::MAX)?;
     if let Some(key) = key {
-        chars("key", key, KEY_CHARS_MAX)?;
+        validate_length("key", key, KEY_CHARS_MAX)?;
     }
-    queue.map_or(Ok(()), check_queue).map_err(|why| format!("queue: {why}"))
+    queue.map_or(Ok(()), check_queue).map_err(|error| format!("queue: {error}"))
 }
 
-fn chars(name: &str, text: &str, max: usize) -> Result<(), String> {
+fn validate_length(name: &str, text: &str, max: usize) -> Result<(), String> {
     match text.chars().count() {
         0 => Err(format!("{name}: must not be empty")),
         count if count > max => Err(format!("{name}: must be at most {max} characters")),
@@ -138,40 +130,37 @@ fn chars(name: &str, text: &str, max: usize) -> Result<(), String> {
     }
 }
 
-fn ranged(name: &str, value: u32, range: RangeInclusive<u32>) -> Result<(), String> {
+fn validate_range(name: &str, value: u32, range: RangeInclusive<u32>) -> Result<(), String> {
     if range.contains(&value) {
         return Ok(());
     }
     Err(format!("{name}: must be between {} and {}", range.start(), range.end()))
 }
 
-/// The scenario in a file, or in a text as chats and editors pass it on.
-///
-/// # Errors
-/// It is not one; the text says where and why.
+/// Parses and validates a scenario, ignoring a byte order mark or a Markdown code fence.
 pub fn parse(text: &str) -> Result<Scenario, String> {
-    let mut json = serde_json::Deserializer::from_str(without_wrapping(text));
-    let read = serde_path_to_error::deserialize(&mut json).map_err(|error| match &*error.path().to_string() {
-        // The text as a whole.
+    let mut json = serde_json::Deserializer::from_str(strip_wrapping(text));
+    let parsed = serde_path_to_error::deserialize(&mut json).map_err(|error| match &*error.path().to_string() {
+        // The error is not specific to a field.
         "." | "?" => error.inner().to_string(),
         field => format!("{field}: {}", error.inner()),
     });
-    let whole = read.and_then(|read: Scenario| json.end().map(|()| read).map_err(|error| error.to_string()));
-    let scenario = whole.map_err(|why| format!("Invalid scenario: {why}."))?;
-    scenario.check().map_err(|why| format!("Cannot run this scenario: {why}."))?;
+    let complete = parsed.and_then(|parsed: Scenario| json.end().map(|()| parsed).map_err(|error| error.to_string()));
+    let scenario = complete.map_err(|error| format!("Invalid scenario: {error}."))?;
+    scenario.validate().map_err(|error| format!("Cannot run this scenario: {error}."))?;
     Ok(scenario)
 }
 
-/// Without the mark that editors put in front of UTF-8, and the fence that chats put around code.
-fn without_wrapping(text: &str) -> &str {
+/// Strips the byte order mark that editors add and the code fence that chat programs add.
+fn strip_wrapping(text: &str) -> &str {
     let text = text.trim_start_matches('\u{feff}').trim();
     let fenced = text.strip_prefix("```").and_then(|text| text.strip_suffix("```"));
     fenced.map_or(text, |inside| inside.trim_start_matches("json"))
 }
 
-/// The scenarios that come with the program, the one to play by hand last.
+/// Returns the built-in scenarios. The last one has no script and is for manual use.
 #[must_use]
-pub fn shipped() -> Vec<Scenario> {
+pub fn builtin() -> Vec<Scenario> {
     let files = [
         include_str!("scenarios/double-click.json"),
         include_str!("scenarios/webhook-storm.json"),
@@ -182,5 +171,5 @@ pub fn shipped() -> Vec<Scenario> {
         include_str!("scenarios/lost-reply.json"),
         include_str!("scenarios/custom.json"),
     ];
-    files.into_iter().map(|text| parse(text).expect("a test runs every shipped scenario")).collect()
+    files.into_iter().map(|text| parse(text).expect("built-in scenarios are valid")).collect()
 }

@@ -1,12 +1,12 @@
-//! One window's run: lanes side by side under one clock, and the script that plays in them.
+//! A playground session: several lanes that share a simulated clock and a script.
 //!
-//! Guarantees: every act reaches all lanes at the same instant; what is due happens at its own moment, whenever and how often
-//! the app looks, so a run is the same every time. The clock goes on only while somebody looks, and stands still when nothing
-//! is left that could happen. The wall's clock is passed in.
+//! Each action reaches all lanes at the same simulated time, and events run at their scheduled times regardless of how
+//! often the UI polls, so runs are reproducible. The clock advances only while the UI polls, and pauses when no events
+//! are pending. The caller supplies the real time.
 
 use super::lane::Lane;
-use super::limits::{ADDS_MAX, LENGTH_MS_MAX, LINES_MAX, LOOK_GAP_MAX, QUIET_MS, SPEEDS, STEP_MS_MAX};
-use super::scenario::check_add;
+use super::limits::{ADDS_MAX, AUTO_PAUSE_MS, LENGTH_MS_MAX, LINES_MAX, POLL_GAP_MAX, SPEEDS, STEP_MS_MAX};
+use super::scenario::validate_add;
 use crate::api::scenario::{Scenario, ScriptAct, ScriptStep, WorkerMove, WorkerSpec};
 use crate::api::view::{PlayClock, PlayLine, PlayRun, PlaygroundView};
 use crate::text::words::span;
@@ -14,7 +14,6 @@ use onceover_engine::time::{Millis, Timestamp};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// A run.
 pub struct Session {
     scenario: Scenario,
     lanes: Vec<Lane>,
@@ -22,27 +21,27 @@ pub struct Session {
     clock: PlayClock,
     speed: u32,
     note: Option<String>,
-    /// Steps of the script that have been done.
-    done: usize,
-    /// Everything that was done, the script's steps included; what the app shares.
+    /// Index of the next script step.
+    script_index: usize,
+    /// All actions so far, scripted and manual. The UI exports them when a run is shared.
     played: Vec<ScriptStep>,
-    by_hand: bool,
+    has_manual_actions: bool,
     adds: usize,
     newest_v: u32,
     lines: VecDeque<PlayLine>,
-    lines_ever: u64,
-    /// When something last happened.
-    stirred_at: i64,
-    /// Revisions of the runs before this one, so that the number never goes back.
-    base: u64,
-    looked_at: Instant,
+    total_lines: u64,
+    /// Simulated time of the last logged event.
+    last_event_at: i64,
+    /// Includes the revisions of previous runs, so that the revision never decreases.
+    base_revision: u64,
+    polled_at: Instant,
 }
 
 impl Session {
-    /// A run that has not started. The scenario has been checked.
-    pub fn new(scenario: Scenario, base: u64, at: Instant) -> Session {
-        let lane = |(at, spec): (usize, &_)| {
-            Lane::new(u8::try_from(at).unwrap_or(u8::MAX), Clone::clone(spec), scenario.worker.clone())
+    /// Creates a session at time zero. The scenario must already be validated.
+    pub fn new(scenario: Scenario, base_revision: u64, at: Instant) -> Session {
+        let lane = |(index, spec): (usize, &_)| {
+            Lane::new(u8::try_from(index).unwrap_or(u8::MAX), Clone::clone(spec), scenario.worker.clone())
         };
         let lanes = scenario.lanes.iter().enumerate().map(lane).collect();
         Session {
@@ -52,71 +51,70 @@ impl Session {
             clock: PlayClock::Ready,
             speed: 1,
             note: None,
-            done: 0,
+            script_index: 0,
             played: Vec::new(),
-            by_hand: false,
+            has_manual_actions: false,
             adds: 0,
             newest_v: 0,
             lines: VecDeque::new(),
-            lines_ever: 0,
-            stirred_at: 0,
-            base,
-            looked_at: at,
+            total_lines: 0,
+            last_event_at: 0,
+            base_revision,
+            polled_at: at,
         }
     }
 
-    /// Lets the time pass that has passed on the wall.
+    /// Advances the simulated clock by the real time elapsed since the last poll, multiplied by the speed.
     pub fn catch_up(&mut self, at: Instant) {
-        let gone = at.saturating_duration_since(self.looked_at);
-        if self.clock != PlayClock::Running || gone > LOOK_GAP_MAX {
-            self.looked_at = at;
+        let elapsed = at.saturating_duration_since(self.polled_at);
+        if self.clock != PlayClock::Running || elapsed > POLL_GAP_MAX {
+            self.polled_at = at;
         }
         if self.clock != PlayClock::Running {
             return;
         }
-        let gone = gone.min(LOOK_GAP_MAX);
-        let ms = i64::try_from(gone.as_millis()).unwrap_or(0);
-        // Only whole milliseconds are taken, the rest is for the next look.
-        self.looked_at = (self.looked_at + Duration::from_millis(gone.as_millis() as u64)).min(at);
+        let elapsed = elapsed.min(POLL_GAP_MAX);
+        let ms = i64::try_from(elapsed.as_millis()).unwrap_or(0);
+        // Consume whole milliseconds only, and leave the remainder for the next poll.
+        self.polled_at = (self.polled_at + Duration::from_millis(elapsed.as_millis() as u64)).min(at);
         self.advance(self.now + ms * i64::from(self.speed));
     }
 
-    /// When a window last asked.
-    pub fn looked_at(&self) -> Instant {
-        self.looked_at
+    pub fn polled_at(&self) -> Instant {
+        self.polled_at
     }
 
-    /// Starts, goes on, or starts anew after the end.
+    /// Starts or resumes the run, or restarts it if it has finished.
     pub fn run(&mut self, at: Instant) {
         match self.clock {
             PlayClock::Done => self.reset(at),
             PlayClock::Ready | PlayClock::Paused | PlayClock::Running => {}
         }
         self.set_clock(PlayClock::Running, None);
-        self.looked_at = at;
+        self.polled_at = at;
     }
 
-    /// Stops the clock.
     pub fn pause(&mut self) {
         if self.clock == PlayClock::Running {
             self.set_clock(PlayClock::Paused, None);
         }
     }
 
-    /// Goes to the next thing that happens, and stops there.
+    /// Advances to the next event and pauses.
     pub fn step(&mut self) {
         if self.clock == PlayClock::Done {
             return;
         }
         self.set_clock(PlayClock::Paused, None);
         let (before, limit) = (self.revision(), self.now + STEP_MS_MAX);
-        if self.next_script().is_none() && !self.lanes.iter().any(Lane::stirs) && self.end().is_none() {
+        if self.next_script_time().is_none() && !self.lanes.iter().any(Lane::has_pending_events) && self.end().is_none()
+        {
             self.note = Some("No events are pending. Press Space to add a job.".to_owned());
             return;
         }
         while self.revision() == before {
-            match self.next_at() {
-                Some(next) if next <= self.end().unwrap_or(limit) => self.at(next),
+            match self.next_deadline() {
+                Some(next) if next <= self.end().unwrap_or(limit) => self.run_events_at(next),
                 _ => break,
             }
         }
@@ -129,15 +127,13 @@ impl Session {
         }
     }
 
-    /// Back to the start, with the same scenario.
+    /// Returns to time zero, keeping the scenario and the speed.
     pub fn reset(&mut self, at: Instant) {
         let speed = self.speed;
         *self = Session::new(self.scenario.clone(), self.revision() + 1, at);
         self.speed = speed;
     }
 
-    /// # Errors
-    /// There is no such speed.
     pub fn set_speed(&mut self, speed: u32) -> Result<(), String> {
         if !SPEEDS.contains(&speed) {
             return Err("speed: must be 1, 2 or 5".to_owned());
@@ -146,10 +142,7 @@ impl Session {
         Ok(())
     }
 
-    /// The same add for every lane. Starts the clock, unless it was stopped by hand.
-    ///
-    /// # Errors
-    /// It is not valid, or the run is full.
+    /// Sends an add to every lane, and starts the clock unless the user paused it.
     pub fn add(
         &mut self,
         v: Option<u32>,
@@ -158,75 +151,69 @@ impl Session {
         at: Instant,
     ) -> Result<(), String> {
         let v = v.unwrap_or(self.newest_v.saturating_add(1));
-        check_add(v, key.as_deref(), queue.as_deref())?;
+        validate_add(v, key.as_deref(), queue.as_deref())?;
         if self.adds >= ADDS_MAX {
             return Err(format!("This run has reached the limit of {ADDS_MAX} adds. Reset it to continue."));
         }
-        self.act_by_hand(ScriptAct::Add { v, key, queue }, at);
+        self.act_manually(ScriptAct::Add { v, key, queue }, at);
         Ok(())
     }
 
-    /// What a worker does by hand, in one lane or in all.
-    ///
-    /// # Errors
-    /// There is no such lane.
+    /// Performs a manual worker action in one lane, or in all lanes if `lane` is `None`.
     pub fn work(&mut self, lane: Option<u8>, what: WorkerMove, at: Instant) -> Result<(), String> {
         if lane.is_some_and(|lane| usize::from(lane) >= self.lanes.len()) {
             return Err(format!("lane: must be between 0 and {}", self.lanes.len() - 1));
         }
-        self.act_by_hand(ScriptAct::Work { what, lane }, at);
+        self.act_manually(ScriptAct::Work { what, lane }, at);
         Ok(())
     }
 
-    /// How jobs are worked on from now on.
-    ///
-    /// # Errors
-    /// It is not valid.
+    /// Changes the worker settings of all lanes.
     pub fn set_worker(&mut self, worker: WorkerSpec) -> Result<(), String> {
-        worker.check().map_err(|why| format!("worker.{why}"))?;
+        worker.validate().map_err(|error| format!("worker.{error}"))?;
         let now = Timestamp(self.now);
         self.scenario.worker = worker.clone();
         self.lanes.iter_mut().for_each(|lane| lane.set_worker(now, worker.clone()));
-        self.base += 1;
-        self.collect();
+        self.base_revision += 1;
+        self.collect_lines();
         Ok(())
     }
 
-    /// The run as it stands; without its content when the app has it already.
+    /// Returns the session's state, omitting the run if its revision equals `since`.
     pub fn view(&self, since: Option<u64>) -> PlaygroundView {
         let revision = self.revision();
         let run = (since != Some(revision)).then(|| {
             Box::new(PlayRun {
                 scenario: self.scenario.clone(),
-                played: if self.by_hand { self.played.clone() } else { Vec::new() },
+                played: if self.has_manual_actions { self.played.clone() } else { Vec::new() },
                 newest_v: self.newest_v,
                 lanes: self.lanes.iter().map(Lane::view).collect(),
                 lines: self.lines.iter().cloned().collect(),
-                lines_dropped: self.lines_ever - self.lines.len() as u64,
+                lines_dropped: self.total_lines - self.lines.len() as u64,
             })
         });
         PlaygroundView { revision, clock: self.clock, t_ms: self.now, speed: self.speed, note: self.note.clone(), run }
     }
 
-    /// Grows with everything that happened.
+    /// Returns a counter that increases with every change.
     pub fn revision(&self) -> u64 {
-        self.base + self.lanes.iter().map(Lane::revision).sum::<u64>()
+        self.base_revision + self.lanes.iter().map(Lane::revision).sum::<u64>()
     }
 
-    fn act_by_hand(&mut self, act: ScriptAct, at: Instant) {
+    fn act_manually(&mut self, act: ScriptAct, at: Instant) {
         if self.clock != PlayClock::Paused || self.note.is_some() {
             self.set_clock(PlayClock::Running, None);
-            self.looked_at = at;
+            self.polled_at = at;
         }
-        self.by_hand = true;
+        self.has_manual_actions = true;
         self.act(act, None);
-        self.collect();
+        self.collect_lines();
     }
 
     fn act(&mut self, act: ScriptAct, note: Option<String>) {
         let now = Timestamp(self.now);
         if let Some(note) = &note {
-            self.line(PlayLine { n: 0, t: self.now, lane: None, chip: None, text: note.clone() });
+            self.push_line(PlayLine { n: 0, t: self.now, lane: None, chip: None, text: note.clone() });
         }
         match &act {
             ScriptAct::Add { v, key, queue } => {
@@ -237,24 +224,24 @@ impl Session {
                 self.newest_v = self.newest_v.max(*v);
             }
             ScriptAct::Work { what, lane } => {
-                let wanted = |at: usize| lane.is_none_or(|lane| usize::from(lane) == at);
-                let lanes = self.lanes.iter_mut().enumerate().filter(|(at, _)| wanted(*at));
+                let is_selected = |index: usize| lane.is_none_or(|lane| usize::from(lane) == index);
+                let lanes = self.lanes.iter_mut().enumerate().filter(|(index, _)| is_selected(*index));
                 lanes.for_each(|(_, lane)| lane.work(now, *what));
             }
         }
         self.played.push(ScriptStep { at_ms: u32::try_from(self.now).unwrap_or(u32::MAX), act, note });
     }
 
-    /// Does everything that is due until then.
+    /// Runs all events up to the simulated time `to`.
     fn advance(&mut self, to: i64) {
         let to = self.end().map_or(to, |end| to.min(end)).min(i64::from(LENGTH_MS_MAX));
-        while let Some(next) = self.next_at().filter(|next| *next <= to) {
-            if self.stops_before(next) {
+        while let Some(next) = self.next_deadline().filter(|next| *next <= to) {
+            if self.pause_if_idle(next) {
                 return;
             }
-            self.at(next);
+            self.run_events_at(next);
         }
-        if self.stops_before(to + 1) {
+        if self.pause_if_idle(to + 1) {
             return;
         }
         self.now = to;
@@ -266,14 +253,15 @@ impl Session {
         }
     }
 
-    /// A run by hand in which nothing is left to happen stops its clock a moment later.
-    fn stops_before(&mut self, next: i64) -> bool {
-        let quiet_at = self.stirred_at + QUIET_MS;
-        let goes_on = self.end().is_some() || self.lanes.iter().any(|lane| lane.stirs() || lane.is_live());
-        if goes_on || next <= quiet_at {
+    /// Pauses an idle manual run if its grace period ends before `next`. Returns whether it paused.
+    fn pause_if_idle(&mut self, next: i64) -> bool {
+        let pause_at = self.last_event_at + AUTO_PAUSE_MS;
+        let is_busy =
+            self.end().is_some() || self.lanes.iter().any(|lane| lane.has_pending_events() || lane.has_live_job());
+        if is_busy || next <= pause_at {
             return false;
         }
-        self.now = self.now.max(quiet_at);
+        self.now = self.now.max(pause_at);
         self.set_clock(
             PlayClock::Paused,
             Some("Paused because no events are pending. Press Space to add a job.".to_owned()),
@@ -290,49 +278,49 @@ impl Session {
         (self.clock, self.note) = (clock, note);
     }
 
-    /// When the run ends by itself: a script that nobody has played into beyond its end.
+    /// Returns the scheduled end of a scripted run, or `None` if there is no script or the user continued past its end.
     fn end(&self) -> Option<i64> {
         let end = i64::from(self.scenario.length_ms);
-        let beyond = self.by_hand && self.now >= end;
-        (self.scenario.is_scripted() && !beyond).then_some(end)
+        let past_end = self.has_manual_actions && self.now >= end;
+        (self.scenario.is_scripted() && !past_end).then_some(end)
     }
 
-    fn next_script(&self) -> Option<i64> {
-        self.scenario.script.get(self.done).map(|step| i64::from(step.at_ms))
+    fn next_script_time(&self) -> Option<i64> {
+        self.scenario.script.get(self.script_index).map(|step| i64::from(step.at_ms))
     }
 
-    fn next_at(&self) -> Option<i64> {
-        let lanes = self.lanes.iter().filter_map(Lane::next_at).map(|at| at.0);
-        lanes.chain(self.next_script()).min()
+    fn next_deadline(&self) -> Option<i64> {
+        let lanes = self.lanes.iter().filter_map(Lane::next_deadline).map(|at| at.0);
+        lanes.chain(self.next_script_time()).min()
     }
 
-    /// Everything that is due at one moment: first what follows from before, then the script.
-    fn at(&mut self, next: i64) {
+    /// Advances to `next` and runs the lanes' due events, then the due script steps.
+    fn run_events_at(&mut self, next: i64) {
         self.now = self.now.max(next);
         let now = Timestamp(self.now);
-        self.lanes.iter_mut().for_each(|lane| lane.due(now));
-        while self.next_script().is_some_and(|at| at <= self.now) {
-            let step = self.scenario.script[self.done].clone();
-            self.done += 1;
+        self.lanes.iter_mut().for_each(|lane| lane.run_due(now));
+        while self.next_script_time().is_some_and(|at| at <= self.now) {
+            let step = self.scenario.script[self.script_index].clone();
+            self.script_index += 1;
             if self.adds < ADDS_MAX {
                 self.act(step.act, step.note);
             }
         }
-        self.collect();
+        self.collect_lines();
     }
 
-    /// Puts the lanes' new lines into the one log.
-    fn collect(&mut self) {
-        let fresh: Vec<PlayLine> = self.lanes.iter_mut().flat_map(Lane::take_lines).collect();
-        if !fresh.is_empty() {
-            self.stirred_at = self.now;
+    /// Moves the lanes' new lines into the shared log.
+    fn collect_lines(&mut self) {
+        let new_lines: Vec<PlayLine> = self.lanes.iter_mut().flat_map(Lane::take_lines).collect();
+        if !new_lines.is_empty() {
+            self.last_event_at = self.now;
         }
-        fresh.into_iter().for_each(|line| self.line(line));
+        new_lines.into_iter().for_each(|line| self.push_line(line));
     }
 
-    fn line(&mut self, mut line: PlayLine) {
-        self.lines_ever += 1;
-        line.n = self.lines_ever;
+    fn push_line(&mut self, mut line: PlayLine) {
+        self.total_lines += 1;
+        line.n = self.total_lines;
         self.lines.push_back(line);
         if self.lines.len() > LINES_MAX {
             self.lines.pop_front();

@@ -1,6 +1,6 @@
-//! A run under its clock: by hand, by looks at any pace, and within its bounds.
+//! Tests manual actions, the simulated clock and session limits.
 use super::limits::{ADDS_MAX, LINES_MAX, SESSION_IDLE_MAX, SESSIONS_MAX};
-use super::scenario::shipped;
+use super::scenario::builtin;
 use super::session::Session;
 use super::{Playgrounds, scenarios};
 use crate::api::request::PlaygroundAct;
@@ -11,30 +11,30 @@ use std::time::{Duration, Instant};
 
 const MS: Duration = Duration::from_millis(1);
 
-/// A window with a clock of its own.
-struct Window {
-    all: Playgrounds,
+/// A UI client whose real-time clock the test controls.
+struct Client {
+    playgrounds: Playgrounds,
     at: Instant,
 }
 
-impl Window {
-    fn new(scenario: Scenario) -> Window {
-        let mut window = Window { all: Playgrounds::default(), at: Instant::now() };
-        window.act(PlaygroundAct::Load { scenario });
-        window
+impl Client {
+    fn new(scenario: Scenario) -> Client {
+        let mut client = Client { playgrounds: Playgrounds::default(), at: Instant::now() };
+        client.act(PlaygroundAct::Load { scenario });
+        client
     }
 
     fn act(&mut self, act: PlaygroundAct) -> PlaygroundView {
-        self.all.act("w", act, self.at).unwrap()
+        self.playgrounds.act("w", act, self.at).unwrap()
     }
 
-    fn refused(&mut self, act: PlaygroundAct) -> String {
-        let failure = self.all.act("w", act, self.at).unwrap_err();
-        assert_eq!(failure.code, ApiErrorCode::BadRequest);
-        failure.message
+    fn expect_error(&mut self, act: PlaygroundAct) -> String {
+        let error = self.playgrounds.act("w", act, self.at).unwrap_err();
+        assert_eq!(error.code, ApiErrorCode::BadRequest);
+        error.message
     }
 
-    /// Lets time pass on the wall, in looks of 100 ms.
+    /// Advances real time, polling every 100ms.
     fn wait(&mut self, ms: u32) -> PlaygroundView {
         for _ in 0..ms / 100 {
             self.at += 100 * MS;
@@ -60,8 +60,8 @@ fn lane(strategy: LaneStrategy, ttl_ms: Option<u32>) -> LaneSpec {
     LaneSpec { strategy, ttl_ms, delay_ms: 0 }
 }
 
-/// Played by hand, with workers that wait for orders.
-fn by_hand(lanes: &[LaneSpec]) -> Scenario {
+/// Returns an unscripted scenario with manual workers.
+fn manual_scenario(lanes: &[LaneSpec]) -> Scenario {
     let custom = scenarios().scenarios.pop().unwrap();
     Scenario { lanes: lanes.to_vec(), worker: WorkerSpec { auto: false, ..custom.worker.clone() }, ..custom }
 }
@@ -78,10 +78,10 @@ fn states(run: &PlayRun, lane: usize) -> Vec<Option<JobState>> {
 fn one_add_reaches_all_lanes_at_the_same_instant() {
     let lanes =
         [lane(LaneStrategy::Plain, None), lane(LaneStrategy::Extend, Some(2_000)), lane(LaneStrategy::Replace, None)];
-    let mut window = Window::new(by_hand(&lanes));
-    window.add();
-    window.wait(300);
-    let view = window.add();
+    let mut client = Client::new(manual_scenario(&lanes));
+    client.add();
+    client.wait(300);
+    let view = client.add();
     let decisions: Vec<_> = run(&view).lanes.iter().map(|lane| (lane.adds[1].t, lane.adds[1].decision)).collect();
     assert_eq!(
         decisions,
@@ -93,63 +93,63 @@ fn one_add_reaches_all_lanes_at_the_same_instant() {
 }
 
 #[test]
-fn the_hash_lane_tells_data_apart() {
-    let mut window = Window::new(by_hand(&[lane(LaneStrategy::Hash, None)]));
+fn hash_lane_distinguishes_payloads() {
+    let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::Hash, None)]));
     for v in [1, 2, 1] {
-        window.act(PlaygroundAct::Add { v: Some(v), key: None, queue: None });
+        client.act(PlaygroundAct::Add { v: Some(v), key: None, queue: None });
     }
-    let view = window.act(PlaygroundAct::Look { since: None });
+    let view = client.act(PlaygroundAct::Look { since: None });
     let decisions: Vec<_> = run(&view).lanes[0].adds.iter().map(|add| add.decision).collect();
     assert_eq!(decisions, [DecisionCode::Created, DecisionCode::Created, DecisionCode::ExistingHash]);
 }
 
 #[test]
-fn a_worker_by_hand_takes_completes_fails_and_dies() {
-    let mut window = Window::new(by_hand(&[lane(LaneStrategy::None, None), lane(LaneStrategy::None, None)]));
-    window.add();
-    let view = window.work(Some(0), WorkerMove::PickUp);
+fn manual_worker_pulls_completes_fails_and_crashes() {
+    let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::None, None), lane(LaneStrategy::None, None)]));
+    client.add();
+    let view = client.work(Some(0), WorkerMove::PickUp);
     assert_eq!(
         (states(run(&view), 0), states(run(&view), 1)),
         (vec![Some(JobState::Active)], vec![Some(JobState::Waiting)])
     );
     assert_eq!((run(&view).lanes[0].held, run(&view).lanes[1].ready), (1, 1));
-    let view = window.work(Some(0), WorkerMove::Fail);
+    let view = client.work(Some(0), WorkerMove::Fail);
     assert_eq!(states(run(&view), 0), [Some(JobState::Delayed)]);
     assert!(run(&view).lines.iter().any(|line| line.text.contains("failed (attempt 1 of 3). Retrying in")));
-    window.wait(1_500);
-    window.work(Some(0), WorkerMove::PickUp);
-    let view = window.work(Some(0), WorkerMove::Complete);
+    client.wait(1_500);
+    client.work(Some(0), WorkerMove::PickUp);
+    let view = client.work(Some(0), WorkerMove::Complete);
     assert_eq!(run(&view).lanes[0].jobs[0].end.as_ref().map(|end| end.how), Some(LaneEnding::Completed));
     assert_eq!(run(&view).lanes[0].figures.runs, 2);
-    window.work(Some(1), WorkerMove::PickUp);
-    window.wait(6_000);
-    // A worker that is alive keeps its job beyond the lock, by its heartbeats.
-    let view = window.work(Some(1), WorkerMove::Kill);
+    client.work(Some(1), WorkerMove::PickUp);
+    client.wait(6_000);
+    // Heartbeats kept the job active beyond the initial lock duration.
+    let view = client.work(Some(1), WorkerMove::Kill);
     assert_eq!(states(run(&view), 1), [Some(JobState::Active)]);
     assert_eq!(run(&view).lanes[1].held, 0);
-    let view = window.wait(10_000);
+    let view = client.wait(10_000);
     assert_eq!(states(run(&view), 1), [Some(JobState::Waiting)]);
     assert!(run(&view).lines.iter().any(|line| line.text.ends_with("expired. The job is waiting again.")));
-    let view = window.work(Some(1), WorkerMove::Complete);
+    let view = client.work(Some(1), WorkerMove::Complete);
     assert_eq!(run(&view).lines.last().unwrap().text, "No worker is running a job.");
 }
 
 #[test]
-fn every_nth_attempt_fails_until_the_job_is_lost() {
-    let mut scenario = by_hand(&[lane(LaneStrategy::None, None)]);
+fn failing_every_attempt_fails_the_job_permanently() {
+    let mut scenario = manual_scenario(&[lane(LaneStrategy::None, None)]);
     scenario.worker = WorkerSpec { auto: true, duration_ms: 100, fail_every: 1, lease_ms: 5_000 };
-    let mut window = Window::new(scenario);
-    window.add();
-    let view = window.wait(8_000);
-    let figures = &run(&view).lanes[0].figures;
-    assert_eq!((figures.jobs, figures.runs, figures.failed), (1, 3, 1));
+    let mut client = Client::new(scenario);
+    client.add();
+    let view = client.wait(8_000);
+    let metrics = &run(&view).lanes[0].figures;
+    assert_eq!((metrics.jobs, metrics.runs, metrics.failed), (1, 3, 1));
     assert!(run(&view).lines.last().unwrap().text.ends_with("failed permanently."));
-    assert_eq!((view.clock, view.note.is_some()), (PlayClock::Paused, true), "nothing is left that could happen");
+    assert_eq!((view.clock, view.note.is_some()), (PlayClock::Paused, true), "no events are pending");
 }
 
 #[test]
-fn the_pace_of_looking_changes_nothing() {
-    let scenario = shipped().remove(4);
+fn poll_rate_does_not_affect_the_run() {
+    let scenario = builtin().remove(4);
     let at = Instant::now();
     let [mut fast, mut slow] = [1, 1].map(|base| Session::new(scenario.clone(), base, at));
     fast.run(at);
@@ -167,142 +167,151 @@ fn the_pace_of_looking_changes_nothing() {
 
 #[test]
 fn the_clock_starts_stops_steps_and_runs_faster() {
-    let mut window = Window::new(shipped().remove(0));
-    assert_eq!(window.wait(1_000).t_ms, 0, "it is not started");
-    window.act(PlaygroundAct::Run);
-    assert_eq!(window.wait(500).t_ms, 500);
-    let paused = window.act(PlaygroundAct::Pause);
-    assert_eq!((paused.clock, window.wait(1_000).t_ms), (PlayClock::Paused, 500));
-    let stepped = window.act(PlaygroundAct::Step);
+    let mut client = Client::new(builtin().remove(0));
+    assert_eq!(client.wait(1_000).t_ms, 0, "the run has not started");
+    client.act(PlaygroundAct::Run);
+    assert_eq!(client.wait(500).t_ms, 500);
+    let paused = client.act(PlaygroundAct::Pause);
+    assert_eq!((paused.clock, client.wait(1_000).t_ms), (PlayClock::Paused, 500));
+    let stepped = client.act(PlaygroundAct::Step);
     assert_eq!((stepped.t_ms, stepped.clock), (750, PlayClock::Paused), "the second click");
-    assert_eq!(window.act(PlaygroundAct::Step).t_ms, 1_600, "the end of the first job");
-    window.act(PlaygroundAct::Speed { speed: 5 });
-    window.act(PlaygroundAct::Run);
-    assert_eq!(window.wait(200).t_ms, 2_600);
-    let done = window.wait(1_000);
+    assert_eq!(client.act(PlaygroundAct::Step).t_ms, 1_600, "the end of the first job");
+    client.act(PlaygroundAct::Speed { speed: 5 });
+    client.act(PlaygroundAct::Run);
+    assert_eq!(client.wait(200).t_ms, 2_600);
+    let done = client.wait(1_000);
     assert_eq!((done.clock, done.t_ms), (PlayClock::Done, 3_500));
-    let again = window.act(PlaygroundAct::Run);
+    let again = client.act(PlaygroundAct::Run);
     assert_eq!((again.clock, again.t_ms, again.speed, run(&again).lines.len()), (PlayClock::Running, 0, 5, 0));
     assert!(again.revision > done.revision);
-    assert_eq!(window.refused(PlaygroundAct::Speed { speed: 3 }), "speed: must be 1, 2 or 5");
+    assert_eq!(client.expect_error(PlaygroundAct::Speed { speed: 3 }), "speed: must be 1, 2 or 5");
 }
 
 #[test]
-fn a_run_that_nobody_looks_at_stands_still() {
-    let mut window = Window::new(shipped().remove(1));
-    window.act(PlaygroundAct::Run);
-    window.at += Duration::from_secs(60);
-    assert_eq!(window.act(PlaygroundAct::Look { since: None }).t_ms, 2_000);
+fn clock_stops_without_polls() {
+    let mut client = Client::new(builtin().remove(1));
+    client.act(PlaygroundAct::Run);
+    client.at += Duration::from_secs(60);
+    assert_eq!(client.act(PlaygroundAct::Look { since: None }).t_ms, 2_000);
 }
 
 #[test]
-fn a_step_without_anything_to_come_says_so() {
-    let mut window = Window::new(by_hand(&[lane(LaneStrategy::Plain, None)]));
+fn step_reports_when_no_events_are_pending() {
+    let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::Plain, None)]));
     assert_eq!(
-        window.act(PlaygroundAct::Step).note.as_deref(),
+        client.act(PlaygroundAct::Step).note.as_deref(),
         Some("No events are pending. Press Space to add a job.")
     );
-    window.add();
-    window.work(None, WorkerMove::PickUp);
-    window.act(PlaygroundAct::Pause);
-    let view = window.act(PlaygroundAct::Step);
+    client.add();
+    client.work(None, WorkerMove::PickUp);
+    client.act(PlaygroundAct::Pause);
+    let view = client.act(PlaygroundAct::Step);
     assert!(view.note.is_some() && view.clock == PlayClock::Paused, "{view:?}");
 }
 
 #[test]
-fn a_run_goes_on_by_hand_after_the_script() {
-    let mut window = Window::new(shipped().remove(0));
-    window.act(PlaygroundAct::Run);
-    assert_eq!(window.wait(4_000).clock, PlayClock::Done);
-    let view = window.add();
+fn run_continues_manually_after_the_script() {
+    let mut client = Client::new(builtin().remove(0));
+    client.act(PlaygroundAct::Run);
+    assert_eq!(client.wait(4_000).clock, PlayClock::Done);
+    let view = client.add();
     assert_eq!((view.clock, run(&view).newest_v), (PlayClock::Running, 2));
-    assert_eq!(window.wait(500).t_ms, 4_000);
-    let view = window.wait(10_000);
+    assert_eq!(client.wait(500).t_ms, 4_000);
+    let view = client.wait(10_000);
     assert_eq!(view.clock, PlayClock::Paused);
     assert_eq!(run(&view).lanes[1].figures.runs, 2);
 }
 
 #[test]
-fn what_was_done_by_hand_can_be_played_again() {
-    let mut window = Window::new(by_hand(&[lane(LaneStrategy::Plain, None), lane(LaneStrategy::Replace, None)]));
-    window.add();
-    window.wait(300);
-    window.work(Some(1), WorkerMove::PickUp);
-    window.wait(200);
-    let view = window.add();
+fn manual_actions_replay_as_a_script() {
+    let mut client =
+        Client::new(manual_scenario(&[lane(LaneStrategy::Plain, None), lane(LaneStrategy::Replace, None)]));
+    client.add();
+    client.wait(300);
+    client.work(Some(1), WorkerMove::PickUp);
+    client.wait(200);
+    let view = client.add();
     let script = run(&view).played.clone();
     assert_eq!(script.iter().map(|step| step.at_ms).collect::<Vec<_>>(), [0, 300, 500]);
     let scenario = Scenario { script, length_ms: 500, ..run(&view).scenario.clone() };
-    let mut again = Window::new(scenario);
+    let mut again = Client::new(scenario);
     again.act(PlaygroundAct::Run);
     let repeated = again.wait(600);
     assert_eq!(run(&repeated).lanes, run(&view).lanes);
 }
 
 #[test]
-fn a_look_gives_the_content_only_when_it_is_new() {
-    let mut window = Window::new(by_hand(&[lane(LaneStrategy::Plain, None)]));
-    let first = window.add();
-    window.at += 100 * MS;
-    let same = window.act(PlaygroundAct::Look { since: Some(first.revision) });
+fn poll_omits_an_unchanged_run() {
+    let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::Plain, None)]));
+    let first = client.add();
+    client.at += 100 * MS;
+    let same = client.act(PlaygroundAct::Look { since: Some(first.revision) });
     assert_eq!((same.t_ms, same.run.is_none()), (100, true));
-    window.add();
-    assert!(window.act(PlaygroundAct::Look { since: Some(first.revision) }).run.is_some());
+    client.add();
+    assert!(client.act(PlaygroundAct::Look { since: Some(first.revision) }).run.is_some());
 }
 
 #[test]
 fn a_run_is_bounded() {
     let lanes =
         [lane(LaneStrategy::None, None), lane(LaneStrategy::Replace, None), lane(LaneStrategy::Extend, Some(5_000))];
-    let mut window = Window::new(by_hand(&lanes));
+    let mut client = Client::new(manual_scenario(&lanes));
     for _ in 0..ADDS_MAX {
-        window.add();
+        client.add();
     }
-    let text = window.refused(PlaygroundAct::Add { v: None, key: None, queue: None });
+    let text = client.expect_error(PlaygroundAct::Add { v: None, key: None, queue: None });
     assert_eq!(text, "This run has reached the limit of 200 adds. Reset it to continue.");
     for _ in 0..320 {
-        window.at += Duration::from_secs(2);
-        window.act(PlaygroundAct::Look { since: None });
+        client.at += Duration::from_secs(2);
+        client.act(PlaygroundAct::Look { since: None });
     }
-    let view = window.act(PlaygroundAct::Look { since: None });
+    let view = client.act(PlaygroundAct::Look { since: None });
     assert_eq!((view.t_ms, view.clock), (600_000, PlayClock::Done));
     assert!(view.note.as_deref().unwrap().starts_with("This run has reached the time limit of 10m."));
     assert!(run(&view).lines.len() <= LINES_MAX && run(&view).lines_dropped > 0);
 }
 
 #[test]
-fn windows_do_not_meet_and_the_oldest_makes_room() {
-    let (all, at) = (Playgrounds::default(), Instant::now());
-    let look = || PlaygroundAct::Look { since: None };
+fn sessions_are_isolated_and_the_oldest_is_evicted() {
+    let (playgrounds, at) = (Playgrounds::default(), Instant::now());
+    let poll = || PlaygroundAct::Look { since: None };
     let add = || PlaygroundAct::Add { v: None, key: None, queue: None };
-    let newest = |name: &str, act, at| run(&all.act(name, act, at).unwrap()).newest_v;
+    let newest = |name: &str, act, at| run(&playgrounds.act(name, act, at).unwrap()).newest_v;
     for number in 0..SESSIONS_MAX {
         newest(&number.to_string(), add(), at + u32::try_from(number).unwrap() * MS);
     }
-    assert_eq!(newest("0", look(), at + 20 * MS), 1);
-    assert_eq!(newest("new", look(), at + 21 * MS), 0);
-    assert_eq!(newest("0", look(), at + 22 * MS), 1);
-    assert_eq!(newest("1", look(), at + 23 * MS), 0, "the one looked at longest ago has ended");
-    assert_eq!(newest("0", look(), at + SESSION_IDLE_MAX + 30 * MS), 0, "and so has everything that was idle");
+    assert_eq!(newest("0", poll(), at + 20 * MS), 1);
+    assert_eq!(newest("new", poll(), at + 21 * MS), 0);
+    assert_eq!(newest("0", poll(), at + 22 * MS), 1);
+    assert_eq!(newest("1", poll(), at + 23 * MS), 0, "the least recently polled session was evicted");
+    assert_eq!(newest("0", poll(), at + SESSION_IDLE_MAX + 30 * MS), 0, "idle sessions expire");
 }
 
 #[test]
 fn bad_requests_name_the_field() {
-    let mut window = Window::new(shipped().remove(0));
-    let mut bad = shipped().remove(0);
-    bad.lanes.clear();
-    assert_eq!(window.refused(PlaygroundAct::Load { scenario: bad }), "scenario.lanes: must have 1 to 3 entries");
+    let mut client = Client::new(builtin().remove(0));
+    let mut invalid = builtin().remove(0);
+    invalid.lanes.clear();
+    assert_eq!(
+        client.expect_error(PlaygroundAct::Load { scenario: invalid }),
+        "scenario.lanes: must have 1 to 3 entries"
+    );
     let add = |v, key: &str, queue: &str| PlaygroundAct::Add { v, key: Some(key.into()), queue: Some(queue.into()) };
-    assert_eq!(window.refused(add(Some(0), "k", "q")), "v: must be between 1 and 4294967295");
-    assert_eq!(window.refused(add(None, "", "q")), "key: must not be empty");
-    assert_eq!(window.refused(add(None, "k", "a b")), "queue: Queue name contains invalid characters");
+    assert_eq!(client.expect_error(add(Some(0), "k", "q")), "v: must be between 1 and 4294967295");
+    assert_eq!(client.expect_error(add(None, "", "q")), "key: must not be empty");
+    assert_eq!(client.expect_error(add(None, "k", "a b")), "queue: Queue name contains invalid characters");
     let work = PlaygroundAct::Work { lane: Some(2), what: WorkerMove::PickUp };
-    assert_eq!(window.refused(work), "lane: must be between 0 and 1");
+    assert_eq!(client.expect_error(work), "lane: must be between 0 and 1");
     let worker = WorkerSpec { auto: true, duration_ms: 5, fail_every: 0, lease_ms: 5_000 };
-    assert_eq!(window.refused(PlaygroundAct::SetWorker { worker }), "worker.durationMs: must be between 10 and 600000");
+    assert_eq!(
+        client.expect_error(PlaygroundAct::SetWorker { worker }),
+        "worker.durationMs: must be between 10 and 600000"
+    );
     let big = PlaygroundAct::Open { text: " ".repeat(300_000) };
-    assert_eq!(window.refused(big), "Invalid scenario: the file is larger than 256 KiB.");
+    assert_eq!(client.expect_error(big), "Invalid scenario: the file is larger than 256 KiB.");
     for name in ["", &"x".repeat(65)] {
-        assert!(window.all.act(name, PlaygroundAct::Run, window.at).unwrap_err().message.starts_with("session: "));
+        assert!(
+            client.playgrounds.act(name, PlaygroundAct::Run, client.at).unwrap_err().message.starts_with("session: ")
+        );
     }
 }

@@ -1,11 +1,10 @@
-//! The adds of one queue, copied out of the log: what each brought, who sent it, and how its job fared. The core only copies;
-//! everything else is done with the copies, on another thread.
+//! Copies a queue's adds and their job times out of the add log, so that they can be analyzed off the core thread.
 
 use crate::api::view::{ApiError, WhatIfQueue};
 use crate::query::attention::ended_at;
 use crate::query::core_access::run_search;
 use crate::query::limits::LOG_STEP_MAX;
-use crate::whatif::foretell::Life;
+use crate::whatif::simulate::JobTimes;
 use onceover_broker::observe::add_log::{AddEntry, AddSource};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
@@ -20,83 +19,82 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Bytes of data that are compared, newest adds first, so that an answer takes a tenth of a second at most.
+/// Limit on the payload bytes copied, newest adds first. It keeps an analysis within about 100ms.
 const DATA_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// An add of the log.
-pub struct Added {
+pub struct LoggedAdd {
     pub seq: u64,
     pub at: Timestamp,
     pub spec: Arc<JobSpec>,
-    /// With the digits that were sent.
+    /// The payload, with long integers exactly as sent.
     pub data: Option<Payload>,
     pub source: AddSource,
-    /// Whether it brought a key or a job id.
-    pub has_own: bool,
-    /// How its job fared; none when it made none, or that is gone.
-    pub life: Option<Life>,
+    /// Whether the client supplied a deduplication key or job ID.
+    pub has_explicit_key: bool,
+    /// `None` if the add created no job or the job has been removed.
+    pub times: Option<JobTimes>,
 }
 
-/// The adds of a queue that a rule would decide about.
-pub struct Copied {
+/// The logged adds of one queue that a rule could apply to.
+pub struct Sample {
     queue: String,
-    /// Whether adds with a key or job id of their own are wanted, too.
-    wants_own: bool,
+    /// Whether to include adds that have an explicit key or job ID.
+    include_explicit: bool,
     pub now: Timestamp,
     pub window: DedupWindow,
-    /// Newest first.
-    pub adds: Vec<Added>,
-    /// How many adds have a key or job id of their own.
-    pub with_own: u64,
-    /// How many are left out because the log has only a part of their data.
-    pub cut: u64,
-    /// How many adds made a job.
+    /// Newest first, until the analysis reverses them.
+    pub adds: Vec<LoggedAdd>,
+    /// Number of adds with an explicit key or job ID, whether included or not.
+    pub with_explicit_key: u64,
+    /// Number of adds skipped because the log truncated their payload.
+    pub truncated: u64,
+    /// Number of adds that created a job.
     pub jobs: u64,
     bytes: usize,
-    /// Entries with smaller numbers are still to be looked at.
-    below: Option<u64>,
+    /// Entries below this sequence number remain to be scanned. `None` when the scan is complete.
+    cursor: Option<u64>,
 }
 
-impl Copied {
+impl Sample {
     pub fn queue(&self) -> &str {
         &self.queue
     }
 
-    /// Whether the log was looked through.
-    pub fn is_whole(&self) -> bool {
-        self.below.is_none()
+    /// Returns whether the entire log was scanned.
+    pub fn is_complete(&self) -> bool {
+        self.cursor.is_none()
     }
 
-    /// Runs on the core thread.
-    fn step(mut self, core: &CoreView<'_>) -> Copied {
-        let Some(below) = self.below.take() else { return self };
+    /// Scans the next batch of log entries. Runs on the core thread.
+    fn step(mut self, core: &CoreView<'_>) -> Sample {
+        let Some(cursor) = self.cursor.take() else { return self };
         (self.now, self.window) = (core.now, core.engine.config().dedup_window);
-        for (at, entry) in core.activity.before(below).enumerate() {
-            if at == LOG_STEP_MAX || self.bytes > DATA_BYTES_MAX {
-                self.below = Some(entry.seq + 1);
+        for (scanned, entry) in core.activity.before(cursor).enumerate() {
+            if scanned == LOG_STEP_MAX || self.bytes > DATA_BYTES_MAX {
+                self.cursor = Some(entry.seq + 1);
                 return self;
             }
-            if let Some(record) = decided(entry).filter(|record| *record.add.spec.queue == *self.queue) {
-                self.take(core, entry, record);
+            if let Some(record) = eligible_record(entry).filter(|record| *record.add.spec.queue == *self.queue) {
+                self.record(core, entry, record);
             }
         }
         self
     }
 
-    fn take(&mut self, core: &CoreView<'_>, entry: &AddEntry, record: &AddRecord) {
-        let own = has_own(record);
-        self.with_own += u64::from(own);
-        if own && !self.wants_own {
+    fn record(&mut self, core: &CoreView<'_>, entry: &AddEntry, record: &AddRecord) {
+        let is_explicit = has_explicit_key(record);
+        self.with_explicit_key += u64::from(is_explicit);
+        if is_explicit && !self.include_explicit {
             return;
         }
         if entry.data_is_cut() {
-            self.cut += 1;
+            self.truncated += 1;
             return;
         }
-        let made = record.decision.job_key.filter(|_| record.decision.code.outcome() == Outcome::Created);
-        self.jobs += u64::from(made.is_some());
+        let created = record.decision.job_key.filter(|_| record.decision.code.outcome() == Outcome::Created);
+        self.jobs += u64::from(created.is_some());
         self.bytes += entry.data_bytes;
-        self.adds.push(Added {
+        self.adds.push(LoggedAdd {
             seq: entry.seq,
             at: record.at,
             spec: record.add.spec.clone(),
@@ -105,99 +103,106 @@ impl Copied {
                 Cow::Owned(exact) => exact.into(),
             }),
             source: entry.source.clone(),
-            has_own: own,
-            life: made.and_then(|made| core.engine.job_by_key(made)).map(life),
+            has_explicit_key: is_explicit,
+            times: created.and_then(|created| core.engine.job_by_key(created)).map(job_times),
         });
     }
 }
 
-/// The adds of a queue, newest first, as many as can be looked at.
-///
-/// # Errors
-/// The broker does not run.
-pub async fn adds_of(broker: &BrokerHandle, queue: String, wants_own: bool) -> Result<Copied, ApiError> {
+/// Copies a queue's adds, newest first, up to [`DATA_BYTES_MAX`].
+pub async fn sample(broker: &BrokerHandle, queue: String, include_explicit: bool) -> Result<Sample, ApiError> {
     let (now, window) = (Timestamp::default(), DedupWindow::default());
-    let (with_own, cut, jobs, bytes) = (0, 0, 0, 0);
-    let below = Some(u64::MAX);
-    let nothing = Copied { queue, wants_own, now, window, adds: Vec::new(), with_own, cut, jobs, bytes, below };
-    let is_done = |copied: &Copied| copied.is_whole() || copied.bytes > DATA_BYTES_MAX;
-    run_search(broker, nothing, Copied::step, is_done).await
+    let (with_explicit_key, truncated, jobs, bytes) = (0, 0, 0, 0);
+    let cursor = Some(u64::MAX);
+    let empty = Sample {
+        queue,
+        include_explicit,
+        now,
+        window,
+        adds: Vec::new(),
+        with_explicit_key,
+        truncated,
+        jobs,
+        bytes,
+        cursor,
+    };
+    let is_done = |sample: &Sample| sample.is_complete() || sample.bytes > DATA_BYTES_MAX;
+    run_search(broker, empty, Sample::step, is_done).await
 }
 
-/// Adds of a queue.
 #[derive(Clone, Copy, Default)]
-struct Adds {
-    all: u64,
-    /// Those that a rule would decide about.
-    without_own: u64,
+struct AddCounts {
+    total: u64,
+    /// Adds without an explicit key or job ID, which a rule could apply to.
+    eligible: u64,
     by_rule: u64,
 }
 
 #[derive(Default)]
-struct Counted {
-    queues: BTreeMap<Arc<str>, Adds>,
-    below: Option<u64>,
+struct QueueScan {
+    queues: BTreeMap<Arc<str>, AddCounts>,
+    cursor: Option<u64>,
 }
 
-impl Counted {
-    fn take(&mut self, record: &AddRecord) {
+impl QueueScan {
+    fn record(&mut self, record: &AddRecord) {
         let queue = &record.add.spec.queue;
         if !self.queues.contains_key(queue) {
-            self.queues.insert(queue.clone(), Adds::default());
+            self.queues.insert(queue.clone(), AddCounts::default());
         }
         let Some(adds) = self.queues.get_mut(queue) else { return };
-        adds.all += 1;
-        adds.without_own += u64::from(!has_own(record));
-        adds.by_rule += u64::from(is_by_rule(record));
+        adds.total += 1;
+        adds.eligible += u64::from(!has_explicit_key(record));
+        adds.by_rule += u64::from(is_rule_duplicate(record));
     }
 }
 
-/// The queues in the log, those first that a rule would have the most adds of.
-///
-/// # Errors
-/// The broker does not run.
+/// Lists the queues in the add log, ordered by the number of adds that a rule could apply to.
 pub async fn queues(broker: &BrokerHandle) -> Result<Vec<WhatIfQueue>, ApiError> {
-    let step = |mut counted: Counted, core: &CoreView<'_>| {
-        let below = counted.below.take().unwrap_or_default();
-        for (at, entry) in core.activity.before(below).enumerate() {
-            if at == LOG_STEP_MAX {
-                counted.below = Some(entry.seq + 1);
+    let step = |mut scan: QueueScan, core: &CoreView<'_>| {
+        let cursor = scan.cursor.take().unwrap_or_default();
+        for (scanned, entry) in core.activity.before(cursor).enumerate() {
+            if scanned == LOG_STEP_MAX {
+                scan.cursor = Some(entry.seq + 1);
                 break;
             }
-            decided(entry).into_iter().for_each(|record| counted.take(record));
+            eligible_record(entry).into_iter().for_each(|record| scan.record(record));
         }
-        counted
+        scan
     };
-    let all = Counted { below: Some(u64::MAX), ..Counted::default() };
-    let counted = run_search(broker, all, step, |counted| counted.below.is_none()).await?;
-    let mut queues: Vec<_> = counted.queues.into_iter().collect();
-    let order = |adds: &Adds| Reverse((adds.without_own, adds.all));
-    queues.sort_by(|(one, adds), (other, others)| order(adds).cmp(&order(others)).then_with(|| one.cmp(other)));
-    let row =
-        |(name, adds): (Arc<str>, Adds)| WhatIfQueue { name: name.to_string(), adds: adds.all, by_rule: adds.by_rule };
+    let initial = QueueScan { cursor: Some(u64::MAX), ..QueueScan::default() };
+    let scan = run_search(broker, initial, step, |scan| scan.cursor.is_none()).await?;
+    let mut queues: Vec<_> = scan.queues.into_iter().collect();
+    let order = |adds: &AddCounts| Reverse((adds.eligible, adds.total));
+    queues.sort_by(|(a, a_adds), (b, b_adds)| order(a_adds).cmp(&order(b_adds)).then_with(|| a.cmp(b)));
+    let row = |(name, adds): (Arc<str>, AddCounts)| WhatIfQueue {
+        name: name.to_string(),
+        adds: adds.total,
+        by_rule: adds.by_rule,
+    };
     Ok(queues.into_iter().map(row).collect())
 }
 
-/// What the engine decided, if a program sent the add, and not one of a tree or a schedule.
-fn decided(entry: &AddEntry) -> Option<&AddRecord> {
+/// Returns the record of an accepted add that a client sent, excluding flow, repeating and scheduled jobs.
+fn eligible_record(entry: &AddEntry) -> Option<&AddRecord> {
     let record = entry.decided()?;
-    let is_sent = !matches!(entry.source, AddSource::Broker) && is_for(&Add::new(record.add.spec.clone()));
-    (is_sent && record.decision.code.outcome() != Outcome::Rejected).then_some(record)
+    let is_from_client = !matches!(entry.source, AddSource::Broker) && is_for(&Add::new(record.add.spec.clone()));
+    (is_from_client && record.decision.code.outcome() != Outcome::Rejected).then_some(record)
 }
 
-/// Whether an add brought a key or a job id, which a rule leaves alone.
-fn has_own(record: &AddRecord) -> bool {
+/// Returns whether the client supplied a key or job ID. Rules do not apply to such adds.
+fn has_explicit_key(record: &AddRecord) -> bool {
     let add = &record.add;
     add.custom_id.is_some() || add.dedup_key.as_ref().is_some_and(|key| !is_key_of_rule(key))
 }
 
-/// Whether a rule has absorbed it, or has marked it as a repeat.
-fn is_by_rule(record: &AddRecord) -> bool {
+/// Returns whether a rule deduplicated the add, or flagged it in a dry run.
+fn is_rule_duplicate(record: &AddRecord) -> bool {
     let has_key = record.add.dedup_key.as_deref().is_some_and(is_key_of_rule);
     let code = record.decision.code;
     code == DecisionCode::CreatedMarked || (has_key && code.outcome() == Outcome::Deduplicated)
 }
 
-fn life(job: &Job) -> Life {
-    Life { started: job.started_at, ended: (!job.is_live()).then(|| ended_at(job)) }
+fn job_times(job: &Job) -> JobTimes {
+    JobTimes { started: job.started_at, finished: (!job.is_live()).then(|| ended_at(job)) }
 }

@@ -1,93 +1,92 @@
-//! A part of the log as a scenario of the playground: the adds as they came, once without and once under the rule.
+//! Converts logged adds to a playground scenario with two lanes, one without the rule and one with it.
 //!
-//! Time is made short so that one can watch: a window takes ten seconds at most, and what took longer takes as much less. A pause
-//! that outlasts the window still does, but only just.
+//! Time is scaled down so that the TTL is at most 10s. A gap between adds that exceeds the TTL is shortened, but still
+//! exceeds it.
 
 use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAct, ScriptStep, WorkerSpec};
 use crate::text::words::{code, duration, plural, span};
-use crate::whatif::judge::{Group, Judgement};
+use crate::whatif::analysis::{Analysis, Group};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 
-/// Adds that are played, of the groups that tell most.
 const ADDS_MAX: usize = 24;
-/// Longest window, in ms.
-const WINDOW_MS_MAX: i64 = 10_000;
-/// Longest pause of a rule without a window, in ms.
-const PAUSE_MS_MAX: i64 = 3_000;
-/// How long a run goes on after its last job, in ms.
-const AFTER_MS: u32 = 1_000;
-/// How long a job takes, in ms: no shorter than can be seen, no longer than one waits for.
+const TTL_MS_MAX: i64 = 10_000;
+/// Longest gap between adds if the rule has no TTL.
+const GAP_MS_MAX: i64 = 3_000;
+/// How long the run continues after its last job.
+const TRAILING_MS: u32 = 1_000;
+/// Bounds on a job's run time: long enough to see, short enough to wait for.
 const WORK_MS: (i64, i64) = (200, 1_000);
 
-/// The scenario; none when no add has a key, so that there is nothing to show.
-pub fn of(judged: &Judgement) -> Option<Scenario> {
-    let adds = interesting(judged);
+/// Builds the scenario, or returns `None` if the rule applies to no add.
+pub fn build(analysis: &Analysis) -> Option<Scenario> {
+    let adds = select_adds(analysis);
     let first = *adds.first()?;
-    let ttl = judged.rule.ttl.map(|ttl| ttl.0);
-    // Without a window the job's time counts: it is shown as long as it may take.
-    let counts = ttl.or(judged.guessed.lasted.map(|lasted| lasted.0)).unwrap_or(WINDOW_MS_MAX).max(1);
-    let most = if ttl.is_some() { WINDOW_MS_MAX } else { WORK_MS.1 };
-    let shorter = |time: i64| if counts <= most { time } else { time.saturating_mul(most) / counts };
-    let pause_max = ttl.map_or(PAUSE_MS_MAX, |ttl| shorter(ttl) + 1_000);
-    let at = |add: usize| judged.copied.adds[add].at;
+    let ttl = analysis.rule.ttl.map(|ttl| ttl.0);
+    // Scale by the TTL or, without one, by the typical job duration.
+    let reference_ms = ttl.or(analysis.estimate.time_to_finish.map(|time| time.0)).unwrap_or(TTL_MS_MAX).max(1);
+    let target_ms = if ttl.is_some() { TTL_MS_MAX } else { WORK_MS.1 };
+    let scale =
+        |time: i64| if reference_ms <= target_ms { time } else { time.saturating_mul(target_ms) / reference_ms };
+    let gap_max = ttl.map_or(GAP_MS_MAX, |ttl| scale(ttl) + 1_000);
+    let at = |add: usize| analysis.sample.adds[add].at;
     let mut at_ms = 0;
     let mut script = Vec::with_capacity(adds.len());
-    for (place, add) in adds.iter().enumerate() {
-        let pause = place.checked_sub(1).map_or(0, |before| shorter(at(*add).since(at(adds[before])).0));
-        at_ms += milliseconds(pause.min(pause_max));
-        // Equal data has one number.
-        let same = adds[..place].iter().position(|before| !judged.parts.differ(*before, *add));
-        let v = u32::try_from(same.unwrap_or(place)).unwrap_or(u32::MAX).saturating_add(1);
-        let act = ScriptAct::Add { v, key: judged.keys[*add].clone(), queue: None };
+    for (index, add) in adds.iter().enumerate() {
+        let gap = index.checked_sub(1).map_or(0, |previous| scale(at(*add).since(at(adds[previous])).0));
+        at_ms += milliseconds(gap.min(gap_max));
+        // Equal payloads share a version number.
+        let same = adds[..index].iter().position(|previous| !analysis.fields.differ(*previous, *add));
+        let v = u32::try_from(same.unwrap_or(index)).unwrap_or(u32::MAX).saturating_add(1);
+        let act = ScriptAct::Add { v, key: analysis.keys[*add].clone(), queue: None };
         script.push(ScriptStep { at_ms, act, note: None });
     }
-    let lasted = judged.guessed.lasted.map_or(WORK_MS.0, |lasted| shorter(lasted.0)).clamp(WORK_MS.0, WORK_MS.1);
-    let worker = WorkerSpec { auto: true, duration_ms: milliseconds(lasted), fail_every: 0, lease_ms: 30_000 };
-    // One worker takes all jobs of the lane without a rule.
+    let job_ms = analysis.estimate.time_to_finish.map_or(WORK_MS.0, |time| scale(time.0)).clamp(WORK_MS.0, WORK_MS.1);
+    let worker = WorkerSpec { auto: true, duration_ms: milliseconds(job_ms), fail_every: 0, lease_ms: 30_000 };
+    // Allow time for a single worker to run every job in the lane without the rule.
     let work_ms = worker.duration_ms * u32::try_from(adds.len()).unwrap_or(u32::MAX);
-    let queue = judged.copied.queue();
+    let queue = analysis.sample.queue();
     Some(Scenario {
         id: "from-the-log".to_owned(),
         title: "From the add log".to_owned(),
-        text: text(judged, adds.len(), counts > most),
+        text: description(analysis, adds.len(), reference_ms > target_ms),
         queue: queue.to_owned(),
-        key: judged.keys[first].clone()?,
-        lanes: vec![LaneSpec { strategy: LaneStrategy::None, ttl_ms: None, delay_ms: 0 }, lane(judged, shorter)],
+        key: analysis.keys[first].clone()?,
+        lanes: vec![LaneSpec { strategy: LaneStrategy::None, ttl_ms: None, delay_ms: 0 }, rule_lane(analysis, scale)],
         worker,
         script,
-        length_ms: at_ms + work_ms + AFTER_MS,
+        length_ms: at_ms + work_ms + TRAILING_MS,
     })
 }
 
-/// Adds of the groups that lose most data, then of the greatest, in the order in which they came.
-fn interesting(judged: &Judgement) -> Vec<usize> {
-    let mut groups: Vec<&Group> = judged.groups.iter().collect();
-    groups.retain(|group| group.adds.first().is_some_and(|add| judged.keys[*add].is_some()));
-    groups.sort_by_key(|group| (Reverse(group.other_data), Reverse(group.adds.len())));
+/// Selects adds from the groups with the most differing payloads, then from the largest. Returns them oldest first.
+fn select_adds(analysis: &Analysis) -> Vec<usize> {
+    let mut groups: Vec<&Group> = analysis.groups.iter().collect();
+    groups.retain(|group| group.adds.first().is_some_and(|add| analysis.keys[*add].is_some()));
+    groups.sort_by_key(|group| (Reverse(group.different_payloads), Reverse(group.adds.len())));
     let mut adds: Vec<usize> = groups.iter().flat_map(|group| &group.adds).copied().take(ADDS_MAX).collect();
     adds.sort_unstable();
     adds
 }
 
-fn lane(judged: &Judgement, shorter: impl Fn(i64) -> i64) -> LaneSpec {
-    let rule = &judged.rule;
+fn rule_lane(analysis: &Analysis, scale: impl Fn(i64) -> i64) -> LaneSpec {
+    let rule = &analysis.rule;
     let strategy = match (rule.replace, rule.extend, rule.ttl) {
         (true, _, _) => LaneStrategy::Replace,
         (false, true, _) => LaneStrategy::Extend,
         (false, false, Some(_)) => LaneStrategy::Ttl,
         (false, false, None) => LaneStrategy::Plain,
     };
-    LaneSpec { strategy, ttl_ms: rule.ttl.map(|ttl| milliseconds(shorter(ttl.0))), delay_ms: 0 }
+    LaneSpec { strategy, ttl_ms: rule.ttl.map(|ttl| milliseconds(scale(ttl.0))), delay_ms: 0 }
 }
 
-fn text(judged: &Judgement, adds: usize, is_shorter: bool) -> Vec<String> {
-    let queue = code(judged.copied.queue());
-    let mut happens = format!("{} to {queue}, in the order received.", plural(adds as u64, "add"));
-    if let Some(ttl) = judged.rule.ttl.filter(|_| is_shorter) {
-        happens.push_str(&format!(" The {} TTL is scaled down to {}.", span(ttl), duration(Millis(WINDOW_MS_MAX))));
+fn description(analysis: &Analysis, adds: usize, is_scaled: bool) -> Vec<String> {
+    let queue = code(analysis.sample.queue());
+    let mut summary = format!("{} to {queue}, in the order received.", plural(adds as u64, "add"));
+    if let Some(ttl) = analysis.rule.ttl.filter(|_| is_scaled) {
+        summary.push_str(&format!(" The {} TTL is scaled down to {}.", span(ttl), duration(Millis(TTL_MS_MAX))));
     }
-    vec![happens, "The timeline shows which payloads run under the rule and which are discarded.".to_owned()]
+    vec![summary, "The timeline shows which payloads run under the rule and which are discarded.".to_owned()]
 }
 
 fn milliseconds(time: i64) -> u32 {

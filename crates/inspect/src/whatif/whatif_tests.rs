@@ -1,13 +1,15 @@
-//! What a rule would have done to adds that a broker really got.
+//! Tests "what if" analysis on the add log of a running broker.
 
 use crate::testing::Bench;
 use serde_json::{Value, json};
 
-/// Adds without a key: an invoice that is sent again with another amount, and one that comes once. Each says when it was made.
-fn invoices(bench: &Bench) {
+/// Sends timestamped adds without keys: one invoice four times with two different amounts, and another invoice once.
+fn add_invoices(bench: &Bench) {
     let now = bench.ask(json!({ "type": "overview" }))["now"].as_i64().unwrap();
-    for (at, (invoice, amount)) in [("A-1", 10), ("A-1", 10), ("A-2", 5), ("A-1", 12), ("A-1", 12)].iter().enumerate() {
-        add(bench, &json!({ "invoice": invoice, "amount": { "net": amount }, "sentAt": now + at as i64 }));
+    for (index, (invoice, amount)) in
+        [("A-1", 10), ("A-1", 10), ("A-2", 5), ("A-1", 12), ("A-1", 12)].iter().enumerate()
+    {
+        add(bench, &json!({ "invoice": invoice, "amount": { "net": amount }, "sentAt": now + index as i64 }));
     }
 }
 
@@ -15,7 +17,7 @@ fn add(bench: &Bench, data: &Value) {
     bench.add(json!({ "queue": "invoices", "dedupId": null, "ttlMs": null, "dataText": data.to_string() }));
 }
 
-fn ask(bench: &Bench, rule: Value) -> Value {
+fn what_if(bench: &Bench, rule: Value) -> Value {
     bench.ask(json!({ "type": "whatIf", "queue": "invoices", "rule": rule, "limit": 10 }))
 }
 
@@ -24,9 +26,9 @@ fn rule(same: Value, ttl_ms: Value) -> Value {
 }
 
 #[test]
-fn it_proposes_all_but_the_time_of_the_add() {
+fn proposed_rule_excludes_timestamp_fields() {
     let bench = Bench::new("whatif-proposal");
-    invoices(&bench);
+    add_invoices(&bench);
     bench.add(json!({}));
     let view = bench.ask(json!({ "type": "whatIf", "limit": 10 }));
     assert_eq!(
@@ -34,10 +36,10 @@ fn it_proposes_all_but_the_time_of_the_add() {
         (&json!("invoices"), &json!({ "name": "q", "adds": 1, "byRule": 0 }))
     );
     assert_eq!(view["rule"], rule(json!(["amount.net", "invoice"]), json!(600_000)));
-    let part = |name: &str, values: u64, stamp: bool| json!({ "name": name, "values": values, "alwaysAnother": stamp, "tellsTime": stamp, "proposed": !stamp });
+    let field = |name: &str, values: u64, is_timestamp: bool| json!({ "name": name, "values": values, "alwaysAnother": is_timestamp, "tellsTime": is_timestamp, "proposed": !is_timestamp });
     assert_eq!(
         view["parts"],
-        json!([part("amount.net", 3, false), part("invoice", 2, false), part("sentAt", 5, true)])
+        json!([field("amount.net", 3, false), field("invoice", 2, false), field("sentAt", 5, true)])
     );
     assert_eq!(view["answer"], "2 of the last 5 adds would have been deduplicated: 3 jobs instead of 5.");
     assert_eq!((&view["data"], &view["programs"]), (&json!("No payloads would be discarded."), &json!(["UI"])));
@@ -48,10 +50,10 @@ fn it_proposes_all_but_the_time_of_the_add() {
 }
 
 #[test]
-fn groups_that_lose_data_come_first_and_say_which() {
+fn groups_with_discarded_payloads_come_first_and_show_the_difference() {
     let bench = Bench::new("whatif-lost");
-    invoices(&bench);
-    let view = ask(&bench, rule(json!(["invoice"]), json!(600_000)));
+    add_invoices(&bench);
+    let view = what_if(&bench, rule(json!(["invoice"]), json!(600_000)));
     assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
     assert_eq!(view["data"], "Of the duplicates, 2 had a different payload, which would have been discarded.");
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
@@ -64,60 +66,57 @@ fn groups_that_lose_data_come_first_and_say_which() {
     assert_eq!((&first["first"][0]["chip"], &first["first"][2]["chip"]), (&json!("created"), &json!("returned")));
 
     let replacing = json!({ "same": ["invoice"], "ttlMs": null, "extend": false, "replace": true });
-    let view = ask(&bench, replacing);
+    let view = what_if(&bench, replacing);
     assert_eq!(view["data"], "Of the duplicates, 1 would have replaced a different payload before it ran.");
     assert_eq!(view["groups"][0]["data"], "replaced: amount.net 10 (12 kept)");
 }
 
 #[test]
-fn it_says_why_nothing_would_change() {
+fn explains_why_nothing_would_change() {
     let bench = Bench::new("whatif-nothing");
-    let answer = |rule| ask(&bench, rule)["answer"].clone();
+    let answer = |rule| what_if(&bench, rule)["answer"].clone();
     assert_eq!(
         answer(Value::Null),
         "The add log has no adds for `invoices`. Try again after some jobs have been added."
     );
-    invoices(&bench);
-    let view = ask(&bench, rule(Value::Null, json!(600_000)));
+    add_invoices(&bench);
+    let view = what_if(&bench, rule(Value::Null, json!(600_000)));
     assert_eq!(view["answer"], "Nothing would change: `sentAt` is different in every add.");
     assert_eq!(view["spoiledBy"], json!(["sentAt"]));
     add(&bench, &json!({ "invoice": "A-3" }));
-    let view = ask(&bench, rule(json!(["amount.net"]), json!(600_000)));
+    let view = what_if(&bench, rule(json!(["amount.net"]), json!(600_000)));
     assert_eq!(view["notes"][0], "1 add has no `amount.net`, so the rule would not apply.");
-    let refused = bench.refused(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
-    assert_eq!(
-        refused.message,
-        "rule.same must list at least one payload field; omit it to compare the entire payload"
-    );
+    let error = bench.refused(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
+    assert_eq!(error.message, "rule.same must list at least one payload field; omit it to compare the entire payload");
 }
 
 #[test]
-fn adds_with_a_key_of_their_own_count_when_they_are_wanted() {
+fn adds_with_explicit_keys_are_included_on_request() {
     let bench = Bench::new("whatif-own");
     bench.add(json!({}));
     bench.add(json!({}));
-    let ask = |own: bool| bench.ask(json!({ "type": "whatIf", "queue": "q", "withOwn": own }));
+    let what_if = |with_own: bool| bench.ask(json!({ "type": "whatIf", "queue": "q", "withOwn": with_own }));
     assert_eq!(
-        ask(false)["answer"],
+        what_if(false)["answer"],
         "Every logged add for `q` already has a deduplication key or job ID, so a rule would not apply."
     );
     assert_eq!(
-        ask(true)["answer"],
+        what_if(true)["answer"],
         "1 of the last 2 adds would have been deduplicated: 1 job, the same as without this rule."
     );
 }
 
 #[test]
-fn adds_of_the_log_run_in_the_playground_as_foretold() {
+fn playground_scenario_matches_the_simulation() {
     let bench = Bench::new("whatif-scenario");
-    invoices(&bench);
-    let asked =
+    add_invoices(&bench);
+    let request =
         json!({ "type": "whatIfScenario", "queue": "invoices", "rule": rule(json!(["invoice"]), json!(600_000)) });
-    let scenario = bench.ask(asked);
+    let scenario = bench.ask(request);
     let play = |act: Value| bench.ask(json!({ "type": "playground", "session": "s", "act": act }));
     play(json!({ "do": "load", "scenario": scenario }));
-    let ended = |_: &usize| play(json!({ "do": "step" }))["clock"] == "done";
-    assert!((0..100).any(|at| ended(&at)), "it comes to its end");
+    let finished = |_: &usize| play(json!({ "do": "step" }))["clock"] == "done";
+    assert!((0..100).any(|index| finished(&index)), "the run must finish");
     let lanes = &play(json!({ "do": "look" }))["run"]["lanes"];
     assert_eq!((&lanes[0]["figures"]["jobs"], &lanes[1]["figures"]["jobs"]), (&json!(5), &json!(2)));
 }

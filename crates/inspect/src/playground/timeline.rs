@@ -1,10 +1,9 @@
-//! What happened in a lane, which is one strategy of the playground: its jobs, adds and keys as the picture needs them,
-//! and the lines of its log.
+//! The timeline of one lane: its jobs, adds, keys and log lines.
 //!
-//! States and keys are read from the engine after every step, so the picture shows what the engine holds and not what a
-//! rule says it should. Sentences of adds are those of the log of adds. Nothing here changes the engine.
+//! Job states and keys are read from the engine after every step, so the timeline shows the engine's actual state. Adds
+//! are explained in the same words as in the add log.
 
-use super::title;
+use super::describe;
 use crate::api::view::{
     Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneFigures, LaneJob, LaneKey, LaneSpan, PlayLine,
 };
@@ -21,72 +20,71 @@ use onceover_engine::time::Timestamp;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-/// The record of one lane.
-pub struct Record {
+pub struct Timeline {
     lane: u8,
     revision: u64,
-    /// Which version of the data a payload is: `v1`, `v2` and so on.
+    /// Maps each payload to its version number (`v1`, `v2` and so on).
     versions: HashMap<Payload, u32>,
-    jobs: Vec<Tracked>,
+    jobs: Vec<TrackedJob>,
     bands: Vec<Band>,
-    /// Keys and custom ids that adds have named, once each.
-    names: Vec<Name>,
+    /// The distinct keys and custom job IDs that adds have used.
+    identifiers: Vec<Identifier>,
     pub adds: Vec<LaneAdd>,
-    absorbed: u32,
+    deduplicated: u32,
     rejected: u32,
-    /// The version of each run, in order.
+    /// The payload version of each attempt, in order.
     runs: Vec<u32>,
     lines: Vec<PlayLine>,
 }
 
-/// The state of the engine after a step.
-pub struct Seen<'a> {
+/// The engine's state after a step.
+pub struct Snapshot<'a> {
     pub engine: &'a Engine,
     pub now: Timestamp,
-    /// Whether an active job's worker is gone.
-    pub gone: &'a dyn Fn(&Job) -> bool,
+    /// Returns whether the worker of an active job has crashed.
+    pub worker_crashed: &'a dyn Fn(&Job) -> bool,
 }
 
-struct Tracked {
+struct TrackedJob {
     key: Generation,
-    /// The delivery that its last span shows: a job that is active twice in a row gets two spans.
+    /// The delivery shown by the last span. Two consecutive deliveries get separate spans.
     delivery: Option<u64>,
     view: LaneJob,
 }
 
-/// The time for which a job holds a name, drawn as a band.
+/// A period during which one job owns a key or custom ID.
 struct Band {
-    /// Its place in `Record::names`.
-    name: usize,
+    /// Index into `Timeline::identifiers`.
+    identifier: usize,
     owner: Generation,
     view: LaneKey,
 }
 
-/// A key or a custom id: it belongs to one job at a time.
+/// A deduplication key or custom job ID, which has one owner at a time.
 #[derive(Clone, PartialEq)]
-enum Name {
+enum Identifier {
     Key { queue: Arc<str>, key: Arc<str> },
     Id(JobId),
 }
 
-/// Who holds a name, as the engine has it.
-struct Holding {
+/// The current owner of an identifier, according to the engine.
+struct Ownership {
     owner: Generation,
     from: Timestamp,
     until: Option<i64>,
 }
 
-impl Record {
-    pub fn new(lane: u8) -> Record {
-        Record {
+impl Timeline {
+    pub fn new(lane: u8) -> Timeline {
+        Timeline {
             lane,
             revision: 0,
             versions: HashMap::new(),
             jobs: Vec::new(),
             bands: Vec::new(),
-            names: Vec::new(),
+            identifiers: Vec::new(),
             adds: Vec::new(),
-            absorbed: 0,
+            deduplicated: 0,
             rejected: 0,
             runs: Vec::new(),
             lines: Vec::new(),
@@ -97,8 +95,7 @@ impl Record {
         self.revision
     }
 
-    /// Remembers which version a payload is.
-    pub fn know_version(&mut self, data: &Payload, v: u32) {
+    pub fn register_version(&mut self, data: &Payload, v: u32) {
         self.versions.insert(data.clone(), v);
     }
 
@@ -114,9 +111,9 @@ impl Record {
         std::mem::take(&mut self.lines)
     }
 
-    /// Whether time alone will change something: a window ends, or a delayed job becomes ready.
-    pub fn stirs(&self) -> bool {
-        let delayed = |job: &Tracked| job.view.spans.last().is_some_and(|span| span.state == JobState::Delayed);
+    /// Returns whether a TTL or a job's delay has yet to expire.
+    pub fn has_pending_events(&self) -> bool {
+        let delayed = |job: &TrackedJob| job.view.spans.last().is_some_and(|span| span.state == JobState::Delayed);
         self.bands.iter().any(|band| band.view.to.is_none() && band.view.until.is_some())
             || self.jobs.iter().any(|job| job.view.end.is_none() && delayed(job))
     }
@@ -125,36 +122,36 @@ impl Record {
         self.jobs.iter().any(|job| job.view.end.is_none())
     }
 
-    pub fn figures(&self) -> LaneFigures {
-        let ended = |how| count(self.jobs.iter().filter(|job| job.view.end.as_ref().is_some_and(|end| end.how == how)));
+    pub fn metrics(&self) -> LaneFigures {
+        let finished =
+            |how| count(self.jobs.iter().filter(|job| job.view.end.as_ref().is_some_and(|end| end.how == how)));
         let added: Vec<u32> = self.adds.iter().map(|add| add.v).collect();
         LaneFigures {
             jobs: count(self.jobs.iter()),
             runs: count(self.runs.iter()),
-            absorbed: self.absorbed,
-            removed: ended(LaneEnding::Removed),
+            absorbed: self.deduplicated,
+            removed: finished(LaneEnding::Removed),
             rejected: self.rejected,
-            failed: ended(LaneEnding::Failed),
+            failed: finished(LaneEnding::Failed),
             first_run: self.runs.first().copied(),
             last_run: self.runs.last().copied(),
-            ran: title::ran(&added, &self.runs),
+            ran: describe::run_summary(&added, &self.runs),
         }
     }
 
-    /// A job by the version of its data and its short id.
-    pub fn name_of(&self, id: &JobId) -> String {
+    /// Formats a job as its payload version and short ID.
+    pub fn job_label(&self, id: &JobId) -> String {
         let text = id.to_string();
         let job = self.jobs.iter().rev().find(|job| job.view.id == text);
         job.map_or_else(|| words::short_id(id), |job| format!("v{} ({})", job.view.v, words::short_id(id)))
     }
 
-    /// Writes a line into the log.
-    pub fn say(&mut self, now: Timestamp, text: String) {
-        self.line(now, None, text);
+    pub fn log(&mut self, now: Timestamp, text: String) {
+        self.push_line(now, None, text);
     }
 
-    /// An add that was decided.
-    pub fn add(&mut self, record: &AddRecord) {
+    /// Records an add and the engine's decision.
+    pub fn record_add(&mut self, record: &AddRecord) {
         let v = record.add.data.as_ref().and_then(|data| self.versions.get(data)).copied().unwrap_or(0);
         let decision = record.decision.code;
         let follows = record.origin == Origin::Internal;
@@ -165,9 +162,9 @@ impl Record {
             DecisionCode::Created | DecisionCode::CreatedFreed => format!("The deferred add {result}."),
             _ => format!("The deferred add {result}. {sentence}"),
         };
-        self.absorbed += u32::from(words::is_deduplicated(record.decision.code));
+        self.deduplicated += u32::from(words::is_deduplicated(record.decision.code));
         self.rejected += u32::from(record.decision.code.outcome() == Outcome::Rejected);
-        self.note_name(record);
+        self.register_identifier(record);
         if let (Some(key), Some(id)) = (record.decision.job_key, &record.decision.job)
             && !words::is_deduplicated(record.decision.code)
         {
@@ -178,9 +175,9 @@ impl Record {
                 spans: Vec::new(),
                 end: None,
             };
-            self.jobs.push(Tracked { key, delivery: None, view });
+            self.jobs.push(TrackedJob { key, delivery: None, view });
         }
-        self.line(record.at, Some(words::chip(decision)), why.clone());
+        self.push_line(record.at, Some(words::chip(decision)), why.clone());
         self.adds.push(LaneAdd {
             t: record.at.0,
             v,
@@ -193,21 +190,21 @@ impl Record {
         });
     }
 
-    fn note_name(&mut self, record: &AddRecord) {
-        let name = match (&record.add.dedup_key, &record.add.custom_id) {
-            (Some(key), _) => Name::Key { queue: record.add.spec.queue.clone(), key: key.clone() },
-            (None, Some(id)) => Name::Id(id.clone()),
+    fn register_identifier(&mut self, record: &AddRecord) {
+        let identifier = match (&record.add.dedup_key, &record.add.custom_id) {
+            (Some(key), _) => Identifier::Key { queue: record.add.spec.queue.clone(), key: key.clone() },
+            (None, Some(id)) => Identifier::Id(id.clone()),
             (None, None) => return,
         };
-        if !self.names.contains(&name) {
-            self.names.push(name);
+        if !self.identifiers.contains(&identifier) {
+            self.identifiers.push(identifier);
         }
     }
 
-    /// Logs an event. Those that the sentence of an add already tells get no line of their own.
-    pub fn event(&mut self, now: Timestamp, event: &Event, engine: &Engine) {
+    /// Logs an event, unless the explanation of an add already covers it.
+    pub fn record_event(&mut self, now: Timestamp, event: &Event, engine: &Engine) {
         let Some(id) = &event.job else { return };
-        let name = self.name_of(id);
+        let name = self.job_label(id);
         let text = match &event.kind {
             EventKind::Pulled => {
                 let text = id.to_string();
@@ -233,86 +230,85 @@ impl Record {
             | EventKind::Paused
             | EventKind::Resumed => return,
         };
-        self.line(now, None, text);
+        self.push_line(now, None, text);
     }
 
-    /// Updates the picture to what the engine holds.
-    pub fn look(&mut self, seen: &Seen<'_>) {
+    pub fn update(&mut self, snapshot: &Snapshot<'_>) {
         for job in self.jobs.iter_mut().filter(|job| job.view.end.is_none()) {
-            self.revision += u64::from(job.look(seen));
+            self.revision += u64::from(job.update(snapshot));
         }
-        for at in 0..self.names.len() {
-            self.look_at_name(at, seen);
+        for index in 0..self.identifiers.len() {
+            self.update_band(index, snapshot);
         }
     }
 
-    fn look_at_name(&mut self, at: usize, seen: &Seen<'_>) {
-        let holding = holding(&self.names[at], seen);
-        let open = self.bands.iter_mut().rev().find(|band| band.name == at && band.view.to.is_none());
-        if let (Some(band), Some(holding)) = (&open, &holding)
-            && band.owner == holding.owner
+    fn update_band(&mut self, index: usize, snapshot: &Snapshot<'_>) {
+        let ownership = find_ownership(&self.identifiers[index], snapshot);
+        let open = self.bands.iter_mut().rev().find(|band| band.identifier == index && band.view.to.is_none());
+        if let (Some(band), Some(ownership)) = (&open, &ownership)
+            && band.owner == ownership.owner
         {
-            let ended = (!is_live(seen.engine, holding.owner)).then_some(seen.now.0);
-            let view = (holding.until, band.view.owner_ended.or(ended));
+            let finished_at = (!is_live(snapshot.engine, ownership.owner)).then_some(snapshot.now.0);
+            let view = (ownership.until, band.view.owner_ended.or(finished_at));
             if view != (band.view.until, band.view.owner_ended) {
-                let band = open.expect("it was found just now");
+                let band = open.expect("the enclosing condition matched an open band");
                 (band.view.until, band.view.owner_ended) = view;
                 self.revision += 1;
             }
             return;
         }
-        let was_open = open.map(|band| band.view.to = Some(seen.now.0)).is_some();
-        if was_open && holding.is_none() {
-            self.say_freed(at, seen);
+        let was_open = open.map(|band| band.view.to = Some(snapshot.now.0)).is_some();
+        if was_open && ownership.is_none() {
+            self.log_release(index, snapshot);
         }
-        if let Some(holding) = &holding {
-            let view = self.band_view(at, holding);
-            self.bands.push(Band { name: at, owner: holding.owner, view });
+        if let Some(ownership) = &ownership {
+            let view = self.band_view(index, ownership);
+            self.bands.push(Band { identifier: index, owner: ownership.owner, view });
         }
-        self.revision += u64::from(was_open || holding.is_some());
+        self.revision += u64::from(was_open || ownership.is_some());
     }
 
-    fn band_view(&self, at: usize, holding: &Holding) -> LaneKey {
-        let owner = self.jobs.iter().find(|job| job.key == holding.owner);
-        let (key, queue) = match &self.names[at] {
-            Name::Key { queue, key } => (key.to_string(), queue.to_string()),
-            Name::Id(id) => (id.to_string(), owner.map_or_else(String::new, |job| job.view.queue.clone())),
+    fn band_view(&self, index: usize, ownership: &Ownership) -> LaneKey {
+        let owner = self.jobs.iter().find(|job| job.key == ownership.owner);
+        let (key, queue) = match &self.identifiers[index] {
+            Identifier::Key { queue, key } => (key.to_string(), queue.to_string()),
+            Identifier::Id(id) => (id.to_string(), owner.map_or_else(String::new, |job| job.view.queue.clone())),
         };
         LaneKey {
             key,
             queue,
             v: owner.map_or(0, |job| job.view.v),
-            from: holding.from.0,
+            from: ownership.from.0,
             to: None,
-            until: holding.until,
+            until: ownership.until,
             owner_ended: None,
         }
     }
 
-    /// Keys say how they became free; a job id is free when its job has ended, which has a line already.
-    fn say_freed(&mut self, at: usize, seen: &Seen<'_>) {
-        let Name::Key { queue, key } = &self.names[at] else { return };
-        let Some(freed) = seen.engine.freed(queue, key) else { return };
-        let owner = self.name_of(&freed.owner_id);
+    /// Logs why a key was released. A custom ID is released when its job finishes, which is already logged.
+    fn log_release(&mut self, index: usize, snapshot: &Snapshot<'_>) {
+        let Identifier::Key { queue, key } = &self.identifiers[index] else { return };
+        let Some(freed) = snapshot.engine.freed(queue, key) else { return };
+        let owner = self.job_label(&freed.owner_id);
         let text = format!("Key {} is no longer held: its owner {owner} {}.", words::code(key), words::freed(freed.by));
-        self.line(seen.now, None, text);
+        self.push_line(snapshot.now, None, text);
     }
 
-    fn line(&mut self, now: Timestamp, chip: Option<Chip>, text: String) {
+    fn push_line(&mut self, now: Timestamp, chip: Option<Chip>, text: String) {
         self.revision += 1;
         self.lines.push(PlayLine { n: 0, t: now.0, lane: Some(self.lane), chip, text });
     }
 }
 
-impl Tracked {
-    /// Updates the job's spans. Returns whether something has changed.
-    fn look(&mut self, seen: &Seen<'_>) -> bool {
-        let t = seen.now.0;
-        let Some(job) = seen.engine.job_by_key(self.key) else { return self.end(t, LaneEnding::Removed) };
-        let state = job.state_name(seen.now);
+impl TrackedJob {
+    /// Updates the job's spans and returns whether they changed.
+    fn update(&mut self, snapshot: &Snapshot<'_>) -> bool {
+        let t = snapshot.now.0;
+        let Some(job) = snapshot.engine.job_by_key(self.key) else { return self.finish(t, LaneEnding::Removed) };
+        let state = job.state_name(snapshot.now);
         match state {
-            EngineJobState::Completed => return self.end(t, LaneEnding::Completed),
-            EngineJobState::Failed => return self.end(t, LaneEnding::Failed),
+            EngineJobState::Completed => return self.finish(t, LaneEnding::Completed),
+            EngineJobState::Failed => return self.finish(t, LaneEnding::Failed),
             EngineJobState::Waiting
             | EngineJobState::Prioritized
             | EngineJobState::Delayed
@@ -321,12 +317,12 @@ impl Tracked {
         }
         let delivery = job.delivery.as_ref().map(|delivery| delivery.number);
         let state = words::state_view(Some(state));
-        let worker_gone = (seen.gone)(job).then_some(t);
+        let worker_gone = (snapshot.worker_crashed)(job).then_some(t);
         if let Some(span) = self.view.spans.last_mut() {
             if span.state == state && self.delivery == delivery {
-                let news = span.worker_gone.is_none() && worker_gone.is_some();
+                let changed = span.worker_gone.is_none() && worker_gone.is_some();
                 span.worker_gone = span.worker_gone.or(worker_gone);
-                return news;
+                return changed;
             }
             span.to = Some(t);
         }
@@ -335,7 +331,7 @@ impl Tracked {
         true
     }
 
-    fn end(&mut self, t: i64, how: LaneEnding) -> bool {
+    fn finish(&mut self, t: i64, how: LaneEnding) -> bool {
         if let Some(span) = self.view.spans.last_mut() {
             span.to = Some(t);
         }
@@ -344,14 +340,14 @@ impl Tracked {
     }
 }
 
-fn holding(name: &Name, seen: &Seen<'_>) -> Option<Holding> {
-    match name {
-        Name::Key { queue, key } => seen.engine.key(queue, key, seen.now).map(|entry| Holding {
+fn find_ownership(identifier: &Identifier, snapshot: &Snapshot<'_>) -> Option<Ownership> {
+    match identifier {
+        Identifier::Key { queue, key } => snapshot.engine.key(queue, key, snapshot.now).map(|entry| Ownership {
             owner: entry.owner,
             from: entry.registered_at,
             until: entry.expires_at().map(|end| end.0),
         }),
-        Name::Id(id) => seen.engine.job_by_id(id).filter(|job| job.is_live()).map(|job| Holding {
+        Identifier::Id(id) => snapshot.engine.job_by_id(id).filter(|job| job.is_live()).map(|job| Ownership {
             owner: job.key,
             from: job.created_at,
             until: None,

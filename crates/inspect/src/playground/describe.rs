@@ -1,12 +1,12 @@
-//! A lane's strategy in words, and which data ran.
+//! Descriptions of a lane's strategy and of which payloads ran.
 
 use crate::api::scenario::{LaneSpec, LaneStrategy};
 use crate::text::words::span;
 use onceover_engine::time::Millis;
 use std::collections::BTreeSet;
 
-/// Such as `extend, TTL 3 s`.
-pub fn of(lane: &LaneSpec) -> String {
+/// Formats a lane's strategy, for example `extend, TTL 3s`.
+pub fn title(lane: &LaneSpec) -> String {
     let mut title = match lane.strategy {
         LaneStrategy::None => "no deduplication",
         LaneStrategy::JobId => "job ID",
@@ -28,43 +28,44 @@ pub fn of(lane: &LaneSpec) -> String {
     title
 }
 
-/// Which data ran, in one or two sentences. `added` and `runs` are versions, in the order in which they came.
-pub fn ran(added: &[u32], runs: &[u32]) -> String {
-    let (Some(first), Some(newest)) = (added.iter().min(), added.iter().max()) else {
+/// Describes which payloads ran. `added` and `runs` hold payload versions in chronological order.
+pub fn run_summary(added: &[u32], runs: &[u32]) -> String {
+    let (Some(oldest), Some(newest)) = (added.iter().min(), added.iter().max()) else {
         return "No adds yet.".to_owned();
     };
     let Some(last) = runs.last() else { return "No job has run yet.".to_owned() };
-    if first == newest {
+    if oldest == newest {
         return match runs.len() {
             1 => format!("v{last} ran once."),
             2 => format!("v{last} ran twice."),
             times => format!("v{last} ran {times} times."),
         };
     }
-    let payload = match (last == newest, last == first) {
+    let payload = match (last == newest, last == oldest) {
         (true, _) => "the newest payload",
         (false, true) => "the first payload",
         (false, false) => "an intermediate payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
-    let lost = if missed.is_empty() { String::new() } else { format!(" {} did not run.", list(&missed)) };
+    let missed_note =
+        if missed.is_empty() { String::new() } else { format!(" {} did not run.", format_versions(&missed)) };
     match runs.iter().all(|run| run == last) {
         true => format!("Only {payload} (v{last}) ran."),
-        false => format!("The last to run was {payload} (v{last}).{lost}"),
+        false => format!("The last to run was {payload} (v{last}).{missed_note}"),
     }
 }
 
-/// `v2`, `v2 and v3`, `v2 to v5`, `v2 and v4 to v6`.
-fn list(versions: &BTreeSet<u32>) -> String {
-    let mut groups: Vec<(u32, u32)> = Vec::new();
+/// Formats versions as ranges: `v2`, `v2 and v3`, `v2 to v5`, `v2 and v4 to v6`.
+fn format_versions(versions: &BTreeSet<u32>) -> String {
+    let mut ranges: Vec<(u32, u32)> = Vec::new();
     for v in versions {
-        match groups.last_mut() {
+        match ranges.last_mut() {
             Some((_, to)) if *to + 1 == *v => *to = *v,
-            _ => groups.push((*v, *v)),
+            _ => ranges.push((*v, *v)),
         }
     }
     let mut names: Vec<String> = Vec::new();
-    for (from, to) in groups {
+    for (from, to) in ranges {
         match to - from {
             0 => names.push(format!("v{from}")),
             1 => names.extend([format!("v{from}"), format!("v{to}")]),
