@@ -31,7 +31,8 @@ export const SHORTCUTS: ShortcutGroup[] = [
   {
     where: 'Tables',
     keys: [
-      ['↑ ↓ or K J', 'move'],
+      ['↑ or K', 'previous row'],
+      ['↓ or J', 'next row'],
       ['Enter', 'open'],
       ['Home or End', 'first or last row'],
       ['PgUp or PgDn', 'previous or next page'],

@@ -107,8 +107,8 @@
   {/each}
   {#if problem}<p class="bad" role="status">{problem}</p>{/if}
   <p>
-    When the queue exceeds the maximum, its oldest dead letters are deleted. Changes to the retry delay and retention
-    period do not reschedule existing dead letters.
+    When there are too many dead letters, the oldest are deleted. A new retry delay or retention period does not
+    reschedule jobs that have already failed.
   </p>
 </ConfirmDialog>
 

@@ -288,6 +288,7 @@
   }
   dd > label {
     align-items: baseline;
+    line-height: 24px;
   }
   input {
     align-self: center;
