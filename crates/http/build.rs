@@ -1,8 +1,7 @@
-//! Embeds the front end: writes a table of its files for `assets.rs`.
+//! Embeds the web UI by generating a table of its files for `assets.rs`.
 //!
-//! Taken is `ui/dist`, if it is newer than the sources. Otherwise the front end is built here, in the folder that cargo
-//! gives, so that `cargo install` needs no step before it and the sources stay as they are. `ONCEOVER_PAGE=none` leaves it
-//! out, for a broker that is built where there is no Node.
+//! Uses `ui/dist` if it is newer than the sources. Otherwise the UI is built in `OUT_DIR`, so that `cargo install` needs no
+//! earlier step and does not modify the source tree. `ONCEOVER_PAGE=none` omits the UI, for machines without Node.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -10,7 +9,7 @@ use std::process::{Command, ExitCode, Output};
 use std::time::SystemTime;
 use std::{env, fs, io};
 
-/// What the front end is made of, in `ui`.
+/// The inputs of the UI build, relative to `ui`.
 const SOURCES: [&str; 8] = [
     "src",
     "public",
@@ -21,7 +20,7 @@ const SOURCES: [&str; 8] = [
     "tsconfig.json",
     "vite.config.ts",
 ];
-/// npm is a script, which Windows finds only by its whole name.
+/// On Windows npm is a script, which `Command` finds only with its extension.
 const NPM: &str = if cfg!(windows) { "npm.cmd" } else { "npm" };
 
 fn main() -> ExitCode {
@@ -37,41 +36,45 @@ fn main() -> ExitCode {
 }
 
 fn embed() -> io::Result<()> {
-    let ui = fs::canonicalize(variable("CARGO_MANIFEST_DIR").join("../../ui"))?;
-    let out = variable("OUT_DIR");
+    let ui = fs::canonicalize(env_path("CARGO_MANIFEST_DIR").join("../../ui"))?;
+    let out = env_path("OUT_DIR");
     println!("cargo::rerun-if-env-changed=ONCEOVER_PAGE");
     for source in SOURCES {
         println!("cargo::rerun-if-changed={}", ui.join(source).display());
     }
     let mut files = Vec::new();
-    let mut page = ui.join("dist");
-    if env::var("ONCEOVER_PAGE").is_ok_and(|page| page == "none") {
+    let mut dist = ui.join("dist");
+    if env::var("ONCEOVER_PAGE").is_ok_and(|value| value == "none") {
         println!("cargo::warning=The page is left out, as ONCEOVER_PAGE says.");
     } else {
-        if is_current(&page, &ui)? {
-            println!("cargo::rerun-if-changed={}", page.display());
+        if is_current(&dist, &ui)? {
+            println!("cargo::rerun-if-changed={}", dist.display());
         } else {
-            page = build(&ui, &out)?;
+            dist = build(&ui, &out)?;
         }
-        collect(&page, &mut files)?;
+        collect(&dist, &mut files)?;
     }
     files.sort();
     let mut table = String::from("&[\n");
     for file in &files {
-        let name = file.strip_prefix(&page).expect("it was found there").to_string_lossy().replace('\\', "/");
-        writeln!(table, "    (\"/{name}\", include_bytes!({file:?})),").expect("a text takes any text");
+        let name = file
+            .strip_prefix(&dist)
+            .expect("the file was collected from this folder")
+            .to_string_lossy()
+            .replace('\\', "/");
+        writeln!(table, "    (\"/{name}\", include_bytes!({file:?})),").expect("writing to a String cannot fail");
     }
     table.push_str("]\n");
     fs::write(out.join("page_files.rs"), table)
 }
 
-fn variable(name: &str) -> PathBuf {
+fn env_path(name: &str) -> PathBuf {
     PathBuf::from(env::var_os(name).expect("cargo sets it"))
 }
 
-/// Whether the built front end is there, and nothing that it is made of is newer.
-fn is_current(page: &Path, ui: &Path) -> io::Result<bool> {
-    let Ok(built) = fs::metadata(page.join("index.html")) else { return Ok(false) };
+/// Returns whether the built UI exists and is at least as new as its sources.
+fn is_current(dist: &Path, ui: &Path) -> io::Result<bool> {
+    let Ok(built) = fs::metadata(dist.join("index.html")) else { return Ok(false) };
     let mut sources = Vec::new();
     for source in SOURCES {
         collect(&ui.join(source), &mut sources)?;
@@ -80,27 +83,28 @@ fn is_current(page: &Path, ui: &Path) -> io::Result<bool> {
     Ok(changed.into_iter().max() <= Some(built.modified()?))
 }
 
-/// Builds the front end into `out`. Where its packages are not installed, so is a copy of its sources with them.
+/// Builds the UI under `out` and returns its folder. If `ui` has no `node_modules`, the packages are installed in a copy of the
+/// sources.
 fn build(ui: &Path, out: &Path) -> io::Result<PathBuf> {
-    let (page, own) = (out.join("page"), out.join("ui"));
+    let (dist, source_copy) = (out.join("page"), out.join("ui"));
     let folder = if ui.join("node_modules").is_dir() {
         ui
     } else {
-        fs::create_dir_all(&own)?;
+        fs::create_dir_all(&source_copy)?;
         for source in SOURCES {
-            copy(&ui.join(source), &own.join(source))?;
+            copy(&ui.join(source), &source_copy.join(source))?;
         }
-        npm(&own, &["ci", "--omit=dev", "--engine-strict", "--no-audit", "--no-fund"])?;
-        &own
+        npm(&source_copy, &["ci", "--omit=dev", "--engine-strict", "--no-audit", "--no-fund"])?;
+        &source_copy
     };
-    let target = page.to_str().ok_or_else(|| io::Error::other("the target folder's path is not UTF-8"))?;
+    let target = dist.to_str().ok_or_else(|| io::Error::other("the target folder's path is not UTF-8"))?;
     npm(folder, &["run", "build", "--", "--outDir", target, "--emptyOutDir"])?;
-    Ok(page)
+    Ok(dist)
 }
 
 fn npm(folder: &Path, args: &[&str]) -> io::Result<()> {
-    let called = Command::new(NPM).args(args).current_dir(folder).output();
-    let Output { status, stdout, stderr } = called.map_err(|error| {
+    let result = Command::new(NPM).args(args).current_dir(folder).output();
+    let Output { status, stdout, stderr } = result.map_err(|error| {
         io::Error::other(format!(
             "The page of Onceover is built with Node 20.19 or newer (https://nodejs.org), but npm cannot be started: {error}.\n\
              Install Node, or set ONCEOVER_PAGE=none for a broker without a page."
@@ -109,11 +113,11 @@ fn npm(folder: &Path, args: &[&str]) -> io::Result<()> {
     if status.success() {
         return Ok(());
     }
-    let said = [stdout, stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
-    Err(io::Error::other(format!("`npm {}` failed, which builds the page of Onceover:\n{said}", args.join(" "))))
+    let output = [stdout, stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
+    Err(io::Error::other(format!("`npm {}` failed, which builds the page of Onceover:\n{output}", args.join(" "))))
 }
 
-/// Every file of a folder, or the file itself.
+/// Appends `path` if it is a file, or else all files below it.
 fn collect(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     if !path.is_dir() {
         files.push(path.to_owned());

@@ -1,4 +1,4 @@
-//! The data as a whole, while the broker runs: a copy of it, a copy that takes its place, a fresh start.
+//! Backup, restore and reset of a running broker's database.
 
 use crate::broker::{engine_config, random_seed};
 use crate::common::clock::wall_now;
@@ -13,7 +13,7 @@ use onceover_store::{Draft, SqliteStore, StoreError};
 use std::path::{Path, PathBuf};
 use tokio::sync::{MutexGuard, oneshot};
 
-/// Where the data before is kept, or why it goes on.
+/// The file that keeps the previous data, or the reason why the database was not replaced.
 type Outcome = Result<PathBuf, DataError>;
 
 impl BrokerHandle {
@@ -23,16 +23,16 @@ impl BrokerHandle {
         self.0.switching.lock().await
     }
 
-    /// Writes a whole copy of the data to `target`, readable by this account only, while everything goes on. Every add that was
-    /// acknowledged before the call is in it.
+    /// Copies the database to `target` while the broker keeps running. The copy is readable only by this account, and includes
+    /// every add that was acknowledged before the call.
     ///
     /// # Errors
-    /// Something lies at `target` already, or it cannot be written: there is nothing new then.
+    /// `target` exists or cannot be written. No file is left behind.
     pub async fn back_up(&self, target: PathBuf) -> Result<(), DataError> {
         let (file, copy) = (self.data_file(), target.clone());
         let copied = self.0.runtime.spawn_blocking(move || onceover_store::back_up(&file, &copy));
         match copied.await.map_err(|_| self.down())? {
-            // On a network folder nobody but the core can read it.
+            // On a network folder only the core's connection can read the database.
             Err(StoreError::Busy { .. }) => {
                 let copied = self.view(move |core| core.storage.back_up(&target)).await?;
                 copied.map_err(|error| DataError::Open(error.into()))
@@ -69,7 +69,7 @@ impl BrokerHandle {
             return Err(DataError::Canceled);
         }
         let (file, engine) = (self.data_file(), self.0.engine.clone());
-        let (tell, outcome) = oneshot::channel();
+        let (outcome_sender, outcome) = oneshot::channel();
         let next: Opening = Box::new(move || {
             // Checked again, because a busy core may reach this message long after it was sent.
             let (core, outcome) = if progress.is_canceled() {
@@ -77,28 +77,29 @@ impl BrokerHandle {
             } else {
                 exchange(&file, next, &engine)?
             };
-            // Whoever requested it may have gone.
-            let _ = tell.send(outcome);
+            // The caller may have stopped waiting.
+            let _ = outcome_sender.send(outcome);
             Ok(core)
         });
-        let (answer, answered) = oneshot::channel();
+        let (answer, switched) = oneshot::channel();
         self.0.inbox.send(Message::Switch(Box::new(Switch { next, answer }))).map_err(|_| self.down())?;
-        answered.await.map_err(|_| self.down())?;
+        switched.await.map_err(|_| self.down())?;
         outcome.await.map_err(|_| self.down())?
     }
 }
 
-/// On the core's thread, with the data before let go of: what goes on, and what came of it.
+/// Replaces the file and opens it, or reopens the previous one if that fails. Runs on the core's thread, after it has closed
+/// the database.
 fn exchange(file: &Path, next: Option<Draft>, engine: &EngineConfig) -> Result<(AnyCore, Outcome), CoreFailure> {
-    let kept = match onceover_store::exchange(file, next) {
-        Ok(kept) => kept.unwrap_or_default(),
+    let previous = match onceover_store::exchange(file, next) {
+        Ok(previous) => previous.unwrap_or_default(),
         Err(error) => return Ok((open_file(file, engine.clone())?, Err(error.into()))),
     };
     match open_file(file, engine.clone()) {
-        Ok(core) => Ok((core, Ok(kept))),
-        Err(failure) => {
-            onceover_store::put_back(&kept, file).map_err(CoreFailure::Store)?;
-            Ok((open_file(file, engine.clone())?, Err(StartError::from(failure).into())))
+        Ok(core) => Ok((core, Ok(previous))),
+        Err(error) => {
+            onceover_store::put_back(&previous, file).map_err(CoreFailure::Store)?;
+            Ok((open_file(file, engine.clone())?, Err(StartError::from(error).into())))
         }
     }
 }
@@ -130,7 +131,7 @@ fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig) -> Result<Dra
     })
 }
 
-/// A core on a data file. Blocks while the rows are read.
+/// Opens a core on a database. Blocks while the rows are loaded.
 pub(crate) fn open_file(file: &Path, engine: EngineConfig) -> Result<AnyCore, CoreFailure> {
     let store = SqliteStore::open(file).map_err(CoreFailure::Store)?;
     Core::open(Box::new(store), engine, random_seed(), wall_now())

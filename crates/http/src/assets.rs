@@ -1,30 +1,28 @@
-//! The app's files, embedded at build time, with their media types.
+//! The web UI's files, embedded at build time.
 
-/// Path from `/`, and content.
+/// (absolute URL path, content)
 static FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/page_files.rs"));
 
-/// Shown instead of the app when the program was built without it.
+/// Served if the program was built without the web UI.
 const FALLBACK: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Onceover</title>\
     <h1>The broker is running, but this build does not include the web UI.</h1>\
     <p>Reinstall Onceover on a machine with Node.js, without setting <code>ONCEOVER_PAGE=none</code>.</p></html>";
 
-/// A file to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asset {
-    /// As the header `Content-Type` has it.
+    /// The value of the `Content-Type` header.
     pub media_type: &'static str,
-    /// Its bytes.
     pub content: &'static [u8],
-    /// Whether its name changes with its content, so that it may be kept for ever.
+    /// Whether the file name contains a content hash, so that browsers can cache the file permanently.
     pub immutable: bool,
 }
 
-/// Every file: its path from `/`, and its content.
+/// Returns the URL path and content of every file.
 pub fn all() -> impl Iterator<Item = (&'static str, &'static [u8])> {
     FILES.iter().copied()
 }
 
-/// The file at a path; `/` is the app itself.
+/// Returns the file at a URL path. `/` means `/index.html`.
 #[must_use]
 pub fn find(path: &str) -> Option<Asset> {
     let path = if path == "/" { "/index.html" } else { path };

@@ -1,24 +1,24 @@
-//! The embedded files.
+//! Tests for the embedded web UI files.
 
 use super::*;
 
 #[test]
-fn the_window_or_its_substitute_is_always_there() {
-    let window = find("/").expect("there is a page");
-    assert_eq!(Some(window), find("/index.html"));
-    assert_eq!((window.media_type, window.immutable), ("text/html; charset=utf-8", false));
-    assert!(!window.content.is_empty());
+fn index_or_its_fallback_always_exists() {
+    let index = find("/").expect("the index exists");
+    assert_eq!(Some(index), find("/index.html"));
+    assert_eq!((index.media_type, index.immutable), ("text/html; charset=utf-8", false));
+    assert!(!index.content.is_empty());
 }
 
 #[test]
-fn nothing_else_is_made_up() {
+fn unknown_paths_are_not_found() {
     for path in ["", "/nothing", "/../Cargo.toml", "index.html", "//index.html"] {
         assert_eq!(find(path), None, "{path}");
     }
 }
 
 #[test]
-fn media_types_follow_the_name() {
+fn media_type_follows_the_extension() {
     let cases = [
         ("/assets/a.b.js", "text/javascript; charset=utf-8"),
         ("/x", "application/octet-stream"),

@@ -1,155 +1,149 @@
-//! Who may use the app's HTTP server.
+//! Access control for the HTTP server.
 //!
-//! Payloads can be secret, and every page in a browser can send requests to this machine. So a request must pass three
-//! checks:
+//! Payloads can be confidential, and any website can make a browser send requests to this machine. A request must therefore
+//! pass three checks:
 //!
-//! - `Host` is a name of this machine, against other names that point here. Any port will do: a tunnel may
-//!   end at another. Where others than this machine are let in, any name may lead here, and nobody gets in without a token.
-//! - `Origin`, where there is one, is the same place as `Host`, against other pages. The interface for programs also lets in
-//!   the origins that its CORS rules allow.
-//! - Questions and actions carry a token or a session.
+//! - `Host` must be a loopback name, to prevent DNS rebinding. Any port is accepted, because a tunnel may use another one. With
+//!   remote access enabled, any host is accepted and a token is always required.
+//! - `Origin`, if present, must match `Host`, to block cross-site requests. The HTTP API also accepts the origins that CORS
+//!   allows.
+//! - Queries and actions must carry a token or a session.
 //!
-//! There are two tokens: one allows everything, the other only to look. Each is printed in a link's fragment, which browsers
-//! do not send. The page trades it for a session, which is valid until the program ends, and sends that in a header: a
-//! cookie would go to every program that listens on this machine. None of them is ever logged.
+//! There is a read-write and a read-only token. Each is printed in the fragment of a link, which browsers do not send. The web
+//! UI exchanges it for a session that lasts until the process exits, and sends that in a header: a cookie would be sent to
+//! every port on this machine. Tokens and sessions are never logged.
 
-use crate::outside::Outside;
-use crate::page_token::secret;
+use crate::remote_access::Outside;
+use crate::tokens::secret;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN};
 use axum::http::{HeaderMap, HeaderValue};
 use onceover_broker::common::secret::same_secret;
 
-/// What somebody may do; the later one includes the earlier.
+/// An access level, ordered from least to most privileged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Right {
     Look,
     Change,
 }
 
-/// The tokens, which outlive a run of the program.
+/// One secret for each access level.
 pub struct Tokens {
-    pub change: String,
-    pub look: String,
+    pub read_write: String,
+    pub read_only: String,
 }
 
-/// The secrets of one run of the program, and whom it lets in.
+/// Checks the host, origin and credentials of requests.
 pub struct Guard {
     tokens: Tokens,
     sessions: Tokens,
-    outside: Outside,
+    remote_access: Outside,
 }
 
 impl Tokens {
-    /// The one that allows just that.
-    pub fn of(&self, right: Right) -> &str {
-        match right {
-            Right::Look => &self.look,
-            Right::Change => &self.change,
+    pub fn get(&self, access: Right) -> &str {
+        match access {
+            Right::Look => &self.read_only,
+            Right::Change => &self.read_write,
         }
     }
 
-    /// Compares with both in any case, so the time tells nothing.
-    fn right_of(&self, guess: &str) -> Option<Right> {
-        let is = |right| same_secret(self.of(right).as_bytes(), guess.as_bytes()).then_some(right);
-        is(Right::Look).max(is(Right::Change))
+    /// Always compares with both secrets, so that timing reveals nothing.
+    fn access_for(&self, candidate: &str) -> Option<Right> {
+        let check = |access| same_secret(self.get(access).as_bytes(), candidate.as_bytes()).then_some(access);
+        check(Right::Look).max(check(Right::Change))
     }
 }
 
 impl Guard {
-    /// A guard with these tokens and new sessions.
-    ///
-    /// # Errors
-    /// The operating system gives no random bytes.
-    pub fn new(tokens: Tokens, outside: Outside) -> std::io::Result<Guard> {
-        Ok(Guard { tokens, sessions: Tokens { change: secret()?, look: secret()? }, outside })
+    /// Creates a guard with random sessions. Fails if the system's random number generator does.
+    pub fn new(tokens: Tokens, remote_access: Outside) -> std::io::Result<Guard> {
+        Ok(Guard { tokens, sessions: Tokens { read_write: secret()?, read_only: secret()? }, remote_access })
     }
 
-    /// For the printed links.
     pub fn tokens(&self) -> &Tokens {
         &self.tokens
     }
 
-    /// How others than this machine come in.
-    pub fn outside(&self) -> Outside {
-        self.outside
+    pub fn remote_access(&self) -> Outside {
+        self.remote_access
     }
 
-    /// Whether a request is meant for us and does not come from another page.
-    pub fn is_ours(&self, headers: &HeaderMap) -> bool {
-        // Only the browser itself can say that. It helps where a proxy has changed `Host`.
-        let is_said = headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin");
+    /// Returns whether a request has an allowed host and is not cross-origin.
+    pub fn is_same_origin(&self, headers: &HeaderMap) -> bool {
+        // Scripts cannot set this header. It covers proxies that rewrite `Host`.
+        let browser_says_same_origin = headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin");
         let is_same = |origin: &HeaderValue| {
             let origin = origin.to_str().ok().and_then(|origin| origin.split_once("://"));
-            origin.is_some_and(|(scheme, origin)| is_same_place(scheme, origin, host_in(headers)))
+            origin.is_some_and(|(scheme, origin)| origin_matches(scheme, origin, host_header(headers)))
         };
-        self.is_our_host_in(headers) && (is_said || headers.get_all(ORIGIN).iter().all(is_same))
+        self.has_allowed_host(headers) && (browser_says_same_origin || headers.get_all(ORIGIN).iter().all(is_same))
     }
 
-    /// Whether a request is meant for us, wherever it comes from.
-    pub fn is_our_host_in(&self, headers: &HeaderMap) -> bool {
-        match host_in(headers) {
-            Some(host) => self.outside != Outside::Closed || is_this_machine(split(host, "").0),
-            // Some probes of load balancers speak HTTP/1.0, which has no `Host`.
-            None => self.outside != Outside::Closed && !headers.contains_key(HOST),
+    /// Returns whether a request has an allowed host, regardless of its origin.
+    pub fn has_allowed_host(&self, headers: &HeaderMap) -> bool {
+        match host_header(headers) {
+            Some(host) => self.remote_access != Outside::Closed || is_loopback_name(split_port(host, "").0),
+            // Some load balancers send health checks as HTTP/1.0, without `Host`.
+            None => self.remote_access != Outside::Closed && !headers.contains_key(HOST),
         }
     }
 
-    /// What the token or the session that a request carries allows.
-    pub fn right_in(&self, headers: &HeaderMap) -> Option<Right> {
+    /// Returns the access level of the request's bearer token or session.
+    pub fn request_access(&self, headers: &HeaderMap) -> Option<Right> {
         let given = headers.get(AUTHORIZATION).and_then(bearer)?;
-        self.right_of_token(given).max(self.right_of_session(given))
+        self.token_access(given).max(self.session_access(given))
     }
 
-    /// What a printed token allows.
-    pub fn right_of_token(&self, guess: &str) -> Option<Right> {
-        self.tokens.right_of(guess)
+    pub fn token_access(&self, candidate: &str) -> Option<Right> {
+        self.tokens.access_for(candidate)
     }
 
-    /// What the session that a page got for a token allows.
-    pub fn right_of_session(&self, guess: &str) -> Option<Right> {
-        self.sessions.right_of(guess)
+    pub fn session_access(&self, candidate: &str) -> Option<Right> {
+        self.sessions.access_for(candidate)
     }
 
-    /// The session for a page that knew the token for it.
-    pub fn session(&self, right: Right) -> &str {
-        self.sessions.of(right)
+    /// Returns the session that is issued in exchange for the token of this level.
+    pub fn session(&self, access: Right) -> &str {
+        self.sessions.get(access)
     }
 }
 
-/// The name that a request was sent to, if it has one.
-fn host_in(headers: &HeaderMap) -> Option<&str> {
+/// Returns the `Host` header, unless it is missing, repeated or not ASCII.
+fn host_header(headers: &HeaderMap) -> Option<&str> {
     let mut hosts = headers.get_all(HOST).iter();
     let host = hosts.next()?.to_str().ok()?;
     hosts.next().is_none().then_some(host)
 }
 
-/// Whether a page's origin is the place that its request was sent to. This machine has several names for itself.
-fn is_same_place(scheme: &str, origin: &str, host: Option<&str>) -> bool {
-    let usual_port = match scheme {
+/// Returns whether an origin has the request's host and port. All loopback names count as the same host.
+fn origin_matches(scheme: &str, origin: &str, host: Option<&str>) -> bool {
+    let default_port = match scheme {
         "http" => "80",
         "https" => "443",
         _ => return false,
     };
-    let (Some(host), origin) = (host.map(|host| split(host, usual_port)), split(origin, usual_port)) else {
+    let (Some(host), origin) = (host.map(|host| split_port(host, default_port)), split_port(origin, default_port))
+    else {
         return false;
     };
-    let is_same_name = host.0.eq_ignore_ascii_case(origin.0) || (is_this_machine(host.0) && is_this_machine(origin.0));
+    let is_same_name =
+        host.0.eq_ignore_ascii_case(origin.0) || (is_loopback_name(host.0) && is_loopback_name(origin.0));
     is_same_name && host.1 == origin.1
 }
 
-/// The name and the port in `NAME:PORT`.
-fn split<'a>(host: &'a str, usual_port: &'a str) -> (&'a str, &'a str) {
+/// Splits `NAME[:PORT]`.
+fn split_port<'a>(host: &'a str, default_port: &'a str) -> (&'a str, &'a str) {
     match host.rsplit_once(':') {
         Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => (name, port),
-        _ => (host, usual_port),
+        _ => (host, default_port),
     }
 }
 
-fn is_this_machine(name: &str) -> bool {
+fn is_loopback_name(name: &str) -> bool {
     matches!(name, "127.0.0.1" | "[::1]") || name.eq_ignore_ascii_case("localhost")
 }
 
-/// The secret in `Authorization: Bearer SECRET`; the case of `Bearer` does not matter.
+/// Returns the secret of `Authorization: Bearer SECRET`. The scheme is case-insensitive.
 pub fn bearer(value: &HeaderValue) -> Option<&str> {
     let (scheme, secret) = value.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| secret.trim_start())

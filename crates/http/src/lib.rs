@@ -1,20 +1,19 @@
-//! What a broker serves over HTTP: the interface for programs, and the app's page for browsers.
-//! `onceoverd` and the desktop app serve the same.
+//! The broker's HTTP server: the HTTP API and the web UI. Used by both `onceoverd` and the desktop app.
 
 pub mod assets;
 mod guard;
-mod interface;
 mod listener;
-mod outside;
-mod page;
-mod page_token;
+mod remote_access;
 mod rest;
+mod server;
+mod tokens;
+mod web_ui;
 
 pub use crate::guard::Right;
-pub use crate::interface::{Interface, Rules};
 pub use crate::listener::Sockets;
-pub use crate::outside::{Opening, Outside, Unsafe, Wanted};
+pub use crate::remote_access::{Opening, Outside, Unsafe, Wanted};
 pub use crate::rest::cors::{Cors, OpenToAll};
+pub use crate::server::{Interface, Rules};
 
-/// The port when the settings name none.
+/// The default HTTP port.
 pub const PORT_DEFAULT: u16 = 6790;

@@ -1,12 +1,12 @@
-//! Sockets: the port on both of this machine's addresses for itself and on the one for others, and the connections that come in.
+//! Binds the HTTP port on the loopback addresses and the configured host, and serves connections.
 //!
-//! Where the broker has a certificate, the same port takes TLS and plain HTTP. Plain HTTP is for this machine and for a proxy
-//! only: whoever else speaks it is told to use TLS, whatever the request is.
+//! If the broker has a certificate, the same port accepts TLS and plain HTTP. Plain HTTP is served only to this machine or
+//! behind a proxy; other clients get an error that asks for HTTPS.
 //!
-//! Their number is bounded, the next ones wait. One on which nothing is asked is closed after a while, so that none stays for
-//! ever. When the listener is closed, requests in hand are answered and streams end.
+//! Connections are limited in number and closed when idle. When the listener closes, requests in progress are completed and
+//! streams end.
 
-use crate::outside::Outside;
+use crate::remote_access::Outside;
 use axum::Router;
 use axum::http::{Request, StatusCode};
 use axum::response::IntoResponse;
@@ -27,49 +27,43 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tower::ServiceExt;
 
-/// Time in which the next request has to come. Clients keep a connection for less.
+/// How long a connection may wait for its next request. Longer than the keep-alive timeouts of common clients.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
-/// How long requests in hand may take when the listener is closed.
+/// How long requests in progress may take after the listener closes.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Pause after a failed accept: the system is out of descriptors, and trying at once would only keep it busy.
-const AFTER_FAILED_ACCEPT: Duration = Duration::from_millis(100);
+/// An accept usually fails for lack of file descriptors, so retrying immediately would only spin.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// The first byte of TLS; no method of HTTP begins with it.
+/// The first byte of a TLS connection. No HTTP method starts with it.
 const TLS_HANDSHAKE: u8 = 0x16;
-const WANTS_TLS: &str = "This port speaks HTTP with its own machine only. Use https://\n";
+const TLS_REQUIRED: &str = "This port speaks HTTP with its own machine only. Use https://\n";
 
-/// A port that is ours.
+/// The bound sockets of one port.
 pub struct Sockets {
     addr: SocketAddr,
-    all: Vec<Socket>,
+    listeners: Vec<Socket>,
 }
 
 impl Sockets {
-    /// This port, 0 = any free one: of `host`, and always of 127.0.0.1 and, where that can be had, of `::1`.
-    ///
-    /// # Errors
-    /// It cannot be had, as when it belongs to another program.
+    /// Binds `port` on `host`, on 127.0.0.1 and, if possible, on `::1`. Port 0 selects a free port.
     pub fn bind(host: IpAddr, port: u16) -> io::Result<Sockets> {
-        let here = if host.is_unspecified() { host } else { Ipv4Addr::LOCALHOST.into() };
-        let first = bind(SocketAddr::new(here, port))?;
+        let first_host = if host.is_unspecified() { host } else { Ipv4Addr::LOCALHOST.into() };
+        let first = bind(SocketAddr::new(first_host, port))?;
         let port = first.local_addr()?.port();
         let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let mut all = vec![first];
+        let mut listeners = vec![first];
         if !host.is_unspecified() {
-            let beside = bind_beside(addr, bind);
-            let is_bound = host == addr.ip() || (host == Ipv6Addr::LOCALHOST && beside.is_some());
-            all.extend(beside);
+            let ipv6 = bind_beside(addr, bind);
+            let is_bound = host == addr.ip() || (host == Ipv6Addr::LOCALHOST && ipv6.is_some());
+            listeners.extend(ipv6);
             if !is_bound {
-                all.push(bind(SocketAddr::new(host, port))?);
+                listeners.push(bind(SocketAddr::new(host, port))?);
             }
         }
-        Ok(Sockets { addr, all })
+        Ok(Sockets { addr, listeners })
     }
 
-    /// This port or, when it belongs to another program, any free one.
-    ///
-    /// # Errors
-    /// The system has none.
+    /// Binds `port`, or a free port if another program is using it.
     pub fn bind_or_other(host: IpAddr, port: u16) -> io::Result<Sockets> {
         match Sockets::bind(host, port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
@@ -80,19 +74,16 @@ impl Sockets {
         }
     }
 
-    /// Where this machine finds it, with the port that it really is.
+    /// Returns the loopback address with the port that was bound.
     #[must_use]
     pub fn addr(&self) -> SocketAddr {
         self.addr
     }
 
-    /// Serves whoever connects until the returned end is dropped. Must be called inside a tokio runtime.
-    ///
-    /// # Errors
-    /// The system refuses.
+    /// Accepts connections until the returned sender is dropped. Must be called inside a tokio runtime.
     pub(crate) fn serve(self, service: &Service) -> io::Result<watch::Sender<()>> {
         let (open, closed) = watch::channel(());
-        for socket in self.all {
+        for socket in self.listeners {
             let socket = TcpListener::from_std(socket)?;
             tokio::spawn(accept(socket, service.clone(), closed.clone()));
         }
@@ -100,25 +91,25 @@ impl Sockets {
     }
 }
 
-/// What those who connect get.
+/// The state shared by all connections.
 #[derive(Clone)]
 pub(crate) struct Service {
     pub router: Router,
-    /// Has the certificate.
+    /// Provides the TLS certificate.
     pub broker: BrokerHandle,
-    pub outside: Outside,
-    /// For connections.
-    pub room: Arc<Semaphore>,
-    /// For those from elsewhere: less, so that this machine always finds room.
-    pub room_outside: Arc<Semaphore>,
+    pub remote_access: Outside,
+    /// One permit per connection.
+    pub permits: Arc<Semaphore>,
+    /// Remote connections also need one of these. There are fewer, so that remote clients cannot lock out local ones.
+    pub remote_permits: Arc<Semaphore>,
 }
 
 impl Service {
-    pub fn new(router: Router, broker: BrokerHandle, outside: Outside) -> Service {
+    pub fn new(router: Router, broker: BrokerHandle, remote_access: Outside) -> Service {
         let connections_max = broker.http_connections_max();
-        let [room, room_outside] =
-            [connections_max, connections_max / 2].map(|places| Arc::new(Semaphore::new(places)));
-        Service { router, broker, outside, room, room_outside }
+        let [permits, remote_permits] =
+            [connections_max, connections_max / 2].map(|count| Arc::new(Semaphore::new(count)));
+        Service { router, broker, remote_access, permits, remote_permits }
     }
 }
 
@@ -129,64 +120,65 @@ fn bind(addr: SocketAddr) -> io::Result<Socket> {
     Ok(socket)
 }
 
-/// What a route may know of the connection that a request came by.
+/// The connection of a request, available to handlers as an extension.
 #[derive(Clone)]
 pub struct Connection {
-    /// The client's address, and ours.
+    /// The peer address and the local address.
     pub ends: (SocketAddr, SocketAddr),
-    /// Ends when the listener is closed.
+    /// Resolves when the listener closes.
     pub closed: watch::Receiver<()>,
-    /// Its place among all of them, and among those from elsewhere.
-    _places: Arc<(OwnedSemaphorePermit, Option<OwnedSemaphorePermit>)>,
+    /// Released when the connection and any WebSocket upgraded from it have closed.
+    _permits: Arc<(OwnedSemaphorePermit, Option<OwnedSemaphorePermit>)>,
 }
 
 impl Connection {
-    /// Whether it begins on this machine, be it at a proxy.
-    pub fn is_from_here(&self) -> bool {
-        is_here(self.ends.0)
+    /// Returns whether the peer is on this machine. A local reverse proxy counts.
+    pub fn is_local(&self) -> bool {
+        is_loopback(self.ends.0)
     }
 }
 
-fn is_here(peer: SocketAddr) -> bool {
+fn is_loopback(peer: SocketAddr) -> bool {
     peer.ip().to_canonical().is_loopback()
 }
 
 async fn accept(socket: TcpListener, service: Service, mut closed: watch::Receiver<()>) {
     loop {
         let next = async {
-            let place = Arc::clone(&service.room).acquire_owned().await.expect("the room is never closed");
-            (socket.accept().await, place)
+            let permit = Arc::clone(&service.permits).acquire_owned().await.expect("the semaphore is never closed");
+            (socket.accept().await, permit)
         };
-        let (accepted, place) = tokio::select! {
+        let (accepted, permit) = tokio::select! {
             next = next => next,
             _ = closed.changed() => return,
         };
         let ends = accepted.and_then(|(stream, peer)| Ok(((peer, stream.local_addr()?), stream)));
         match ends {
             Ok((ends, stream)) => {
-                let place_outside = match is_here(ends.0) {
+                let remote_permit = match is_loopback(ends.0) {
                     true => None,
-                    false => match Arc::clone(&service.room_outside).try_acquire_owned() {
-                        Ok(place) => Some(place),
+                    false => match Arc::clone(&service.remote_permits).try_acquire_owned() {
+                        Ok(permit) => Some(permit),
                         Err(_full) => continue,
                     },
                 };
-                let connection = Connection { ends, closed: closed.clone(), _places: Arc::new((place, place_outside)) };
-                tokio::spawn(greet(stream, connection, service.clone()));
+                let connection =
+                    Connection { ends, closed: closed.clone(), _permits: Arc::new((permit, remote_permit)) };
+                tokio::spawn(negotiate(stream, connection, service.clone()));
             }
             Err(error) => {
                 tracing::warn!(%error, "cannot accept an HTTP connection");
-                sleep(AFTER_FAILED_ACCEPT).await;
+                sleep(ACCEPT_RETRY_DELAY).await;
             }
         }
     }
 }
 
-/// Finds out whether a client speaks TLS, and whether it has to.
-async fn greet(stream: TcpStream, connection: Connection, service: Service) {
-    // Without this an answer waits for the acknowledgement of the one before. An error means that the client is gone.
+/// Serves a connection over TLS or plain HTTP, depending on its first byte.
+async fn negotiate(stream: TcpStream, connection: Connection, service: Service) {
+    // Disables Nagle's algorithm, which delays responses. This fails only if the client has disconnected.
     let _ = stream.set_nodelay(true);
-    let Service { router, broker, outside, .. } = service;
+    let Service { router, broker, remote_access, .. } = service;
     let mut first = [0];
     if broker.uses_tls() {
         match timeout(IDLE_TIMEOUT, stream.peek(&mut first)).await {
@@ -198,15 +190,15 @@ async fn greet(stream: TcpStream, connection: Connection, service: Service) {
         if let Some(stream) = broker.speak_tls(stream).await {
             serve(stream, connection, router).await;
         }
-    } else if outside == Outside::Tls && !connection.is_from_here() {
-        serve(stream, connection, Router::new().fallback(|| async { wants_tls() })).await;
+    } else if remote_access == Outside::Tls && !connection.is_local() {
+        serve(stream, connection, Router::new().fallback(|| async { tls_required() })).await;
     } else {
         serve(stream, connection, router).await;
     }
 }
 
-fn wants_tls() -> impl IntoResponse {
-    (StatusCode::BAD_REQUEST, [("connection", "close")], WANTS_TLS)
+fn tls_required() -> impl IntoResponse {
+    (StatusCode::BAD_REQUEST, [("connection", "close")], TLS_REQUIRED)
 }
 
 async fn serve<S>(stream: S, connection: Connection, router: Router)
@@ -222,7 +214,7 @@ where
     builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);
     let mut served = pin!(builder.serve_connection(TokioIo::new(stream), service).with_upgrades());
     tokio::select! {
-        // An error is the client's: it has gone, is silent, or does not speak HTTP.
+        // Errors are caused by the client: a disconnect, a timeout or invalid HTTP.
         _ = served.as_mut() => return,
         _ = closed.changed() => served.as_mut().graceful_shutdown(),
     }

@@ -1,11 +1,11 @@
-//! What `--version` says: what a report of a fault needs to know about the program.
+//! The output of `--version`, with the details that a bug report needs.
 
 use onceover_broker::common::time_zone;
 
-/// The commit it was built from; none when that was not a clone.
+/// `None` if the program was not built from a git clone.
 const COMMIT: Option<&str> = option_env!("ONCEOVER_COMMIT");
 
-/// The program's version and commit, the newest data format that it reads, and whose rules of time zones count.
+/// Returns the version, the commit, the newest supported data format and the source of the time zone rules.
 #[must_use]
 pub fn text(program: &str) -> String {
     let version = env!("CARGO_PKG_VERSION");

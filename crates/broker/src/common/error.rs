@@ -1,4 +1,4 @@
-//! What can keep a broker from starting, listening or going on. Texts are for people: cause, consequence, next step.
+//! Errors of a broker that is starting or running. Each message gives the cause and the next step.
 
 use crate::common::access::TokenError;
 use crate::common::config::NamedFile;
@@ -139,16 +139,16 @@ pub enum TokensError {
     },
 }
 
-/// The broker goes on with the data it has.
+/// A backup, restore, reset or database switch failed. The broker keeps its current data.
 #[derive(Debug, thiserror::Error)]
 pub enum DataError {
-    /// The other data cannot be used.
+    /// The backup or the other database cannot be used.
     #[error(transparent)]
     Open(#[from] StartError),
     /// The caller canceled a restore or a reset before it took effect.
     #[error("the command was canceled. The data was not replaced.")]
     Canceled,
-    /// The broker has ended.
+    /// The broker has stopped.
     #[error(transparent)]
     Down(#[from] BrokerDown),
 }

@@ -1,5 +1,5 @@
-//! A command that comes over HTTP: its fields are put into the frame that a client would send and decoded by the same
-//! rules, so no rule about a command is written twice. The answer is the client's as JSON, without a request number.
+//! Executes commands that arrive as JSON. A command is encoded as the frame that a TCP client would send and goes through the
+//! same decoder, so validation is not duplicated. The response is the TCP response as JSON.
 
 use crate::rest::remarks;
 use bytes::BytesMut;
@@ -22,15 +22,15 @@ use serde_json::Value as Json;
 /// they reach the right response whatever the order of responses.
 const REMARKS: &str = "\0remarks";
 
-/// A body: one JSON value, or nothing. Only an object has members.
+/// A request body, converted to MessagePack: one JSON value, or empty.
 #[derive(Clone, Debug, Default)]
 pub struct Body(Vec<u8>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
-    /// Whether it was carried out.
+pub struct JsonResponse {
+    /// Whether the command succeeded.
     pub ok: bool,
-    /// The whole answer.
+    /// The serialized response.
     pub json: String,
 }
 
@@ -41,7 +41,7 @@ impl Body {
     /// The text is neither empty nor a JSON object.
     pub fn parse(text: &[u8]) -> Result<Body, String> {
         let body = Body::parse_any(text)?;
-        if body.is_empty() || body.members().is_some() {
+        if body.is_empty() || body.fields().is_some() {
             Ok(body)
         } else {
             Err("The body must be a JSON object".to_owned())
@@ -53,7 +53,7 @@ impl Body {
     /// # Errors
     /// The text is neither empty nor one JSON value.
     pub fn parse_any(text: &[u8]) -> Result<Body, String> {
-        // Some editors put a byte order mark in front of what they save.
+        // Some editors save files with a byte order mark.
         let text = text.strip_prefix(b"\xef\xbb\xbf").unwrap_or(text);
         if text.iter().all(u8::is_ascii_whitespace) {
             return Ok(Body::default());
@@ -64,7 +64,7 @@ impl Body {
         from_json(text).map(|value| Body(value.into())).map_err(|cause| format!("Invalid JSON body: {cause}"))
     }
 
-    fn members(&self) -> Option<Map<'_>> {
+    fn fields(&self) -> Option<Map<'_>> {
         as_map(Raw::parse(&self.0).ok()?)
     }
 
@@ -74,85 +74,80 @@ impl Body {
         self.0.is_empty()
     }
 
-    /// Whether there is such a member.
     #[must_use]
     pub fn has(&self, name: &str) -> bool {
-        self.members().is_some_and(|map| map.get(name).is_some())
+        self.fields().is_some_and(|map| map.get(name).is_some())
     }
 
     /// Returns whether the body of an add is a payload that was not wrapped in `data`.
     #[must_use]
     pub fn is_bare_payload(&self) -> bool {
-        self.members().map_or(!self.is_empty(), remarks::is_bare_payload)
+        self.fields().map_or(!self.is_empty(), remarks::is_bare_payload)
     }
 
-    /// Returns the position of the first such add in a batch.
+    /// Returns the index of the first job in a bulk add that is an unwrapped payload.
     #[must_use]
     pub fn bare_payload_in_batch(&self) -> Option<usize> {
-        remarks::jobs(self.members()?).find(|(_, add)| remarks::is_bare_payload(*add)).map(|(at, _)| at)
+        remarks::jobs(self.fields()?).find(|(_, add)| remarks::is_bare_payload(*add)).map(|(at, _)| at)
     }
 
     fn jobs(&self) -> Option<Array<'_>> {
-        match self.members()?.get("jobs")?.value() {
+        match self.fields()?.get("jobs")?.value() {
             Value::Array(jobs) => Some(jobs),
             _ => None,
         }
     }
 
-    /// A number, such as a time to wait.
     #[must_use]
     pub fn number(&self, name: &str) -> Option<f64> {
-        self.members()?.get(name)?.value().number()
+        self.fields()?.get(name)?.value().number()
     }
 }
 
-/// A command with its fields. Of fields that are set twice the last one counts.
+/// A command under construction. If a field is set twice, the last value wins.
 #[derive(Clone, Debug)]
 pub struct Call {
     fields: Vec<(String, Vec<u8>)>,
 }
 
 impl Call {
-    /// The command of that name.
     #[must_use]
     pub fn new(cmd: &str) -> Call {
         Call { fields: Vec::new() }.text("cmd", cmd)
     }
 
-    /// Sets a field.
     #[must_use]
     pub fn text(self, name: &str, value: &str) -> Call {
         self.with(name, |out| write::str(out, value))
     }
 
-    /// Sets a field.
     #[must_use]
     pub fn json(self, name: &str, value: &Json) -> Call {
         self.with(name, |out| write_json(out, value))
     }
 
-    /// Takes these members of a body, as they are.
+    /// Copies the named fields from a body.
     #[must_use]
-    pub fn take(mut self, body: &Body, names: &[&str]) -> Call {
+    pub fn copy(mut self, body: &Body, names: &[&str]) -> Call {
         for name in names {
-            self = self.take_as(body, name, name);
+            self = self.copy_as(body, name, name);
         }
         self
     }
 
-    /// Takes a member under another name.
+    /// Copies the body's field `name` as `field`.
     #[must_use]
-    pub fn take_as(mut self, body: &Body, name: &str, field: &str) -> Call {
-        if let Some(value) = body.members().and_then(|map| map.get(name)) {
+    pub fn copy_as(mut self, body: &Body, name: &str, field: &str) -> Call {
+        if let Some(value) = body.fields().and_then(|map| map.get(name)) {
             self.fields.push((field.to_owned(), value.bytes().to_vec()));
         }
         self
     }
 
-    /// Takes all members but those that name the command and its request.
+    /// Copies all fields except `cmd` and `reqId`.
     #[must_use]
-    pub fn take_all(mut self, body: &Body) -> Call {
-        for (name, value) in body.members().into_iter().flat_map(Map::iter) {
+    pub fn copy_all(mut self, body: &Body) -> Call {
+        for (name, value) in body.fields().into_iter().flat_map(Map::iter) {
             let name = String::from_utf8_lossy(&name);
             if !matches!(&*name, "cmd" | "reqId") {
                 self.fields.push((name.into_owned(), value.bytes().to_vec()));
@@ -161,17 +156,16 @@ impl Call {
         self
     }
 
-    /// Renames a field.
     #[must_use]
     pub fn rename(mut self, name: &str, field: &str) -> Call {
-        self.fields.iter_mut().filter(|(known, _)| known == name).for_each(|(known, _)| field.clone_into(known));
+        self.fields.iter_mut().filter(|(key, _)| key == name).for_each(|(key, _)| field.clone_into(key));
         self
     }
 
-    /// Takes all members of a batch. In its adds `name` becomes `field`, except in those that have a `field` already.
+    /// Copies all fields of a bulk add. In each job, `name` is renamed to `field` unless the job already has `field`.
     #[must_use]
-    pub fn take_adds(mut self, body: &Body, name: &str, field: &str) -> Call {
-        self = self.take_all(body);
+    pub fn copy_adds(mut self, body: &Body, name: &str, field: &str) -> Call {
+        self = self.copy_all(body);
         let renames = |add: Map<'_>| add.get(name).is_some() && add.get(field).is_none();
         let is_renamed = |add: Raw<'_>| matches!(add.value(), Value::Map(add) if renames(add));
         let Some(jobs) = body.jobs().filter(|jobs| jobs.iter().any(is_renamed)) else { return self };
@@ -186,7 +180,7 @@ impl Call {
         })
     }
 
-    /// Takes the whole body as one field.
+    /// Sets `field` to the entire body, unless the body is empty.
     #[must_use]
     pub fn nest(mut self, body: &Body, field: &str) -> Call {
         if !body.is_empty() {
@@ -210,34 +204,34 @@ impl Call {
         out
     }
 
-    /// Runs the command. The response holds the decision about an add, and names unknown fields and rounded numbers.
+    /// Runs the command. The response includes the decision for an add, and lists unknown fields and rounded numbers.
     ///
     /// # Errors
-    /// The broker has ended, or the file cannot be written.
-    pub async fn run(&self, broker: &BrokerHandle) -> Result<Answer, BrokerDown> {
+    /// The broker has stopped, or cannot write to its database.
+    pub async fn run(&self, broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
         let frame = self.frame();
-        let answer = Call::run_frame(&frame, broker).await?;
-        let remarks = if answer.ok { remarks::of(&frame) } else { serde_json::Map::new() };
-        Ok(remarks.iter().fold(answer, |answer, (name, value)| answer.with(name, value)))
+        let response = Call::run_frame(&frame, broker).await?;
+        let remarks = if response.ok { remarks::for_command(&frame) } else { serde_json::Map::new() };
+        Ok(remarks.iter().fold(response, |response, (name, value)| response.with(name, value)))
     }
 
-    async fn run_frame(frame: &[u8], broker: &BrokerHandle) -> Result<Answer, BrokerDown> {
+    async fn run_frame(frame: &[u8], broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
         let mut out = BytesMut::new();
         match decode(frame).result {
             Ok(Request::Engine(command)) => {
                 let is_batch = matches!(command, Command::PushBulk { .. });
                 let (reply, mut decided) = broker.act_for_client(command, decision).await;
                 encode_reply(&mut out, None, &reply?, EncodeCtx::default());
-                let answer = told(&out);
+                let response = parse_response(&out);
                 return Ok(match decided.pop() {
-                    Some(decision) if !is_batch => answer.with("decision", &decision),
-                    Some(last) => answer.with("decisions", &decided.into_iter().chain([last]).collect()),
-                    None => answer,
+                    Some(decision) if !is_batch => response.with("decision", &decision),
+                    Some(last) => response.with("decisions", &decided.into_iter().chain([last]).collect()),
+                    None => response,
                 });
             }
-            Ok(Request::Monitor(question)) => {
-                let body = broker.view(move |core| monitor::answer(core, &question)).await?;
-                return Ok(Answer::ok(body));
+            Ok(Request::Monitor(query)) => {
+                let body = broker.view(move |core| monitor::answer(core, &query)).await?;
+                return Ok(JsonResponse::ok(body));
             }
             Ok(Request::Ping) => encode_pong(&mut out, None, broker.now()),
             Ok(Request::Hello) => encode_hello(&mut out, None),
@@ -246,7 +240,7 @@ impl Call {
             }
             Err(error) => encode_error(&mut out, None, &error.text),
         }
-        Ok(told(&out))
+        Ok(parse_response(&out))
     }
 }
 
@@ -261,26 +255,26 @@ fn write_renamed(out: &mut BytesMut, add: Map<'_>, name: &str, field: &str) {
     }
 }
 
-/// The answer in a frame.
-fn told(frame: &[u8]) -> Answer {
+/// Converts a response frame to JSON.
+fn parse_response(frame: &[u8]) -> JsonResponse {
     let body = &frame[FRAME_HEADER_BYTES..];
     let ok = match Raw::parse(body).map(Raw::value) {
         Ok(Value::Map(map)) => map.get("ok").is_some_and(|ok| ok.value() == Value::Bool(true)),
         Ok(_) | Err(_) => false,
     };
-    Answer { ok, json: to_json(body) }
+    JsonResponse { ok, json: to_json(body) }
 }
 
-/// What was decided about an add, in the words of the log of adds.
+/// Describes a decision with the same wording as the add log.
 fn decision(record: &AddRecord) -> Json {
     serde_json::json!({ "code": record.decision.code, "why": sentence(record) })
 }
 
-/// A command of a WebSocket as the frame that a client would send, length included.
+/// Converts a WebSocket command to a frame, including its length prefix.
 ///
 /// # Errors
-/// The text is not JSON.
-pub fn frame_of(text: &[u8]) -> Result<BytesMut, String> {
+/// The text is not JSON, or is too large.
+pub fn encode_frame(text: &[u8]) -> Result<BytesMut, String> {
     let value = from_json(text).map_err(|_| "Invalid JSON".to_owned())?;
     let value = with_remarks(&value).unwrap_or(value);
     let mut out = BytesMut::with_capacity(FRAME_HEADER_BYTES + value.len());
@@ -290,7 +284,7 @@ pub fn frame_of(text: &[u8]) -> Result<BytesMut, String> {
 
 /// Puts the remarks about a command, if there are any, into its `reqId`.
 fn with_remarks(command: &[u8]) -> Option<BytesMut> {
-    let remarks = Some(remarks::of(command)).filter(|remarks| !remarks.is_empty())?;
+    let remarks = Some(remarks::for_command(command)).filter(|remarks| !remarks.is_empty())?;
     let fields = as_map(Raw::parse(command).ok()?)?;
     let mut out = BytesMut::with_capacity(command.len());
     write::map(&mut out, fields.len() + 1);
@@ -298,7 +292,7 @@ fn with_remarks(command: &[u8]) -> Option<BytesMut> {
         write::raw(&mut out, name.bytes());
         write::raw(&mut out, value.bytes());
     }
-    // Of fields that are sent twice, the last one counts.
+    // If a field occurs twice, the last value wins.
     write::str(&mut out, "reqId");
     let mut wrapper = MapWriter::begin(&mut out);
     write_json(wrapper.key(REMARKS), &Json::Object(remarks));
@@ -327,45 +321,44 @@ fn unwrap_remarks(response: &[u8]) -> Option<BytesMut> {
     Some(out)
 }
 
-/// Takes the first frame out of the broker's answers to a WebSocket, as JSON; none while it is not complete.
-pub fn next_text(answers: &mut BytesMut) -> Option<String> {
-    let header = *answers.first_chunk::<FRAME_HEADER_BYTES>()?;
+/// Removes the first frame from the buffer and returns it as JSON. Returns `None` until a complete frame has arrived.
+pub fn next_response(responses: &mut BytesMut) -> Option<String> {
+    let header = *responses.first_chunk::<FRAME_HEADER_BYTES>()?;
     let end = FRAME_HEADER_BYTES + u32::from_be_bytes(header) as usize;
-    let frame = (answers.len() >= end).then(|| answers.split_to(end))?;
+    let frame = (responses.len() >= end).then(|| responses.split_to(end))?;
     let response = &frame[FRAME_HEADER_BYTES..];
     Some(to_json(unwrap_remarks(response).as_deref().unwrap_or(response)))
 }
 
-impl Answer {
-    /// These members, with `ok: true` in front unless they have an `ok` of their own.
+impl JsonResponse {
+    /// Builds a response from an object's fields, adding `ok: true` unless it has its own `ok`.
     #[must_use]
-    pub fn ok(body: Json) -> Answer {
-        let mut members = serde_json::Map::new();
-        members.insert("ok".to_owned(), Json::Bool(true));
+    pub fn ok(body: Json) -> JsonResponse {
+        let mut fields = serde_json::Map::new();
+        fields.insert("ok".to_owned(), Json::Bool(true));
         if let Json::Object(body) = body {
-            members.extend(body);
+            fields.extend(body);
         }
-        Answer { ok: true, json: Json::Object(members).to_string() }
+        JsonResponse { ok: true, json: Json::Object(fields).to_string() }
     }
 
-    /// An error of this text.
     #[must_use]
-    pub fn error(text: &str) -> Answer {
-        Answer { ok: false, json: serde_json::json!({ "ok": false, "error": text }).to_string() }
+    pub fn error(text: &str) -> JsonResponse {
+        JsonResponse { ok: false, json: serde_json::json!({ "ok": false, "error": text }).to_string() }
     }
 
-    /// The same with a member more.
+    /// Appends a field.
     #[must_use]
-    pub fn with(mut self, name: &str, value: &Json) -> Answer {
-        // Every answer is an object with at least `ok`, so its closing brace can give way to a comma.
+    pub fn with(mut self, name: &str, value: &Json) -> JsonResponse {
+        // A response is an object with at least `ok`, so a comma can replace its closing brace.
         self.json.truncate(self.json.len() - 1);
         self.json.push_str(&format!(",\"{name}\":{value}}}"));
         self
     }
 
-    /// The answer as a JSON value, for a caller that changes it.
+    /// Parses the response, for callers that inspect or reshape it.
     #[must_use]
-    pub fn tree(&self) -> Json {
+    pub fn to_value(&self) -> Json {
         serde_json::from_str(&self.json).unwrap_or_default()
     }
 }

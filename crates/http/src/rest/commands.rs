@@ -1,17 +1,17 @@
-//! Any command by its own name, for programs that know the port for clients and cannot reach it.
+//! `POST /commands/{cmd}`: runs a protocol command by name, for clients that cannot reach the TCP port.
 
 use crate::guard::Right;
 use crate::rest::body::read;
-use crate::rest::call::{Answer, Call};
-use crate::rest::{READ_ONLY, Rest, answer, param, unavailable};
+use crate::rest::call::{Call, JsonResponse};
+use crate::rest::{READ_ONLY, Rest, param, respond, unavailable};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use std::sync::Arc;
 
-/// Commands that change nothing: all that somebody may send who may only look.
-const LOOKS: &[&str] = &[
+/// The commands that are allowed with read-only access.
+const READ_COMMANDS: &[&str] = &[
     "Count",
     "CronGet",
     "CronList",
@@ -43,27 +43,26 @@ const LOOKS: &[&str] = &[
     "Stats",
 ];
 
-/// `POST /commands/{cmd}`.
 pub async fn run(
     State(rest): State<Arc<Rest>>,
-    Extension(right): Extension<Right>,
+    Extension(access): Extension<Right>,
     params: RawPathParams,
     request: Request,
 ) -> Response {
     let cmd = param(&params, "cmd").to_owned();
-    if right == Right::Look && !LOOKS.contains(&&*cmd) {
-        return answer(StatusCode::FORBIDDEN, &Answer::error(READ_ONLY));
+    if access == Right::Look && !READ_COMMANDS.contains(&&*cmd) {
+        return respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY));
     }
     if matches!(&*cmd, "PULL" | "PULLB") {
         let text = "To pull jobs, use POST /queues/:queue/jobs/pull or /pull-batch";
-        return answer(StatusCode::BAD_REQUEST, &Answer::error(text));
+        return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(text));
     }
-    let (_, body, _room) = match read(&rest, request).await {
+    let (_, body, _permit) = match read(&rest, request).await {
         Ok(read) => read,
-        Err(refused) => return *refused,
+        Err(response) => return *response,
     };
-    match Call::new(&cmd).take_all(&body).run(&rest.broker).await {
-        Ok(done) => answer(StatusCode::OK, &done),
-        Err(down) => unavailable(&down.to_string()),
+    match Call::new(&cmd).copy_all(&body).run(&rest.broker).await {
+        Ok(response) => respond(StatusCode::OK, &response),
+        Err(error) => unavailable(&error.to_string()),
     }
 }

@@ -1,11 +1,9 @@
-//! Which other pages may use the interface: none but those that `CORS_ALLOW_ORIGIN` names.
+//! The CORS policy: only the origins in `CORS_ALLOW_ORIGIN` may use the HTTP API from a browser.
 
-/// The list.
+/// The foreign origins that are allowed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cors {
-    /// These, none when there are none.
     Origins(Vec<String>),
-    /// All of them.
     Any,
 }
 
@@ -15,7 +13,7 @@ impl Default for Cors {
     }
 }
 
-/// Every page could use a broker that needs no token.
+/// The policy would let any website use a broker that has no tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenToAll;
 
@@ -30,34 +28,34 @@ impl std::fmt::Display for OpenToAll {
 impl std::error::Error for OpenToAll {}
 
 impl Cors {
-    /// Reads `CORS_ALLOW_ORIGIN` through `lookup`: origins with commas between them, or `*`. `is_open` is a broker without
+    /// Reads `CORS_ALLOW_ORIGIN`, a comma-separated list or `*`, through `lookup`. `is_open` means that the broker has no
     /// tokens.
     ///
     /// # Errors
-    /// See [`OpenToAll`].
+    /// The broker has no tokens and the value includes `*` or `null`.
     pub fn read(lookup: impl Fn(&str) -> Option<String>, is_open: bool) -> Result<Cors, OpenToAll> {
-        let given = lookup("CORS_ALLOW_ORIGIN").unwrap_or_default();
-        let cors = match given.trim() {
+        let value = lookup("CORS_ALLOW_ORIGIN").unwrap_or_default();
+        let cors = match value.trim() {
             "*" => Cors::Any,
             list => {
                 let origins = list.split(',').map(|origin| origin.trim().trim_end_matches('/'));
                 Cors::Origins(origins.filter(|origin| !origin.is_empty()).map(str::to_owned).collect())
             }
         };
-        if is_open && cors.knows("null") { Err(OpenToAll) } else { Ok(cors) }
+        if is_open && cors.matches("null") { Err(OpenToAll) } else { Ok(cors) }
     }
 
-    /// Whether a page may come in. Tokens can be removed while the broker runs; then only pages that are known by name may.
+    /// Returns whether an origin is allowed. If the last token was removed at runtime, `*` and `null` no longer apply.
     pub(crate) fn allows(&self, origin: &str, is_open: bool) -> bool {
-        // Every page can make itself `null`, in a frame.
-        let is_anybody = *self == Cors::Any || origin.eq_ignore_ascii_case("null");
-        self.knows(origin) && !(is_anybody && is_open)
+        // Any website can get the origin `null` by using a sandboxed frame.
+        let is_wildcard = *self == Cors::Any || origin.eq_ignore_ascii_case("null");
+        self.matches(origin) && !(is_wildcard && is_open)
     }
 
-    fn knows(&self, origin: &str) -> bool {
+    fn matches(&self, origin: &str) -> bool {
         match self {
             Cors::Any => true,
-            Cors::Origins(origins) => origins.iter().any(|known| known.eq_ignore_ascii_case(origin)),
+            Cors::Origins(origins) => origins.iter().any(|listed| listed.eq_ignore_ascii_case(origin)),
         }
     }
 }

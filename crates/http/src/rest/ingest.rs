@@ -6,9 +6,9 @@
 //! it, and no browser or proxy adds it by itself.
 
 use crate::rest::body::{Parse, essence, read_unchecked};
-use crate::rest::call::{Answer, Body, Call};
+use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::routes::query;
-use crate::rest::{Rest, answer, param, unavailable};
+use crate::rest::{Rest, param, respond, unavailable};
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{Method, StatusCode};
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub const PATH: &str = "/queues/{queue}/ingest";
-/// The parameters of its query.
+/// The query parameters that this route accepts.
 pub const QUERY: &[&str] = &["name", "token"];
 
 /// Returns whether a request is for this route and has one of the broker's tokens in its URL. False if the broker has none.
@@ -36,25 +36,28 @@ pub async fn add(State(rest): State<Arc<Rest>>, params: RawPathParams, request: 
     let Some(parse) = parser(&rest, &request) else {
         let text = "The body must have the content type application/json. Forms and plain text are accepted only with a \
                     token from AUTH_TOKENS in the URL, as ?token=TOKEN.";
-        return answer(StatusCode::UNSUPPORTED_MEDIA_TYPE, &Answer::error(text));
+        return respond(StatusCode::UNSUPPORTED_MEDIA_TYPE, &JsonResponse::error(text));
     };
-    let (uri, body, _room) = match read_unchecked(&rest, request, parse).await {
+    let (uri, body, _permit) = match read_unchecked(&rest, request, parse).await {
         Ok(read) => read,
-        Err(refused) => return *refused,
+        Err(response) => return *response,
     };
     if body.is_empty() {
-        return answer(StatusCode::BAD_REQUEST, &Answer::error("The body is empty. Send the job's payload as JSON."));
+        return respond(
+            StatusCode::BAD_REQUEST,
+            &JsonResponse::error("The body is empty. Send the job's payload as JSON."),
+        );
     }
-    // Without a name of its own, an add would take `name` out of its payload.
+    // Without an explicit name, the add would take `name` from its payload.
     let name = query(&uri).find(|(name, _)| name == "name").map_or_else(|| "default".to_owned(), |(_, value)| value);
     let call = Call::new("PUSH").text("queue", param(&params, "queue")).text("name", &name).nest(&body, "data");
     let ignored: BTreeSet<String> =
         query(&uri).map(|(name, _)| name).filter(|name| !QUERY.contains(&&**name)).collect();
     match call.run(&rest.broker).await {
-        Ok(done) if !done.ok => answer(StatusCode::BAD_REQUEST, &done),
-        Ok(done) if ignored.is_empty() => answer(StatusCode::OK, &done),
-        Ok(done) => answer(StatusCode::OK, &done.with("ignored", &ignored.into_iter().collect())),
-        Err(down) => unavailable(&down.to_string()),
+        Ok(response) if !response.ok => respond(StatusCode::BAD_REQUEST, &response),
+        Ok(response) if ignored.is_empty() => respond(StatusCode::OK, &response),
+        Ok(response) => respond(StatusCode::OK, &response.with("ignored", &ignored.into_iter().collect())),
+        Err(error) => unavailable(&error.to_string()),
     }
 }
 

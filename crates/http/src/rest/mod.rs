@@ -1,11 +1,10 @@
-//! The HTTP interface that bunqueue's dashboard and plain HTTP clients use (docs/http.md, "Access"), on the page's port.
+//! The HTTP API, compatible with bunqueue's and served on the web UI's port (docs/http.md, "Access").
 //!
-//! It is a client's door, not the page's: where clients need a token, it needs one of theirs (or the page's), and where
-//! they need none, neither does it. The page's session opens nothing here. The probes of load balancers need no token, and
-//! learn from elsewhere whether all is well, and nothing else. `GET` never changes anything, so jobs are taken
-//! by `POST` only. Other pages are let in by a list, each by its own name; without the list none is.
+//! It authenticates like the TCP port: if the broker has tokens, a request needs one of them or a web UI token. Web UI sessions
+//! are not accepted. Health checks need no token, but remote callers without one get only the status. `GET` never changes
+//! anything, so pulling jobs requires `POST`. Other origins are rejected unless CORS allows them.
 //!
-//! What a route does is in the table of `routes`, or in that of `views` for what is more than one command.
+//! Routes that map to one command are listed in `routes`, all others in `views`.
 
 pub mod body;
 mod call;
@@ -20,14 +19,14 @@ mod views;
 mod websocket;
 
 use crate::guard::{Guard, Right, bearer};
-use crate::interface::Rules;
 use crate::listener::Connection;
-use crate::outside::Outside;
+use crate::remote_access::Outside;
 use crate::rest::body::read_json;
-use crate::rest::call::{Answer, Body};
+use crate::rest::call::{Body, JsonResponse};
 use crate::rest::events::Hub;
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::VIEWS;
+use crate::server::Rules;
 use axum::Router;
 use axum::body::Body as HttpBody;
 use axum::extract::{RawPathParams, Request, State};
@@ -43,27 +42,21 @@ use onceover_broker::BrokerHandle;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-/// Said to whoever may only look.
 const READ_ONLY: &str = "This broker's HTTP API is read-only";
 
-/// What the interface needs.
+/// The state shared by the HTTP API's routes.
 pub struct Rest {
-    /// Whose port it is on.
     pub guard: Arc<Guard>,
-    /// Carries things out.
     pub broker: BrokerHandle,
-    /// Who else is let in, and whether anything may be changed.
     pub rules: Rules,
-    /// Tells what happens.
     hub: Arc<Hub>,
-    /// Room for bodies that are being read or carried out, in bytes.
+    /// One permit per byte of the large bodies that are being read or executed.
     bodies: Semaphore,
-    /// Room for WebSockets.
+    /// One permit per WebSocket.
     sockets: Arc<Semaphore>,
 }
 
 impl Rest {
-    /// An interface for a broker.
     #[must_use]
     pub fn new(guard: Arc<Guard>, broker: BrokerHandle, rules: Rules) -> Rest {
         let hub = Arc::new(Hub::new(broker.clone()));
@@ -71,39 +64,38 @@ impl Rest {
         Rest { guard, broker, rules, hub, bodies, sockets }
     }
 
-    /// What a request shows as its token; `Bearer ` may be left out, as with bunqueue.
-    fn token_in(headers: &HeaderMap) -> Option<&str> {
+    /// Returns the request's token. `Bearer ` is optional, as in bunqueue.
+    fn request_token(headers: &HeaderMap) -> Option<&str> {
         let given = headers.get(AUTHORIZATION)?;
         bearer(given).or_else(|| given.to_str().ok())
     }
 
-    /// A token by which a client comes in: the one that a request shows, unless that is the page's.
+    /// Returns a token that the broker accepts: the request's own or, if that is a web UI token, the broker's first.
     fn client_token(&self, headers: &HeaderMap) -> String {
-        let shown = Rest::token_in(headers).filter(|token| self.broker.lets_in(Some(token)));
-        shown.map(str::to_owned).or_else(|| self.broker.auth_tokens().into_iter().next()).unwrap_or_default()
+        let token = Rest::request_token(headers).filter(|token| self.broker.lets_in(Some(token)));
+        token.map(str::to_owned).or_else(|| self.broker.auth_tokens().into_iter().next()).unwrap_or_default()
     }
 
-    /// What a client's token allows, or the page's; none = it needs one.
-    fn right_in(&self, headers: &HeaderMap) -> Option<Right> {
-        let token = Rest::token_in(headers);
-        let of_page = token.and_then(|token| self.guard.right_of_token(token));
-        // The last token can be removed while the broker runs, but never what keeps others out.
-        let may_be_open = self.guard.outside() == Outside::Closed || !self.broker.lets_in(None);
-        let of_client = (self.broker.lets_in(token) && may_be_open).then_some(Right::Change);
-        let right = of_page.or(of_client)?;
-        Some(if self.rules.read_only { Right::Look } else { right })
+    /// Returns the request's access level, or `None` if it needs a valid token.
+    fn request_access(&self, headers: &HeaderMap) -> Option<Right> {
+        let token = Rest::request_token(headers);
+        let web_ui_access = token.and_then(|token| self.guard.token_access(token));
+        // The broker's last token can be removed at runtime. That must not open the API to other machines.
+        let may_be_open = self.guard.remote_access() == Outside::Closed || !self.broker.lets_in(None);
+        let client_access = (self.broker.lets_in(token) && may_be_open).then_some(Right::Change);
+        let access = web_ui_access.or(client_access)?;
+        Some(if self.rules.read_only { Right::Look } else { access })
     }
 
-    /// Whether somebody may be told how the broker is: who has a token, or is on this machine.
-    fn may_know(&self, headers: &HeaderMap, connection: Option<&Connection>) -> bool {
-        let is_here = self.guard.outside() != Outside::Proxy && connection.is_none_or(Connection::is_from_here);
-        is_here || self.right_in(headers).is_some()
+    /// Returns whether a health check may include details: the caller is local or has a token.
+    fn may_see_details(&self, headers: &HeaderMap, connection: Option<&Connection>) -> bool {
+        let is_local = self.guard.remote_access() != Outside::Proxy && connection.is_none_or(Connection::is_local);
+        is_local || self.request_access(headers).is_some()
     }
 }
 
-/// All routes of the interface.
 pub fn router(rest: Arc<Rest>) -> Router {
-    let mut router = Router::new().route("/queues/{queue}/jobs", get(views::not_by_get));
+    let mut router = Router::new().route("/queues/{queue}/jobs", get(views::reject_get_pull));
     for view in VIEWS {
         router = router.route(view.path, (view.handler)());
     }
@@ -114,7 +106,7 @@ pub fn router(rest: Arc<Rest>) -> Router {
     }
     router
         .method_not_allowed_fallback(|| async {
-            answer(StatusCode::METHOD_NOT_ALLOWED, &Answer::error("Method not allowed"))
+            respond(StatusCode::METHOD_NOT_ALLOWED, &JsonResponse::error("Method not allowed"))
         })
         .layer(middleware::from_fn_with_state(Arc::clone(&rest), guarded))
         .with_state(rest)
@@ -129,39 +121,39 @@ fn filter(route: &Route) -> MethodFilter {
     }
 }
 
-/// Who is let in, and what every answer says.
+/// Checks the host, origin and access level, and adds CORS and security headers.
 async fn guarded(State(rest): State<Arc<Rest>>, mut request: Request, next: Next) -> Response {
     let headers = request.headers();
-    // One that is not ASCII is nobody's, and no known one either.
+    // An origin that is not ASCII becomes empty, which matches no listed origin.
     let origin = headers.get(ORIGIN).map(|origin| origin.to_str().unwrap_or_default().to_owned());
-    let foreign = origin.filter(|_| !rest.guard.is_ours(headers));
+    let foreign = origin.filter(|_| !rest.guard.is_same_origin(headers));
     let is_open = rest.broker.lets_in(None);
     let allowed = foreign.as_deref().is_none_or(|origin| rest.rules.cors.allows(origin, is_open));
     let path = request.uri().path();
     let is_probe = matches!(path, "/health" | "/healthz" | "/live" | "/ready");
-    // Commands say themselves whether they change something.
-    let looks = matches!(*request.method(), Method::GET | Method::HEAD) || path.starts_with("/commands/");
+    // `/commands/` checks each command itself.
+    let is_read = matches!(*request.method(), Method::GET | Method::HEAD) || path.starts_with("/commands/");
     let by_url = || {
         ingest::has_url_token(&rest, &request).then_some(if rest.rules.read_only { Right::Look } else { Right::Change })
     };
-    let right = rest.right_in(headers).or_else(by_url).or(is_probe.then_some(Right::Look));
-    let mut response = if !rest.guard.is_our_host_in(headers) || !allowed || headers.get_all(ORIGIN).iter().count() > 1
-    {
-        answer(StatusCode::FORBIDDEN, &Answer::error("This origin or host is not allowed"))
-    } else if request.method() == Method::OPTIONS {
-        preflight()
-    } else if let Some(right) = right {
-        if right == Right::Change || looks {
-            request.extensions_mut().insert(right);
-            next.run(request).await
+    let access = rest.request_access(headers).or_else(by_url).or(is_probe.then_some(Right::Look));
+    let mut response =
+        if !rest.guard.has_allowed_host(headers) || !allowed || headers.get_all(ORIGIN).iter().count() > 1 {
+            respond(StatusCode::FORBIDDEN, &JsonResponse::error("This origin or host is not allowed"))
+        } else if request.method() == Method::OPTIONS {
+            preflight()
+        } else if let Some(access) = access {
+            if access == Right::Change || is_read {
+                request.extensions_mut().insert(access);
+                next.run(request).await
+            } else {
+                respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY))
+            }
         } else {
-            answer(StatusCode::FORBIDDEN, &Answer::error(READ_ONLY))
-        }
-    } else {
-        rest.broker.event_feed().auth_failed_over_http();
-        let asked = [(WWW_AUTHENTICATE, "Bearer")];
-        (asked, answer(StatusCode::UNAUTHORIZED, &Answer::error("Unauthorized"))).into_response()
-    };
+            rest.broker.event_feed().auth_failed_over_http();
+            let challenge = [(WWW_AUTHENTICATE, "Bearer")];
+            (challenge, respond(StatusCode::UNAUTHORIZED, &JsonResponse::error("Unauthorized"))).into_response()
+        };
     let headers = response.headers_mut();
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
@@ -181,42 +173,42 @@ fn preflight() -> Response {
     (StatusCode::NO_CONTENT, headers).into_response()
 }
 
-/// One route of the table.
+/// Handles a route of [`ROUTES`].
 async fn run(
     route: &'static Route,
     State(rest): State<Arc<Rest>>,
     params: RawPathParams,
     request: Request,
 ) -> Response {
-    // An add that is no object gets an error of its own.
+    // An add that is not an object gets a more specific error from `routes::check`.
     let parse = if route.with == With::Add { Body::parse_any } else { Body::parse };
-    let (uri, body, _room) = match read_json(&rest, request, parse).await {
+    let (uri, body, _permit) = match read_json(&rest, request, parse).await {
         Ok(read) => read,
-        Err(refused) => return *refused,
+        Err(response) => return *response,
     };
     if let Err(text) = routes::check(route, &body) {
-        return answer(StatusCode::BAD_REQUEST, &Answer::error(&text));
+        return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text));
     }
     let params: Vec<(&str, &str)> = params.iter().collect();
     let call = routes::call(route, &params, &uri, &body);
     match call.run(&rest.broker).await {
-        Ok(done) if done.ok => answer(StatusCode::OK, &done),
-        Ok(done) => answer(StatusCode::from_u16(route.refused).unwrap_or(StatusCode::BAD_REQUEST), &done),
-        Err(down) => unavailable(&down.to_string()),
+        Ok(response) if response.ok => respond(StatusCode::OK, &response),
+        Ok(response) => respond(StatusCode::from_u16(route.error_status).unwrap_or(StatusCode::BAD_REQUEST), &response),
+        Err(error) => unavailable(&error.to_string()),
     }
 }
 
-pub fn answer(status: StatusCode, answer: &Answer) -> Response {
-    (status, [(CONTENT_TYPE, "application/json")], HttpBody::from(answer.json.clone())).into_response()
+pub fn respond(status: StatusCode, body: &JsonResponse) -> Response {
+    (status, [(CONTENT_TYPE, "application/json")], HttpBody::from(body.json.clone())).into_response()
 }
 
 fn param<'a>(params: &'a RawPathParams, name: &str) -> &'a str {
-    params.iter().find(|(known, _)| *known == name).map_or("", |(_, value)| value)
+    params.iter().find(|(key, _)| *key == name).map_or("", |(_, value)| value)
 }
 
-/// The broker cannot answer.
+/// Builds the 503 response for a broker that has stopped or cannot access its database.
 pub fn unavailable(text: &str) -> Response {
-    answer(StatusCode::SERVICE_UNAVAILABLE, &Answer::error(text))
+    respond(StatusCode::SERVICE_UNAVAILABLE, &JsonResponse::error(text))
 }
 
 #[cfg(test)]

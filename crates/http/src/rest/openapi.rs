@@ -1,5 +1,5 @@
-//! The interface as an OpenAPI document. It is generated from the tables of routes and from `docs/commands.md`, which
-//! is generated from the decoder, so it cannot differ from what the broker accepts.
+//! Generates the OpenAPI document from the route tables and `docs/commands.md`. That file is generated from the decoder, so the
+//! document always matches what the broker accepts.
 
 use crate::rest::ingest;
 use crate::rest::routes::{ROUTES, Route, With};
@@ -9,18 +9,19 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 use std::sync::LazyLock;
 
-/// A table with a row for each command: its name, its fields with their types, and more.
+/// A Markdown table with one row per command, starting with its name and its typed fields.
 const COMMANDS: &str = include_str!("../../../../docs/commands.md");
 
 pub async fn document() -> Response {
-    static TEXT: LazyLock<String> = LazyLock::new(|| all().to_string());
+    static TEXT: LazyLock<String> = LazyLock::new(|| build().to_string());
     ([(CONTENT_TYPE, "application/json")], TEXT.as_str()).into_response()
 }
 
-fn all() -> Value {
+fn build() -> Value {
     let mut paths = Map::new();
-    let operations = ROUTES.iter().map(|route| (route.path, route.method, of_command(route)));
-    for (path, method, operation) in operations.chain(VIEWS.iter().map(|view| (view.path, view.method, of_view(view))))
+    let operations = ROUTES.iter().map(|route| (route.path, route.method, command_operation(route)));
+    for (path, method, operation) in
+        operations.chain(VIEWS.iter().map(|view| (view.path, view.method, view_operation(view))))
     {
         let path = paths.entry(path).or_insert_with(|| json!({}));
         path[method.to_lowercase()] = operation;
@@ -54,20 +55,20 @@ fn all() -> Value {
     })
 }
 
-fn of_command(route: &Route) -> Value {
+fn command_operation(route: &Route) -> Value {
     let names = in_path(route.path);
     let query: &[&str] = match route.with {
         With::ListQuery => &["state", "limit", "offset"],
         With::NumbersQuery => &["start", "end"],
         _ => &[],
     };
-    let done = json!({ "description": "Success", "content": as_json(&schema("Done")) });
-    let refused = json!({ "description": "Error", "content": as_json(&schema("Refused")) });
-    let responses = match route.refused {
+    let success = json!({ "description": "Success", "content": as_json(&schema("Done")) });
+    let error = json!({ "description": "Error", "content": as_json(&schema("Refused")) });
+    let responses = match route.error_status {
         200 => {
             json!({ "200": { "description": "Success or error", "content": as_json(&json!({ "oneOf": [schema("Done"), schema("Refused")] })) } })
         }
-        status => json!({ "200": done, status.to_string(): refused }),
+        status => json!({ "200": success, status.to_string(): error }),
     };
     let mut operation = json!({
         "operationId": route.cmd,
@@ -81,7 +82,7 @@ fn of_command(route: &Route) -> Value {
     operation
 }
 
-fn of_view(view: &View) -> Value {
+fn view_operation(view: &View) -> Value {
     let words = view.path.split(|char: char| !char.is_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.fold(view.method.to_lowercase(), |name, word| format!("{name}_{word}"));
     let mut operation = json!({
@@ -115,7 +116,7 @@ fn body(route: &Route, in_path: &[&str]) -> Value {
     }
 }
 
-/// The schema of an add: the fields of `PUSH`, and `attempts` and `deduplication`, as clients call two of them.
+/// Builds the schema of an add: the fields of `PUSH`, and the aliases `attempts` and `deduplication`.
 fn add() -> Value {
     let fields: Vec<Field> = fields_of("PUSH").filter(|field| field.name != "queue").collect();
     let mut add = object(&fields);
@@ -140,15 +141,19 @@ struct Field<'t> {
     required: bool,
 }
 
-/// The fields of a command, without the members of objects, such as `filter.limit`.
+/// Returns a command's top-level fields, without nested ones such as `filter.limit`.
 fn fields_of(cmd: &str) -> impl Iterator<Item = Field<'static>> {
     let start = format!("| `{cmd}` | ");
     let row = COMMANDS.lines().find_map(|line| line.strip_prefix(&start)).unwrap_or_default();
     let fields = row.split(" | ").next().unwrap_or_default().split(" · ");
     fields.filter_map(|field| {
         let (name, kind) = field.strip_prefix('`')?.split_once("` ")?;
-        let bare = kind.strip_suffix(", required");
-        (!name.contains('.')).then(|| Field { name, kind: bare.unwrap_or(kind), required: bare.is_some() })
+        let required_kind = kind.strip_suffix(", required");
+        (!name.contains('.')).then(|| Field {
+            name,
+            kind: required_kind.unwrap_or(kind),
+            required: required_kind.is_some(),
+        })
     })
 }
 
@@ -180,7 +185,7 @@ fn in_path(path: &str) -> Vec<&str> {
 fn parameters(in_path: &[&str], query: &[&str]) -> Vec<Value> {
     let path = in_path.iter().map(|name| (name, "path"));
     let all = path.chain(query.iter().map(|name| (name, "query")));
-    let parameter = |(name, place)| json!({ "name": name, "in": place, "required": place == "path", "schema": { "type": "string" } });
+    let parameter = |(name, location)| json!({ "name": name, "in": location, "required": location == "path", "schema": { "type": "string" } });
     all.map(parameter).collect()
 }
 

@@ -1,11 +1,11 @@
-//! The document and the page about the interface name what is there.
+//! Checks that the OpenAPI document and the manual cover every route.
 
 use super::*;
 use std::collections::BTreeSet;
 
 #[test]
-fn every_route_has_an_operation_with_a_name_of_its_own() {
-    let document = all();
+fn every_route_has_a_unique_operation_id() {
+    let document = build();
     let mut names = BTreeSet::new();
     let routes = ROUTES.iter().map(|route| (route.method, route.path));
     for (method, path) in routes.chain(VIEWS.iter().map(|view| (view.method, view.path))) {
@@ -30,17 +30,17 @@ fn the_fields_of_each_command_are_known() {
 }
 
 #[test]
-fn the_page_describes_every_route() {
-    let page = include_str!("../../../../docs/http.md");
+fn the_manual_describes_every_route() {
+    let manual = include_str!("../../../../docs/http.md");
     let commands = ROUTES.iter().map(|route| {
-        let refused = if route.refused == 200 { String::new() } else { route.refused.to_string() };
-        (route.method, route.path, format!("| `{}` | {refused} |", route.cmd))
+        let error_status = if route.error_status == 200 { String::new() } else { route.error_status.to_string() };
+        (route.method, route.path, format!("| `{}` | {error_status} |", route.cmd))
     });
     let views = VIEWS.iter().map(|view| (view.method, view.path, format!("| {} |", view.about)));
     let missing: Vec<String> = commands
         .chain(views)
         .map(|(method, path, rest)| format!("| `{method} {}` {rest}", path.replace('{', ":").replace('}', "")))
-        .filter(|row| !page.contains(&row.replace("|  |", "| |")))
+        .filter(|row| !manual.contains(&row.replace("|  |", "| |")))
         .collect();
     assert!(missing.is_empty(), "docs/http.md lacks:\n{}", missing.join("\n"));
 }

@@ -1,4 +1,4 @@
-//! What the response to a JSON request says about its input: unknown fields and rounded numbers (docs/http.md).
+//! Warnings about a JSON request that are added to its response: unknown fields and rounded numbers (docs/http.md).
 
 use onceover_inspect::compose::unknown_fields::{as_map, ignored_in_dedup, unknown};
 use onceover_wire::decode::{is_push_field, is_rule_field};
@@ -13,7 +13,7 @@ const ROUNDED_WARNING: &str =
     "Integers beyond 2^53 were rounded in the stored payload or result. Send them as strings to keep all digits.";
 
 /// Returns the fields to add to the response to a command; none for most commands.
-pub fn of(command: &[u8]) -> serde_json::Map<String, Json> {
+pub fn for_command(command: &[u8]) -> serde_json::Map<String, Json> {
     let mut remarks = serde_json::Map::new();
     let Some(fields) = Raw::parse(command).ok().and_then(as_map) else { return remarks };
     let ignored = ignored(fields);
@@ -44,9 +44,9 @@ fn ignored(command: Map<'_>) -> BTreeSet<String> {
     match command.get("cmd").map(Raw::value) {
         Some(Value::Str(b"PUSH")) => unknown(command, is_push_field).chain(ignored_in_dedup(command)).collect(),
         Some(Value::Str(b"PUSHB")) => {
-            let of_batch = unknown(command, |name| matches!(name, "cmd" | "reqId" | "queue" | "jobs"));
-            let of_adds = jobs(command).flat_map(|(_, add)| unknown(add, is_batch_field).chain(ignored_in_dedup(add)));
-            of_batch.chain(of_adds).collect()
+            let in_batch = unknown(command, |name| matches!(name, "cmd" | "reqId" | "queue" | "jobs"));
+            let in_adds = jobs(command).flat_map(|(_, add)| unknown(add, is_batch_field).chain(ignored_in_dedup(add)));
+            in_batch.chain(in_adds).collect()
         }
         Some(Value::Str(b"Cron")) => ignored_in_dedup(command).into_iter().collect(),
         Some(Value::Str(b"SetDeduplicationRule")) => unknown(command, is_rule_field).collect(),

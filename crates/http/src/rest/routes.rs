@@ -1,58 +1,52 @@
-//! The table of routes that are one command each (docs/http.md, "Routes"), and how a request becomes its fields.
+//! The routes that map to one command each, and how a request becomes that command (docs/http.md, "Routes").
 //!
-//! Names in a path are fields of the command. Unlike bunqueue's, all of them are percent-decoded, and a body is not cut
-//! down to some of a command's fields: `dedup` works for every add.
+//! Path parameters are fields of the command. Unlike in bunqueue, all of them are percent-decoded, and all fields of a body are
+//! passed on, so `dedup` works for every add.
 
 use crate::rest::call::{Body, Call};
 use With::{Add, Batch, Clean, Concurrency, Config, ListQuery, Nothing, NumbersQuery, Rule, Schedule};
 use axum::http::Uri;
 use serde_json::{Value, json};
 
-/// One of them.
 pub struct Route {
     /// GET, POST, PUT or DELETE.
     pub method: &'static str,
-    /// With names in braces, which are fields of the command.
+    /// The path, with the command's fields in braces.
     pub path: &'static str,
-    /// The command.
     pub cmd: &'static str,
-    /// The status when the command is refused.
-    pub refused: u16,
-    /// How the rest of its fields comes.
+    /// The HTTP status if the command is rejected.
+    pub error_status: u16,
     pub with: With,
 }
 
-/// How the fields of a command come that are not in the path.
+/// Where the fields that are not in the path come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum With {
-    /// There are none.
     Nothing,
-    /// The body's members are fields.
     Body,
-    /// An add: the name has a default, attempts an older name.
+    /// An add. `name` has a default, and `attempts` is an alias of `maxAttempts`.
     Add,
-    /// Adds, each of them likewise.
+    /// A bulk add. `attempts` is an alias of `maxAttempts` in each job.
     Batch,
-    /// A schedule, likewise.
+    /// A schedule. `jobName` has a default.
     Schedule,
-    /// A deduplication rule: the body's members are fields, and there must be a body.
+    /// A deduplication rule. The body is required.
     Rule,
-    /// A clean: an age that is no number is 0.
+    /// `state`, `limit` and `grace`, which is 0 unless it is a number.
     Clean,
     /// `concurrency` or `limit`.
     Concurrency,
-    /// `{config: …}`, or its members bare.
+    /// `{config: …}`, or the same fields at the top level.
     Config,
     /// States, limit and offset in the query.
     ListQuery,
     NumbersQuery,
 }
 
-const fn route(method: &'static str, path: &'static str, cmd: &'static str, refused: u16, with: With) -> Route {
-    Route { method, path, cmd, refused, with }
+const fn route(method: &'static str, path: &'static str, cmd: &'static str, error_status: u16, with: With) -> Route {
+    Route { method, path, cmd, error_status, with }
 }
 
-/// All of them.
 #[rustfmt::skip]
 pub const ROUTES: &[Route] = &[
     route("GET", "/ping", "Ping", 200, Nothing),
@@ -125,24 +119,24 @@ pub const ROUTES: &[Route] = &[
     route("POST", "/workers/{id}/heartbeat", "Heartbeat", 200, With::Body),
 ];
 
-/// The command that a request asks for. The path is set last, so that a body cannot name another job.
+/// Builds the command for a request. Path parameters are set last, so that the body cannot override them.
 pub fn call(route: &Route, params: &[(&str, &str)], uri: &Uri, body: &Body) -> Call {
     let call = Call::new(route.cmd);
     let call = match route.with {
         Nothing => call,
-        With::Body | Rule => call.take_all(body),
+        With::Body | Rule => call.copy_all(body),
         Add => {
-            let call = call.text("name", "default").take_all(body);
+            let call = call.text("name", "default").copy_all(body);
             if body.has("maxAttempts") { call } else { call.rename("attempts", "maxAttempts") }
         }
-        Batch => call.take_adds(body, "attempts", "maxAttempts"),
-        Schedule => call.text("jobName", "default").take_all(body),
+        Batch => call.copy_adds(body, "attempts", "maxAttempts"),
+        Schedule => call.text("jobName", "default").copy_all(body),
         Clean => {
-            let call = call.take(body, &["state", "limit"]);
+            let call = call.copy(body, &["state", "limit"]);
             call.json("grace", &json!(body.number("grace").unwrap_or(0.0)))
         }
-        Concurrency => call.take(body, &["limit"]).take_as(body, "concurrency", "limit"),
-        Config if body.has("config") => call.take(body, &["config"]),
+        Concurrency => call.copy(body, &["limit"]).copy_as(body, "concurrency", "limit"),
+        Config if body.has("config") => call.copy(body, &["config"]),
         Config => call.nest(body, "config"),
         ListQuery => list_query(call, uri),
         NumbersQuery => numbers(call, uri, &["start", "end"]),
@@ -150,10 +144,7 @@ pub fn call(route: &Route, params: &[(&str, &str)], uri: &Uri, body: &Body) -> C
     params.iter().fold(call, |call, (name, value)| call.text(name, value))
 }
 
-/// Refuses bodies that the command would accept, but that cannot be what their sender meant.
-///
-/// # Errors
-/// The text for the response.
+/// Rejects bodies that the command would accept but that are almost certainly mistakes.
 pub fn check(route: &Route, body: &Body) -> Result<(), String> {
     const ADVICE: &str = "Put the payload in `data`, or POST it unchanged to /queues/:queue/ingest.";
     match route.with {
@@ -170,7 +161,7 @@ pub fn check(route: &Route, body: &Body) -> Result<(), String> {
     }
 }
 
-/// `state`, `status` or `states`, each as often as one likes, with commas too.
+/// Adds `limit`, `offset` and the states, from any number of comma-separated `state`, `status` or `states` parameters.
 fn list_query(call: Call, uri: &Uri) -> Call {
     let states: Vec<Value> = query(uri)
         .filter(|(name, _)| matches!(name.as_str(), "state" | "status" | "states"))
@@ -181,7 +172,7 @@ fn list_query(call: Call, uri: &Uri) -> Call {
     if states.is_empty() { call } else { call.json("state", &Value::Array(states)) }
 }
 
-/// What is no number is passed on as it is, so that the command says what is wrong with it.
+/// Adds numeric query parameters. Other values are passed on as text, so that the command reports them.
 fn numbers(call: Call, uri: &Uri, names: &[&str]) -> Call {
     query(uri).filter(|(name, _)| names.contains(&name.as_str())).fold(call, |call, (name, value)| {
         match value.parse::<i64>() {
@@ -191,13 +182,13 @@ fn numbers(call: Call, uri: &Uri, names: &[&str]) -> Call {
     })
 }
 
-/// The query's pairs, decoded.
+/// Returns the decoded query parameters.
 pub fn query(uri: &Uri) -> impl Iterator<Item = (String, String)> {
     let pairs = url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
     pairs.map(|(name, value)| (name.into_owned(), value.into_owned()))
 }
 
-/// A number of the query within bounds; what is none is its default.
+/// Returns a query parameter clamped to `bounds`, using `default` if it is missing or not a number.
 pub fn number(uri: &Uri, name: &str, default: usize, bounds: std::ops::RangeInclusive<usize>) -> usize {
     let given = query(uri).find(|(given, _)| given == name).and_then(|(_, value)| value.parse().ok());
     given.unwrap_or(default).clamp(*bounds.start(), *bounds.end())

@@ -1,13 +1,13 @@
-//! WebSockets (docs/http.md, "WebSocket"): events, and commands as over TCP, both as JSON.
+//! Events and commands as JSON over a WebSocket (docs/http.md, "WebSocket").
 //!
-//! Commands go to the broker as those of any other client, through a connection inside this process: so their order, the jobs
-//! that a client holds and all bounds are the same. A client that reads slowly misses events, never answers.
+//! Commands reach the broker through an in-process connection, so ordering, job ownership and limits are the same as over TCP.
+//! A client that reads slowly misses events, but never responses.
 
 use crate::guard::Right;
 use crate::listener::Connection;
-use crate::rest::call::{Answer, frame_of, next_text};
+use crate::rest::call::{JsonResponse, encode_frame, next_response};
 use crate::rest::events::Frame;
-use crate::rest::{READ_ONLY, Rest, answer};
+use crate::rest::{READ_ONLY, Rest, respond};
 use axum::Extension;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
@@ -27,17 +27,15 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
 use tokio::time::{interval, timeout};
 
-/// WebSockets at the same time.
 pub const SOCKETS_MAX: usize = 1_000;
-/// Largest message of a client, in bytes.
 const MESSAGE_BYTES_MAX: usize = 1024 * 1024;
-/// Answers that wait while a client does not read; then its commands wait, too.
-const ANSWERS_MAX: usize = 16;
-const PING_EVERY: Duration = Duration::from_secs(30);
-/// A client that does not even answer pings for so long has gone.
-const SILENCE_MAX: Duration = Duration::from_secs(120);
+/// Responses buffered for a slow client. When the buffer is full, its commands wait too.
+const RESPONSES_MAX: usize = 16;
+const PING_INTERVAL: Duration = Duration::from_secs(30);
+/// A client that sends nothing for this long, not even a pong, is disconnected.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// All event names, by what they are about. A client may subscribe to one, to all of a group, or to `*`.
+/// All event names by group. A client can subscribe to one event, to a group or to `*`.
 const EVENTS: &[(&str, &str)] = &[
     (
         "job",
@@ -65,38 +63,37 @@ const EVENTS: &[(&str, &str)] = &[
     ("config", "stall-changed dlq-changed"),
 ];
 
-/// Every event.
 pub async fn all(
     State(rest): State<Arc<Rest>>,
     connection: Option<Extension<Connection>>,
-    Extension(right): Extension<Right>,
+    Extension(access): Extension<Right>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
-    open(&rest, None, connection, (right, &headers), upgrade)
+    open(&rest, None, connection, (access, &headers), upgrade)
 }
 
-/// Without the jobs of other queues.
-pub async fn of_queue(
+/// Opens a WebSocket that omits the job events of other queues.
+pub async fn for_queue(
     State(rest): State<Arc<Rest>>,
     params: RawPathParams,
     connection: Option<Extension<Connection>>,
-    Extension(right): Extension<Right>,
+    Extension(access): Extension<Right>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
     let queue = params.iter().find(|(name, _)| *name == "queue").map(|(_, queue)| queue.to_owned());
-    open(&rest, queue, connection, (right, &headers), upgrade)
+    open(&rest, queue, connection, (access, &headers), upgrade)
 }
 
 fn open(
     rest: &Arc<Rest>,
     queue: Option<String>,
     connection: Option<Extension<Connection>>,
-    (right, headers): (Right, &HeaderMap),
+    (access, headers): (Right, &HeaderMap),
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
-    let refuse = |status, text: &str| answer(status, &Answer::error(text));
+    let refuse = |status, text: &str| respond(status, &JsonResponse::error(text));
     let (upgrade, Extension(connection)) = match (upgrade, connection) {
         (Ok(upgrade), Some(connection)) => (upgrade, connection),
         (Err(why), _) => {
@@ -104,10 +101,10 @@ fn open(
         }
         (Ok(_), None) => return refuse(StatusCode::INTERNAL_SERVER_ERROR, "The request has no connection to upgrade"),
     };
-    let Ok(place) = Arc::clone(&rest.sockets).try_acquire_owned() else {
+    let Ok(permit) = Arc::clone(&rest.sockets).try_acquire_owned() else {
         return refuse(StatusCode::SERVICE_UNAVAILABLE, &format!("Too many WebSockets (max {SOCKETS_MAX})"));
     };
-    let broker = if right == Right::Look {
+    let broker = if access == Right::Look {
         None
     } else {
         match rest.broker.connect_inside(connection.ends, &rest.client_token(headers)) {
@@ -116,23 +113,23 @@ fn open(
         }
     };
     let (_, events) = rest.hub.listen(None);
-    let listener = Listener { events, queue, subscribed: None };
+    let subscriber = Subscriber { events, queue, subscribed: None };
     let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
-    upgrade.on_upgrade(move |socket| serve(socket, broker, listener, (connection, place)))
+    upgrade.on_upgrade(move |socket| serve(socket, broker, subscriber, (connection, permit)))
 }
 
-/// What is to be written, in this order.
-enum Next {
+/// A message for the writer task, which handles them in order.
+enum Outgoing {
     Text(String),
-    Subscribe(Head),
-    Unsubscribe(Head),
+    Subscribe(Envelope),
+    Unsubscribe(Envelope),
     /// The broker has closed the connection.
     End,
 }
 
-/// What of a command is looked at here.
+/// The fields of a command that this module needs.
 #[derive(Deserialize)]
-struct Head {
+struct Envelope {
     #[serde(default)]
     cmd: Value,
     #[serde(default, rename = "reqId")]
@@ -144,34 +141,38 @@ struct Head {
 async fn serve(
     socket: WebSocket,
     broker: Option<DuplexStream>,
-    listener: Listener,
-    (mut connection, _place): (Connection, OwnedSemaphorePermit),
+    subscriber: Subscriber,
+    (mut connection, _permit): (Connection, OwnedSemaphorePermit),
 ) {
     let (sink, stream) = socket.split();
-    let (answers, commands) = broker.map(tokio::io::split).unzip();
-    let (to, next) = mpsc::channel(ANSWERS_MAX);
+    let (responses, commands) = broker.map(tokio::io::split).unzip();
+    let (to, next) = mpsc::channel(RESPONSES_MAX);
     tokio::select! {
         () = read(stream, commands, to.clone()) => {}
-        () = pass_on(answers, to) => {}
-        () = write(sink, next, listener) => {}
+        () = forward_responses(responses, to) => {}
+        () = write(sink, next, subscriber) => {}
         _ = connection.closed.changed() => {}
     }
 }
 
-/// Until the client has gone, or nobody reads what it is answered.
-async fn read(mut from: SplitStream<WebSocket>, mut commands: Option<WriteHalf<DuplexStream>>, to: mpsc::Sender<Next>) {
-    while let Ok(Some(Ok(message))) = timeout(SILENCE_MAX, from.next()).await {
+/// Reads commands until the client disconnects or the writer stops.
+async fn read(
+    mut from: SplitStream<WebSocket>,
+    mut commands: Option<WriteHalf<DuplexStream>>,
+    to: mpsc::Sender<Outgoing>,
+) {
+    while let Ok(Some(Ok(message))) = timeout(IDLE_TIMEOUT, from.next()).await {
         let text = match message {
             Message::Text(text) => text.into(),
             Message::Binary(bytes) => bytes,
             Message::Ping(_) | Message::Pong(_) => continue,
             Message::Close(_) => return,
         };
-        let head = serde_json::from_slice::<Head>(&text).ok();
-        let next = match (head, frame_of(&text)) {
-            (_, Err(error)) => Next::Text(Answer::error(&error).json),
-            (Some(head), Ok(_)) if head.cmd == "Subscribe" => Next::Subscribe(head),
-            (Some(head), Ok(_)) if head.cmd == "Unsubscribe" => Next::Unsubscribe(head),
+        let head = serde_json::from_slice::<Envelope>(&text).ok();
+        let next = match (head, encode_frame(&text)) {
+            (_, Err(error)) => Outgoing::Text(JsonResponse::error(&error).json),
+            (Some(head), Ok(_)) if head.cmd == "Subscribe" => Outgoing::Subscribe(head),
+            (Some(head), Ok(_)) if head.cmd == "Unsubscribe" => Outgoing::Unsubscribe(head),
             (head, Ok(frame)) => match &mut commands {
                 Some(commands) => match commands.write_all(&frame).await {
                     Ok(()) => continue,
@@ -179,7 +180,7 @@ async fn read(mut from: SplitStream<WebSocket>, mut commands: Option<WriteHalf<D
                 },
                 None => {
                     let req_id = head.and_then(|head| head.req_id);
-                    Next::Text(refusal(READ_ONLY, req_id))
+                    Outgoing::Text(error_text(READ_ONLY, req_id))
                 }
             },
         };
@@ -189,33 +190,33 @@ async fn read(mut from: SplitStream<WebSocket>, mut commands: Option<WriteHalf<D
     }
 }
 
-/// What the broker answers.
-async fn pass_on(answers: Option<ReadHalf<DuplexStream>>, to: mpsc::Sender<Next>) {
-    let Some(mut answers) = answers else { return pending().await };
+/// Forwards the broker's responses to the writer.
+async fn forward_responses(responses: Option<ReadHalf<DuplexStream>>, to: mpsc::Sender<Outgoing>) {
+    let Some(mut responses) = responses else { return pending().await };
     let mut read = BytesMut::new();
-    while matches!(answers.read_buf(&mut read).await, Ok(1..)) {
-        while let Some(text) = next_text(&mut read) {
-            if to.send(Next::Text(text)).await.is_err() {
+    while matches!(responses.read_buf(&mut read).await, Ok(1..)) {
+        while let Some(text) = next_response(&mut read) {
+            if to.send(Outgoing::Text(text)).await.is_err() {
                 return;
             }
         }
     }
-    // What was answered before is still to be written.
-    let _ = to.send(Next::End).await;
+    // Stays pending, so that the writer can flush the earlier responses.
+    let _ = to.send(Outgoing::End).await;
     pending().await
 }
 
-async fn write(mut to: SplitSink<WebSocket, Message>, mut next: mpsc::Receiver<Next>, mut listener: Listener) {
-    let mut pings = interval(PING_EVERY);
+async fn write(mut to: SplitSink<WebSocket, Message>, mut next: mpsc::Receiver<Outgoing>, mut subscriber: Subscriber) {
+    let mut pings = interval(PING_INTERVAL);
     loop {
         let message = tokio::select! {
             next = next.recv() => match next {
-                Some(Next::Text(text)) => Message::text(text),
-                Some(Next::Subscribe(head)) => Message::text(listener.subscribe(head)),
-                Some(Next::Unsubscribe(head)) => Message::text(listener.unsubscribe(head)),
-                Some(Next::End) | None => break,
+                Some(Outgoing::Text(text)) => Message::text(text),
+                Some(Outgoing::Subscribe(head)) => Message::text(subscriber.subscribe(head)),
+                Some(Outgoing::Unsubscribe(head)) => Message::text(subscriber.unsubscribe(head)),
+                Some(Outgoing::End) | None => break,
             },
-            event = listener.next() => match event {
+            event = subscriber.next() => match event {
                 Some(text) => Message::text(text),
                 None => break,
             },
@@ -225,26 +226,26 @@ async fn write(mut to: SplitSink<WebSocket, Message>, mut next: mpsc::Receiver<N
             return;
         }
     }
-    // The client may have gone.
+    // The client may have disconnected already.
     let _ = to.close().await;
 }
 
-/// What a client wants to be told.
-struct Listener {
+/// A client's event subscriptions.
+struct Subscriber {
     events: broadcast::Receiver<Arc<Frame>>,
-    /// Jobs of this queue only; none = of all.
+    /// Limits job events to this queue.
     queue: Option<String>,
-    /// None = it never subscribed: it is told of jobs, in the words of `SubscribeEvents`.
+    /// `None` until the first `Subscribe`. Until then the client gets job events in the format of `SubscribeEvents`.
     subscribed: Option<Vec<String>>,
 }
 
-impl Listener {
-    /// The next event; none = the broker has ended.
+impl Subscriber {
+    /// Returns the next matching event, or `None` if the hub is gone.
     async fn next(&mut self) -> Option<String> {
         loop {
             match self.events.recv().await {
                 Ok(frame) => {
-                    if let Some(text) = self.told(&frame) {
+                    if let Some(text) = self.format_event(&frame) {
                         return Some(text);
                     }
                 }
@@ -254,27 +255,29 @@ impl Listener {
         }
     }
 
-    fn told(&self, frame: &Frame) -> Option<String> {
+    fn format_event(&self, frame: &Frame) -> Option<String> {
         if frame.is_of_another_queue(self.queue.as_deref()) {
             return None;
         }
         let Some(subscribed) = &self.subscribed else { return frame.as_client_event() };
         let group = frame.name.split(':').next().unwrap_or_default();
-        let fits = |wanted: &String| {
-            wanted == "*" || wanted == frame.name || wanted.strip_suffix(":*").is_some_and(|wanted| wanted == group)
+        let matches = |pattern: &String| {
+            pattern == "*"
+                || pattern == frame.name
+                || pattern.strip_suffix(":*").is_some_and(|pattern| pattern == group)
         };
-        subscribed.iter().any(fits).then(|| frame.as_subscribed_event())
+        subscribed.iter().any(matches).then(|| frame.as_subscribed_event())
     }
 
-    fn subscribe(&mut self, Head { req_id, events, .. }: Head) -> String {
+    fn subscribe(&mut self, Envelope { req_id, events, .. }: Envelope) -> String {
         let events = match events {
             Value::Array(events) if !events.is_empty() => events,
-            _ => return refusal("events must be a non-empty array", req_id),
+            _ => return error_text("events must be a non-empty array", req_id),
         };
         let unknown: Vec<String> =
-            events.iter().filter(|event| !event.as_str().is_some_and(is_known)).map(shown).collect();
+            events.iter().filter(|event| !event.as_str().is_some_and(is_known)).map(display).collect();
         if !unknown.is_empty() {
-            return refusal(&format!("Invalid: {}", unknown.join(", ")), req_id);
+            return error_text(&format!("Invalid: {}", unknown.join(", ")), req_id);
         }
         let subscribed = self.subscribed.get_or_insert_default();
         for event in events.iter().filter_map(Value::as_str) {
@@ -285,8 +288,8 @@ impl Listener {
         self.confirm(req_id)
     }
 
-    /// Without events: from everything. Nothing is told then until there is a subscription again.
-    fn unsubscribe(&mut self, Head { req_id, events, .. }: Head) -> String {
+    /// Removes the given subscriptions, or all of them if none are given.
+    fn unsubscribe(&mut self, Envelope { req_id, events, .. }: Envelope) -> String {
         if let Some(subscribed) = &mut self.subscribed {
             match events {
                 Value::Array(events) if !events.is_empty() => {
@@ -299,7 +302,7 @@ impl Listener {
     }
 
     fn confirm(&self, req_id: Option<Value>) -> String {
-        with_request(json!({ "ok": true, "subscribed": self.subscribed.as_deref().unwrap_or_default() }), req_id)
+        with_req_id(json!({ "ok": true, "subscribed": self.subscribed.as_deref().unwrap_or_default() }), req_id)
     }
 }
 
@@ -308,19 +311,19 @@ fn is_known(event: &str) -> bool {
     EVENTS.iter().any(|(known, names)| *known == group && (name == "*" || names.split(' ').any(|known| known == name)))
 }
 
-fn shown(value: &Value) -> String {
+fn display(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-fn refusal(text: &str, req_id: Option<Value>) -> String {
-    with_request(json!({ "ok": false, "error": text }), req_id)
+fn error_text(text: &str, req_id: Option<Value>) -> String {
+    with_req_id(json!({ "ok": false, "error": text }), req_id)
 }
 
-fn with_request(mut answer: Value, req_id: Option<Value>) -> String {
+fn with_req_id(mut response: Value, req_id: Option<Value>) -> String {
     if let Some(req_id) = req_id {
-        answer["reqId"] = req_id;
+        response["reqId"] = req_id;
     }
-    answer.to_string()
+    response.to_string()
 }
 
 #[cfg(test)]

@@ -1,29 +1,29 @@
-//! What a WebSocket is told of, without a socket.
+//! Tests for WebSocket subscriptions, without a socket.
 
 use super::*;
 
-fn listener() -> Listener {
-    Listener { events: broadcast::Sender::new(1).subscribe(), queue: None, subscribed: None }
+fn subscriber() -> Subscriber {
+    Subscriber { events: broadcast::Sender::new(1).subscribe(), queue: None, subscribed: None }
 }
 
-fn asked(events: Value) -> Head {
-    Head { cmd: Value::Null, req_id: Some(json!(7)), events }
+fn request(events: Value) -> Envelope {
+    Envelope { cmd: Value::Null, req_id: Some(json!(7)), events }
 }
 
-fn answer(text: &str) -> Value {
+fn parse(text: &str) -> Value {
     serde_json::from_str(text).unwrap()
 }
 
 #[test]
-fn subscriptions_are_confirmed_as_a_whole_or_refused() {
-    let mut listener = listener();
-    let subscribed = answer(&listener.subscribe(asked(json!(["job:*", "queue:counts", "job:*"]))));
+fn subscriptions_are_accepted_or_rejected_atomically() {
+    let mut subscriber = subscriber();
+    let subscribed = parse(&subscriber.subscribe(request(json!(["job:*", "queue:counts", "job:*"]))));
     assert_eq!(subscribed, json!({ "ok": true, "subscribed": ["job:*", "queue:counts"], "reqId": 7 }));
-    let refused = answer(&listener.subscribe(asked(json!(["*", "job:nothing", "nobody:*", 5]))));
-    assert_eq!(refused["error"], "Invalid: job:nothing, nobody:*, 5");
-    assert_eq!(answer(&listener.subscribe(asked(json!([]))))["error"], "events must be a non-empty array");
-    let left = answer(&listener.unsubscribe(asked(json!(["job:*"]))));
-    assert_eq!(left["subscribed"], json!(["queue:counts"]));
-    assert_eq!(answer(&listener.unsubscribe(asked(Value::Null)))["subscribed"], json!([]));
-    assert_eq!(listener.subscribed, Some(Vec::new()), "it does not become one that never subscribed");
+    let rejected = parse(&subscriber.subscribe(request(json!(["*", "job:nothing", "nobody:*", 5]))));
+    assert_eq!(rejected["error"], "Invalid: job:nothing, nobody:*, 5");
+    assert_eq!(parse(&subscriber.subscribe(request(json!([]))))["error"], "events must be a non-empty array");
+    let remaining = parse(&subscriber.unsubscribe(request(json!(["job:*"]))));
+    assert_eq!(remaining["subscribed"], json!(["queue:counts"]));
+    assert_eq!(parse(&subscriber.unsubscribe(request(Value::Null)))["subscribed"], json!([]));
+    assert_eq!(subscriber.subscribed, Some(Vec::new()), "unsubscribing does not restore the default events");
 }

@@ -1,9 +1,9 @@
-//! A payload that is edited keeps everything that was not touched, bit for bit.
+//! Tests that editing a payload preserves the bytes of all unchanged values.
 
 use super::*;
 use crate::payload::parse;
 
-/// Numbers without a pattern, the same in every run (SplitMix64).
+/// A deterministic random number generator (SplitMix64).
 struct Dice(u64);
 
 impl Dice {
@@ -18,7 +18,7 @@ impl Dice {
         (0..count).map(|_| self.below(256) as u8).collect()
     }
 
-    /// Any value in any of its forms, also in longer ones than it needs.
+    /// Appends a random value in a random encoding, not always the shortest.
     fn value(&mut self, depth: usize, out: &mut Vec<u8>) {
         let fixed: [(u8, usize); 14] = [
             (0xcc, 1),
@@ -98,20 +98,20 @@ impl Dice {
 }
 
 #[test]
-fn text_and_back_is_the_same_payload_bit_for_bit() {
+fn editable_text_round_trips_exactly() {
     for seed in 0..50_000 {
         let mut payload = Vec::new();
         Dice(seed).value(0, &mut payload);
         let Some(text) = edit(&payload) else { continue };
         assert_eq!(parse(&text, Some(&payload)).unwrap(), payload, "seed {seed}: {text}");
-        // Without the original only the forms may change, not what they say.
+        // Without the original, encodings may change but values may not.
         let alone = parse(&text, None).unwrap();
         assert!(edit(&alone).as_deref() == Some(&text), "seed {seed}: {text}");
     }
 }
 
 #[test]
-fn what_json_lacks_has_names() {
+fn non_json_values_are_tagged() {
     let table: [(&[u8], &str); 8] = [
         (&[0xc4, 3, 1, 2, 3], "{\"$bytes\": \"AQID\"}"),
         (&[0xd4, 5, 9], "{\"$ext\": [5, \"CQ==\"]}"),
@@ -129,7 +129,7 @@ fn what_json_lacks_has_names() {
 }
 
 #[test]
-fn a_changed_member_leaves_the_others_as_they_were() {
+fn editing_one_field_preserves_the_others() {
     // {"n": 9007199254740993 as 64 bits, "one": 1 in 32 bits, "list": [1 in 16 bits, 2, NaN], "bytes": 1}
     let payload: &[u8] = b"\x84\xa1n\xcf\x00\x20\x00\x00\x00\x00\x00\x01\xa3one\xce\x00\x00\x00\x01\
         \xa4list\x93\xcd\x00\x01\x02\xcb\x7f\xf8\x00\x00\x00\x00\x00\x00\xa5bytes\xc4\x01\x07";
@@ -141,7 +141,7 @@ fn a_changed_member_leaves_the_others_as_they_were() {
 }
 
 #[test]
-fn mistakes_are_named_with_their_place() {
+fn errors_include_their_position() {
     let table = [
         ("{\"a\": }", "The data is not valid JSON: expected value at line 1 column 7"),
         ("{\"$bytes\": \"?\"}", "The data is not valid JSON: `$bytes` must be a base64 string at line 1 column 15"),
@@ -165,7 +165,7 @@ fn the_largest_payload_is_read_and_written() {
     });
     payload[1..5].copy_from_slice(&0x14_0000_u32.to_be_bytes());
     assert!(payload.len() > 10_000_000);
-    // This would have no end if its cost grew with the square.
+    // Quadratic cost would make this time out.
     let text = edit(&payload).unwrap();
     let back = parse(&text.replacen("\"and a text\"", "\"changed\"", 1), Some(&payload)).unwrap();
     assert_eq!(back.len(), payload.len() - 3);

@@ -1,7 +1,7 @@
-//! Payloads for people: MessagePack to text and back, and a search in it, none of which loses anything.
+//! Displays, edits and searches MessagePack payloads without losing information.
 //!
-//! The broker itself never looks into a payload. Here it is read with bounds on depth and output, because a client chose
-//! its content; a payload that is cut or broken is shown as far as it goes, and the text says where it ends.
+//! The broker treats payloads as opaque. They come from clients, so depth and output size are limited here. A truncated or
+//! malformed payload is displayed as far as it can be read, with a marker where it ends.
 
 mod edit;
 mod merge;
@@ -20,7 +20,8 @@ pub use show::{line, quoted, text, utc};
 /// The MessagePack type byte of a 32-bit float, which the reader widens to 64 bits.
 const FLOAT32: u8 = 0xca;
 
-/// The payload as clients of the HTTP interface get it, over several lines. None when it is not one MessagePack value.
+/// Formats a payload as indented JSON, as the HTTP API represents it. Returns `None` unless it is exactly one MessagePack
+/// value.
 pub fn json(payload: &[u8]) -> Option<String> {
     serde_json::to_string_pretty(&AsJson(Raw::parse(payload).ok()?)).ok()
 }

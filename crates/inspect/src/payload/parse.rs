@@ -1,8 +1,8 @@
-//! Text to a MessagePack payload, for adds that are written in the app: JSON, and the objects of `edit.rs` for what JSON cannot
-//! say. Integers up to 64 bits stay exact, keys keep their order, and a mistake is named with its line and column.
+//! Parses a payload typed in the UI into MessagePack: JSON, plus the tagged objects of `edit.rs`. Integers up to 64 bits stay
+//! exact, keys keep their order, and errors include the line and column.
 //!
-//! With the payload that the text was made from, what was not changed stays as it was, bit for bit: two clients write the
-//! same number in different ways.
+//! If the original payload is given, unchanged values keep their bytes, because clients encode the same number in different
+//! ways.
 
 use super::merge::write;
 use base64::Engine as _;
@@ -17,16 +17,15 @@ use std::fmt;
 #[error("The data is not valid JSON: {0}")]
 pub struct ParseError(String);
 
-/// A value as it was read.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Node {
     Nil,
     Bool(bool),
     UInt(u64),
-    /// Negative.
+    /// Always negative.
     Int(i64),
     Float(f64),
-    /// Bytes of a text, which may not be UTF-8.
+    /// Not necessarily UTF-8.
     Str(Box<[u8]>),
     Bin(Box<[u8]>),
     Ext(i8, Box<[u8]>),
@@ -34,7 +33,7 @@ pub enum Node {
     Map(Vec<(Node, Node)>),
 }
 
-/// The payload that `text` describes. `base` is the payload whose text it was before it was changed.
+/// Parses a payload. `base` is the original payload, if `text` is an edit of one.
 ///
 /// # Errors
 /// The text is not one JSON value, or is nested deeper than 128 levels.
@@ -53,31 +52,31 @@ pub fn parse_exact(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseErro
 
 fn read(text: &str, base: Option<&[u8]>, mut literals: Option<NumberLiterals<'_>>) -> Result<Vec<u8>, ParseError> {
     let mut json = serde_json::Deserializer::from_str(text);
-    let node = json.deserialize_any(Reading(&mut literals)).map_err(|error| ParseError(error.to_string()))?;
+    let node = json.deserialize_any(NodeVisitor(&mut literals)).map_err(|error| ParseError(error.to_string()))?;
     json.end().map_err(|error| ParseError(error.to_string()))?;
     let mut out = Vec::new();
     write(&node, base.and_then(|bytes| Raw::parse(bytes).ok()), &mut out);
     Ok(out)
 }
 
-struct Reading<'r, 't>(&'r mut Option<NumberLiterals<'t>>);
+struct NodeVisitor<'r, 't>(&'r mut Option<NumberLiterals<'t>>);
 
-impl<'t> Reading<'_, 't> {
+impl<'t> NodeVisitor<'_, 't> {
     /// Returns the digits of the number that was just parsed, if it is a long integer that is to be kept.
     fn long_integer(self, value: f64) -> Option<&'t str> {
         self.0.as_mut()?.next_long(value)
     }
 }
 
-impl<'de> serde::de::DeserializeSeed<'de> for Reading<'_, '_> {
+impl<'de> serde::de::DeserializeSeed<'de> for NodeVisitor<'_, '_> {
     type Value = Node;
 
-    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Node, D::Error> {
-        from.deserialize_any(self)
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
+        deserializer.deserialize_any(self)
     }
 }
 
-impl<'de> Visitor<'de> for Reading<'_, '_> {
+impl<'de> Visitor<'de> for NodeVisitor<'_, '_> {
     type Value = Node;
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -111,24 +110,24 @@ impl<'de> Visitor<'de> for Reading<'_, '_> {
         Ok(Node::Str(value.as_bytes().into()))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut members: A) -> Result<Node, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Node, A::Error> {
         let mut items = Vec::new();
-        while let Some(member) = members.next_element_seed(Reading(self.0))? {
-            items.push(member);
+        while let Some(item) = access.next_element_seed(NodeVisitor(self.0))? {
+            items.push(item);
         }
         Ok(Node::Array(items))
     }
 
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Node, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Node, A::Error> {
         let mut pairs = Vec::new();
-        while let Some(key) = members.next_key_seed(Reading(self.0))? {
-            pairs.push((key, members.next_value_seed(Reading(self.0))?));
+        while let Some(key) = access.next_key_seed(NodeVisitor(self.0))? {
+            pairs.push((key, access.next_value_seed(NodeVisitor(self.0))?));
         }
         untagged(pairs).map_err(A::Error::custom)
     }
 }
 
-/// What an object stands for.
+/// Converts a tagged object to the value that it represents. Other objects stay maps.
 fn untagged(mut pairs: Vec<(Node, Node)>) -> Result<Node, String> {
     let tag = match &pairs[..] {
         [(Node::Str(name), _)] => std::str::from_utf8(name).unwrap_or_default().to_owned(),
@@ -162,8 +161,8 @@ fn decode_base64(text: &str) -> Option<Vec<u8>> {
 }
 
 fn extension(value: &Node, bytes: impl Fn(&Node) -> Option<Box<[u8]>>) -> Option<Node> {
-    let Node::Array(parts) = value else { return None };
-    let [kind, content] = &parts[..] else { return None };
+    let Node::Array(items) = value else { return None };
+    let [kind, content] = &items[..] else { return None };
     let kind = match kind {
         Node::UInt(kind) => i8::try_from(*kind).ok()?,
         Node::Int(kind) => i8::try_from(*kind).ok()?,
@@ -184,7 +183,7 @@ fn number(value: &Node) -> Option<Node> {
 }
 
 fn pair(node: Node) -> Option<(Node, Node)> {
-    let Node::Array(parts) = node else { return None };
-    let [key, value] = <[Node; 2]>::try_from(parts).ok()?;
+    let Node::Array(items) = node else { return None };
+    let [key, value] = <[Node; 2]>::try_from(items).ok()?;
     matches!(key, Node::Str(_) | Node::UInt(_) | Node::Int(_) | Node::Float(_)).then_some((key, value))
 }

@@ -1,8 +1,8 @@
-//! Payloads to text, text to payloads, and words in payloads.
+//! Tests for formatting, parsing and searching payloads.
 
 use super::*;
 
-fn shown(bytes: &[u8]) -> String {
+fn rendered(bytes: &[u8]) -> String {
     line(bytes, 10_000)
 }
 
@@ -26,67 +26,67 @@ fn scalars_keep_their_exact_value() {
         (&[0xd6, 0xff, 0, 0, 0, 1], "<time 1970-01-01T00:00:01Z>"),
     ];
     for (bytes, text) in table {
-        assert_eq!(shown(bytes), text);
+        assert_eq!(rendered(bytes), text);
     }
 }
 
 #[test]
-fn moments_in_all_three_forms() {
+fn timestamps_of_64_and_96_bits() {
     let at = 1_709_210_096_u64; // 2024-02-29T12:34:56Z
     let mut eight = vec![0xd7, 0xff];
     eight.extend((500_000_000_u64 << 34 | at).to_be_bytes());
-    assert_eq!(shown(&eight), "<time 2024-02-29T12:34:56.5Z>");
+    assert_eq!(rendered(&eight), "<time 2024-02-29T12:34:56.5Z>");
     let mut twelve = vec![0xc7, 12, 0xff];
     twelve.extend(1_u32.to_be_bytes());
     twelve.extend((-1_i64).to_be_bytes());
-    assert_eq!(shown(&twelve), "<time 1969-12-31T23:59:59.000000001Z>");
+    assert_eq!(rendered(&twelve), "<time 1969-12-31T23:59:59.000000001Z>");
 }
 
 #[test]
-fn plain_json_has_a_moment_as_its_iso_text() {
+fn plain_json_formats_timestamps_as_iso_8601() {
     let order = b"\x82\xa2at\xd6\xff\x66\xe4\x53\x70\xa4file\xc4\x03\x01\x02\x03";
     assert_eq!(json(order).unwrap(), "{\n  \"at\": \"2024-09-13T15:00:00.000Z\",\n  \"file\": \"data:AQID\"\n}");
     assert_eq!(json(b"\x82"), None);
 }
 
 #[test]
-fn texts_are_escaped_and_broken_ones_marked() {
-    assert_eq!(shown(b"\xa5a\"\n\xc2\x85"), "\"a\\\"\\n\\u0085\"");
+fn strings_are_escaped_and_invalid_utf8_is_marked() {
+    assert_eq!(rendered(b"\xa5a\"\n\xc2\x85"), "\"a\\\"\\n\\u0085\"");
     assert_eq!(quoted("می\u{200c}خواهم 👩\u{200d}💻"), "\"می\u{200c}خواهم 👩\u{200d}💻\"");
     assert_eq!(quoted("a\u{200d}b\u{e0041}"), "\"a\\u200db\\udb40\\udc41\"");
-    assert_eq!(shown(b"\xa2a\xff"), "<not UTF-8, 2 bytes: \"a\u{fffd}\">");
+    assert_eq!(rendered(b"\xa2a\xff"), "<not UTF-8, 2 bytes: \"a\u{fffd}\">");
 }
 
 #[test]
 fn maps_keep_their_order_and_keys_that_are_not_text() {
-    assert_eq!(shown(&[0x83, 0xa1, b'b', 1, 0xa1, b'a', 0x92, 1, 2, 5, 0x80]), "{\"b\": 1, \"a\": [1, 2], 5: {}}");
+    assert_eq!(rendered(&[0x83, 0xa1, b'b', 1, 0xa1, b'a', 0x92, 1, 2, 5, 0x80]), "{\"b\": 1, \"a\": [1, 2], 5: {}}");
     assert_eq!(text(&[0x81, 0xa1, b'a', 0x91, 1], 1000).text, "{\n  \"a\": [\n    1\n  ]\n}");
 }
 
 #[test]
-fn cut_deep_and_long_payloads_are_shown_as_far_as_they_go() {
-    let cut = text(&[0x92, 1, 0xcd, 1], 1000);
-    assert_eq!((cut.text.as_str(), cut.complete), ("[\n  1,\n  <unexpected end of payload>", false));
+fn truncated_deep_and_long_payloads_are_shown_partially() {
+    let truncated = text(&[0x92, 1, 0xcd, 1], 1000);
+    assert_eq!((truncated.text.as_str(), truncated.complete), ("[\n  1,\n  <unexpected end of payload>", false));
     let mut deep = vec![0x91; 100_000];
     deep.push(0xc0);
-    let shown = text(&deep, 1_000_000);
-    assert!(shown.text.contains("<nested too deeply to show>") && !shown.complete);
+    let rendered = text(&deep, 1_000_000);
+    assert!(rendered.text.contains("<nested too deeply to show>") && !rendered.complete);
     let mut long = vec![0xdb, 0, 1, 0, 0];
     long.extend(vec![b'x'; 65_536]);
-    let shown = text(&long, 100);
-    assert!(shown.text.len() < 110 && !shown.complete);
+    let rendered = text(&long, 100);
+    assert!(rendered.text.len() < 110 && !rendered.complete);
     assert_eq!(line(&long, 120).chars().count(), 120);
     assert!(!text(&[1, 2], 100).complete);
 }
 
 #[test]
-fn a_length_without_bytes_behind_it_allocates_nothing() {
+fn a_length_beyond_the_payload_allocates_nothing() {
     assert!(!text(&[0xdd, 0xff, 0xff, 0xff, 0xff], 1000).complete);
     assert!(!text(&[0xc6, 0xff, 0xff, 0xff, 0xff], 1000).complete);
 }
 
 #[test]
-fn text_becomes_a_payload_and_the_same_text_again() {
+fn text_round_trips() {
     let table = [
         "null",
         "true",
@@ -104,14 +104,14 @@ fn text_becomes_a_payload_and_the_same_text_again() {
         "{\"z\": 1, \"a\": [\"x\", {}], \"n\": null}",
     ];
     for text in table {
-        assert_eq!(shown(&parse(text, None).unwrap()), text);
+        assert_eq!(rendered(&parse(text, None).unwrap()), text);
     }
     let long = format!("[{}]", vec!["1"; 70_000].join(", "));
     assert_eq!(line(&parse(&long, None).unwrap(), 1_000_000), long);
 }
 
 #[test]
-fn a_mistake_in_the_text_is_named_with_its_place() {
+fn syntax_errors_include_their_position() {
     let error = parse("{\"a\": }", None).unwrap_err().to_string();
     assert_eq!(error, "The data is not valid JSON: expected value at line 1 column 7");
     assert!(parse("1 2", None).is_err());
@@ -119,7 +119,7 @@ fn a_mistake_in_the_text_is_named_with_its_place() {
 }
 
 #[test]
-fn words_are_found_in_texts_keys_and_numbers() {
+fn search_covers_strings_keys_and_numbers() {
     let payload = parse("{\"User\": {\"id\": 4711, \"mail\": \"Ann@example.org\"}, \"ok\": true}", None).unwrap();
     for word in ["user", "ANN@", "4711", "71", "true"] {
         assert!(contains(&payload, &Needle::new(word).unwrap()), "{word}");

@@ -1,5 +1,5 @@
-//! Whether a word stands in a payload: in its texts and keys without regard to case, or in the digits of its numbers.
-//! Reads the bytes as they are and copies nothing, so that a page can search thousands of payloads.
+//! Searches a payload's strings, keys, numbers and literals, ignoring case. Works on the encoded bytes without allocating, so
+//! that one request can search thousands of payloads.
 
 use super::FLOAT32;
 use crate::api::view::ApiError;
@@ -8,63 +8,59 @@ use onceover_wire::msgpack::{Reader, Token};
 use regex::bytes::Regex;
 use std::io::Write as _;
 
-/// A word to search for, prepared once.
+/// A compiled, case-insensitive search term.
 #[derive(Clone, Debug)]
 pub struct Needle {
     lower: String,
     pattern: Regex,
-    /// Whether it can be part of a number.
-    number: bool,
-    /// Whether it can be part of a UUID.
-    hex: bool,
+    can_be_in_number: bool,
+    can_be_in_uuid: bool,
 }
 
 impl Needle {
-    /// `text` in any case.
-    ///
-    /// # Errors
-    /// It is too long to be searched for.
+    /// Compiles a search term. Fails if it is too long.
     pub fn new(text: &str) -> Result<Needle, ApiError> {
         let lower = text.to_lowercase();
         let digit = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'-' | b'.');
-        let number = !lower.is_empty() && lower.bytes().all(digit);
-        let hex = lower.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
-        Ok(Needle { pattern: fold::compiled(&fold::literal(text))?, lower, number, hex })
+        let can_be_in_number = !lower.is_empty() && lower.bytes().all(digit);
+        let can_be_in_uuid = lower.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
+        Ok(Needle { pattern: fold::compiled(&fold::literal(text))?, lower, can_be_in_number, can_be_in_uuid })
     }
 
-    /// Whether it can be part of a generated id. Cheap to ask before the id is made into text.
+    /// Returns whether the term can occur in a generated ID, so that callers can avoid formatting IDs that cannot match.
     pub fn can_be_in_uuid(&self) -> bool {
-        self.hex
+        self.can_be_in_uuid
     }
 
-    /// Where it first stands in `text`.
+    /// Returns the byte range of the first match.
     pub fn place_in(&self, text: &str) -> Option<std::ops::Range<usize>> {
         self.pattern.find(text.as_bytes()).map(|found| found.range())
     }
 
-    /// Whether it stands in `text`.
     pub fn is_in(&self, text: &[u8]) -> bool {
         self.pattern.is_match(text)
     }
 }
 
-/// Whether the word stands in the payload, as far as the payload can be read.
+/// Returns whether the readable part of the payload contains the term.
 pub fn contains(payload: &[u8], needle: &Needle) -> bool {
     find(payload, needle, |_| ()).is_some()
 }
 
-/// Calls `of` with the first text or number in the payload that holds the word, and returns its result.
-pub fn find<T>(payload: &[u8], needle: &Needle, of: impl FnOnce(&[u8]) -> T) -> Option<T> {
+/// Calls `on_match` with the first string, number or literal that contains the term, and returns its result.
+pub fn find<T>(payload: &[u8], needle: &Needle, on_match: impl FnOnce(&[u8]) -> T) -> Option<T> {
     let mut reader = Reader::new(payload);
     let mut digits = [0_u8; 32];
     while let Some(&type_byte) = reader.rest().first() {
         let found = match reader.token().ok()? {
             Token::Str(text) => Some(text).filter(|text| needle.is_in(text)),
-            Token::Int(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
-            Token::Float(value) if needle.number && type_byte == FLOAT32 => {
-                printed(&mut digits, format_args!("{}", value as f32), needle)
+            Token::Int(value) if needle.can_be_in_number => match_number(&mut digits, format_args!("{value}"), needle),
+            Token::Float(value) if needle.can_be_in_number && type_byte == FLOAT32 => {
+                match_number(&mut digits, format_args!("{}", value as f32), needle)
             }
-            Token::Float(value) if needle.number => printed(&mut digits, format_args!("{value}"), needle),
+            Token::Float(value) if needle.can_be_in_number => {
+                match_number(&mut digits, format_args!("{value}"), needle)
+            }
             Token::Bool(true) => Some(&b"true"[..]).filter(|_| needle.lower == "true"),
             Token::Bool(false) => Some(&b"false"[..]).filter(|_| needle.lower == "false"),
             Token::Nil => Some(&b"null"[..]).filter(|_| needle.lower == "null"),
@@ -72,17 +68,16 @@ pub fn find<T>(payload: &[u8], needle: &Needle, of: impl FnOnce(&[u8]) -> T) -> 
             Token::Bin(_) | Token::Ext(..) | Token::Array(_) | Token::Map(_) => None,
         };
         if let Some(text) = found {
-            return Some(of(text));
+            return Some(on_match(text));
         }
     }
     None
 }
 
-/// Writes a number into the buffer, and returns it if the word stands in it. Numbers too long for the buffer are never
-/// found.
-fn printed<'a>(buffer: &'a mut [u8; 32], number: std::fmt::Arguments<'_>, needle: &Needle) -> Option<&'a [u8]> {
-    let mut room = &mut buffer[..];
-    room.write_fmt(number).ok()?;
-    let unused = room.len();
+/// Formats a number into the buffer, and returns it if it contains the term. A number that does not fit never matches.
+fn match_number<'a>(buffer: &'a mut [u8; 32], number: std::fmt::Arguments<'_>, needle: &Needle) -> Option<&'a [u8]> {
+    let mut remaining = &mut buffer[..];
+    remaining.write_fmt(number).ok()?;
+    let unused = remaining.len();
     Some(&buffer[..32 - unused]).filter(|digits| needle.is_in(digits))
 }

@@ -1,5 +1,5 @@
-//! A payload as text. JSON where JSON can say it; what JSON cannot say stands in angle brackets, so that nothing is shown
-//! as something it is not: bytes, extensions, moments, texts that are not UTF-8, keys that are not text.
+//! Formats a payload for display. Values that JSON cannot represent (bytes, extensions, timestamps and invalid UTF-8) appear in
+//! angle brackets, so that they are not mistaken for strings.
 
 use super::FLOAT32;
 use crate::text::hidden::marked;
@@ -9,32 +9,32 @@ use onceover_wire::moment::{MOMENT, parts};
 use onceover_wire::msgpack::{Malformed, Reader, Token};
 use std::fmt::Write as _;
 
-/// Nesting that is shown; deeper values are named, not shown.
+/// Deeper values are replaced by a placeholder.
 const DEPTH_MAX: usize = 64;
 
-/// A payload as text, as far as it was wanted.
+/// A formatted payload, possibly truncated.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Shown {
+pub struct Rendered {
     pub text: String,
-    /// Whether it is all of the payload.
+    /// Whether the text represents the entire payload.
     pub complete: bool,
 }
 
-/// The payload over several lines, at most about `bytes_max` of text.
-pub fn text(payload: &[u8], bytes_max: usize) -> Shown {
-    show(payload, bytes_max, true)
+/// Formats a payload with indentation, stopping after about `bytes_max` bytes.
+pub fn text(payload: &[u8], bytes_max: usize) -> Rendered {
+    render(payload, bytes_max, true)
 }
 
-/// The payload on one line, at most `chars_max` characters, the last one `…` when there is more.
+/// Formats a payload as one line of at most `chars_max` characters, ending in `…` if it was truncated.
 pub fn line(payload: &[u8], chars_max: usize) -> String {
-    let shown = show(payload, chars_max * 4, false);
-    if shown.complete && shown.text.chars().count() <= chars_max {
-        return shown.text;
+    let rendered = render(payload, chars_max * 4, false);
+    if rendered.complete && rendered.text.chars().count() <= chars_max {
+        return rendered.text;
     }
-    shown.text.chars().take(chars_max.saturating_sub(1)).chain(['…']).collect()
+    rendered.text.chars().take(chars_max.saturating_sub(1)).chain(['…']).collect()
 }
 
-fn show(payload: &[u8], bytes_max: usize, pretty: bool) -> Shown {
+fn render(payload: &[u8], bytes_max: usize, pretty: bool) -> Rendered {
     let mut printer = Printer { out: String::new(), bytes_max, pretty, complete: true };
     let mut reader = Reader::new(payload);
     match printer.value(&mut reader, 0) {
@@ -49,14 +49,13 @@ fn show(payload: &[u8], bytes_max: usize, pretty: bool) -> Shown {
             printer.complete = false;
         }
     }
-    Shown { text: printer.out, complete: printer.complete }
+    Rendered { text: printer.out, complete: printer.complete }
 }
 
 /// Why printing ended early.
 enum Stop {
-    /// The text is as long as it may get.
+    /// The size limit was reached.
     Full,
-    /// The payload cannot be read any further.
     Malformed,
 }
 
@@ -96,23 +95,23 @@ impl Printer {
         length: u32,
         open: char,
         close: char,
-        keyed: bool,
+        is_map: bool,
     ) -> Result<(), Stop> {
         if depth == DEPTH_MAX {
             self.out.push_str("<nested too deeply to show>");
             self.complete = false;
-            for _ in 0..u64::from(length) * if keyed { 2 } else { 1 } {
+            for _ in 0..u64::from(length) * if is_map { 2 } else { 1 } {
                 reader.skip()?;
             }
             return Ok(());
         }
         self.out.push(open);
-        for at in 0..length {
-            if at > 0 {
+        for index in 0..length {
+            if index > 0 {
                 self.out.push_str(if self.pretty { "," } else { ", " });
             }
             self.indent(depth + 1);
-            if keyed {
+            if is_map {
                 self.value(reader, depth + 1)?;
                 self.out.push_str(": ");
             }
@@ -154,23 +153,23 @@ impl Printer {
     }
 
     fn string(&mut self, bytes: &[u8]) {
-        let room = self.bytes_max.saturating_sub(self.out.len());
-        let cut = bytes.len() > room;
+        let remaining = self.bytes_max.saturating_sub(self.out.len());
+        let is_truncated = bytes.len() > remaining;
         match std::str::from_utf8(bytes) {
-            Ok(text) => quote(&mut self.out, &text[..text.floor_char_boundary(room)]),
+            Ok(text) => quote(&mut self.out, &text[..text.floor_char_boundary(remaining)]),
             Err(_) => {
                 self.put(format_args!("<not UTF-8, {} bytes: ", count(bytes.len() as u64)));
                 let text = String::from_utf8_lossy(bytes);
-                quote(&mut self.out, &text[..text.floor_char_boundary(room)]);
+                quote(&mut self.out, &text[..text.floor_char_boundary(remaining)]);
                 self.out.push('>');
             }
         }
-        self.complete &= !cut;
+        self.complete &= !is_truncated;
     }
 
     fn extension(&mut self, kind: i8, bytes: &[u8]) {
         match (kind, bytes) {
-            // What msgpackr makes of JavaScript's undefined.
+            // msgpackr's encoding of JavaScript's `undefined`.
             (0, [0]) => self.out.push_str("<undefined>"),
             (MOMENT, bytes) => match parts(bytes).and_then(|(seconds, nanos)| utc(seconds, nanos)) {
                 Some(text) => self.put(format_args!("<time {text}>")),
@@ -181,7 +180,7 @@ impl Printer {
     }
 }
 
-/// As JSON writes it; characters that nobody would see, or that change the look of what follows, are escaped too.
+/// Appends a JSON string. Invisible characters and those that affect the following text are escaped too.
 pub fn quote(out: &mut String, text: &str) {
     out.push('"');
     for (character, hidden) in marked(text) {
@@ -192,7 +191,7 @@ pub fn quote(out: &mut String, text: &str) {
             '\r' => out.push_str("\\r"),
             '\t' => out.push_str("\\t"),
             _ if hidden || character < ' ' => {
-                // JSON knows a character beyond the first 65,536 as two.
+                // JSON escapes a character beyond U+FFFF as a surrogate pair.
                 for unit in character.encode_utf16(&mut [0; 2]) {
                     write!(out, "\\u{unit:04x}").expect("writing to a String cannot fail");
                 }
@@ -203,18 +202,18 @@ pub fn quote(out: &mut String, text: &str) {
     out.push('"');
 }
 
-/// The same as a text of its own.
+/// Returns `text` as a JSON string, escaped as by [`quote`].
 pub fn quoted(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     quote(&mut out, text);
     out
 }
 
-/// A moment since 1970 in ISO 8601, in UTC. None beyond the years that can be counted.
+/// Formats a Unix timestamp as ISO 8601 in UTC. Returns `None` on overflow.
 pub fn utc(seconds: i64, nanos: u32) -> Option<String> {
-    let (year, month, day) = civil(seconds.div_euclid(86_400))?;
-    let of_day = seconds.rem_euclid(86_400);
-    let (hour, minute, second) = (of_day / 3600, of_day / 60 % 60, of_day % 60);
+    let (year, month, day) = civil_from_days(seconds.div_euclid(86_400))?;
+    let second_of_day = seconds.rem_euclid(86_400);
+    let (hour, minute, second) = (second_of_day / 3600, second_of_day / 60 % 60, second_of_day % 60);
     let mut text = format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}");
     if nanos > 0 {
         let fraction = format!("{nanos:09}");
@@ -225,16 +224,16 @@ pub fn utc(seconds: i64, nanos: u32) -> Option<String> {
     Some(text)
 }
 
-/// Year, month and day of a day counted from 1970-01-01, in the Gregorian calendar, by eras of 400 years.
-fn civil(days: i64) -> Option<(i64, i64, i64)> {
+/// Converts days since 1970-01-01 to a Gregorian (year, month, day), using 400-year eras.
+fn civil_from_days(days: i64) -> Option<(i64, i64, i64)> {
     let shifted = days.checked_add(719_468)?;
     let era = shifted.div_euclid(146_097);
-    let of_era = shifted.rem_euclid(146_097);
-    let year_of_era = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-    let of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let from_march = (5 * of_year + 2) / 153;
-    let day = of_year - (153 * from_march + 2) / 5 + 1;
-    let month = if from_march < 10 { from_march + 3 } else { from_march - 9 };
+    let day_of_era = shifted.rem_euclid(146_097);
+    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
+    let month_from_march = (5 * day_of_year + 2) / 153;
+    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
+    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
     let year = year_of_era + era * 400 + i64::from(month <= 2);
     Some((year, month, day))
 }

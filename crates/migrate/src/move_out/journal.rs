@@ -36,7 +36,7 @@ pub(super) struct PauseState {
 }
 
 impl PauseState {
-    pub(super) fn ends_paused_there(&self) -> bool {
+    pub(super) fn stays_paused_on_server(&self) -> bool {
         self.paused_there || (self.paused_here && !self.in_use_there)
     }
 }

@@ -49,7 +49,7 @@ pub(super) struct OutgoingJob {
 
 /// How a job on the server relates to the local job with the same ID.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Likeness {
+pub(super) enum Comparison {
     Identical,
     /// The queue, name and creation time match, but the payload or an option does not.
     Altered,
@@ -68,14 +68,14 @@ impl OutgoingJob {
     }
 
     /// Compares values, not bytes: the server decodes a payload and encodes it again.
-    pub(super) fn compare(&self, stored: &Value) -> Likeness {
+    pub(super) fn compare(&self, stored: &Value) -> Comparison {
         let sent = to_tree(&self.entry);
         let has_same_origin = stored["id"] == *self.local.id
             && stored["queue"] == *self.local.queue
             && stored["name"] == sent["name"]
             && stored["createdAt"] == sent["timestamp"];
         if !has_same_origin {
-            return Likeness::Unrelated;
+            return Comparison::Unrelated;
         }
         let run_at = sent["timestamp"].as_i64().zip(sent["delay"].as_i64()).map(|(created, delay)| created + delay);
         // A retry sets a new time.
@@ -86,7 +86,7 @@ impl OutgoingJob {
             && stored["backoff"] == *sent["backoff"].get("delay").unwrap_or(&sent["backoff"])
             && tags(stored) == tags(&sent)
             && (has_run || stored["runAt"].as_i64() == run_at);
-        if is_identical { Likeness::Identical } else { Likeness::Altered }
+        if is_identical { Comparison::Identical } else { Comparison::Altered }
     }
 }
 

@@ -102,14 +102,14 @@ impl Mover {
     }
 
     pub(super) fn report_pause_collisions(&mut self, states: &[PauseState]) {
-        for state in states.iter().filter(|state| state.paused_here && !state.ends_paused_there()) {
+        for state in states.iter().filter(|state| state.paused_here && !state.stays_paused_on_server()) {
             let detail = "the server's queue has jobs and is not paused, so moved jobs can run";
             self.report.skip(Problem::SettingDiffers, &format!("pause of queue {:?}", state.queue), detail);
         }
     }
 
     async fn restore_pause_states(&mut self, states: &[PauseState]) -> Result<(), Error> {
-        let remote = states.iter().filter(|state| !state.ends_paused_there());
+        let remote = states.iter().filter(|state| !state.stays_paused_on_server());
         self.server.require(remote.map(|state| json!({ "cmd": "Resume", "queue": state.queue })).collect()).await?;
         let local = states.iter().filter(|state| !state.paused_here);
         self.change_queues(local.map(|state| QueueCommand::Resume { queue: Arc::clone(&state.queue) }).collect()).await

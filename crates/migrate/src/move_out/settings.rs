@@ -129,8 +129,9 @@ pub(super) fn is_paused(core: &CoreView<'_>, queue: &str) -> bool {
 }
 
 fn local(core: &CoreView<'_>, queue: &str) -> Vec<Setting> {
-    let mut settings = core.engine.settings_of(queue).map(|settings| of_queue(queue, settings)).unwrap_or_default();
-    settings.extend(core.engine.groups(queue).flat_map(|group| of_group(queue, &group, core.now)));
+    let mut settings =
+        core.engine.settings_of(queue).map(|settings| queue_settings(queue, settings)).unwrap_or_default();
+    settings.extend(core.engine.groups(queue).flat_map(|group| group_settings(queue, &group, core.now)));
     settings
 }
 
@@ -138,7 +139,7 @@ fn limit(local: Value) -> Kind {
     Kind::Value { local, default: Value::Null }
 }
 
-fn of_queue(queue: &str, settings: &QueueSettings) -> Vec<Setting> {
+fn queue_settings(queue: &str, settings: &QueueSettings) -> Vec<Setting> {
     let (owner, defaults) = (Owner { queue, group: None }, default_settings());
     let rate = settings.limits.rate.map(|rate| {
         let kind = limit(json!({ "max": rate.max, "duration": rate.duration }));
@@ -180,7 +181,7 @@ fn dlq_config(dlq: &DlqConfig) -> Value {
     })
 }
 
-fn of_group(queue: &str, group: &GroupView, now: Timestamp) -> Vec<Setting> {
+fn group_settings(queue: &str, group: &GroupView, now: Timestamp) -> Vec<Setting> {
     let (owner, settings) = (Owner { queue, group: Some(&group.name) }, group.settings);
     let stop = || Kind::Stop { count_jobs: owner.command("GetGroupJobsCount", json!({})) };
     let pause = settings

@@ -100,15 +100,15 @@ impl Survey {
     /// Runs on the core thread.
     pub(super) fn step(mut self, core: &CoreView<'_>) -> Survey {
         match self.steps.pop_front() {
-            Some(Step::Jobs(query)) => self.look_at_jobs(core, query),
-            Some(Step::Keys(after)) => self.look_at_keys(core, after),
-            Some(Step::Rest) => self.look_at_rest(core),
+            Some(Step::Jobs(query)) => self.scan_jobs(core, query),
+            Some(Step::Keys(after)) => self.scan_keys(core, after),
+            Some(Step::Rest) => self.scan_rest(core),
             None => {}
         }
         self
     }
 
-    fn look_at_jobs(&mut self, core: &CoreView<'_>, query: JobsQuery) {
+    fn scan_jobs(&mut self, core: &CoreView<'_>, query: JobsQuery) {
         let page = core.engine.jobs_page(&query, core.now, &mut |job| Look::take_if(!core.engine.is_in_flow(job)));
         self.stays.queued_in_flows += (page.scanned - page.jobs.len()) as u64;
         self.jobs.extend(page.jobs);
@@ -117,7 +117,7 @@ impl Survey {
         }
     }
 
-    fn look_at_keys(&mut self, core: &CoreView<'_>, after: Option<EntryId>) {
+    fn scan_keys(&mut self, core: &CoreView<'_>, after: Option<EntryId>) {
         let mut last = None;
         for key in core.engine.keys_by_entry(after).take(PAGE_SCAN_MAX) {
             last = Some(key.entry);
@@ -134,7 +134,7 @@ impl Survey {
         }
     }
 
-    fn look_at_rest(&mut self, core: &CoreView<'_>) {
+    fn scan_rest(&mut self, core: &CoreView<'_>) {
         for queue in &self.queues {
             let counts = core.engine.counts(Some(queue));
             self.stays.waiting_for_children += counts.waiting_children;

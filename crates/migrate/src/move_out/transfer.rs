@@ -1,6 +1,6 @@
 //! Moves jobs in batches: check their IDs, send them, read them back, and only then remove them locally.
 
-use super::outgoing::{self, JobRef, Likeness, OutgoingJob};
+use super::outgoing::{self, Comparison, JobRef, OutgoingJob};
 use super::read_back::ReadBack;
 use super::report::Problem;
 use super::survey::Survey;
@@ -52,9 +52,9 @@ impl Mover {
         let (mut stored, mut unwanted) = (Vec::new(), Vec::new());
         for job in accepted {
             match records.get(&job.local.id).map(|record| (job.compare(record), record)) {
-                Some((Likeness::Identical, _)) => stored.push(job),
-                Some((Likeness::Altered, _)) => unwanted.push((job, Problem::Altered)),
-                Some((Likeness::Unrelated, record)) => self.report_taken_id(&job.local, record),
+                Some((Comparison::Identical, _)) => stored.push(job),
+                Some((Comparison::Altered, _)) => unwanted.push((job, Problem::Altered)),
+                Some((Comparison::Unrelated, record)) => self.report_taken_id(&job.local, record),
                 None => self.report.skip_job(Problem::NotStored, &job.local, ""),
             }
         }
@@ -79,7 +79,7 @@ impl Mover {
     /// Returns whether the server's job with this ID is this very job, as after an interrupted move. Reports a collision otherwise.
     pub(super) async fn is_already_stored(&mut self, job: &OutgoingJob) -> Result<bool, Error> {
         match self.fetch(job).await? {
-            Some(record) if job.compare(&record) == Likeness::Identical => return Ok(true),
+            Some(record) if job.compare(&record) == Comparison::Identical => return Ok(true),
             Some(record) => self.report_taken_id(&job.local, &record),
             None => self.report.skip_job(Problem::IdTaken, &job.local, "the server's job has just been removed"),
         }

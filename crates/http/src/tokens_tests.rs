@@ -1,4 +1,4 @@
-//! When the token stays, and when it is a new one.
+//! Tests for storing and replacing tokens.
 
 use super::*;
 use std::path::PathBuf;
@@ -28,46 +28,50 @@ impl Drop for Folder {
 }
 
 #[test]
-fn it_stays_until_its_file_is_removed() {
+fn token_persists_until_its_file_is_removed() {
     let folder = Folder::new("stays");
-    let first = kept(&folder.data(), "page-token").unwrap();
+    let first = load_or_create(&folder.data(), "page-token").unwrap();
     assert_eq!(first.len(), 2 * SECRET_BYTES);
-    assert_eq!(kept(&folder.data(), "page-token").unwrap(), first);
+    assert_eq!(load_or_create(&folder.data(), "page-token").unwrap(), first);
     fs::remove_file(folder.file()).unwrap();
-    let second = kept(&folder.data(), "page-token").unwrap();
+    let second = load_or_create(&folder.data(), "page-token").unwrap();
     assert_ne!(second, first);
-    assert_eq!(kept(&folder.data(), "page-token").unwrap(), second);
+    assert_eq!(load_or_create(&folder.data(), "page-token").unwrap(), second);
 }
 
 #[test]
-fn what_is_not_a_token_is_replaced() {
+fn malformed_token_is_replaced() {
     let folder = Folder::new("replaced");
-    let first = kept(&folder.data(), "page-token").unwrap();
+    let first = load_or_create(&folder.data(), "page-token").unwrap();
     for content in ["", "short", &first[1..], &format!("{first}0"), &first.replace(|_| true, "g")] {
         fs::write(folder.file(), content).unwrap();
-        let token = kept(&folder.data(), "page-token").unwrap();
+        let token = load_or_create(&folder.data(), "page-token").unwrap();
         assert_eq!(token.len(), 2 * SECRET_BYTES, "{content:?}");
         assert_ne!(token, first, "{content:?}");
-        assert_eq!(kept(&folder.data(), "page-token").unwrap(), token);
+        assert_eq!(load_or_create(&folder.data(), "page-token").unwrap(), token);
     }
 }
 
 #[cfg(unix)]
 #[test]
-fn nobody_else_can_read_it_and_one_that_others_could_read_is_replaced() {
+fn token_file_is_private_and_replaced_if_exposed() {
     use std::os::unix::fs::PermissionsExt;
     let folder = Folder::new("private");
-    let first = kept(&folder.data(), "page-token").unwrap();
+    let first = load_or_create(&folder.data(), "page-token").unwrap();
     let mode = || fs::metadata(folder.file()).unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(), 0o600);
     fs::set_permissions(folder.file(), fs::Permissions::from_mode(0o644)).unwrap();
-    assert_ne!(kept(&folder.data(), "page-token").unwrap(), first);
+    assert_ne!(load_or_create(&folder.data(), "page-token").unwrap(), first);
     assert_eq!(mode(), 0o600);
 }
 
 #[test]
-fn where_it_cannot_be_kept_there_is_one_all_the_same() {
-    let nowhere = Path::new("/nowhere/at/all/onceover.db");
-    let (one, other) = (of(nowhere).unwrap(), of(nowhere).unwrap());
-    assert!(one.change != other.change && one.look != other.look && one.look != one.change);
+fn unwritable_folder_gets_temporary_tokens() {
+    let unwritable = Path::new("/nowhere/at/all/onceover.db");
+    let (first, second) = (load(unwritable).unwrap(), load(unwritable).unwrap());
+    assert!(
+        first.read_write != second.read_write
+            && first.read_only != second.read_only
+            && first.read_only != first.read_write
+    );
 }

@@ -1,38 +1,38 @@
-//! Whether others than this machine may use the interface, and by which way.
+//! Decides where the HTTP server listens, and whether other machines may use it.
 
 use onceover_broker::BrokerConfig;
 use std::net::{IpAddr, Ipv4Addr};
 
-/// How somebody comes in who is not on this machine.
+/// How other machines reach the HTTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outside {
-    /// Not at all.
+    /// Only this machine has access.
     Closed,
-    /// By TLS, with the certificate that clients of the broker see.
+    /// Over TLS, with the broker's certificate.
     Tls,
-    /// By a proxy that speaks TLS with them, and plainly with us.
+    /// Through a reverse proxy that terminates TLS.
     Proxy,
 }
 
-/// What a start says about it.
+/// The startup options that affect remote access.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Wanted {
-    /// Where to listen; none = where clients of the broker connect, if that is safe.
+    /// The address to listen on. Defaults to the broker's host if that is safe, otherwise to loopback.
     pub host: Option<IpAddr>,
-    /// Whether a proxy does TLS.
+    /// Whether a reverse proxy terminates TLS.
     pub behind_proxy: bool,
 }
 
-/// Where the interface listens, and who comes in there.
+/// Where the HTTP server listens, and how other machines reach it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Opening {
     pub host: IpAddr,
     pub outside: Outside,
-    /// Why nobody else comes in although the broker has clients elsewhere.
+    /// Why remote access is disabled even though the broker accepts remote clients.
     pub closed_because: Option<Unsafe>,
 }
 
-/// What is missing before others than this machine may use the interface.
+/// A requirement for remote access is not met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unsafe {
     #[error(
@@ -54,14 +54,14 @@ impl Default for Opening {
 }
 
 impl Wanted {
-    /// Where to listen beside this broker.
+    /// Combines these options with the broker's host, tokens and TLS settings.
     ///
     /// # Errors
-    /// Others were let in explicitly, and that is not safe.
+    /// Remote access was requested explicitly, but would be unsafe.
     pub fn opening(self, broker: &BrokerConfig) -> Result<Opening, Unsafe> {
         let host = self.host.unwrap_or(broker.host);
         if host.is_loopback() && !self.behind_proxy {
-            // Without --ui-host it stays where it always was, wherever on this machine clients connect.
+            // Without --ui-host the server uses 127.0.0.1, even if the broker uses another loopback address.
             return Ok(Opening { host: self.host.unwrap_or(Opening::default().host), ..Opening::default() });
         }
         let safe = match () {
@@ -71,7 +71,7 @@ impl Wanted {
             () => Err(Unsafe::NoTls),
         };
         match safe {
-            Ok(outside) => Ok(Opening { host, outside, closed_because: None }),
+            Ok(access) => Ok(Opening { host, outside: access, closed_because: None }),
             Err(missing) if self.host.is_none() && !self.behind_proxy => {
                 Ok(Opening { closed_because: Some(missing), ..Opening::default() })
             }
@@ -81,5 +81,5 @@ impl Wanted {
 }
 
 #[cfg(test)]
-#[path = "outside_tests.rs"]
-mod outside_tests;
+#[path = "remote_access_tests.rs"]
+mod remote_access_tests;

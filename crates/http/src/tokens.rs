@@ -1,8 +1,7 @@
-//! The tokens of the page, kept beside the data so that a bookmarked link still opens it after a restart.
+//! The web UI's tokens, stored beside the database so that a bookmarked link survives a restart.
 //!
-//! Whoever can read the file can read the data beside it as well, so it protects nothing less than before: it is readable
-//! by this account only, and one that others could read is replaced. Removing it makes a new token at the next start.
-//! The session that a page gets for it is not kept: browsers send cookies to every port of this machine.
+//! A token file is readable only by this account, like the database. One that others can read is replaced, and deleting one
+//! generates a new token at the next start. Sessions are not stored.
 
 use crate::guard::Tokens;
 use onceover_broker::common::secret::random_hex;
@@ -10,19 +9,19 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::path::Path;
 
-/// Bytes of randomness in a secret; twice as many characters.
+/// Random bytes per secret. Its hexadecimal form is twice as long.
 const SECRET_BYTES: usize = 32;
 
-/// Both tokens that belong to a data file.
-///
-/// # Errors
-/// The operating system gives no random bytes.
-pub fn of(data_file: &Path) -> io::Result<Tokens> {
-    Ok(Tokens { change: kept(data_file, "page-token")?, look: kept(data_file, "look-token")? })
+/// Loads or creates both tokens of a database. Fails only if the system's random number generator does.
+pub fn load(data_file: &Path) -> io::Result<Tokens> {
+    Ok(Tokens {
+        read_write: load_or_create(data_file, "page-token")?,
+        read_only: load_or_create(data_file, "look-token")?,
+    })
 }
 
-/// The token in the file of that name. When it cannot be kept, this run has one of its own.
-fn kept(data_file: &Path, extension: &str) -> io::Result<String> {
+/// Loads or creates one token. If it cannot be saved, it is valid until the process exits.
+fn load_or_create(data_file: &Path, extension: &str) -> io::Result<String> {
     let path = data_file.with_added_extension(extension);
     if let Some(token) = read(&path) {
         return Ok(token);
@@ -38,7 +37,7 @@ pub fn secret() -> io::Result<String> {
     random_hex::<SECRET_BYTES>()
 }
 
-/// The token in the file, if it holds one that nobody else could have read.
+/// Returns the stored token, unless it is malformed or others could have read it.
 fn read(path: &Path) -> Option<String> {
     let file = File::open(path).ok()?;
     if !is_private(&file) {
@@ -48,11 +47,11 @@ fn read(path: &Path) -> Option<String> {
     let mut text = String::new();
     file.take(2 * SECRET_BYTES as u64 + 2).read_to_string(&mut text).ok()?;
     let token = text.trim_end();
-    let is_ours = token.len() == 2 * SECRET_BYTES && token.bytes().all(|byte| byte.is_ascii_hexdigit());
-    is_ours.then(|| token.to_owned())
+    let is_valid = token.len() == 2 * SECRET_BYTES && token.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_valid.then(|| token.to_owned())
 }
 
-/// As a new file, so that nobody who has the one before open reads it.
+/// Creates a new file, so that a process that has the old one open cannot read the token.
 fn write(path: &Path, token: &str) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -71,12 +70,12 @@ fn is_private(file: &File) -> bool {
     file.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o077 == 0)
 }
 
-/// Elsewhere a file has the rights of its folder, as the data has.
+/// On other systems the file inherits its folder's permissions, as the database does.
 #[cfg(not(unix))]
 fn is_private(_file: &File) -> bool {
     true
 }
 
 #[cfg(test)]
-#[path = "page_token_tests.rs"]
-mod page_token_tests;
+#[path = "tokens_tests.rs"]
+mod tokens_tests;

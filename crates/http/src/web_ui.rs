@@ -1,6 +1,6 @@
-//! The app's HTTP server: the front end's files, its requests, and the hints that something changed.
+//! The web UI's routes: static files, RPC and change notifications.
 //!
-//! `GET` never changes anything. Answers of the broker are never kept by a browser. No other origin is ever let in.
+//! `GET` never changes anything, browsers never cache the broker's responses, and cross-origin requests are always rejected.
 
 use crate::assets;
 use crate::guard::{Guard, Right};
@@ -28,45 +28,42 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Largest request body, in bytes: an add of the app with the largest payload that clients may send, as text.
+/// Fits an add from the composer with the largest allowed payload as text.
 const BODY_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// So that a page notices a dead broker behind a living connection.
-const HEARTBEAT_EVERY: Duration = Duration::from_secs(10);
-/// Scripts, styles and connections from here only; nothing may frame the page.
+/// Lets the UI detect a dead broker on a connection that is still open.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
+/// Allows only same-origin scripts, styles and connections, and forbids framing.
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self' data:; font-src 'self'; \
     connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// What the server needs.
-pub struct Server {
-    /// Who may use it.
+/// The state shared by the web UI's routes.
+pub struct WebUi {
     pub guard: Arc<Guard>,
-    /// Answers requests.
     pub inspector: Inspector,
-    /// Answers those of who may only look.
-    pub onlooker: Inspector,
-    /// Tells of changes.
+    /// Handles the requests of read-only sessions.
+    pub read_only_inspector: Inspector,
     pub broker: BrokerHandle,
 }
 
-/// All routes of the server: the page's own, and the HTTP interface's.
-pub fn router(server: Arc<Server>, rest: Arc<Rest>) -> Router {
-    let page = Router::new()
+/// Builds the router for both the web UI and the HTTP API.
+pub fn router(web_ui: Arc<WebUi>, rest: Arc<Rest>) -> Router {
+    let routes = Router::new()
         .route("/session", post(session))
         .route("/rpc", post(rpc))
         .route("/changes", get(changes))
-        .fallback(file)
+        .fallback(static_file)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .layer(middleware::from_fn_with_state(Arc::clone(&server), guarded))
-        .with_state(server);
-    page.merge(rest::router(rest))
+        .layer(middleware::from_fn_with_state(Arc::clone(&web_ui), guarded))
+        .with_state(web_ui);
+    routes.merge(rest::router(rest))
 }
 
-/// Turns away what is not meant for us, and marks every answer.
-async fn guarded(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
-    let mut response = if server.guard.is_ours(request.headers()) {
+/// Rejects foreign hosts and origins, and adds security headers to every response.
+async fn guarded(State(web_ui): State<Arc<WebUi>>, request: Request, next: Next) -> Response {
+    let mut response = if web_ui.guard.is_same_origin(request.headers()) {
         next.run(request).await
     } else {
-        failure(
+        error_response(
             StatusCode::FORBIDDEN,
             ApiErrorCode::Unauthorized,
             "This origin or host is not allowed. Only the broker's web UI can use this address.",
@@ -80,75 +77,78 @@ async fn guarded(State(server): State<Arc<Server>>, request: Request, next: Next
     response
 }
 
-/// Trades the token for a session.
-async fn session(State(server): State<Arc<Server>>, headers: HeaderMap, body: Bytes) -> Response {
+/// Exchanges a token for a session.
+async fn session(State(web_ui): State<Arc<WebUi>>, headers: HeaderMap, body: Bytes) -> Response {
     let body = match json_body(&headers, &body) {
         Ok(body) => body,
-        Err(refused) => return *refused,
+        Err(response) => return *response,
     };
-    let right = body.get("token").and_then(Value::as_str).and_then(|token| server.guard.right_of_token(token));
-    let Some(right) = right else { return unauthorized() };
-    json_answer(StatusCode::OK, &json!({ "session": server.guard.session(right) }))
+    let access = body.get("token").and_then(Value::as_str).and_then(|token| web_ui.guard.token_access(token));
+    let Some(access) = access else { return unauthorized() };
+    json_response(StatusCode::OK, &json!({ "session": web_ui.guard.session(access) }))
 }
 
-/// One question or action.
-async fn rpc(State(server): State<Arc<Server>>, headers: HeaderMap, body: Bytes) -> Response {
-    let inspector = match server.guard.right_in(&headers) {
-        Some(Right::Change) => &server.inspector,
-        Some(Right::Look) => &server.onlooker,
+/// Runs one query or action.
+async fn rpc(State(web_ui): State<Arc<WebUi>>, headers: HeaderMap, body: Bytes) -> Response {
+    let inspector = match web_ui.guard.request_access(&headers) {
+        Some(Right::Change) => &web_ui.inspector,
+        Some(Right::Look) => &web_ui.read_only_inspector,
         None => return unauthorized(),
     };
     let request = match json_body(&headers, &body) {
         Ok(request) => request,
-        Err(refused) => return *refused,
+        Err(response) => return *response,
     };
     match inspector.call(request).await {
-        Ok(view) => json_answer(StatusCode::OK, &view),
-        Err(failed) => failure(status_of(failed.code), failed.code, &failed.message),
+        Ok(view) => json_response(StatusCode::OK, &view),
+        Err(error) => error_response(status_of(error.code), error.code, &error.message),
     }
 }
 
-/// A hint at once, so that the page knows where it stands, then one whenever something changed. The session may stand in
-/// the address, for event sources, which send no header of ours.
-async fn changes(State(server): State<Arc<Server>>, uri: Uri, headers: HeaderMap) -> Response {
-    let in_address =
-        query(&uri).any(|(name, value)| name == "session" && server.guard.right_of_session(&value).is_some());
-    if !in_address && server.guard.right_in(&headers).is_none() {
+/// Streams the current revision, then a notification after each change. The session may be in the query string, because
+/// `EventSource` cannot set headers.
+async fn changes(State(web_ui): State<Arc<WebUi>>, uri: Uri, headers: HeaderMap) -> Response {
+    let has_url_session =
+        query(&uri).any(|(name, value)| name == "session" && web_ui.guard.session_access(&value).is_some());
+    if !has_url_session && web_ui.guard.request_access(&headers).is_none() {
         return unauthorized();
     }
-    let mut revisions = server.broker.changes();
+    let mut revisions = web_ui.broker.changes();
     revisions.mark_changed();
-    let hints = stream::unfold((revisions, server), |(mut revisions, server)| async move {
+    let hints = stream::unfold((revisions, web_ui), |(mut revisions, web_ui)| async move {
         revisions.changed().await.ok()?;
         let revision = *revisions.borrow_and_update();
-        // Two numbers, always written; a page that misses one hint gets the next.
-        let hint = serde_json::to_string(&server.inspector.changed(revision)).ok()?;
-        Some((Ok::<_, Infallible>(Event::default().data(hint)), (revisions, server)))
+        // Serializing two numbers cannot fail.
+        let hint = serde_json::to_string(&web_ui.inspector.changed(revision)).ok()?;
+        Some((Ok::<_, Infallible>(Event::default().data(hint)), (revisions, web_ui)))
     });
-    (UNBUFFERED, Sse::new(hints).keep_alive(KeepAlive::new().interval(HEARTBEAT_EVERY))).into_response()
+    (UNBUFFERED, Sse::new(hints).keep_alive(KeepAlive::new().interval(HEARTBEAT_INTERVAL))).into_response()
 }
 
-/// The front end's files.
-async fn file(method: Method, uri: Uri) -> Response {
+async fn static_file(method: Method, uri: Uri) -> Response {
     if method != Method::GET && method != Method::HEAD {
         return StatusCode::METHOD_NOT_ALLOWED.into_response();
     }
     let Some(asset) = assets::find(uri.path()) else { return StatusCode::NOT_FOUND.into_response() };
-    let kept = if asset.immutable { "public, max-age=31536000, immutable" } else { "no-cache" };
-    let headers = [(CONTENT_TYPE, asset.media_type), (CACHE_CONTROL, kept)];
+    let cache_control = if asset.immutable { "public, max-age=31536000, immutable" } else { "no-cache" };
+    let headers = [(CONTENT_TYPE, asset.media_type), (CACHE_CONTROL, cache_control)];
     (headers, Body::from(asset.content)).into_response()
 }
 
-/// Other pages can send forms and plain text without asking, but not JSON.
+/// Requires a JSON content type, which other origins cannot send without a preflight request.
 fn json_body(headers: &HeaderMap, body: &[u8]) -> Result<Value, Box<Response>> {
     let media_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if !essence(media_type).eq_ignore_ascii_case("application/json") {
         let text = "The request must have the content type application/json.";
-        return Err(failure(StatusCode::UNSUPPORTED_MEDIA_TYPE, ApiErrorCode::BadRequest, text).into());
+        return Err(error_response(StatusCode::UNSUPPORTED_MEDIA_TYPE, ApiErrorCode::BadRequest, text).into());
     }
     serde_json::from_slice(body).map_err(|error| {
-        failure(StatusCode::BAD_REQUEST, ApiErrorCode::BadRequest, &format!("The request is not valid JSON: {error}."))
-            .into()
+        error_response(
+            StatusCode::BAD_REQUEST,
+            ApiErrorCode::BadRequest,
+            &format!("The request is not valid JSON: {error}."),
+        )
+        .into()
     })
 }
 
@@ -167,15 +167,15 @@ fn status_of(code: ApiErrorCode) -> StatusCode {
 
 fn unauthorized() -> Response {
     let text = "Not authorized. Open the link that onceoverd printed at startup.";
-    failure(StatusCode::UNAUTHORIZED, ApiErrorCode::Unauthorized, text)
+    error_response(StatusCode::UNAUTHORIZED, ApiErrorCode::Unauthorized, text)
 }
 
-fn failure(status: StatusCode, code: ApiErrorCode, message: &str) -> Response {
-    json_answer(status, &ApiError { code, message: message.to_owned() })
+fn error_response(status: StatusCode, code: ApiErrorCode, message: &str) -> Response {
+    json_response(status, &ApiError { code, message: message.to_owned() })
 }
 
-fn json_answer(status: StatusCode, answer: &impl serde::Serialize) -> Response {
-    match serde_json::to_vec(answer) {
+fn json_response(status: StatusCode, body: &impl serde::Serialize) -> Response {
+    match serde_json::to_vec(body) {
         Ok(text) => (status, [(CONTENT_TYPE, "application/json")], text).into_response(),
         Err(error) => {
             tracing::error!(%error, "cannot serialize a response as JSON");
@@ -185,5 +185,5 @@ fn json_answer(status: StatusCode, answer: &impl serde::Serialize) -> Response {
 }
 
 #[cfg(test)]
-#[path = "page_tests.rs"]
-mod page_tests;
+#[path = "web_ui_tests.rs"]
+mod web_ui_tests;

@@ -1,0 +1,123 @@
+//! The HTTP server of one broker, which can be started and stopped at runtime.
+
+use crate::guard::{Guard, Right};
+use crate::listener::{Service, Sockets};
+use crate::remote_access::{Opening, Outside};
+use crate::rest::Rest;
+use crate::rest::cors::Cors;
+use crate::tokens;
+use crate::web_ui::{self, WebUi};
+use onceover_broker::BrokerHandle;
+use onceover_inspect::{HttpHost, Inspector, Settings};
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+/// Where the server listens, and what it allows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rules {
+    pub opening: Opening,
+    /// The foreign origins that may use the HTTP API.
+    pub cors: Cors,
+    /// Rejects changes through the HTTP API.
+    pub read_only: bool,
+}
+
+/// Serves the HTTP API and the web UI from [`Self::open`] until it is switched off or dropped.
+pub struct Interface {
+    service: Service,
+    listen: Opening,
+    guard: Arc<Guard>,
+    runtime: Handle,
+    /// The preferred port when the server is switched on again.
+    port: u16,
+    open: Mutex<Option<Listening>>,
+}
+
+struct Listening {
+    addr: SocketAddr,
+    /// Dropping this closes the listener.
+    _close: watch::Sender<()>,
+}
+
+impl Interface {
+    /// Creates a server that is not listening yet, and registers it with `settings` so that the UI can switch it on and off.
+    ///
+    /// # Errors
+    /// The system's random number generator fails.
+    pub fn new(
+        broker: &BrokerHandle,
+        (inspector, settings): (Inspector, &Settings),
+        rules: Rules,
+        port: u16,
+        runtime: Handle,
+    ) -> io::Result<Arc<Interface>> {
+        let listen = rules.opening;
+        let guard = Arc::new(Guard::new(tokens::load(&broker.data_file())?, listen.outside)?);
+        let rest = Arc::new(Rest::new(Arc::clone(&guard), broker.clone(), rules));
+        // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
+        let read_only_settings = Settings::fixed(true);
+        let ui = WebUi {
+            guard: Arc::clone(&guard),
+            read_only_inspector: Inspector::new(broker.clone()).with_settings(read_only_settings.clone()),
+            inspector,
+            broker: broker.clone(),
+        };
+        let service = Service::new(web_ui::router(Arc::new(ui), rest), broker.clone(), listen.outside);
+        let server = Arc::new(Interface { service, listen, guard, runtime, port, open: Mutex::default() });
+        let host: Arc<dyn HttpHost> = Arc::clone(&server) as _;
+        settings.served_by(Arc::downgrade(&host));
+        read_only_settings.served_by(Arc::downgrade(&host));
+        Ok(server)
+    }
+
+    /// Starts serving on `sockets`, and closes the previous ones.
+    pub fn open(&self, sockets: Sockets) -> io::Result<SocketAddr> {
+        let _context = self.runtime.enter();
+        let addr = sockets.addr();
+        let close = sockets.serve(&self.service)?;
+        *self.state() = Some(Listening { addr, _close: close });
+        Ok(addr)
+    }
+
+    /// Returns a link to the web UI that includes the token: an HTTPS link if remote access uses TLS, otherwise a loopback
+    /// link. Returns `None` while the server is not listening.
+    pub fn link_for_others(&self, access: Right) -> Option<String> {
+        let (local_addr, token) = (self.addr()?, self.guard.tokens().get(access));
+        let certificate = self.service.broker.certificate().filter(|_| self.listen.outside == Outside::Tls);
+        let Some(certificate) = certificate else { return Some(format!("http://{local_addr}/#token={token}")) };
+        let host = certificate.host.unwrap_or_else(|| match self.listen.host {
+            host if host.is_unspecified() => local_addr.ip().to_string(),
+            IpAddr::V4(host) => host.to_string(),
+            IpAddr::V6(host) => format!("[{host}]"),
+        });
+        // The fingerprint lets clients verify a self-signed certificate.
+        Some(format!("https://{host}:{}/#token={token},cert={}", local_addr.port(), certificate.sha256))
+    }
+
+    fn state(&self) -> MutexGuard<'_, Option<Listening>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl HttpHost for Interface {
+    fn addr(&self) -> Option<SocketAddr> {
+        self.state().as_ref().map(|open| open.addr)
+    }
+
+    fn page_link(&self) -> Option<String> {
+        self.addr().map(|addr| format!("http://{addr}/#token={}", self.guard.tokens().read_write))
+    }
+
+    fn switch(&self, on: bool) -> Result<(), String> {
+        if !on {
+            *self.state() = None;
+        } else if self.addr().is_none() {
+            let opened = Sockets::bind_or_other(self.listen.host, self.port).and_then(|sockets| self.open(sockets));
+            opened.map_err(|error| format!("Cannot start the HTTP API: {error}."))?;
+        }
+        Ok(())
+    }
+}
