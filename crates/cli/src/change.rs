@@ -11,49 +11,49 @@ use onceover_inspect::text::visible;
 use serde_json::json;
 
 /// Applies a change to one job, or to every job of a queue that is in the required state.
-pub async fn change(place: &dyn Backend, wanted: &ChangeWanted) -> Result<u8, Error> {
-    let state = actions::required_state(wanted.change);
-    let jobs = find(place, wanted, state).await?;
-    let queue = visible(&wanted.queue);
+pub async fn change(backend: &dyn Backend, args: &ChangeWanted) -> Result<u8, Error> {
+    let state = actions::required_state(args.change);
+    let jobs = find(backend, args, state).await?;
+    let queue = visible(&args.queue);
     let kind = state.map_or_else(String::new, |state| format!("{} ", state.as_str()));
-    match (&jobs[..], &wanted.id) {
+    match (&jobs[..], &args.id) {
         ([], Some(id)) => note(&format!("No {kind}job {} found in {queue}.", visible(id))),
         ([], None) => note(&format!("No {kind}jobs found in {queue}.")),
         ([job], _) => {
-            note(&format!("Job {} ({}) in {queue} on {}", visible(&job.id), job.state.as_str(), place.title()));
+            note(&format!("Job {} ({}) in {queue} on {}", visible(&job.id), job.state.as_str(), backend.title()));
             note(&format!("{} {}", visible(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
         }
-        (jobs, _) => note(&format!("{} {kind}jobs in {queue} on {}", jobs.len(), place.title())),
+        (jobs, _) => note(&format!("{} {kind}jobs in {queue} on {}", jobs.len(), backend.title())),
     }
     if jobs.is_empty() {
         return Ok(CHANGED);
     }
-    let prompt = match wanted.change {
+    let prompt = match args.change {
         JobChange::Retry => "Retry?",
         JobChange::Promote => "Promote?",
         JobChange::Remove => "Remove the job and release its key?",
     };
-    if !wanted.yes && !is_confirmed(prompt) {
+    if !args.yes && !is_confirmed(prompt) {
         return Ok(FAILURE);
     }
     let print = |job: &Job, outcome: &Outcome| {
         // Neither `true` nor `false` would be a fact for an unknown outcome.
         if !matches!(outcome, Outcome::Unknown(_)) {
-            let (field, is_applied) = (actions::past_tense(wanted.change), *outcome == Outcome::Applied);
+            let (field, is_applied) = (actions::past_tense(args.change), *outcome == Outcome::Applied);
             tell(
-                wanted.json,
+                args.json,
                 &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, field: is_applied }),
             );
         }
     };
-    let report = actions::apply(place, jobs, wanted.change, ActiveJobs::Attempt, print).await;
+    let report = actions::apply(backend, jobs, args.change, ActiveJobs::Attempt, print).await;
     for (job, reason) in &report.skipped {
         note(&format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
     }
     for (job, _) in &report.unknown {
-        note(&format!("Job {} may have been {}.", visible(&job.id), actions::past_tense(wanted.change)));
+        note(&format!("Job {} may have been {}.", visible(&job.id), actions::past_tense(args.change)));
     }
-    note(&actions::summary(&report, wanted.change));
+    note(&actions::summary(&report, args.change));
     Ok(match (report.has_failed(), report.skipped.is_empty()) {
         (true, _) => FAILURE,
         (false, true) => 0,
@@ -72,23 +72,23 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     Ok(code)
 }
 
-async fn find(place: &dyn Backend, wanted: &ChangeWanted, state: Option<JobState>) -> Result<Vec<Job>, Error> {
-    if let Some(id) = &wanted.id {
-        let found = place.job(&wanted.queue, id).await?.map(|found| found.job);
+async fn find(backend: &dyn Backend, args: &ChangeWanted, state: Option<JobState>) -> Result<Vec<Job>, Error> {
+    if let Some(id) = &args.id {
+        let found = backend.job(&args.queue, id).await?.map(|found| found.job);
         return Ok(found.into_iter().filter(|job| state.is_none_or(|state| state == job.state)).collect());
     }
     let states = state.into_iter().collect();
-    let query = JobsQuery { queue: Some(wanted.queue.clone()), states, words: String::new(), skip_data: true };
-    let (mut found, mut parts) = (Vec::new(), place.jobs(query));
-    while let Some(part) = parts.next().await? {
-        found.extend(part.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
+    let query = JobsQuery { queue: Some(args.queue.clone()), states, words: String::new(), skip_data: true };
+    let (mut found, mut pages) = (Vec::new(), backend.jobs(query));
+    while let Some(page) = pages.next().await? {
+        found.extend(page.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
     }
-    for omission in parts.omissions() {
+    for omission in pages.omissions() {
         note(&omission_note(&omission, "job"));
     }
     // The prompt shows the data of a single job, which the list has skipped.
     if let [job] = &mut found[..]
-        && let Some(detail) = place.job(&wanted.queue, &job.id).await?
+        && let Some(detail) = backend.job(&args.queue, &job.id).await?
     {
         job.data = detail.job.data;
     }

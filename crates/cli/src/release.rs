@@ -10,26 +10,26 @@ use onceover_inspect::text::key::holder;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-pub async fn release(place: &dyn Backend, wanted: &ReleaseWanted) -> Result<u8, Error> {
-    let key = match actions::find(place, &wanted.queue, &wanted.key, wanted.owner.as_deref()).await {
+pub async fn release(backend: &dyn Backend, args: &ReleaseWanted) -> Result<u8, Error> {
+    let key = match actions::find(backend, &args.queue, &args.key, args.owner.as_deref()).await {
         Ok(key) => key,
         Err(error) => return exit_code(error),
     };
-    let deferred = if wanted.drop_kept { DeferredAdd::Discard } else { DeferredAdd::Keep };
+    let deferred = if args.drop_kept { DeferredAdd::Discard } else { DeferredAdd::Keep };
     if key.owner.is_none() && deferred == DeferredAdd::Keep {
         note(&format!("There is no key to release. {} Use --drop-deferred to remove the deferred add.", holder(&key)));
         return Ok(CHANGED);
     }
-    note(&format!("{} in {} on {}", visible(&wanted.key), visible(&key.queue.to_string()), place.title()));
+    note(&format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
     note(&actions::preview(&key, deferred));
-    if !wanted.yes && !is_confirmed("Release the key?") {
+    if !args.yes && !is_confirmed("Release the key?") {
         return Ok(FAILURE);
     }
-    let result = actions::release(place, std::slice::from_ref(&key), deferred).await.into_result("key");
+    let result = actions::release(backend, std::slice::from_ref(&key), deferred).await.into_result("key");
     if matches!(result, Ok(()) | Err(ActionError::Refused(_))) {
         let (queue, owner) = (&key.queue, key.owner.as_ref().map(|owner| &owner.id));
         let row = json!({ "prefix": queue.prefix, "queue": queue.name, "key": key.key, "owner": owner, "released": result.is_ok() });
-        tell(wanted.json, &row);
+        tell(args.json, &row);
     }
     result.map_or_else(exit_code, |()| {
         note("Released.");

@@ -9,21 +9,21 @@ use onceover_inspect::actions::jobs as actions;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-pub async fn replay(place: &dyn Backend, wanted: &ReplayWanted) -> Result<u8, Error> {
-    let job = match actions::find(place, &wanted.queue, &wanted.id).await {
+pub async fn replay(backend: &dyn Backend, args: &ReplayWanted) -> Result<u8, Error> {
+    let job = match actions::find(backend, &args.queue, &args.id).await {
         Ok(detail) => detail.job,
         Err(error) => return exit_code(error),
     };
-    let data = wanted.data.as_deref().map(Content::from);
-    note(&format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), place.title()));
+    let data = args.data.as_deref().map(Content::from);
+    note(&format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
     note(&format!("{} {}", visible(&job.name), excerpt(data.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
-    if !wanted.yes && !is_confirmed("Replay?") {
+    if !args.yes && !is_confirmed("Replay?") {
         return Ok(FAILURE);
     }
-    let report = actions::replay(place, &job, wanted.data.as_deref()).await?;
+    let report = actions::replay(backend, &job, args.data.as_deref()).await?;
     let (queue, decision) = (&job.queue, report.replayed.decision.as_str());
     let row = json!({ "prefix": queue.prefix, "queue": queue.name, "id": job.id, "decision": decision, "job": report.replayed.job });
-    tell(wanted.json, &row);
+    tell(args.json, &row);
     note(&report.message);
     Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
 }

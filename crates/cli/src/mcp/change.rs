@@ -1,8 +1,8 @@
-//! Tools that change something.
+//! The tools that make changes.
 
-use crate::mcp::Assistant;
-use crate::mcp::answer::{Answer, failed};
-use crate::mcp::look::JobAsked;
+use crate::mcp::McpServer;
+use crate::mcp::read::JobArgs;
+use crate::mcp::response::{Response, error_message};
 use onceover_backend::JobChange;
 use onceover_inspect::actions::jobs::{self, ActiveJobs};
 use onceover_inspect::actions::keys::{self, DeferredAdd};
@@ -11,7 +11,7 @@ use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct ReleaseAsked {
+pub struct ReleaseArgs {
     /// The queue that contains the key.
     queue: String,
     /// The deduplication key.
@@ -21,7 +21,7 @@ pub struct ReleaseAsked {
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct ReplayAsked {
+pub struct ReplayArgs {
     /// The queue that contains the job.
     queue: String,
     /// The ID of the job whose add to replay.
@@ -30,48 +30,48 @@ pub struct ReplayAsked {
     data: Option<String>,
 }
 
-#[tool_router(router = changing, vis = "pub(super)")]
-impl Assistant {
+#[tool_router(router = change_tools, vis = "pub(super)")]
+impl McpServer {
     #[tool(
         description = "Releases a deduplication key so that the next add with it creates a job. The key's owner is not removed.",
         annotations(destructive_hint = true)
     )]
-    async fn release_key(&self, Parameters(asked): Parameters<ReleaseAsked>) -> Answer {
-        let key = keys::find(&*self.place, &asked.queue, &asked.key, Some(&asked.owner)).await.map_err(failed)?;
-        keys::release(&*self.place, &[key], DeferredAdd::Keep).await.into_result("key").map_err(failed)?;
+    async fn release_key(&self, Parameters(args): Parameters<ReleaseArgs>) -> Response {
+        let key = keys::find(&*self.backend, &args.queue, &args.key, Some(&args.owner)).await.map_err(error_message)?;
+        keys::release(&*self.backend, &[key], DeferredAdd::Keep).await.into_result("key").map_err(error_message)?;
         Ok("Released.".to_owned())
     }
 
     #[tool(description = "Retries a failed job.", annotations(destructive_hint = true))]
-    async fn retry_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        self.change(&asked, JobChange::Retry, "Retried. The job is waiting for a worker.").await
+    async fn retry_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+        self.change(&args, JobChange::Retry, "Retried. The job is waiting for a worker.").await
     }
 
     #[tool(description = "Promotes a delayed job so that it can run now.", annotations(destructive_hint = true))]
-    async fn promote_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        self.change(&asked, JobChange::Promote, "Promoted. The job is waiting for a worker.").await
+    async fn promote_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+        self.change(&args, JobChange::Promote, "Promoted. The job is waiting for a worker.").await
     }
 
     #[tool(description = "Removes a job and releases its deduplication key.", annotations(destructive_hint = true))]
-    async fn remove_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        self.change(&asked, JobChange::Remove, "Removed.").await
+    async fn remove_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+        self.change(&args, JobChange::Remove, "Removed.").await
     }
 
     #[tool(
         description = "Sends a job's add again, optionally with a different payload. Deduplication applies as it does to any other add.",
         annotations(destructive_hint = true)
     )]
-    async fn replay_add(&self, Parameters(asked): Parameters<ReplayAsked>) -> Answer {
-        let job = jobs::find(&*self.place, &asked.queue, &asked.id).await.map_err(failed)?.job;
-        Ok(jobs::replay(&*self.place, &job, asked.data.as_deref()).await.map_err(failed)?.message)
+    async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
+        let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
+        Ok(jobs::replay(&*self.backend, &job, args.data.as_deref()).await.map_err(error_message)?.message)
     }
 }
 
-impl Assistant {
-    async fn change(&self, asked: &JobAsked, change: JobChange, success: &str) -> Answer {
-        let job = jobs::find(&*self.place, &asked.queue, &asked.id).await.map_err(failed)?.job;
-        let report = jobs::apply(&*self.place, vec![job], change, ActiveJobs::Attempt, |_, _| {}).await;
-        report.into_result("job").map_err(failed)?;
+impl McpServer {
+    async fn change(&self, args: &JobArgs, change: JobChange, success: &str) -> Response {
+        let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
+        let report = jobs::apply(&*self.backend, vec![job], change, ActiveJobs::Attempt, |_, _| {}).await;
+        report.into_result("job").map_err(error_message)?;
         Ok(success.to_owned())
     }
 }

@@ -1,10 +1,10 @@
-//! `onceoverd mcp`: answers the questions of an assistant, by the Model Context Protocol over stdin and stdout.
+//! `onceoverd mcp`: a Model Context Protocol server on stdin and stdout.
 //!
-//! An answer is text with the sentences of the app. Tools that change something are there only with `--allow-changes`.
+//! Responses are text, in the same words as the UI. Tools that make changes are offered only with `--allow-changes`.
 
-mod answer;
 mod change;
-mod look;
+mod read;
+mod response;
 
 use onceover_backend::{Backend, Error, ErrorKind, Guarded, WriteAccess};
 use rmcp::handler::server::router::tool::ToolRouter;
@@ -13,41 +13,39 @@ use rmcp::transport::stdio;
 use rmcp::{ServerHandler, ServiceExt, tool_handler};
 use std::sync::Arc;
 
-/// What an assistant is told before its first question.
 const INSTRUCTIONS: &str = "\
 Onceover explains the decision for each add (a request to create a job in a queue). An add with a deduplication key normally creates \
 no job while another job holds that key. A stuck key never expires, and blocks new jobs until it is released. Call explain_key first \
 if an add with a known key created no job. Call list_keys with stuck: true if jobs are missing.";
 
-/// One place, for one assistant.
 #[derive(Clone)]
-struct Assistant {
-    place: Arc<Guarded>,
-    tools: ToolRouter<Assistant>,
+struct McpServer {
+    backend: Arc<Guarded>,
+    tools: ToolRouter<McpServer>,
 }
 
 #[tool_handler(router = self.tools)]
-impl ServerHandler for Assistant {
+impl ServerHandler for McpServer {
     fn get_info(&self) -> ServerConfig {
-        let title = format!("Onceover: {}", self.place.title());
+        let title = format!("Onceover: {}", self.backend.title());
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
             .with_server_info(Implementation::new("onceover", env!("CARGO_PKG_VERSION")).with_title(title))
             .with_instructions(INSTRUCTIONS)
     }
 }
 
-/// Answers until the assistant hangs up.
-pub async fn serve(place: Box<dyn Backend>, allow_changes: bool) -> Result<u8, Error> {
-    let place = Guarded::new(Arc::from(place));
-    let mut tools = Assistant::looking();
+/// Serves requests until the client disconnects.
+pub async fn serve(backend: Box<dyn Backend>, allow_changes: bool) -> Result<u8, Error> {
+    let backend = Guarded::new(Arc::from(backend));
+    let mut tools = McpServer::read_tools();
     if allow_changes {
-        place.allow(WriteAccess::Always);
-        tools += Assistant::changing();
+        backend.allow(WriteAccess::Always);
+        tools += McpServer::change_tools();
     }
-    let assistant = Assistant { place: Arc::new(place), tools };
-    let failed =
+    let server = McpServer { backend: Arc::new(backend), tools };
+    let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
-    let service = assistant.serve(stdio()).await.map_err(|error| failed(&error))?;
-    service.waiting().await.map_err(|error| failed(&error))?;
+    let service = server.serve(stdio()).await.map_err(|error| error_message(&error))?;
+    service.waiting().await.map_err(|error| error_message(&error))?;
     Ok(0)
 }

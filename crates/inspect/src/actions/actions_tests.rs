@@ -12,17 +12,17 @@ async fn keys_are_released_in_batches_and_stale_ones_are_skipped() {
     let report = keys::release(&fake, &all, DeferredAdd::Keep).await;
     assert_eq!((report.applied.len(), report.has_failed()), (249, false));
     assert_eq!(report.skipped, [(all[0].clone(), SkipReason::Stale)]);
-    fake.change(|content| assert_eq!(content.asked, 3));
+    fake.change(|content| assert_eq!(content.requests, 3));
 }
 
 #[tokio::test]
 async fn an_error_stops_the_remaining_batches() {
     let all = [key("held", JobState::Waiting, None), key("stuck", JobState::Gone, None)];
     let fake = Fake::with(all.to_vec());
-    fake.change(|content| content.is_away = true);
+    fake.change(|content| content.is_unreachable = true);
     let report = keys::release(&fake, &all, DeferredAdd::DiscardIfOrphaned).await;
     assert!(matches!(report.into_result("key"), Err(ActionError::Backend(_))));
-    fake.change(|content| assert_eq!(content.asked, 1));
+    fake.change(|content| assert_eq!(content.requests, 1));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The adds of a place, as the log of the own broker shows them.
+//! Lists the cached adds of a remote connection.
 
 use crate::adds::row::Field;
 use crate::adds::search::filter;
@@ -9,98 +9,92 @@ use crate::query::core_access::no_add;
 use crate::query::data::shown;
 use crate::query::filter::Row;
 use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
-use crate::remote::cache::{Cache, Name, aged};
+use crate::remote::cache::{Cache, KeyName, with_current_ttl};
 use crate::remote::connection::Connection;
-use crate::remote::names::job_name;
+use crate::remote::names::qualified_id;
 use crate::text::content::{text_or_size, unsearched_note};
 use crate::text::decision::remote_sentence;
 use crate::text::words::{chip, decision_is, is_deduplicated, visible};
 use onceover_backend::{Add, Backend, Capability, Content, Decision, Verdict};
 use onceover_engine::model::key::DecisionCode;
 
-/// An add with what its row needs.
-struct Seen<'a> {
+/// An add with the context needed to filter and display it.
+struct AddItem<'a> {
     seq: u64,
     add: &'a Add,
     queue: &'a str,
     now: i64,
 }
 
-/// A page of adds, newest first.
-///
-/// # Errors
-/// The query has a mistake.
-pub fn page(at: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
+/// Returns a page of adds, newest first.
+pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
     let filter = filter(query)?;
     let bad =
         |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
-    let known = at.cache();
+    let cache = connection.cache();
     let (mut counts, mut rows, mut next) = (AddCounts::default(), Vec::new(), None);
     let (mut total, mut newer, mut unsearched) = (0, 0, 0);
-    for seen in known.adds() {
-        counts.all += seen.add.count;
-        counts.collapsed += if seen.is_absorbed() { seen.add.count } else { 0 };
-        let matches = if seen.is_in(query.chip) { filter.decide(&seen) } else { Some(false) };
+    for item in cache.adds() {
+        counts.all += item.add.count;
+        counts.collapsed += if item.is_duplicate() { item.add.count } else { 0 };
+        let matches = if item.is_in(query.chip) { filter.decide(&item) } else { Some(false) };
         unsearched += u64::from(matches.is_none());
         if matches != Some(true) {
             continue;
         }
         total += 1;
-        newer += u64::from(query.since.is_some_and(|since| seen.seq > since));
-        if after.is_some_and(|after| seen.seq >= after) {
+        newer += u64::from(query.since.is_some_and(|since| item.seq > since));
+        if after.is_some_and(|after| item.seq >= after) {
             continue;
         }
         match rows.len() < limit {
-            true => rows.push(known.add_row(&seen)),
+            true => rows.push(cache.add_row(&item)),
             false => next = next.or_else(|| rows.last().map(|row: &AddRow| row.seq.to_string())),
         }
     }
     Ok(AddsPage {
-        revision: known.revision,
-        now: known.now(),
+        revision: cache.revision,
+        now: cache.now(),
         rows,
         next,
-        newest_seq: known.log.newest_seq(),
+        newest_seq: cache.log.newest_seq(),
         newer,
         total,
-        hidden: (known.log.len() as u64).saturating_sub(total),
+        hidden: (cache.log.len() as u64).saturating_sub(total),
         counts,
         note: unsearched_note(unsearched, "add"),
-        gap: at.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
+        gap: connection.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
     })
 }
 
-/// The newest adds of a key.
-pub fn of_key(known: &Cache, name: &Name, max: usize) -> Vec<AddRow> {
-    let is_its = |seen: &Seen<'_>| seen.add.queue == name.0 && seen.add.key.as_ref() == Some(&name.1);
-    known.adds().filter(is_its).take(max).map(|seen| known.add_row(&seen)).collect()
+/// Returns up to `max` of a key's adds, newest first.
+pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
+    let has_key = |item: &AddItem<'_>| item.add.queue == name.0 && item.add.key.as_ref() == Some(&name.1);
+    cache.adds().filter(has_key).take(max).map(|item| cache.add_row(&item)).collect()
 }
 
-/// One add in full, with the data of its job as far as that is still there.
-///
-/// # Errors
-/// It is not in the log any more, or the place does not answer.
-pub async fn open(at: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
-    let (queue, job, absorbed) = {
-        let known = at.cache();
-        let add = known.log.get(seq).ok_or_else(|| no_add(seq))?;
+/// Returns an add's details, with its job's payload if the job still exists.
+pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
+    let (queue, job, is_duplicate) = {
+        let cache = connection.cache();
+        let add = cache.log.get(seq).ok_or_else(|| no_add(seq))?;
         (add.queue.to_string(), add.job.clone(), is_deduplicated(code(&add.decision)))
     };
     let job = match job {
-        Some(id) => at.backend.job(&queue, &id).await?,
+        Some(id) => connection.backend.job(&queue, &id).await?,
         None => None,
     };
     let data = job.map(|job| text(&job.job.data));
-    let known = at.cache();
-    let add = known.log.get(seq).ok_or_else(|| no_add(seq))?;
-    let row = known.add_row(&Seen { seq, add, queue: known.names.of(&add.queue), now: known.now() });
-    let kept = add.data.as_ref().map(text);
-    let (data, owner_data) = if absorbed { (kept, data) } else { (data.or(kept), None) };
+    let cache = connection.cache();
+    let add = cache.log.get(seq).ok_or_else(|| no_add(seq))?;
+    let row = cache.add_row(&AddItem { seq, add, queue: cache.names.display(&add.queue), now: cache.now() });
+    let recorded = add.data.as_ref().map(text);
+    let (data, owner_data) = if is_duplicate { (recorded, data) } else { (data.or(recorded), None) };
     Ok(AddDetail {
-        revision: known.revision,
-        now: known.now(),
+        revision: cache.revision,
+        now: cache.now(),
         row,
         asked: Vec::new(),
         steps: Vec::new(),
@@ -109,11 +103,11 @@ pub async fn open(at: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
         data,
         owner_data,
         answered: String::new(),
-        can: at.can(),
+        can: connection.can(),
     })
 }
 
-/// JSON of a place as the window shows payloads.
+/// Formats a JSON value for the payload viewer.
 pub fn text(value: &Content) -> Text {
     let Content::Loaded(json) = value else {
         return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
@@ -127,7 +121,7 @@ pub fn text(value: &Content) -> Text {
     }
 }
 
-/// The same in one line.
+/// Formats a JSON value on one truncated line.
 pub fn preview(value: &Content) -> String {
     let json = value.known_text();
     if json.is_empty() {
@@ -139,12 +133,11 @@ pub fn preview(value: &Content) -> String {
     }
 }
 
-/// Word and colour of what became of an add.
 pub fn chip_of(add: &Add) -> Chip {
     chip(code(&add.decision))
 }
 
-/// The nearest decision of the own broker, for word, colour and filters.
+/// Maps a backend's decision to the closest local one, for labels and filters.
 pub fn code(decision: &Decision) -> DecisionCode {
     match decision {
         Decision::Created => DecisionCode::Created,
@@ -159,17 +152,22 @@ pub fn code(decision: &Decision) -> DecisionCode {
 }
 
 impl Cache {
-    fn adds(&self) -> impl Iterator<Item = Seen<'_>> {
+    fn adds(&self) -> impl Iterator<Item = AddItem<'_>> {
         let now = self.now();
-        self.log.before(u64::MAX).map(move |(seq, add)| Seen { seq, add, queue: self.names.of(&add.queue), now })
+        self.log.before(u64::MAX).map(move |(seq, add)| AddItem {
+            seq,
+            add,
+            queue: self.names.display(&add.queue),
+            now,
+        })
     }
 
-    fn add_row(&self, seen: &Seen<'_>) -> AddRow {
-        let Seen { seq, add, queue, now } = *seen;
-        // What the job of the add is to its key now.
+    fn add_row(&self, item: &AddItem<'_>) -> AddRow {
+        let AddItem { seq, add, queue, now } = *item;
+        // The key's current state is relevant only while the add's job still owns it.
         let held = add.key.as_ref().and_then(|key| self.keys.get(&(add.queue.clone(), key.clone())));
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
-        let held = held.map(|held| aged(&held.key, now));
+        let held = held.map(|held| with_current_ttl(&held.key, now));
         let is_stuck = held.as_ref().is_some_and(|key| key.verdict() == Verdict::Stuck);
         let why = remote_sentence(&Add { held, data: None, ..add.clone() });
         let decision = code(&add.decision);
@@ -194,7 +192,7 @@ impl Cache {
             decision,
             chip: chip(decision),
             warn: is_stuck,
-            job_id: add.job.as_ref().map(|job| job_name(queue, job)),
+            job_id: add.job.as_ref().map(|job| qualified_id(queue, job)),
             short: why.clone(),
             why,
             lost: None,
@@ -210,29 +208,29 @@ impl Cache {
     }
 }
 
-impl Seen<'_> {
-    fn is_absorbed(&self) -> bool {
+impl AddItem<'_> {
+    fn is_duplicate(&self) -> bool {
         is_deduplicated(code(&self.add.decision))
     }
 
-    fn is_in(&self, wanted: AddsChip) -> bool {
-        match wanted {
+    fn is_in(&self, chip: AddsChip) -> bool {
+        match chip {
             AddsChip::All => true,
-            AddsChip::Collapsed => self.is_absorbed(),
+            AddsChip::Collapsed => self.is_duplicate(),
             AddsChip::Rejected | AddsChip::DataDiffers | AddsChip::Replays | AddsChip::MayRunTwice => false,
         }
     }
 }
 
-impl Row<Field> for Seen<'_> {
+impl Row<Field> for AddItem<'_> {
     fn text(&self, field: Field, is: &mut dyn FnMut(&str) -> bool) -> bool {
         let add = self.add;
         match field {
             Field::Queue => is(self.queue) || is(&add.queue.name),
             Field::Key => add.key.as_deref().is_some_and(is),
             Field::Name => add.name.as_deref().is_some_and(is),
-            // A button asks for the job's name in the window, a person types its id.
-            Field::Id => add.job.as_ref().is_some_and(|job| is(job) || is(&job_name(self.queue, job))),
+            // Links in the UI use the qualified ID, and users type the plain one.
+            Field::Id => add.job.as_ref().is_some_and(|job| is(job) || is(&qualified_id(self.queue, job))),
             Field::Decision => decision_is(code(&add.decision), is),
             Field::Client => add.client.as_deref().is_some_and(is),
             Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,

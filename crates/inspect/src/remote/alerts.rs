@@ -1,4 +1,4 @@
-//! Alarms of a place, found in what was read of it while a window looks.
+//! Derives a remote connection's alerts from its cache.
 
 use crate::alerts::watch::Vitals;
 use crate::api::view::{Alert, AlertCause};
@@ -7,7 +7,7 @@ use onceover_backend::{JobState, Queue, QueueName, Verdict};
 use std::collections::HashMap;
 
 impl Cache {
-    pub fn look_for_alarms(&mut self) {
+    pub fn update_alerts(&mut self) {
         let mut stuck: HashMap<&QueueName, u64> = HashMap::new();
         for held in self.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck) {
             *stuck.entry(&held.key.queue).or_default() += 1;
@@ -15,7 +15,7 @@ impl Cache {
         let vitals = |queue: &Queue| {
             let count = |state| queue.counts.get(&state).copied().unwrap_or_default();
             Vitals {
-                queue: self.names.of(&queue.name).to_owned(),
+                queue: self.names.display(&queue.name).to_owned(),
                 ready: if queue.is_paused { 0 } else { count(JobState::Waiting) + count(JobState::Prioritized) },
                 ready_since: None,
                 has_worker: queue.workers.unwrap_or_default() + count(JobState::Active) > 0,
@@ -27,7 +27,7 @@ impl Cache {
         self.watch.look(self.now(), self.queues.values().map(vitals));
     }
 
-    pub fn alarms(&self) -> Vec<Alert> {
+    pub fn alerts(&self) -> Vec<Alert> {
         let unknown = |cause| match cause {
             AlertCause::LongWait => Some("This server does not report when its jobs became ready to run.".to_owned()),
             AlertCause::FailuresRise => {
@@ -35,6 +35,6 @@ impl Cache {
             }
             AlertCause::StuckKeys | AlertCause::NoWorker => None,
         };
-        self.watch.alarms().into_iter().map(|alarm| Alert { unknown: unknown(alarm.cause), ..alarm }).collect()
+        self.watch.alarms().into_iter().map(|alert| Alert { unknown: unknown(alert.cause), ..alert }).collect()
     }
 }

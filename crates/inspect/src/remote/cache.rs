@@ -1,4 +1,4 @@
-//! What has been read of a place so far.
+//! The keys, queues and adds that have been read from a remote server.
 
 use crate::alerts::watch::Watch;
 use crate::api::request::KeyRef;
@@ -12,228 +12,220 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
 
-/// A question that is not answered for so long is worth a word.
-const SILENT_AFTER: Duration = Duration::from_secs(3);
-/// So long a key that ended is named with the pages.
-const ENDED_SHOWN: Duration = Duration::from_secs(3);
+/// A pending request is reported as an outage after this long.
+const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(3);
+/// How long a freed key is still listed, with the reason.
+const FREED_KEY_RETENTION: Duration = Duration::from_secs(3);
 
-/// A key: its queue and its text.
-pub type Name = (QueueName, String);
+pub type KeyName = (QueueName, String);
 
-/// The name of a key.
-pub fn name_of(key: &Key) -> Name {
+pub fn key_name(key: &Key) -> KeyName {
     (key.queue.clone(), key.key.clone())
 }
 
-/// The same key with the time that is left now.
-pub fn aged(key: &Key, now: i64) -> Key {
+/// Returns a copy of the key with its TTL counted down to `now`.
+pub fn with_current_ttl(key: &Key, now: i64) -> Key {
     let left = |end: i64| u64::try_from(end.saturating_sub(now)).unwrap_or_default();
     Key { ttl_ms: key.expires_at().map(left), read_at: now, ..key.clone() }
 }
 
-/// Stands for the job that holds a key, as [`KeyRef`] has it. A number that JavaScript can hold.
+/// Hashes the owner's ID and version for [`KeyRef`]. The result has 53 bits, so JavaScript represents it exactly.
 pub fn generation(key: &Key) -> u64 {
     let mut hasher = DefaultHasher::new();
     key.owner.as_ref().map(|owner| (&owner.id, &owner.version)).hash(&mut hasher);
     hasher.finish() >> 11
 }
 
-/// A key as it was read last.
 #[derive(Debug)]
-pub struct Held {
-    /// Its own number, for a firm order.
-    pub own: u64,
+pub struct CachedKey {
+    /// Unique number that breaks ties when sorting.
+    pub id: u64,
     pub key: Key,
     pub read_at: Instant,
-    /// The pass over all keys in which that was.
-    pass: u32,
+    /// The scan during which the key was last read.
+    scan: u32,
 }
 
-/// What adds did with a key, as far back as the place keeps them.
+/// Counts of a key's adds, as far back as the server's history goes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Stats {
-    /// Adds that made no job.
-    pub absorbed: u64,
-    /// The first of them.
+    /// Adds that created no job.
+    pub deduplicated: u64,
+    /// Timestamp of the oldest such add.
     pub since: i64,
     pub extended: u64,
     pub replaced: u64,
-    /// The moment of the newest add.
+    /// Timestamp of the newest add.
     pub last_at: i64,
 }
 
-/// A key that is not held any more.
+/// A key that recently became free.
 #[derive(Debug)]
-pub struct Ended {
-    pub name: Name,
+pub struct FreedKey {
+    pub name: KeyName,
     pub generation: u64,
     pub reason: &'static str,
     at: Instant,
 }
 
-/// Why questions are not answered.
+/// A period in which requests fail.
 #[derive(Clone, Debug)]
-pub struct Trouble {
-    /// Since when, by the place's clock.
+pub struct Outage {
+    /// Start time, by the server's clock.
     pub since: i64,
-    pub failure: Error,
+    pub error: Error,
 }
 
-/// How far a pass over all keys is.
+/// Progress of a scan of all keys.
 #[derive(Clone, Debug, Default)]
-pub struct Pass {
+pub struct Scan {
     number: u32,
-    pub seen: u64,
-    pub of: Option<u64>,
+    pub scanned: u64,
+    pub total: Option<u64>,
     pub is_done: bool,
-    /// Why it could not go on, or why there is nothing.
+    /// Why the scan stopped early or found nothing.
     pub note: Option<String>,
 }
 
-/// Everything that is known of a place.
 #[derive(Debug, Default)]
 pub struct Cache {
-    /// Grows with each change.
+    /// Incremented on every change.
     pub revision: u64,
     clock: Option<(i64, Instant)>,
-    /// Since when a question is under way.
-    pub asking: Option<Instant>,
-    trouble: Option<Trouble>,
-    pub keys: BTreeMap<Name, Held>,
-    stats: HashMap<Name, Stats>,
+    /// When the poll in progress started.
+    pub polling_since: Option<Instant>,
+    outage: Option<Outage>,
+    pub keys: BTreeMap<KeyName, CachedKey>,
+    stats: HashMap<KeyName, Stats>,
     pub names: Names,
     pub queues: BTreeMap<QueueName, Queue>,
-    ended: VecDeque<Ended>,
-    /// As they were when they were released, newest last.
+    freed: VecDeque<FreedKey>,
+    /// Released keys in their state before the release, newest last.
     released: VecDeque<Key>,
     pub log: Log,
-    /// Adds that came while somebody looked.
+    /// Number of adds received live.
     pub adds: u64,
-    pub pass: Pass,
-    /// Until when adds are watched closely.
-    pub closely_until: Option<Instant>,
-    /// Why that ended early.
-    pub closely_trouble: Option<String>,
+    pub scan: Scan,
+    pub capture_until: Option<Instant>,
+    /// Why live capture stopped early.
+    pub capture_error: Option<String>,
     pub watch: Watch,
-    numbers: u64,
+    last_id: u64,
 }
 
 impl Cache {
-    /// The place's clock, from when it was asked last.
+    /// Estimates the server's time from the last reading of its clock.
     pub fn now(&self) -> i64 {
         let since = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
-        self.clock.map_or(0, |(told, at)| told.saturating_add(since(at)))
+        self.clock.map_or(0, |(server_time, at)| server_time.saturating_add(since(at)))
     }
 
-    /// The place answered.
-    pub fn heard(&mut self, now: i64) {
+    /// Records the server's time and ends any outage.
+    pub fn record_response(&mut self, now: i64) {
         self.clock = Some((now, Instant::now()));
-        if self.trouble.take().is_some() {
+        if self.outage.take().is_some() {
             self.revision += 1;
         }
     }
 
-    /// It did not.
-    pub fn failed(&mut self, failure: Error) {
-        let since = self.trouble.as_ref().map_or_else(|| self.now(), |before| before.since);
-        self.trouble = Some(Trouble { since, failure });
+    /// Starts an outage, or updates the error of the current one.
+    pub fn record_error(&mut self, error: Error) {
+        let since = self.outage.as_ref().map_or_else(|| self.now(), |before| before.since);
+        self.outage = Some(Outage { since, error });
         self.revision += 1;
     }
 
-    /// Why it does not answer, if it does not.
-    pub fn trouble(&self) -> Option<Trouble> {
-        let silent = self.asking.filter(|asked| asked.elapsed() >= SILENT_AFTER).map(|asked| {
-            let seconds = asked.elapsed().as_secs();
-            let since = self.now().saturating_sub_unsigned(seconds.saturating_mul(1_000));
-            let silence = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));
-            Trouble {
-                since,
-                failure: Error::new(ErrorKind::Unreachable, format!("The server has not responded for {silence}.")),
-            }
-        });
-        self.trouble.clone().or(silent)
+    /// Returns the current outage, which is either a failed request or one that has been pending too long.
+    pub fn outage(&self) -> Option<Outage> {
+        let unresponsive =
+            self.polling_since.filter(|started| started.elapsed() >= UNRESPONSIVE_AFTER).map(|started| {
+                let seconds = started.elapsed().as_secs();
+                let since = self.now().saturating_sub_unsigned(seconds.saturating_mul(1_000));
+                let elapsed = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));
+                Outage {
+                    since,
+                    error: Error::new(ErrorKind::Unreachable, format!("The server has not responded for {elapsed}.")),
+                }
+            });
+        self.outage.clone().or(unresponsive)
     }
 
-    /// How long adds are watched closely from now on.
-    pub fn closely_left(&self) -> Option<Duration> {
-        self.closely_until?.checked_duration_since(Instant::now())
+    pub fn capture_remaining(&self) -> Option<Duration> {
+        self.capture_until?.checked_duration_since(Instant::now())
     }
 
-    /// Takes keys of a pass.
-    pub fn take_keys(&mut self, part: Page<Key>) {
-        (self.pass.seen, self.pass.of) = (part.scanned, part.total);
-        for key in part.rows {
-            self.take_key(key);
+    /// Stores a page of the current scan.
+    pub fn insert_keys(&mut self, batch: Page<Key>) {
+        (self.scan.scanned, self.scan.total) = (batch.scanned, batch.total);
+        for key in batch.rows {
+            self.insert_key(key);
         }
         self.revision += 1;
     }
 
-    /// A new pass begins.
-    pub fn begin_pass(&mut self) {
-        self.pass = Pass { number: self.pass.number + 1, ..Pass::default() };
+    pub fn begin_scan(&mut self) {
+        self.scan = Scan { number: self.scan.number + 1, ..Scan::default() };
     }
 
-    /// All keys were looked at: what did not come up is not there any more.
-    pub fn end_pass(&mut self, note: Option<String>) {
-        let pass = self.pass.number;
+    /// Finishes the scan and, unless there is a `note`, removes the keys that it did not find.
+    pub fn end_scan(&mut self, note: Option<String>) {
+        let scan = self.scan.number;
         if note.is_none() {
-            self.keys.retain(|_, held| held.pass == pass);
+            self.keys.retain(|_, held| held.scan == scan);
         }
-        (self.pass.is_done, self.pass.note) = (true, note);
+        (self.scan.is_done, self.scan.note) = (true, note);
         self.revision += 1;
     }
 
-    /// Takes a key as it is now.
-    pub fn take_key(&mut self, key: Key) {
-        self.names.meet(&key.queue);
-        let (pass, read_at, is_full) = (self.pass.number, Instant::now(), self.keys.len() >= REMOTE_KEYS_MAX);
-        let name = name_of(&key);
+    /// Stores a key. A full cache accepts a new key only if it is stuck.
+    pub fn insert_key(&mut self, key: Key) {
+        self.names.register(&key.queue);
+        let (scan, read_at, is_full) = (self.scan.number, Instant::now(), self.keys.len() >= REMOTE_KEYS_MAX);
+        let name = key_name(&key);
         if let Some(held) = self.keys.get_mut(&name) {
             if !key.is_unchanged_since(&held.key) {
                 self.revision += 1;
             }
-            (held.key, held.read_at, held.pass) = (key, read_at, pass);
+            (held.key, held.read_at, held.scan) = (key, read_at, scan);
         } else if !is_full || key.verdict() == Verdict::Stuck {
-            self.numbers += 1;
+            self.last_id += 1;
             self.revision += 1;
-            self.keys.insert(name, Held { own: self.numbers, key, read_at, pass });
+            self.keys.insert(name, CachedKey { id: self.last_id, key, read_at, scan });
         }
     }
 
-    /// Takes queues as they are now.
-    pub fn take_queues(&mut self, queues: Vec<Queue>) {
+    pub fn insert_queues(&mut self, queues: Vec<Queue>) {
         for queue in queues {
-            self.names.meet(&queue.name);
+            self.names.register(&queue.name);
             if self.queues.insert(queue.name.clone(), queue.clone()) != Some(queue) {
                 self.revision += 1;
             }
         }
     }
 
-    /// A queue is not there any more.
-    pub fn lose_queue(&mut self, queue: &QueueName) {
+    pub fn remove_queue(&mut self, queue: &QueueName) {
         self.queues.remove(queue);
         self.revision += 1;
     }
 
-    /// A key is not held any more.
-    pub fn lose(&mut self, name: &Name, reason: &'static str) {
+    /// Removes a key, and briefly remembers why for the UI.
+    pub fn remove_key(&mut self, name: &KeyName, reason: &'static str) {
         let Some(held) = self.keys.remove(name) else { return };
-        self.ended.retain(|ended| ended.at.elapsed() < ENDED_SHOWN);
-        let ended = Ended { name: name.clone(), generation: generation(&held.key), reason, at: Instant::now() };
-        self.ended.push_front(ended);
+        self.freed.retain(|freed| freed.at.elapsed() < FREED_KEY_RETENTION);
+        let freed = FreedKey { name: name.clone(), generation: generation(&held.key), reason, at: Instant::now() };
+        self.freed.push_front(freed);
         self.revision += 1;
     }
 
-    /// Keys that ended a moment ago, newest first.
-    pub fn ended(&self) -> impl Iterator<Item = &Ended> {
-        self.ended.iter().take_while(|ended| ended.at.elapsed() < ENDED_SHOWN)
+    /// Returns the recently freed keys, newest first.
+    pub fn freed(&self) -> impl Iterator<Item = &FreedKey> {
+        self.freed.iter().take_while(|freed| freed.at.elapsed() < FREED_KEY_RETENTION)
     }
 
-    /// The key that somebody saw, if the same job still holds it as far as is known.
-    pub fn as_seen(&self, seen: &KeyRef) -> Option<&Held> {
-        let name = (self.names.find(&seen.queue)?.clone(), seen.key.clone());
-        self.keys.get(&name).filter(|held| generation(&held.key) == seen.generation)
+    /// Returns the cached key if it still has the owner that the UI displayed.
+    pub fn unchanged(&self, target: &KeyRef) -> Option<&CachedKey> {
+        let name = (self.names.find(&target.queue)?.clone(), target.key.clone());
+        self.keys.get(&name).filter(|held| generation(&held.key) == target.generation)
     }
 
     /// Returns the cached key with this name, whichever job owns it.
@@ -241,63 +233,63 @@ impl Cache {
         self.keys.get(&(self.names.find(&key.queue)?.clone(), key.key.clone())).map(|held| &held.key)
     }
 
-    /// Remembers a key that was released.
-    pub fn release(&mut self, key: Key) {
-        self.lose(&name_of(&key), "released");
+    /// Removes a released key, and keeps a copy so that it can be restored.
+    pub fn record_release(&mut self, key: Key) {
+        self.remove_key(&key_name(&key), "released");
         self.released.push_back(key);
         while self.released.len() > BULK_KEYS_MAX {
             self.released.pop_front();
         }
     }
 
-    /// A released key as it was then.
-    pub fn released(&self, seen: &KeyRef) -> Option<&Key> {
-        let queue = self.names.find(&seen.queue)?;
-        let is_it = |key: &&Key| key.key == seen.key && key.queue == *queue && generation(key) == seen.generation;
-        self.released.iter().rev().find(is_it)
+    /// Returns a released key in its state before the release.
+    pub fn released(&self, target: &KeyRef) -> Option<&Key> {
+        let queue = self.names.find(&target.queue)?;
+        let is_target =
+            |key: &&Key| key.key == target.key && key.queue == *queue && generation(key) == target.generation;
+        self.released.iter().rev().find(is_target)
     }
 
-    /// What adds did with a key.
-    pub fn stats(&self, name: &Name) -> Stats {
+    pub fn stats(&self, name: &KeyName) -> Stats {
         self.stats.get(name).copied().unwrap_or_default()
     }
 
-    /// Takes adds; `back`: they are older than those before.
-    pub fn take_adds(&mut self, adds: Vec<Add>, back: bool) {
+    /// Stores adds. `is_backfill` means that they are older than those already stored.
+    pub fn insert_adds(&mut self, adds: Vec<Add>, is_backfill: bool) {
         for mut add in adds {
-            self.names.meet(&add.queue);
-            // Read just now, whenever the add was.
+            self.names.register(&add.queue);
+            // The attached key is current, however old the add is.
             if let Some(key) = add.held.take() {
-                self.take_key(key);
+                self.insert_key(key);
             }
-            if add.client.is_some() && self.log.learn(&add) {
+            if add.client.is_some() && self.log.replace(&add) {
                 self.revision += 1;
                 continue;
             }
             let name = add.key.clone().map(|key| (add.queue.clone(), key));
             let (at, count, decision) = (add.at, add.count, add.decision.clone());
-            if !self.log.take(add, back) {
+            if !self.log.insert(add, is_backfill) {
                 continue;
             }
             self.revision += 1;
-            self.adds += if back { 0 } else { count };
+            self.adds += if is_backfill { 0 } else { count };
             if let Some(name) = name {
-                self.stats.entry(name).or_default().take(&decision, at, count);
+                self.stats.entry(name).or_default().record(&decision, at, count);
             }
         }
     }
 }
 
 impl Stats {
-    fn take(&mut self, decision: &Decision, at: i64, count: u64) {
+    fn record(&mut self, decision: &Decision, at: i64, count: u64) {
         self.last_at = self.last_at.max(at);
         if matches!(decision, Decision::Created | Decision::Replaced) {
             self.replaced += u64::from(*decision == Decision::Replaced);
             return;
         }
         self.extended += u64::from(*decision == Decision::Extended);
-        self.since = if self.absorbed == 0 { at } else { self.since.min(at) };
-        self.absorbed += count;
+        self.since = if self.deduplicated == 0 { at } else { self.since.min(at) };
+        self.deduplicated += count;
     }
 }
 

@@ -1,5 +1,4 @@
-//! One place elsewhere that is open: it answers the window's requests with what is known, reads on when it is asked to, and
-//! passes on what is to be changed.
+//! An open connection to a remote server. It responds to the UI's requests, and polls the server when the UI asks it to.
 
 use crate::admin::overview;
 use crate::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
@@ -9,9 +8,9 @@ use crate::api::view::{
 };
 use crate::query::core_access::done;
 use crate::query::limits::REMOTE_BATCH_SIZE;
-use crate::remote::cache::{Cache, name_of};
+use crate::remote::cache::{Cache, key_name};
 use crate::remote::jobs::Search;
-use crate::remote::poller::{Poller, is_away};
+use crate::remote::poller::{Poller, is_disconnected};
 use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release};
 use crate::text::words::{count, duration, plural};
 use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, Verdict, WriteAccess};
@@ -19,49 +18,47 @@ use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// When to ask again, in ms, while another window has the place read.
-const OTHERS_MS: u32 = 500;
-/// Nobody needs to watch closely for longer, in ms.
-const CLOSELY_MAX_MS: u64 = 1_800_000;
-/// Adds per second are counted over so long, in ms.
-const RATE_MS: i64 = 10_000;
+/// Poll interval, in ms, while another client is polling this connection.
+const CONTENDED_POLL_MS: u32 = 500;
+const CAPTURE_MAX_MS: u64 = 1_800_000;
+/// Period over which the add rate is averaged, in ms.
+const RATE_PERIOD_MS: i64 = 10_000;
 
-/// A place that is open.
 pub struct Connection {
     address: String,
     pub backend: Guarded,
     cache: Mutex<Cache>,
-    /// None while somebody reads.
-    reading: Mutex<Option<Poller>>,
-    /// Lists of jobs whose pages are asked for, newest first.
+    /// `None` while a poll is in progress.
+    poller: Mutex<Option<Poller>>,
+    /// Recent job searches, newest first, kept for their next pages.
     pub searches: Mutex<Vec<Search>>,
-    /// What the history was made of last.
+    /// The finished jobs that were last read for the history charts.
     pub sample: Mutex<Option<Arc<history::Sample>>>,
 }
 
 impl Connection {
-    /// Nothing is known yet, and nothing may be changed.
-    pub fn new(address: String, place: Arc<dyn Backend>) -> Connection {
+    /// Creates a read-only connection with an empty cache.
+    pub fn new(address: String, backend: Arc<dyn Backend>) -> Connection {
         Connection {
             address,
-            backend: Guarded::new(place),
+            backend: Guarded::new(backend),
             cache: Mutex::default(),
-            reading: Mutex::new(Some(Poller::default())),
+            poller: Mutex::new(Some(Poller::default())),
             searches: Mutex::default(),
             sample: Mutex::default(),
         }
     }
 
-    /// What is known. Never held while a question is under way.
+    /// Locks the cache. Never hold the guard across a request to the server.
     pub fn cache(&self) -> MutexGuard<'_, Cache> {
         locked(&self.cache)
     }
 
-    /// Somebody comes back: what was allowed before does not count, and keys may have come meanwhile.
-    pub fn begin_visit(&self) {
+    /// Prepares the connection for reuse: makes it read-only again and schedules a key scan.
+    pub fn reopen(&self) {
         self.backend.allow(WriteAccess::Denied);
-        if let Some(reading) = locked(&self.reading).as_mut() {
-            reading.renew_pass();
+        if let Some(poller) = locked(&self.poller).as_mut() {
+            poller.schedule_scan();
         }
     }
 
@@ -70,9 +67,9 @@ impl Connection {
         let mut result = match request {
             Request::QueueQuery(query) => return self.query_queues(query).await,
             Request::QueueAction(action) => self.change_queues(action).await?,
-            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Looked(self.look().await)),
+            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Looked(self.poll().await)),
             Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
-            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.watch_closely(for_ms),
+            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms),
             Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
             Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) => {
                 let message = format!("This action is not supported on {}.", self.backend.title());
@@ -99,7 +96,7 @@ impl Connection {
             QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
             QueueQuery::JobsPreview { action, jobs } => Reply::JobsPreview(changes::preview(self, action, jobs).await?),
             QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
-            QueueQuery::History(query) => Reply::History(Box::new(history::curves(self, query).await?)),
+            QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
             QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
             QueueQuery::Queues => Reply::Queues(queues::view(self)),
             QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
@@ -108,35 +105,37 @@ impl Connection {
 
     async fn change_queues(&self, action: QueueAction) -> Result<ActionResult, ApiError> {
         Ok(match action {
-            QueueAction::ReleaseKey(key) => release::one(self, key).await?,
-            QueueAction::ReleaseKeys { keys, leave_out_active } => release::many(self, keys, leave_out_active).await?,
+            QueueAction::ReleaseKey(key) => release::release_one(self, key).await?,
+            QueueAction::ReleaseKeys { keys, leave_out_active } => {
+                release::release_many(self, keys, leave_out_active).await?
+            }
             QueueAction::RestoreKeys { keys } => release::restore(self, keys).await?,
-            QueueAction::RetryJob { id } => changes::one(self, Action::Retry, id).await?,
-            QueueAction::PromoteJob { id } => changes::one(self, Action::Promote, id).await?,
-            QueueAction::RemoveJob { id } => changes::one(self, Action::Remove, id).await?,
-            QueueAction::BulkJobs { action, jobs } => changes::many(self, action, jobs).await?,
+            QueueAction::RetryJob { id } => changes::apply_one(self, Action::Retry, id).await?,
+            QueueAction::PromoteJob { id } => changes::apply_one(self, Action::Promote, id).await?,
+            QueueAction::RemoveJob { id } => changes::apply_one(self, Action::Remove, id).await?,
+            QueueAction::BulkJobs { action, jobs } => changes::apply(self, action, jobs).await?,
             QueueAction::MuteAlert { cause, muted } => done(self.cache().watch.mute(cause, muted)),
         })
     }
 
-    async fn look(&self) -> PollResult {
-        let again_ms = match Turn::take(self) {
-            Some(turn) => turn.read().await,
-            None => OTHERS_MS,
+    async fn poll(&self) -> PollResult {
+        let again_ms = match PollGuard::take(self) {
+            Some(guard) => guard.read().await,
+            None => CONTENDED_POLL_MS,
         };
-        let known = self.cache();
-        PollResult { revision: known.revision, now: known.now(), again_ms }
+        let cache = self.cache();
+        PollResult { revision: cache.revision, now: cache.now(), again_ms }
     }
 
-    /// Reads keys anew that were read before.
-    pub async fn renew(&self, keys: Vec<Key>) -> Result<(), onceover_backend::Error> {
-        for part in keys.chunks(REMOTE_BATCH_SIZE) {
-            let fresh = self.backend.refresh_keys(part).await?;
-            let mut known = self.cache();
-            for (before, now) in part.iter().zip(fresh) {
+    /// Rereads cached keys, and removes those that are no longer held.
+    pub async fn refresh_keys(&self, keys: Vec<Key>) -> Result<(), onceover_backend::Error> {
+        for batch in keys.chunks(REMOTE_BATCH_SIZE) {
+            let fresh = self.backend.refresh_keys(batch).await?;
+            let mut cache = self.cache();
+            for (before, now) in batch.iter().zip(fresh) {
                 match now {
-                    Some(key) => known.take_key(key),
-                    None => known.lose(&name_of(before), "no longer held"),
+                    Some(key) => cache.insert_key(key),
+                    None => cache.remove_key(&key_name(before), "no longer held"),
                 }
             }
         }
@@ -158,44 +157,44 @@ impl Connection {
         done(message)
     }
 
-    fn watch_closely(&self, for_ms: Option<u64>) -> ActionResult {
-        let mut known = self.cache();
-        known.closely_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CLOSELY_MAX_MS)));
-        known.closely_trouble = None;
-        known.revision += 1;
+    fn set_capture(&self, for_ms: Option<u64>) -> ActionResult {
+        let mut cache = self.cache();
+        cache.capture_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CAPTURE_MAX_MS)));
+        cache.capture_error = None;
+        cache.revision += 1;
         done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned())
     }
 
     fn overview(&self) -> Overview {
-        let known = self.cache();
-        let now = known.now();
-        let jobs = known.queues.values().flat_map(|queue| queue.counts.values()).sum();
-        let lately: u64 = known.log.since(now - RATE_MS).map(|add| add.count).sum();
-        let place = self.view(&known);
+        let cache = self.cache();
+        let now = cache.now();
+        let jobs = cache.queues.values().flat_map(|queue| queue.counts.values()).sum();
+        let recent: u64 = cache.log.since(now - RATE_PERIOD_MS).map(|add| add.count).sum();
+        let view = self.view(&cache);
         Overview {
-            revision: known.revision,
+            revision: cache.revision,
             now,
-            // The rows on the screen are read anew, and silence is told in seconds.
+            // Visible rows are refreshed, and an outage is counted, once a second.
             stale_at: Some(now + 1_000),
             broker: BrokerState::Listening,
             counts: NavCounts {
-                adds: known.adds,
-                logged: known.log.len() as u64,
-                keys: known.keys.len() as u64,
+                adds: cache.adds,
+                logged: cache.log.len() as u64,
+                keys: cache.keys.len() as u64,
                 jobs,
-                queues: known.names.len() as u64,
-                attention: place.stuck.as_ref().map_or(0, |stuck| stuck.keys),
+                queues: cache.names.len() as u64,
+                attention: view.stuck.as_ref().map_or(0, |stuck| stuck.keys),
                 ..NavCounts::default()
             },
-            adds_per_s: lately as f64 * 1_000.0 / RATE_MS as f64,
-            alarms: known.alarms(),
+            adds_per_s: recent as f64 * 1_000.0 / RATE_PERIOD_MS as f64,
+            alarms: cache.alerts(),
             ever_connected: true,
-            place: Some(Box::new(place)),
+            place: Some(Box::new(view)),
             ..overview::blank()
         }
     }
 
-    fn view(&self, known: &Cache) -> ConnectionView {
+    fn view(&self, cache: &Cache) -> ConnectionView {
         let change_ms_left = match self.backend.allowed() {
             WriteAccess::Until(end) => {
                 Some(u64::try_from(end.saturating_duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX))
@@ -211,25 +210,25 @@ impl Connection {
             lists: self.lists(),
             unknown: self.unknown(),
             closely: self.backend.capabilities().supports(Capability::LiveCapture).then(|| CaptureStatus {
-                ms_left: known.closely_left().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
-                trouble: known.closely_trouble.clone(),
+                ms_left: cache.capture_remaining().map(|left| u64::try_from(left.as_millis()).unwrap_or(u64::MAX)),
+                trouble: cache.capture_error.clone(),
             }),
             warnings: self.backend.warnings(),
-            trouble: known.trouble().map(|trouble| ConnectionProblem {
-                since: trouble.since,
-                away: is_away(&trouble.failure),
-                password: trouble.failure.kind == ErrorKind::Unauthenticated,
-                text: trouble.failure.message,
+            trouble: cache.outage().map(|outage| ConnectionProblem {
+                since: outage.since,
+                away: is_disconnected(&outage.error),
+                password: outage.error.kind == ErrorKind::Unauthenticated,
+                text: outage.error.message,
             }),
-            stuck: stuck(known),
-            pass: pass(known),
+            stuck: stuck(cache),
+            pass: scan_status(cache),
         }
     }
 
-    /// Actions that there are in other places too, and why one is not possible in this one.
+    /// Returns the actions that remote connections offer, each with the reason if this server does not support it.
     pub fn can(&self) -> Vec<ActionStatus> {
-        let can = |action, feature| {
-            let reason = self.backend.capabilities().reason(feature).map(str::to_owned);
+        let can = |action, capability| {
+            let reason = self.backend.capabilities().reason(capability).map(str::to_owned);
             ActionStatus { action, allowed: reason.is_none(), reason }
         };
         vec![
@@ -241,36 +240,36 @@ impl Connection {
     }
 
     fn lists(&self) -> Vec<ConnectionList> {
-        let tells = |feature| self.backend.capabilities().supports(feature);
+        let supports = |capability| self.backend.capabilities().supports(capability);
         let mut lists = vec![ConnectionList::Keys, ConnectionList::Jobs, ConnectionList::Queues];
-        if tells(Capability::PastAdds) || tells(Capability::LiveAdds) {
+        if supports(Capability::PastAdds) || supports(Capability::LiveAdds) {
             lists.push(ConnectionList::Adds);
         }
-        if tells(Capability::Schedules) {
+        if supports(Capability::Schedules) {
             lists.push(ConnectionList::Schedules);
         }
         lists
     }
 
-    /// What the rows of adds lack, once for all of them.
+    /// Explains which details of adds this server does not report.
     fn unknown(&self) -> Option<String> {
-        let features = [Capability::AddClient, Capability::DuplicatePayloads, Capability::LiveAdds];
-        let reasons: Vec<String> = features
+        let needed = [Capability::AddClient, Capability::DuplicatePayloads, Capability::LiveAdds];
+        let reasons: Vec<String> = needed
             .into_iter()
-            .filter_map(|feature| self.backend.capabilities().reason(feature).map(str::to_owned))
+            .filter_map(|capability| self.backend.capabilities().reason(capability).map(str::to_owned))
             .collect();
         (!reasons.is_empty()).then(|| reasons.join(" "))
     }
 }
 
-/// What the stuck keys come to.
-fn stuck(known: &Cache) -> Option<StuckKeys> {
-    let stuck = known.keys.iter().filter(|(_, held)| held.key.verdict() == Verdict::Stuck);
-    let (mut keys, mut absorbed, mut since) = (0, 0, i64::MAX);
+/// Summarizes the stuck keys, if there are any.
+fn stuck(cache: &Cache) -> Option<StuckKeys> {
+    let stuck = cache.keys.iter().filter(|(_, held)| held.key.verdict() == Verdict::Stuck);
+    let (mut keys, mut deduplicated, mut since) = (0, 0, i64::MAX);
     for (name, _) in stuck {
-        let stats = known.stats(name);
-        (keys, absorbed) = (keys + 1, absorbed + stats.absorbed);
-        if stats.absorbed > 0 {
+        let stats = cache.stats(name);
+        (keys, deduplicated) = (keys + 1, deduplicated + stats.deduplicated);
+        if stats.deduplicated > 0 {
             since = since.min(stats.since);
         }
     }
@@ -279,78 +278,80 @@ fn stuck(known: &Cache) -> Option<StuckKeys> {
         1 => "1 stuck key is blocking new jobs and will never expire.".to_owned(),
         _ => format!("{} stuck keys are blocking new jobs and will never expire.", count(keys)),
     };
-    let text = match absorbed {
+    let text = match deduplicated {
         0 => String::new(),
         _ => {
-            let lately = duration(Millis(known.now().saturating_sub(since)));
-            format!("Stuck keys blocked {} in the last {lately}.", plural(absorbed, "add"))
+            let recent = duration(Millis(cache.now().saturating_sub(since)));
+            format!("Stuck keys blocked {} in the last {recent}.", plural(deduplicated, "add"))
         }
     };
     Some(StuckKeys { keys, title, text })
 }
 
-fn pass(known: &Cache) -> KeyScan {
-    let (pass, keys) = (&known.pass, known.keys.len() as u64);
-    let percent = pass.of.filter(|of| *of > 0).map(|of| u8::try_from((pass.seen * 100 / of).min(100)).unwrap_or(100));
-    let text = match (&pass.note, pass.is_done, pass.of) {
+fn scan_status(cache: &Cache) -> KeyScan {
+    let (scan, keys) = (&cache.scan, cache.keys.len() as u64);
+    let percent = scan
+        .total
+        .filter(|total| *total > 0)
+        .map(|total| u8::try_from((scan.scanned * 100 / total).min(100)).unwrap_or(100));
+    let text = match (&scan.note, scan.is_done, scan.total) {
         (Some(note), _, _) => note.clone(),
         (None, true, _) => format!("All keys checked ({}).", count(keys)),
-        (None, false, Some(of)) if pass.seen > 0 => {
-            let seen = count(pass.seen.min(of));
+        (None, false, Some(total)) if scan.scanned > 0 => {
+            let scanned = count(scan.scanned.min(total));
             format!(
-                "Scanning: {seen} of {} Redis keys checked. Keys with recent duplicates are already listed.",
-                count(of)
+                "Scanning: {scanned} of {} Redis keys checked. Keys with recent duplicates are already listed.",
+                count(total)
             )
         }
         (None, false, _) => "Scanning for keys…".to_owned(),
     };
-    KeyScan { done: pass.is_done, percent: percent.filter(|_| !pass.is_done), text }
+    KeyScan { done: scan.is_done, percent: percent.filter(|_| !scan.is_done), text }
 }
 
-/// The right to read on. When the window goes away in the middle of it, the next one begins anew.
-struct Turn<'a> {
-    at: &'a Connection,
-    reading: Option<Poller>,
+/// Exclusive use of the poller. If the poll is canceled, the next one starts with a new poller.
+struct PollGuard<'a> {
+    connection: &'a Connection,
+    poller: Option<Poller>,
 }
 
-impl<'a> Turn<'a> {
-    fn take(at: &'a Connection) -> Option<Turn<'a>> {
-        let reading = locked(&at.reading).take()?;
-        at.cache().asking = Some(Instant::now());
-        Some(Turn { at, reading: Some(reading) })
+impl<'a> PollGuard<'a> {
+    fn take(connection: &'a Connection) -> Option<PollGuard<'a>> {
+        let poller = locked(&connection.poller).take()?;
+        connection.cache().polling_since = Some(Instant::now());
+        Some(PollGuard { connection, poller: Some(poller) })
     }
 
     async fn read(mut self) -> u32 {
-        let mut reading = self.reading.take().unwrap_or_default();
-        let again_ms = reading.go_on(self.at).await;
-        self.reading = Some(reading);
+        let mut poller = self.poller.take().unwrap_or_default();
+        let again_ms = poller.poll(self.connection).await;
+        self.poller = Some(poller);
         again_ms
     }
 }
 
-impl Drop for Turn<'_> {
+impl Drop for PollGuard<'_> {
     fn drop(&mut self) {
-        self.at.cache().asking = None;
-        *locked(&self.at.reading) = Some(self.reading.take().unwrap_or_default());
+        self.connection.cache().polling_since = None;
+        *locked(&self.connection.poller) = Some(self.poller.take().unwrap_or_default());
     }
 }
 
-/// What is guarded is changed in single steps, each of which leaves it whole.
+/// Locks a mutex and ignores poisoning, because every update leaves the data consistent.
 pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A place's failure for the window.
 impl From<onceover_backend::Error> for ApiError {
-    fn from(failure: onceover_backend::Error) -> ApiError {
-        let code = match failure.kind {
+    fn from(error: onceover_backend::Error) -> ApiError {
+        let code = match error.kind {
             ErrorKind::Unreachable => ApiErrorCode::Away,
             ErrorKind::Unauthenticated => ApiErrorCode::Password,
             ErrorKind::ReadOnly => ApiErrorCode::LookingOnly,
             ErrorKind::InvalidInput => ApiErrorCode::NotFound,
             ErrorKind::Forbidden | ErrorKind::TooLarge | ErrorKind::Other => ApiErrorCode::Refused,
         };
-        ApiError { code, message: failure.message }
+        ApiError { code, message: error.message }
     }
 }
 

@@ -1,4 +1,4 @@
-//! What a window is told of a place, with one that is made by hand.
+//! Requests to a connection with a fake backend.
 
 use super::*;
 use crate::api::request::{BrokerAction, KeyRef, KeysChip, KeysChosen, KeysQuery};
@@ -6,23 +6,23 @@ use crate::api::view::{KeyRow, KeysPage, RefusalCode};
 use crate::remote::testing::{Content, Fake, NOW, add, key, queue};
 use onceover_backend::{Add, Decision, JobState};
 
-async fn keys(at: &Connection, chip: KeysChip) -> KeysPage {
+async fn keys(connection: &Connection, chip: KeysChip) -> KeysPage {
     let query = KeysQuery { chip, limit: 100, ..KeysQuery::default() };
-    match at.answer(Request::QueueQuery(QueueQuery::Keys(query))).await {
+    match connection.answer(Request::QueueQuery(QueueQuery::Keys(query))).await {
         Ok(Reply::Keys(page)) => page,
         other => panic!("no page: {other:?}"),
     }
 }
 
-async fn done_of(at: &Connection, request: Request) -> ActionResult {
-    match at.answer(request).await {
+async fn run_action(connection: &Connection, request: Request) -> ActionResult {
+    match connection.answer(request).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
 }
 
-fn view(at: &Connection) -> ConnectionView {
-    *at.overview().place.expect("it is about a place")
+fn view(connection: &Connection) -> ConnectionView {
+    *connection.overview().place.expect("the overview describes a connection")
 }
 
 fn reference(row: &KeyRow) -> KeyRef {
@@ -30,14 +30,18 @@ fn reference(row: &KeyRow) -> KeyRef {
     KeyRef { queue, key, owner_id, generation }
 }
 
-async fn allowed(at: &Connection) {
-    assert!(done_of(at, Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None })).await.ok);
+async fn allow_changes(connection: &Connection) {
+    assert!(
+        run_action(connection, Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
+            .await
+            .ok
+    );
 }
 
 #[tokio::test]
-async fn stuck_keys_come_first_and_are_told() {
-    let absorbed = |at, mark: &str| Add {
-        id: mark.to_owned(),
+async fn stuck_keys_sort_first_and_are_summarized() {
+    let duplicate = |at, id: &str| Add {
+        id: id.to_owned(),
         decision: Decision::ExistingKey,
         key: Some("stuck".to_owned()),
         ..add(at, "7")
@@ -47,51 +51,53 @@ async fn stuck_keys_come_first_and_are_told() {
         key("stuck", JobState::Gone, None),
         key("window", JobState::Completed, Some(60_000)),
     ]);
-    fake.change(|content| content.old = vec![absorbed(NOW - 60_000, "b"), absorbed(NOW - 120_000, "a")]);
-    let at = fake.open();
-    assert_eq!(view(&at).pass.text, "Scanning for keys…");
-    at.look().await;
-    let page = keys(&at, KeysChip::All).await;
+    fake.change(|content| content.past_adds = vec![duplicate(NOW - 60_000, "b"), duplicate(NOW - 120_000, "a")]);
+    let connection = fake.open();
+    assert_eq!(view(&connection).pass.text, "Scanning for keys…");
+    connection.poll().await;
+    let page = keys(&connection, KeysChip::All).await;
     let names: Vec<&str> = page.rows.iter().map(|row| row.key.as_str()).collect();
     assert_eq!((names, page.counts.attention), (vec!["stuck", "window", "held"], 1));
     assert_eq!(page.rows[0].holder.as_deref(), Some("Stuck: job 7 no longer exists."));
     assert_eq!((page.rows[0].collapsed, page.rows[0].queue.as_str()), (2, "orders"));
-    let stuck = view(&at).stuck.expect("there is one");
+    let stuck = view(&connection).stuck.expect("the value is present");
     assert_eq!(stuck.title, "1 stuck key is blocking new jobs and will never expire.");
     assert_eq!(stuck.text, "Stuck keys blocked 2 adds in the last 2m.");
-    assert_eq!(keys(&at, KeysChip::Attention).await.total, 1);
+    assert_eq!(keys(&connection, KeysChip::Attention).await.total, 1);
 }
 
 #[tokio::test]
-async fn a_release_needs_leave_and_can_be_undone() {
+async fn a_release_needs_write_access_and_can_be_undone() {
     let fake = Fake::with(vec![key("held", JobState::Waiting, None)]);
-    let at = fake.open();
-    at.look().await;
-    let seen = reference(&keys(&at, KeysChip::All).await.rows[0]);
-    let refused =
-        at.answer(Request::QueueAction(QueueAction::ReleaseKey(seen.clone()))).await.expect_err("it is only looked at");
+    let connection = fake.open();
+    connection.poll().await;
+    let target = reference(&keys(&connection, KeysChip::All).await.rows[0]);
+    let refused = connection
+        .answer(Request::QueueAction(QueueAction::ReleaseKey(target.clone())))
+        .await
+        .expect_err("the connection is read-only");
     assert_eq!(refused.code, ApiErrorCode::LookingOnly);
-    allowed(&at).await;
-    let released = done_of(&at, Request::QueueAction(QueueAction::ReleaseKey(seen))).await;
+    allow_changes(&connection).await;
+    let released = run_action(&connection, Request::QueueAction(QueueAction::ReleaseKey(target))).await;
     assert_eq!((released.ok, released.message.as_str()), (true, "Released `held`."));
-    assert_eq!(keys(&at, KeysChip::All).await.ended[0].reason, "released");
-    assert!(done_of(&at, *released.undo.expect("its owner still waits")).await.ok);
-    assert_eq!(keys(&at, KeysChip::All).await.total, 1);
+    assert_eq!(keys(&connection, KeysChip::All).await.ended[0].reason, "released");
+    assert!(run_action(&connection, *released.undo.expect("its owner still waits")).await.ok);
+    assert_eq!(keys(&connection, KeysChip::All).await.total, 1);
 }
 
 #[tokio::test]
-async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() {
+async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
     let fake = Fake::with(vec![
         key("a", JobState::Gone, None),
         key("b", JobState::Completed, None),
         key("c", JobState::InNoList, None),
     ]);
-    let at = fake.open();
-    at.look().await;
-    allowed(&at).await;
+    let connection = fake.open();
+    connection.poll().await;
+    allow_changes(&connection).await;
     let chosen = KeysChosen::Matching { filter: String::new(), chip: KeysChip::Attention };
     let Ok(Reply::KeysPreview(preview)) =
-        at.answer(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen })).await
+        connection.answer(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen })).await
     else {
         panic!("no preview");
     };
@@ -100,66 +106,69 @@ async fn many_stuck_keys_are_released_for_good_and_what_changed_is_left_alone() 
     assert!(!preview.undoable);
     // Another job takes one of them before the button is pressed.
     fake.change(|content| {
-        let owner = content.keys[0].owner.as_mut().expect("it has one");
+        let owner = content.keys[0].owner.as_mut().expect("the key has an owner");
         (owner.id, owner.state) = ("9".to_owned(), JobState::Waiting);
     });
-    let told =
-        done_of(&at, Request::QueueAction(QueueAction::ReleaseKeys { keys: preview.keys, leave_out_active: false }))
-            .await;
-    assert_eq!(told.message, "Released 2 keys. 1 had changed and was skipped.");
-    assert_eq!((told.undo, told.left_alone.len()), (None, 1));
-    assert!(told.left_alone[0].reason.contains("now belongs to job `9`"), "{}", told.left_alone[0].reason);
-    assert_eq!((keys(&at, KeysChip::All).await.total, view(&at).stuck), (1, None));
+    let result = run_action(
+        &connection,
+        Request::QueueAction(QueueAction::ReleaseKeys { keys: preview.keys, leave_out_active: false }),
+    )
+    .await;
+    assert_eq!(result.message, "Released 2 keys. 1 had changed and was skipped.");
+    assert_eq!((result.undo, result.left_alone.len()), (None, 1));
+    assert!(result.left_alone[0].reason.contains("now belongs to job `9`"), "{}", result.left_alone[0].reason);
+    assert_eq!((keys(&connection, KeysChip::All).await.total, view(&connection).stuck), (1, None));
 }
 
 #[tokio::test]
 async fn a_key_that_is_gone_is_not_released() {
     let fake = Fake::with(vec![key("a", JobState::Gone, None)]);
-    let at = fake.open();
-    at.look().await;
-    allowed(&at).await;
-    let seen = reference(&keys(&at, KeysChip::All).await.rows[0]);
+    let connection = fake.open();
+    connection.poll().await;
+    allow_changes(&connection).await;
+    let target = reference(&keys(&connection, KeysChip::All).await.rows[0]);
     fake.change(|content| content.keys.clear());
-    let result = done_of(&at, Request::QueueAction(QueueAction::ReleaseKey(seen))).await;
+    let result = run_action(&connection, Request::QueueAction(QueueAction::ReleaseKey(target))).await;
     assert_eq!((result.ok, result.code), (false, Some(RefusalCode::Gone)));
 }
 
 #[tokio::test]
-async fn trouble_keeps_what_was_seen_and_ends_by_itself() {
+async fn an_outage_keeps_the_cache_and_ends_with_the_next_response() {
     let fake = Fake::with(vec![key("a", JobState::Gone, None)]);
-    let at = fake.open();
-    at.look().await;
-    fake.change(|content| content.is_away = true);
-    assert_eq!(at.look().await.again_ms, 1_000);
-    let trouble = view(&at).trouble.expect("nobody answers");
-    assert_eq!((trouble.away, trouble.text.as_str()), (true, "Nothing listens there."));
-    assert_eq!(keys(&at, KeysChip::All).await.total, 1);
-    fake.change(|content| content.is_away = false);
-    at.look().await;
-    assert_eq!(view(&at).trouble, None);
+    let connection = fake.open();
+    connection.poll().await;
+    fake.change(|content| content.is_unreachable = true);
+    assert_eq!(connection.poll().await.again_ms, 1_000);
+    let outage = view(&connection).trouble.expect("the server is unreachable");
+    assert_eq!((outage.away, outage.text.as_str()), (true, "Connection refused."));
+    assert_eq!(keys(&connection, KeysChip::All).await.total, 1);
+    fake.change(|content| content.is_unreachable = false);
+    connection.poll().await;
+    assert_eq!(view(&connection).trouble, None);
 }
 
 #[tokio::test]
-async fn nothing_is_asked_when_no_window_asks() {
+async fn the_overview_sends_no_requests() {
     let fake = Fake::with(vec![key("a", JobState::Waiting, None)]);
-    let at = fake.open();
-    at.look().await;
-    let asked = |fake: &Fake| fake.0.lock().map(|content: std::sync::MutexGuard<'_, Content>| content.asked).ok();
-    let before = asked(&fake);
-    view(&at);
-    assert_eq!(asked(&fake), before);
+    let connection = fake.open();
+    connection.poll().await;
+    let requests = |fake: &Fake| fake.0.lock().map(|content: std::sync::MutexGuard<'_, Content>| content.requests).ok();
+    let before = requests(&fake);
+    view(&connection);
+    assert_eq!(requests(&fake), before);
 }
 
 #[tokio::test]
-async fn what_a_place_has_not_is_refused_by_name() {
-    let at = Fake::default().open();
-    at.look().await;
-    assert_eq!(view(&at).pass.text, "Nothing is here.");
-    assert_eq!(view(&at).unknown.as_deref(), Some("Nobody keeps who added."));
-    let refused = at.answer(Request::BrokerAction(BrokerAction::ClearLog)).await.expect_err("the log is the broker's");
+async fn unsupported_features_are_explained() {
+    let connection = Fake::default().open();
+    connection.poll().await;
+    assert_eq!(view(&connection).pass.text, "No keys found.");
+    assert_eq!(view(&connection).unknown.as_deref(), Some("Clients are not recorded."));
+    let refused =
+        connection.answer(Request::BrokerAction(BrokerAction::ClearLog)).await.expect_err("the log is the broker's");
     assert_eq!(
         (refused.code, refused.message.as_str()),
         (ApiErrorCode::Refused, "This action is not supported on Somewhere.")
     );
-    assert_eq!(at.cache().names.full(&queue().name), "orders");
+    assert_eq!(connection.cache().names.qualified(&queue().name), "orders");
 }

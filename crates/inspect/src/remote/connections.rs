@@ -1,4 +1,4 @@
-//! The places that were opened from this program, by address. Passwords are kept here and nowhere else.
+//! The remote connections that this process has opened, by address. Passwords are stored only here, in memory.
 
 use crate::api::request::OpenConnection;
 use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, ParsedAddress};
@@ -7,15 +7,15 @@ use onceover_backend::{Backend, Error, Server, ServerUrl};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// Opens the place at an address, with a password if there is one beside it. The host of the window knows which kinds there are.
+/// Opens the backend at an address, with an optional separate password. The host program supplies the implementation.
 pub type Opener = fn(address: String, password: Option<String>) -> Opening;
 
 type Opening = std::pin::Pin<Box<dyn Future<Output = Result<Arc<dyn Backend>, Error>> + Send>>;
 
-/// Stands for a startup address that cannot be parsed and may contain a password.
+/// Placeholder for a startup address that cannot be parsed and may contain a password.
 const INVALID: &str = "(invalid address)";
 
-/// All of them. Copies share them.
+/// The set of open connections. Clones share it.
 #[derive(Clone, Default)]
 pub struct Connections(Arc<Shared>);
 
@@ -23,10 +23,10 @@ pub struct Connections(Arc<Shared>);
 struct Shared {
     opener: Option<Opener>,
     open: Mutex<BTreeMap<String, Arc<Connection>>>,
-    /// What opened a place, password included, by its address without one.
+    /// Credentials, by redacted address.
     logins: Mutex<BTreeMap<String, Login>>,
-    /// Where a window is to begin.
-    asked: Mutex<Option<String>>,
+    /// The redacted address that the UI should open first.
+    startup_address: Mutex<Option<String>>,
 }
 
 #[derive(Clone, Default)]
@@ -36,65 +36,65 @@ struct Login {
 }
 
 impl Connections {
-    /// None is open. `asked`: the address that the program was started with.
+    /// Creates an empty set. `startup_address` is the address that the program was started with.
     #[must_use]
-    pub fn new(opener: Opener, asked: Option<String>) -> Connections {
+    pub fn new(opener: Opener, startup_address: Option<String>) -> Connections {
         let shared = Shared { opener: Some(opener), ..Shared::default() };
-        let places = Connections(Arc::new(shared));
-        if let Some(address) = asked {
-            places.begin_at(address);
+        let connections = Connections(Arc::new(shared));
+        if let Some(address) = startup_address {
+            connections.begin_at(address);
         }
-        places
+        connections
     }
 
-    /// The next window that asks where to begin is sent there.
+    /// Sets the address that the UI opens when it next requests the connections view.
     pub fn begin_at(&self, address: String) {
         // Opening this placeholder reports what is wrong with the address, without showing it.
-        let shown = ServerUrl::parse(&address).map_or_else(|_| INVALID.to_owned(), |url| url.to_string());
-        locked(&self.0.logins).insert(shown.clone(), Login { address, password: None });
-        *locked(&self.0.asked) = Some(shown);
+        let redacted = ServerUrl::parse(&address).map_or_else(|_| INVALID.to_owned(), |url| url.to_string());
+        locked(&self.0.logins).insert(redacted.clone(), Login { address, password: None });
+        *locked(&self.0.startup_address) = Some(redacted);
     }
 
-    /// Where a window is to begin. Told once.
+    /// Returns whether connections are allowed. The first call also returns the startup address.
     pub fn view(&self, read_only: bool) -> ConnectionsView {
         let allowed = self.0.opener.is_some() && !read_only;
-        ConnectionsView { asked: locked(&self.0.asked).take().filter(|_| allowed), allowed }
+        ConnectionsView { asked: locked(&self.0.startup_address).take().filter(|_| allowed), allowed }
     }
 
-    /// Opens a place, or goes on with it if it is open and answers.
+    /// Opens a connection, or reuses one that is open and responding.
     ///
     /// # Errors
-    /// It cannot be reached, or refuses the login.
-    pub async fn open(&self, asked: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
-        let OpenConnection { address, password } = asked;
+    /// The server is unreachable or rejects the credentials.
+    pub async fn open(&self, request: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
+        let OpenConnection { address, password } = request;
         let Some(opener) = self.0.opener.filter(|_| !read_only) else {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
         };
         let startup = locked(&self.0.logins).get(INVALID).filter(|_| address == INVALID).cloned();
         let url = parse(startup.as_ref().map_or(&address, |login| &login.address))?;
-        let shown = url.to_string();
-        let has_none = password.is_none() && !url.has_secret();
-        // The password that worked before may do.
-        let login = if has_none { locked(&self.0.logins).get(&shown).cloned() } else { None };
+        let redacted = url.to_string();
+        let has_no_password = password.is_none() && !url.has_secret();
+        // Try the password that worked before.
+        let login = if has_no_password { locked(&self.0.logins).get(&redacted).cloned() } else { None };
         let is_new = login.is_none();
         let login = login.unwrap_or(Login { address, password });
-        let known = locked(&self.0.open).get(&shown).cloned();
-        if let Some(open) = known.filter(|open| !is_new && open.cache().trouble().is_none()) {
-            open.begin_visit();
-            return Ok(ConnectionOpened { address: shown, title: open.backend.title().to_owned() });
+        let existing = locked(&self.0.open).get(&redacted).cloned();
+        if let Some(open) = existing.filter(|open| !is_new && open.cache().outage().is_none()) {
+            open.reopen();
+            return Ok(ConnectionOpened { address: redacted, title: open.backend.title().to_owned() });
         }
-        let place = opener(login.address.clone(), login.password.clone()).await?;
-        let title = place.title().to_owned();
-        locked(&self.0.logins).insert(shown.clone(), login);
-        locked(&self.0.open).insert(shown.clone(), Arc::new(Connection::new(shown.clone(), place)));
-        Ok(ConnectionOpened { address: shown, title })
+        let backend = opener(login.address.clone(), login.password.clone()).await?;
+        let title = backend.title().to_owned();
+        locked(&self.0.logins).insert(redacted.clone(), login);
+        locked(&self.0.open).insert(redacted.clone(), Arc::new(Connection::new(redacted.clone(), backend)));
+        Ok(ConnectionOpened { address: redacted, title })
     }
 
-    /// An open place.
+    /// Returns an open connection.
     ///
     /// # Errors
-    /// It was not opened since the program started.
+    /// This process has not opened the address.
     pub fn at(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
         locked(&self.0.open).get(address).cloned().ok_or_else(|| ApiError {
             code: ApiErrorCode::NotOpen,

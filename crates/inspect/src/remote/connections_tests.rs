@@ -1,18 +1,18 @@
-//! Addresses, passwords, and what is open.
+//! Redaction of addresses and reuse of credentials.
 
 use super::*;
 use crate::remote::testing::Fake;
 use onceover_backend::{ErrorKind, WriteAccess};
 
-/// A place that wants the password `right`.
+/// Opens a fake backend that requires the password `right`.
 fn opener(address: String, password: Option<String>) -> Opening {
-    let knows = address.contains(":right@") || password.as_deref() == Some("right");
-    let place: Arc<dyn Backend> = Arc::new(Fake::default());
+    let is_correct = address.contains(":right@") || password.as_deref() == Some("right");
+    let backend: Arc<dyn Backend> = Arc::new(Fake::default());
     let wrong = onceover_backend::Error::new(ErrorKind::Unauthenticated, "The password is wrong.");
-    Box::pin(std::future::ready(if knows { Ok(place) } else { Err(wrong) }))
+    Box::pin(std::future::ready(if is_correct { Ok(backend) } else { Err(wrong) }))
 }
 
-fn asked(address: &str, password: Option<&str>) -> OpenConnection {
+fn request(address: &str, password: Option<&str>) -> OpenConnection {
     OpenConnection { address: address.to_owned(), password: password.map(str::to_owned) }
 }
 
@@ -34,42 +34,43 @@ fn addresses_are_shown_without_their_password() {
 
 #[tokio::test]
 async fn a_password_is_remembered_while_the_program_runs() {
-    let places = Connections::new(opener, None);
-    let refused = places.open(asked("shop", None), false).await.expect_err("it wants a password");
+    let connections = Connections::new(opener, None);
+    let refused = connections.open(request("shop", None), false).await.expect_err("a password is required");
     assert_eq!(refused.code, ApiErrorCode::Password);
-    assert_eq!(places.at("shop").map(|_| ()).expect_err("it is not open").code, ApiErrorCode::NotOpen);
+    assert_eq!(connections.at("shop").map(|_| ()).expect_err("it is not open").code, ApiErrorCode::NotOpen);
     assert_eq!(
-        places.open(asked("shop", Some("right")), false).await.map(|opened| opened.address),
+        connections.open(request("shop", Some("right")), false).await.map(|opened| opened.address),
         Ok("shop".to_owned())
     );
-    let Ok(open) = places.at("shop") else { panic!("it is open") };
+    let Ok(open) = connections.at("shop") else { panic!("the connection is open") };
     open.backend.allow(WriteAccess::Always);
-    assert!(places.open(asked("shop", None), false).await.is_ok());
-    assert_eq!(open.backend.allowed(), WriteAccess::Denied, "each visit only looks at first");
-    assert!(places.open(asked("shop", Some("wrong")), false).await.is_err());
-    assert!(places.at("shop").is_ok(), "it stays open with the one that works");
+    assert!(connections.open(request("shop", None), false).await.is_ok());
+    assert_eq!(open.backend.allowed(), WriteAccess::Denied, "a reopened connection is read-only");
+    assert!(connections.open(request("shop", Some("wrong")), false).await.is_err());
+    assert!(connections.at("shop").is_ok(), "a wrong password does not close the connection");
 }
 
 #[tokio::test]
-async fn a_window_begins_where_the_program_was_sent_to() {
-    let places = Connections::new(opener, Some("redis://:right@shop".to_owned()));
-    let address = places.view(false).asked.expect("there is one");
-    assert_eq!((address.as_str(), places.view(false).asked), ("redis://shop", None));
-    assert!(places.open(asked(&address, None), false).await.is_ok());
+async fn the_ui_starts_at_the_startup_address() {
+    let connections = Connections::new(opener, Some("redis://:right@shop".to_owned()));
+    let address = connections.view(false).asked.expect("the value is present");
+    assert_eq!((address.as_str(), connections.view(false).asked), ("redis://shop", None));
+    assert!(connections.open(request(&address, None), false).await.is_ok());
 }
 
 #[tokio::test]
-async fn a_window_that_may_only_look_stays_at_home() {
-    let places = Connections::new(opener, None);
-    assert!(!places.view(true).allowed);
-    let refused = places.open(asked("redis://:right@shop", None), true).await.expect_err("it may not");
+async fn read_only_mode_refuses_connections() {
+    let connections = Connections::new(opener, None);
+    assert!(!connections.view(true).allowed);
+    let refused =
+        connections.open(request("redis://:right@shop", None), true).await.expect_err("read-only mode refuses");
     assert_eq!(refused.code, ApiErrorCode::ReadOnly);
 }
 
 #[tokio::test]
 async fn an_invalid_startup_address_is_reported_but_not_shown() {
-    let places = Connections::new(opener, Some("redis+tls://:right@shop".to_owned()));
-    let address = places.view(false).asked.expect("there is one");
-    let refused = places.open(asked(&address, None), false).await.expect_err("it is invalid");
+    let connections = Connections::new(opener, Some("redis+tls://:right@shop".to_owned()));
+    let address = connections.view(false).asked.expect("the value is present");
+    let refused = connections.open(request(&address, None), false).await.expect_err("the address is invalid");
     assert!(refused.message.contains("scheme is not supported") && !address.contains("right"), "{refused:?}");
 }

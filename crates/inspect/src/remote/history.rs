@@ -1,4 +1,4 @@
-//! The past of a place, as far as it tells: adds from its log, ended jobs from its counters, durations from the jobs that it keeps.
+//! Builds a remote server's history from its add log, its per-minute metrics and the finished jobs that it retains.
 
 use crate::api::request::{HistoryQuery, HotspotsQuery};
 use crate::api::view::{ApiError, HistoryView, HotspotsView};
@@ -17,59 +17,55 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A sample is read anew when it is older.
-const FRESH: Duration = Duration::from_secs(25);
+/// How long a sample is reused.
+const SAMPLE_MAX_AGE: Duration = Duration::from_secs(25);
 
-/// The newest ended jobs of some queues, without their data.
+/// The most recently finished jobs of some queues, without payloads.
 pub struct Sample {
     queues: Vec<QueueName>,
     jobs: Vec<Job>,
     read_at: Instant,
 }
 
-/// # Errors
-/// The place does not answer.
-pub async fn curves(at: &Connection, query: HistoryQuery) -> Result<HistoryView, ApiError> {
-    let (now, sample) = (Timestamp(at.backend.now().await?), sample(at, query.queue.as_deref()).await?);
+pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<HistoryView, ApiError> {
+    let (now, sample) = (Timestamp(connection.backend.now().await?), sample(connection, query.queue.as_deref()).await?);
     let (mut curve, mut uncounted) = (Curve::new(period(query.period), now), 0);
     for queue in &sample.queues {
-        let counted = at.backend.counts_per_minute(&queue.to_string(), curve.from.0).await?;
+        let counted = connection.backend.counts_per_minute(&queue.to_string(), curve.from.0).await?;
         uncounted += u64::from(counted.is_none());
-        let kept = sample.jobs.iter().filter(|job| job.queue == *queue);
-        let kept = kept.filter_map(|job| {
+        let retained = sample.jobs.iter().filter(|job| job.queue == *queue);
+        let retained = retained.filter_map(|job| {
             Some(MinuteCount { at: job.finished_at?, failed: job.state == JobState::Failed, jobs: 1 })
         });
-        for MinuteCount { at, failed, jobs } in counted.unwrap_or_else(|| kept.collect()) {
+        for MinuteCount { at, failed, jobs } in counted.unwrap_or_else(|| retained.collect()) {
             curve
                 .count(Timestamp(at), |tally| *(if failed { &mut tally.failed } else { &mut tally.completed }) += jobs);
         }
     }
     for job in &sample.jobs {
-        let (Some(added), Some(started), Some(ended)) = (job.added_at, job.started_at, job.finished_at) else {
+        let (Some(added), Some(started), Some(finished)) = (job.added_at, job.started_at, job.finished_at) else {
             continue;
         };
-        curve.count(Timestamp(ended), |tally| {
+        curve.count(Timestamp(finished), |tally| {
             tally.waited.record(Millis(started - added));
-            tally.ran.record(Millis(ended - started));
+            tally.ran.record(Millis(finished - started));
         });
     }
-    let known = at.cache();
-    for add in known.log.since(curve.from.0).filter(|add| query.queue.is_none() || sample.queues.contains(&add.queue)) {
+    let cache = connection.cache();
+    for add in cache.log.since(curve.from.0).filter(|add| query.queue.is_none() || sample.queues.contains(&add.queue)) {
         curve.count(Timestamp(add.at), |tally| tally.count_adds(code(&add.decision), add.count));
     }
-    let queues = known.queues.keys().map(|queue| known.names.of(queue).to_owned()).collect();
-    Ok(shown(&curve, now, queues, notes(&known, &sample, uncounted)))
+    let queues = cache.queues.keys().map(|queue| cache.names.display(queue).to_owned()).collect();
+    Ok(shown(&curve, now, queues, notes(&cache, &sample, uncounted)))
 }
 
-/// # Errors
-/// The place does not answer.
-pub async fn hotspots(at: &Connection, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
-    let (from, sample) = (query.from, sample(at, query.queue.as_deref()).await?);
-    let (known, mut found) = (at.cache(), Hotspots::new(query));
+pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
+    let (from, sample) = (query.from, sample(connection, query.queue.as_deref()).await?);
+    let (cache, mut hotspots) = (connection.cache(), Hotspots::new(query));
     for job in &sample.jobs {
         let error = job.error.as_ref().map(text_or_size);
-        found.take_job(&EndedJob {
-            queue: known.names.of(&job.queue),
+        hotspots.take_job(&EndedJob {
+            queue: cache.names.display(&job.queue),
             name: &job.name,
             started_at: job.started_at,
             ended_at: job.finished_at.unwrap_or_default(),
@@ -77,19 +73,19 @@ pub async fn hotspots(at: &Connection, query: HotspotsQuery) -> Result<HotspotsV
             error: error.as_deref(),
         });
     }
-    for add in known.log.since(from.min(known.now())).filter(|add| is_deduplicated(code(&add.decision))) {
+    for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(code(&add.decision))) {
         if let Some(key) = &add.key {
-            found.take_absorbed(known.names.of(&add.queue), key, add.at);
+            hotspots.take_absorbed(cache.names.display(&add.queue), key, add.at);
         }
     }
-    Ok(found.view())
+    Ok(hotspots.view())
 }
 
-fn notes(known: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
-    let adds = match known.log.oldest() {
+fn notes(cache: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
+    let adds = match cache.log.oldest() {
         Some(add) => format!(
             "This server's add history began {}. Earlier adds are not counted.",
-            ago(Millis(known.now() - add.at))
+            ago(Millis(cache.now() - add.at))
         ),
         None => "This server has not reported any adds yet.".to_owned(),
     };
@@ -98,45 +94,45 @@ fn notes(known: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
         "Wait and run times are based on the most recently finished jobs ({jobs} in {queues}). Wait time starts \
          when a job is added. This server does not report how many adds it rejected or how old its oldest waiting job was."
     );
-    let ends = (uncounted > 0).then(|| {
+    let metrics = (uncounted > 0).then(|| {
         let queues = plural(uncounted, "queue");
         format!("Job metrics are not recorded for {queues}, so the charts count only the jobs that are still stored.")
     });
-    [adds, times].into_iter().chain(ends).collect()
+    [adds, times].into_iter().chain(metrics).collect()
 }
 
-async fn sample(at: &Connection, queue: Option<&str>) -> Result<Arc<Sample>, ApiError> {
-    let queues = wanted(&at.cache(), queue);
-    let before = locked(&at.sample).clone();
-    if let Some(sample) = before.filter(|sample| sample.queues == queues && sample.read_at.elapsed() < FRESH) {
+async fn sample(connection: &Connection, queue: Option<&str>) -> Result<Arc<Sample>, ApiError> {
+    let queues = select_queues(&connection.cache(), queue);
+    let before = locked(&connection.sample).clone();
+    if let Some(sample) = before.filter(|sample| sample.queues == queues && sample.read_at.elapsed() < SAMPLE_MAX_AGE) {
         return Ok(sample);
     }
     let mut jobs = Vec::new();
     for queue in &queues {
         for state in [JobState::Failed, JobState::Completed] {
-            let enough = jobs.len() + REMOTE_HISTORY_JOBS_MAX / queues.len();
-            let mut parts = at.backend.jobs(JobsQuery {
+            let target = jobs.len() + REMOTE_HISTORY_JOBS_MAX / queues.len();
+            let mut pages = connection.backend.jobs(JobsQuery {
                 queue: Some(queue.to_string()),
                 states: vec![state],
                 words: String::new(),
                 skip_data: true,
             });
-            while jobs.len() < enough
-                && let Some(part) = parts.next().await?
+            while jobs.len() < target
+                && let Some(batch) = pages.next().await?
             {
-                jobs.extend(part.rows.into_iter().map(|job| job.truncated(REMOTE_ROW_BYTES_MAX)));
+                jobs.extend(batch.rows.into_iter().map(|job| job.truncated(REMOTE_ROW_BYTES_MAX)));
             }
         }
     }
-    Ok(Arc::clone(locked(&at.sample).insert(Arc::new(Sample { queues, jobs, read_at: Instant::now() }))))
+    Ok(Arc::clone(locked(&connection.sample).insert(Arc::new(Sample { queues, jobs, read_at: Instant::now() }))))
 }
 
-/// The queue that is called so, or the largest ones, by name.
-fn wanted(known: &Cache, called: Option<&str>) -> Vec<QueueName> {
-    if let Some(called) = called {
-        return known.names.find(called).cloned().into_iter().collect();
+/// Returns the named queue, or else the largest queues sorted by name.
+fn select_queues(cache: &Cache, name: Option<&str>) -> Vec<QueueName> {
+    if let Some(name) = name {
+        return cache.names.find(name).cloned().into_iter().collect();
     }
-    let mut all: Vec<_> = known.queues.values().collect();
+    let mut all: Vec<_> = cache.queues.values().collect();
     all.sort_by_key(|queue| Reverse(queue.counts.values().sum::<u64>()));
     let mut largest: Vec<_> = all.into_iter().take(REMOTE_HISTORY_QUEUES_MAX).map(|queue| queue.name.clone()).collect();
     largest.sort();

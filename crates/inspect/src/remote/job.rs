@@ -1,10 +1,10 @@
-//! One job of a place in full, and why something cannot be done with it.
+//! The details of one remote job.
 
 use crate::actions::jobs::{ActiveJobs, refusal};
 use crate::api::request::JobPart;
 use crate::api::view::{
-    Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as Drawn, LifeSpan, LogLine,
-    Named, NotLoaded, Text, TimeEntry, TimelineEntry,
+    Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as ViewState, LifeSpan,
+    LogLine, Named, NotLoaded, Text, TimeEntry, TimelineEntry,
 };
 use crate::jobs::life::{held_back, outcome, waited};
 use crate::query::core_access::not_found;
@@ -13,78 +13,78 @@ use crate::remote::adds::{chip_of, text};
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::remote::keys::state;
-use crate::remote::names::job_of;
+use crate::remote::names::split_qualified_id;
 use crate::text::content::text_or_size;
 use crate::text::decision::remote_sentence;
 use crate::text::words::{chip_label, count};
-use onceover_backend::{Add, Backend, Capability, Content, Job, JobChange, JobDetail as Found, JobField, JobState};
+use onceover_backend::{
+    Add, Backend, Capability, Content, Job, JobChange, JobDetail as BackendJob, JobField, JobState,
+};
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.
 const RECORD_FIELDS: [JobField; 5] =
     [JobField::Data, JobField::Options, JobField::Progress, JobField::Result, JobField::Errors];
 
-/// One job in full.
-///
-/// # Errors
-/// It does not exist, or the place does not answer.
-pub async fn open(at: &Connection, name: &str) -> Result<JobDetail, ApiError> {
-    let found = read(at, name).await?;
-    let known = at.cache();
-    let (job, options) = (&found.job, parsed(&found.options));
-    let row = known.job_row(job, &options);
+pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
+    let detail = read(connection, name).await?;
+    let cache = connection.cache();
+    let (job, options) = (&detail.job, parsed(&detail.options));
+    let row = cache.job_row(job, &options);
     let times =
         [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.finished_at)];
     let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));
-    let made = known.log.before(u64::MAX).find(|(_, add)| add.job.as_ref() == Some(&job.id) && add.queue == job.queue);
+    let origin =
+        cache.log.before(u64::MAX).find(|(_, add)| add.job.as_ref() == Some(&job.id) && add.queue == job.queue);
     Ok(JobDetail {
-        revision: known.revision,
-        now: known.now(),
+        revision: cache.revision,
+        now: cache.now(),
         priority: options["priority"].as_i64().and_then(|priority| i32::try_from(priority).ok()).unwrap_or_default(),
-        options: named(&options),
+        options: option_list(&options),
         times: times.collect(),
-        life: life(&found, &options, known.now()),
-        in_flow: found.parent.is_some() || !found.children.is_empty() || found.has_more_children,
-        family: family(&found),
+        life: lifecycle(&detail, &options, cache.now()),
+        in_flow: detail.parent.is_some() || !detail.children.is_empty() || detail.has_more_children,
+        family: family(&detail),
         generation: 0,
         data_mark: String::new(),
-        add_seq: made.map(|(seq, _)| seq),
-        progress: found.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
+        add_seq: origin.map(|(seq, _)| seq),
+        progress: detail.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
         data: text(&job.data),
-        result: found.result.as_ref().map(text),
-        errors: errors(&found.errors),
-        timeline: known.timeline(job),
-        logs: logs(&found),
-        raw: raw(&found),
-        not_loaded: found
+        result: detail.result.as_ref().map(text),
+        errors: errors(&detail.errors),
+        timeline: cache.timeline(job),
+        logs: logs(&detail),
+        raw: raw(&detail),
+        not_loaded: detail
             .not_loaded()
             .into_iter()
             .map(|(field, bytes)| NotLoaded { part: part_of(field), bytes })
             .collect(),
-        can: can(at, job),
+        can: action_statuses(connection, job),
         row,
     })
 }
 
-/// The job behind a name that the window has.
-pub async fn read(at: &Connection, name: &str) -> Result<Found, ApiError> {
-    load(at, name, &[]).await
+/// Reads a job by its qualified ID.
+pub async fn read(connection: &Connection, name: &str) -> Result<BackendJob, ApiError> {
+    load(connection, name, &[]).await
 }
 
 /// Reads a job, with these fields even if they are large.
-async fn load(at: &Connection, name: &str, fields: &[JobField]) -> Result<Found, ApiError> {
-    let gone = || not_found("Job not found.".to_owned());
-    let (queue, id) = job_of(name).ok_or_else(gone)?;
-    let queue = at.cache().names.full(&queue);
-    let found = if fields.is_empty() { at.backend.job(&queue, id) } else { at.backend.load_job(&queue, id, fields) };
-    found.await?.ok_or_else(gone)
+async fn load(connection: &Connection, name: &str, fields: &[JobField]) -> Result<BackendJob, ApiError> {
+    let missing = || not_found("Job not found.".to_owned());
+    let (queue, id) = split_qualified_id(name).ok_or_else(missing)?;
+    let queue = connection.cache().names.qualified(&queue);
+    let detail = if fields.is_empty() {
+        connection.backend.job(&queue, id)
+    } else {
+        connection.backend.load_job(&queue, id, fields)
+    };
+    detail.await?.ok_or_else(missing)
 }
 
-/// A long text of a job from end to end.
-///
-/// # Errors
-/// The job does not exist, the server does not respond, or it has no room to send the text.
-pub async fn data(at: &Connection, name: &str, part: JobPart) -> Result<Text, ApiError> {
+/// Returns one of a job's values in full. Fails if the value is too large for the server to send.
+pub async fn data(connection: &Connection, name: &str, part: JobPart) -> Result<Text, ApiError> {
     let fields: &[JobField] = match part {
         JobPart::Data => &[JobField::Data],
         JobPart::Result => &[JobField::Result],
@@ -94,20 +94,20 @@ pub async fn data(at: &Connection, name: &str, part: JobPart) -> Result<Text, Ap
         JobPart::Logs => &[JobField::Logs],
         JobPart::Record => &RECORD_FIELDS,
     };
-    let found = load(at, name, fields).await?;
-    if found.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
-        let message = format!("This value is too large for {} to send.", at.backend.title());
+    let detail = load(connection, name, fields).await?;
+    if detail.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
+        let message = format!("This value is too large for {} to send.", connection.backend.title());
         return Err(ApiError { code: ApiErrorCode::Refused, message });
     }
     let values = match part {
-        JobPart::Data => vec![found.job.data],
-        JobPart::Result => found.result.into_iter().collect(),
-        JobPart::Options => vec![found.options],
-        JobPart::Progress => found.progress.into_iter().collect(),
-        JobPart::Errors if found.errors.is_empty() => found.job.error.into_iter().collect(),
-        JobPart::Errors => found.errors,
-        JobPart::Logs => found.logs,
-        JobPart::Record => vec![record(&found).to_string().into()],
+        JobPart::Data => vec![detail.job.data],
+        JobPart::Result => detail.result.into_iter().collect(),
+        JobPart::Options => vec![detail.options],
+        JobPart::Progress => detail.progress.into_iter().collect(),
+        JobPart::Errors if detail.errors.is_empty() => detail.job.error.into_iter().collect(),
+        JobPart::Errors => detail.errors,
+        JobPart::Logs => detail.logs,
+        JobPart::Record => vec![record(&detail).to_string().into()],
     };
     let text = values.iter().map(Content::known_text).collect::<Vec<_>>().join("\n");
     Ok(Text { bytes: text.len() as u64, text, complete: true })
@@ -125,17 +125,17 @@ fn part_of(field: JobField) -> JobPart {
 }
 
 /// Returns the job's record, marked as incomplete if it has placeholders for large values.
-fn raw(found: &Found) -> Text {
-    let mut raw = text(&record(found).to_string().into());
-    for (_, bytes) in found.not_loaded().into_iter().filter(|(field, _)| RECORD_FIELDS.contains(field)) {
+fn raw(detail: &BackendJob) -> Text {
+    let mut raw = text(&record(detail).to_string().into());
+    for (_, bytes) in detail.not_loaded().into_iter().filter(|(field, _)| RECORD_FIELDS.contains(field)) {
         raw.bytes += bytes.unwrap_or(0);
         raw.complete = false;
     }
     raw
 }
 
-fn can(at: &Connection, job: &Job) -> Vec<ActionStatus> {
-    let capabilities = at.backend.capabilities();
+fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
+    let capabilities = connection.backend.capabilities();
     let status = |action, change: Option<JobChange>| {
         let capability = if change.is_some() { Capability::ChangeJobs } else { Capability::Replay };
         let reason =
@@ -158,8 +158,8 @@ fn parsed(value: &Content) -> Value {
     }
 }
 
-/// What a job has besides its options, or what is shown elsewhere.
-const NO_OPTIONS: [&str; 14] = [
+/// Fields of a job record that are not options, or that the UI shows separately.
+const NON_OPTION_FIELDS: [&str; 14] = [
     "priority",
     "attempts",
     "maxAttempts",
@@ -176,45 +176,48 @@ const NO_OPTIONS: [&str; 14] = [
     "childrenCompleted",
 ];
 
-/// Options in the words of the place, as far as they say something.
-fn named(options: &Value) -> Vec<Named> {
-    let says = |value: &Value| !matches!(value, Value::Null | Value::Bool(false)) && *value != json!([]);
-    let known = options.as_object().into_iter().flatten();
-    let known = known.filter(|(name, value)| says(value) && !NO_OPTIONS.contains(&name.as_str()));
-    known.map(|(name, value)| Named { name: name.clone(), value: value.to_string() }).collect()
+/// Lists the options that are set, by the server's names for them.
+fn option_list(options: &Value) -> Vec<Named> {
+    let is_set = |value: &Value| !matches!(value, Value::Null | Value::Bool(false)) && *value != json!([]);
+    let entries = options.as_object().into_iter().flatten();
+    let entries = entries.filter(|(name, value)| is_set(value) && !NON_OPTION_FIELDS.contains(&name.as_str()));
+    entries.map(|(name, value)| Named { name: name.clone(), value: value.to_string() }).collect()
 }
 
-/// Places keep the moments of the last attempt only.
-fn life(found: &Found, options: &Value, now: i64) -> Vec<LifeSpan> {
-    let job = &found.job;
+/// Builds the job's lifecycle. Servers keep the timestamps of the last attempt only.
+fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
+    let job = &detail.job;
     let Some(from) = job.added_at else { return Vec::new() };
     let has_run = matches!(job.state, JobState::Active | JobState::Completed | JobState::Failed);
     let to = job.started_at.filter(|_| has_run).or(job.finished_at);
     let before = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
     let delay = options["delay"].as_i64().unwrap_or_default();
-    let is_known = found.errors.iter().all(Content::is_loaded);
-    let errors = if is_known {
-        found.errors.len() as u64
+    let has_all_errors = detail.errors.iter().all(Content::is_loaded);
+    let errors = if has_all_errors {
+        detail.errors.len() as u64
     } else {
         job.attempts - u64::from(job.state == JobState::Completed).min(job.attempts)
     };
     let mut spans = if errors > u64::from(job.state == JobState::Failed) {
-        vec![before(Drawn::Delayed, "Earlier waits, attempts and backoffs (this server does not record their times)")]
-    } else if !found.children.is_empty() {
-        vec![before(Drawn::WaitingChildren, "Waiting for children")]
+        vec![before(
+            ViewState::Delayed,
+            "Earlier waits, attempts and backoffs (this server does not record their times)",
+        )]
+    } else if !detail.children.is_empty() {
+        vec![before(ViewState::WaitingChildren, "Waiting for children")]
     } else if delay > 0 || job.state == JobState::Delayed {
-        held_back(before(Drawn::Delayed, "Delayed"), from.saturating_add(delay), now)
+        held_back(before(ViewState::Delayed, "Delayed"), from.saturating_add(delay), now)
     } else {
         vec![waited(from, to)]
     };
     if let Some(from) = job.started_at.filter(|_| has_run) {
         let (state, text) = outcome(state(job.state), job.error.as_ref().map(text_or_size).as_deref());
-        spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: found.worker.clone() });
+        spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: detail.worker.clone() });
     }
     spans
 }
 
-fn family(job: &Found) -> Family {
+fn family(job: &BackendJob) -> Family {
     let parent = job.parent.iter().map(|parent| format!("Job `{parent}` is waiting for this job."));
     let children = (!job.children.is_empty()).then(|| format!("This job depends on `{}`.", job.children.join("`, `")));
     let note: Vec<String> = parent.chain(children).collect();
@@ -227,42 +230,42 @@ fn family(job: &Found) -> Family {
     }
 }
 
-/// Newest attempt first. The first line is the message, what follows the stack.
+/// Splits each loaded error into its first line and its stack trace, newest attempt first.
 fn errors(errors: &[Content]) -> Vec<JobError> {
-    let one = |(at, error): (usize, &Content)| {
+    let convert = |(index, error): (usize, &Content)| {
         let error = error.known_text();
         let (message, stack) = error.split_once('\n').unwrap_or((error, ""));
-        let attempt = u32::try_from(at + 1).unwrap_or(u32::MAX);
+        let attempt = u32::try_from(index + 1).unwrap_or(u32::MAX);
         JobError { attempt, at: None, message: message.to_owned(), stack: stack.to_owned() }
     };
-    errors.iter().enumerate().rev().filter(|(_, error)| error.is_loaded()).map(one).collect()
+    errors.iter().enumerate().rev().filter(|(_, error)| error.is_loaded()).map(convert).collect()
 }
 
-fn logs(job: &Found) -> Vec<LogLine> {
-    let left_out = job.logs_total.saturating_sub(job.logs.len() as u64);
-    let note = (left_out > 0).then(|| format!("… {} older lines", count(left_out)));
+fn logs(job: &BackendJob) -> Vec<LogLine> {
+    let omitted = job.logs_total.saturating_sub(job.logs.len() as u64);
+    let note = (omitted > 0).then(|| format!("… {} older lines", count(omitted)));
     note.into_iter()
         .chain(job.logs.iter().map(|line| text_or_size(line).into_owned()))
         .map(|text| LogLine { at: None, level: String::new(), text })
         .collect()
 }
 
-/// Everything that is known of it.
-fn record(found: &Found) -> Value {
-    let job = &found.job;
+/// Builds the raw record that the UI displays.
+fn record(detail: &BackendJob) -> Value {
+    let job = &detail.job;
     json!({
         "id": job.id, "name": job.name, "queue": job.queue.to_string(), "state": job.state.as_str(), "key": job.key,
         "attempts": job.attempts, "addedAt": job.added_at, "runsAt": job.runs_at, "startedAt": job.started_at,
-        "endedAt": job.finished_at, "worker": found.worker, "progress": found.progress.as_ref().map(parsed),
-        "options": parsed(&found.options), "data": parsed(&job.data), "result": found.result.as_ref().map(parsed),
-        "errors": found.errors.iter().map(text_or_size).collect::<Vec<_>>(),
+        "endedAt": job.finished_at, "worker": detail.worker, "progress": detail.progress.as_ref().map(parsed),
+        "options": parsed(&detail.options), "data": parsed(&job.data), "result": detail.result.as_ref().map(parsed),
+        "errors": detail.errors.iter().map(text_or_size).collect::<Vec<_>>(),
     })
 }
 
 impl Cache {
-    /// The adds that had to do with a job, and what is known of its life.
+    /// Lists the adds that refer to a job, and its start and finish, in time order.
     fn timeline(&self, job: &Job) -> Vec<TimelineEntry> {
-        let mut entries = self.adds_of(job);
+        let mut entries = self.add_entries(job);
         let steps = [("active", job.started_at), (job.state.as_str(), job.finished_at)];
         let steps = steps.into_iter().filter_map(|(label, at)| {
             Some(TimelineEntry { at: at?, label: label.to_owned(), text: String::new(), add_seq: None })
@@ -272,17 +275,17 @@ impl Cache {
         entries
     }
 
-    fn adds_of(&self, job: &Job) -> Vec<TimelineEntry> {
-        let its =
+    fn add_entries(&self, job: &Job) -> Vec<TimelineEntry> {
+        let related =
             self.log.before(u64::MAX).filter(|(_, add)| add.queue == job.queue && add.job.as_ref() == Some(&job.id));
-        let one = |(seq, add): (u64, &Add)| TimelineEntry {
+        let convert = |(seq, add): (u64, &Add)| TimelineEntry {
             at: add.at,
             label: chip_label(chip_of(add)).to_owned(),
             text: remote_sentence(add),
             add_seq: Some(seq),
         };
-        let mut found: Vec<TimelineEntry> = its.take(JOB_ADDS_MAX).map(one).collect();
-        found.reverse();
-        found
+        let mut entries: Vec<TimelineEntry> = related.take(JOB_ADDS_MAX).map(convert).collect();
+        entries.reverse();
+        entries
     }
 }

@@ -1,4 +1,4 @@
-//! Lists of jobs at a place, one in full, and what is done with them.
+//! Job lists, details and actions on a fake backend.
 
 use super::*;
 use crate::api::request::{ConnectionRequest, JobsChosen, QueueAction, QueueQuery, ReplayJob, Request};
@@ -47,19 +47,22 @@ async fn open() -> (Fake, Connection) {
             job("2", JobState::Failed, r#"{"city":"Köln"}"#),
         ];
     });
-    let at = fake.open();
-    at.answer(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
+    let connection = fake.open();
+    connection
+        .answer(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
         .await
-        .expect("it is open");
-    (fake, at)
+        .expect("the connection is open");
+    (fake, connection)
 }
 
-async fn listed(at: &Connection, text: &str) -> JobsPage {
-    page(at, &JobsQuery { filter: text.to_owned(), limit: 10, ..JobsQuery::default() }).await.expect("it is a query")
+async fn listed(connection: &Connection, text: &str) -> JobsPage {
+    page(connection, &JobsQuery { filter: text.to_owned(), limit: 10, ..JobsQuery::default() })
+        .await
+        .expect("the query is valid")
 }
 
-async fn done(at: &Connection, request: Request) -> ActionResult {
-    match at.answer(request).await {
+async fn done(connection: &Connection, request: Request) -> ActionResult {
+    match connection.answer(request).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
@@ -67,37 +70,37 @@ async fn done(at: &Connection, request: Request) -> ActionResult {
 
 #[tokio::test]
 async fn jobs_are_found_by_words_of_their_data() {
-    let (_, at) = open().await;
-    assert_eq!(listed(&at, "").await.rows.len(), 2);
-    let found = listed(&at, "MÜNCHEN").await;
+    let (_, connection) = open().await;
+    assert_eq!(listed(&connection, "").await.rows.len(), 2);
+    let found = listed(&connection, "MÜNCHEN").await;
     assert_eq!((found.rows.len(), found.total, found.counted), (1, 1, true));
     assert_eq!(found.rows[0].found.as_ref().map(|found| found.word.as_str()), Some("München"));
-    assert_eq!(listed(&at, "state:failed id:2").await.rows[0].error.as_deref(), Some("no stock"));
+    assert_eq!(listed(&connection, "state:failed id:2").await.rows[0].error.as_deref(), Some("no stock"));
 }
 
 #[tokio::test]
 async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
-    let (fake, at) = open().await;
+    let (fake, connection) = open().await;
     fake.change(|content| content.jobs[0].job.data = Content::not_loaded(Some(1_000_000)));
-    assert_eq!(listed(&at, "").await.rows[0].large_bytes, Some(1_000_000));
+    assert_eq!(listed(&connection, "").await.rows[0].large_bytes, Some(1_000_000));
     for (filter, rows) in [("köln", 1), ("-köln", 0), ("-berlin", 1)] {
-        let page = listed(&at, filter).await;
+        let page = listed(&connection, filter).await;
         assert_eq!(
             (page.rows.len(), page.note.as_deref()),
             (rows, Some("Skipped 1 job with values too large to search."))
         );
     }
-    assert_eq!(listed(&at, "köln state:failed").await.note, None);
+    assert_eq!(listed(&connection, "köln state:failed").await.note, None);
     let jobs = JobsChosen::Matching { queue: None, state: None, filter: "-köln".to_owned(), exactly: None };
-    done(&at, Request::QueueAction(QueueAction::BulkJobs { action: Action::Remove, jobs })).await;
+    done(&connection, Request::QueueAction(QueueAction::BulkJobs { action: Action::Remove, jobs })).await;
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(2));
 }
 
 #[tokio::test]
 async fn a_job_is_shown_in_full() {
-    let (_, at) = open().await;
-    let name = listed(&at, "id:2").await.rows[0].id.clone();
-    let Ok(Reply::Job(job)) = at.answer(Request::QueueQuery(QueueQuery::Job { id: name })).await else {
+    let (_, connection) = open().await;
+    let name = listed(&connection, "id:2").await.rows[0].id.clone();
+    let Ok(Reply::Job(job)) = connection.answer(Request::QueueQuery(QueueQuery::Job { id: name })).await else {
         panic!("no job")
     };
     assert_eq!(
@@ -109,32 +112,34 @@ async fn a_job_is_shown_in_full() {
 }
 
 #[tokio::test]
-async fn only_what_is_possible_is_done() {
-    let (fake, at) = open().await;
+async fn ineligible_jobs_are_skipped() {
+    let (fake, connection) = open().await;
     let all = JobsChosen::Matching { queue: None, state: None, filter: String::new(), exactly: None };
-    let Ok(Reply::JobsPreview(seen)) =
-        at.answer(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() })).await
+    let Ok(Reply::JobsPreview(preview)) = connection
+        .answer(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }))
+        .await
     else {
         panic!("no preview")
     };
-    assert_eq!((seen.total, seen.possible), (2, 1));
-    let result = done(&at, Request::QueueAction(QueueAction::BulkJobs { action: Action::Retry, jobs: all })).await;
+    assert_eq!((preview.total, preview.possible), (2, 1));
+    let result =
+        done(&connection, Request::QueueAction(QueueAction::BulkJobs { action: Action::Retry, jobs: all })).await;
     assert_eq!(result.message, "Retried 1 job. 1 was skipped.");
     assert_eq!(result.left_alone[0].reason, "The job is waiting. Only failed jobs can be retried.");
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(1));
 }
 
 #[tokio::test]
-async fn an_add_is_sent_again_with_valid_data_only() {
-    let (_, at) = open().await;
-    let id = listed(&at, "id:1").await.rows[0].id.clone();
+async fn a_replay_requires_valid_json() {
+    let (_, connection) = open().await;
+    let id = listed(&connection, "id:1").await.rows[0].id.clone();
     let replay = |data: &str| {
         Request::Connection(ConnectionRequest::ReplayJob(ReplayJob {
             id: id.clone(),
             data_text: Some(data.to_owned()),
         }))
     };
-    assert!(done(&at, replay("{")).await.message.starts_with("The payload is not valid JSON"));
-    let sent = done(&at, replay("{}")).await;
+    assert!(done(&connection, replay("{")).await.message.starts_with("The payload is not valid JSON"));
+    let sent = done(&connection, replay("{}")).await;
     assert_eq!((sent.ok, sent.message.as_str()), (true, "Created job `10`."));
 }

@@ -1,4 +1,4 @@
-//! The keys of a place, as the list and the drawer of the own broker's keys show them.
+//! Lists the cached keys of a remote connection, and returns the details of one.
 
 use crate::actions::keys::{self as actions, DeferredAdd};
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
@@ -15,103 +15,97 @@ use crate::query::filter::Row;
 use crate::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use crate::query::paging::Rank;
 use crate::remote::adds;
-use crate::remote::cache::{Cache, Ended, Held, Name, Stats, aged, generation, name_of};
+use crate::remote::cache::{Cache, CachedKey, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
 use crate::remote::connection::Connection;
-use crate::remote::names::job_name;
+use crate::remote::names::qualified_id;
 use crate::text::key::holder;
 use crate::text::words::plural;
-use onceover_backend::{Backend, Capability, JobState as PlaceState, Key, Owner, Verdict};
+use onceover_backend::{Backend, Capability, JobState as BackendState, Key, Owner, Verdict};
 use std::time::Duration;
 
-/// A row on the screen is read anew when it is older.
-const FRESH: Duration = Duration::from_millis(900);
-/// So many rows are read anew for one page, those first that were not read for the longest time.
-const RENEWED_MAX: usize = 30;
+/// A visible row is reread when it is older than this.
+const ROW_MAX_AGE: Duration = Duration::from_millis(900);
+/// Rows that are reread per request, oldest first.
+const REFRESH_ROWS_MAX: usize = 30;
 
-/// A key with what its row needs.
+/// A key with the context needed to filter, sort and display it.
 #[derive(Clone, Copy)]
-pub struct Seen<'a> {
-    held: &'a Held,
+pub struct KeyItem<'a> {
+    held: &'a CachedKey,
     queue: &'a str,
     stats: Stats,
     now: i64,
 }
 
-/// A page of keys. The rows that are shown are read anew, unless the place does not answer.
-///
-/// # Errors
-/// The query has a mistake.
-pub async fn page(at: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
-    let question = question(query)?;
-    let old: Vec<Key> = {
-        let known = at.cache();
-        let (rows, _, _) = known.found(&question);
-        let mut old: Vec<&Held> =
-            rows.iter().map(|seen| seen.held).filter(|held| held.read_at.elapsed() > FRESH).collect();
-        old.sort_unstable_by_key(|held| held.read_at);
-        let most = if known.trouble().is_some() { 0 } else { RENEWED_MAX };
-        old.into_iter().take(most).map(|held| held.key.clone()).collect()
+/// Returns a page of keys, rereading its outdated rows unless there is an outage.
+pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
+    let parsed = question(query)?;
+    let outdated: Vec<Key> = {
+        let cache = connection.cache();
+        let (rows, _, _) = cache.sorted_page(&parsed);
+        let mut outdated: Vec<&CachedKey> =
+            rows.iter().map(|item| item.held).filter(|held| held.read_at.elapsed() > ROW_MAX_AGE).collect();
+        outdated.sort_unstable_by_key(|held| held.read_at);
+        let limit = if cache.outage().is_some() { 0 } else { REFRESH_ROWS_MAX };
+        outdated.into_iter().take(limit).map(|held| held.key.clone()).collect()
     };
-    if !old.is_empty()
-        && let Err(failure) = at.renew(old).await
+    if !outdated.is_empty()
+        && let Err(error) = connection.refresh_keys(outdated).await
     {
-        at.cache().failed(failure);
+        connection.cache().record_error(error);
     }
-    let known = at.cache();
-    let (rows, next, total) = known.found(&question);
-    let counts = known.counts();
+    let cache = connection.cache();
+    let (rows, next, total) = cache.sorted_page(&parsed);
+    let counts = cache.counts();
     Ok(KeysPage {
-        revision: known.revision,
-        now: known.now(),
-        rows: rows.iter().map(|seen| seen.row()).collect(),
+        revision: cache.revision,
+        now: cache.now(),
+        rows: rows.iter().map(|item| item.row()).collect(),
         next,
         total,
         hidden: counts.all.saturating_sub(total),
-        ended: ended(&known),
+        ended: freed_keys(&cache),
         counts,
     })
 }
 
-/// One key in full, as it is now.
-///
-/// # Errors
-/// Nobody holds it, or the place does not answer.
-pub async fn open(at: &Connection, queue: &str, key: &str) -> Result<KeyDetail, ApiError> {
-    let (full, before) = {
-        let known = at.cache();
-        let held = known.names.find(queue).and_then(|queue| known.keys.get(&(queue.clone(), key.to_owned())));
-        (known.names.full(queue), held.map(|held| held.key.clone()))
+/// Rereads a key and returns its details.
+pub async fn open(connection: &Connection, queue: &str, key: &str) -> Result<KeyDetail, ApiError> {
+    let (qualified, before) = {
+        let cache = connection.cache();
+        let held = cache.names.find(queue).and_then(|queue| cache.keys.get(&(queue.clone(), key.to_owned())));
+        (cache.names.qualified(queue), held.map(|held| held.key.clone()))
     };
     let now = match before {
-        Some(before) => at.backend.refresh_keys(&[before]).await?.pop().flatten(),
-        None => at.backend.key(&full, key).await?,
+        Some(before) => connection.backend.refresh_keys(&[before]).await?.pop().flatten(),
+        None => connection.backend.key(&qualified, key).await?,
     };
     let Some(now) = now else {
-        let mut known = at.cache();
-        if let Some(name) = known.names.find(queue).map(|queue| (queue.clone(), key.to_owned())) {
-            known.lose(&name, "no longer held");
+        let mut cache = connection.cache();
+        if let Some(name) = cache.names.find(queue).map(|queue| (queue.clone(), key.to_owned())) {
+            cache.remove_key(&name, "no longer held");
         }
         return Err(no_key(key));
     };
-    let name = name_of(&now);
-    let mut known = at.cache();
-    known.take_key(now.clone());
-    let row = known.row(&name).ok_or_else(|| no_key(key))?;
+    let name = key_name(&now);
+    let mut cache = connection.cache();
+    cache.insert_key(now.clone());
+    let row = cache.row(&name).ok_or_else(|| no_key(key))?;
     Ok(KeyDetail {
-        revision: known.revision,
-        now: known.now(),
+        revision: cache.revision,
+        now: cache.now(),
         worker: None,
         window_note: row.holder.clone(),
         hashed_text: None,
-        release: preview(at, &now, &row),
-        last_adds: adds::of_key(&known, &name, KEY_ADDS_MAX),
-        can: at.can(),
+        release: preview(connection, &now, &row),
+        last_adds: adds::of_key(&cache, &name, KEY_ADDS_MAX),
+        can: connection.can(),
         row,
     })
 }
 
-fn preview(at: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
-    let reason = at.backend.capabilities().reason(Capability::Release).map(str::to_owned);
+fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
+    let reason = connection.backend.capabilities().reason(Capability::Release).map(str::to_owned);
     ReleasePreview {
         queue: row.queue.clone(),
         key: row.key.clone(),
@@ -122,75 +116,74 @@ fn preview(at: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
         risky: row.owner_state == JobState::Active,
         allowed: reason.is_none(),
         reason,
-        undoable: actions::can_restore(&at.backend, key),
+        undoable: actions::can_restore(&connection.backend, key),
     }
 }
 
-fn ended(known: &Cache) -> Vec<EndedKey> {
-    let one = |ended: &Ended| EndedKey {
-        queue: known.names.of(&ended.name.0).to_owned(),
-        key: ended.name.1.clone(),
-        generation: ended.generation,
-        reason: ended.reason.to_owned(),
+fn freed_keys(cache: &Cache) -> Vec<EndedKey> {
+    let convert = |freed: &FreedKey| EndedKey {
+        queue: cache.names.display(&freed.name.0).to_owned(),
+        key: freed.name.1.clone(),
+        generation: freed.generation,
+        reason: freed.reason.to_owned(),
     };
-    known.ended().take(PAGE_ROWS_MAX).map(one).collect()
+    cache.freed().take(PAGE_ROWS_MAX).map(convert).collect()
 }
 
 impl Cache {
-    fn seen(&self) -> impl Iterator<Item = Seen<'_>> {
+    fn items(&self) -> impl Iterator<Item = KeyItem<'_>> {
         let now = self.now();
-        self.keys.iter().map(move |(name, held)| Seen {
+        self.keys.iter().map(move |(name, held)| KeyItem {
             held,
-            queue: self.names.of(&name.0),
+            queue: self.names.display(&name.0),
             stats: self.stats(name),
             now,
         })
     }
 
-    /// Keys that a question means, in no order.
-    fn meant(&self, question: &Question) -> impl Iterator<Item = Seen<'_>> {
-        self.seen().filter(|seen| seen.is_in(question.chip) && question.filter.accepts(seen))
+    /// Returns the matching keys, unsorted.
+    fn filtered(&self, parsed: &Question) -> impl Iterator<Item = KeyItem<'_>> {
+        self.items().filter(|item| item.is_in(parsed.chip) && parsed.filter.accepts(item))
     }
 
-    /// The same in order, with the cursor behind them and how many there are in all.
-    fn found(&self, question: &Question) -> (Vec<Seen<'_>>, Option<String>, u64) {
-        let rows: Vec<(Rank<'_>, Seen<'_>)> =
-            self.meant(question).map(|seen| (seen.rank(question.sort), seen)).collect();
+    /// Returns the requested page, the cursor after it, and the total number of matches.
+    fn sorted_page(&self, parsed: &Question) -> (Vec<KeyItem<'_>>, Option<String>, u64) {
+        let rows: Vec<(Rank<'_>, KeyItem<'_>)> =
+            self.filtered(parsed).map(|item| (item.rank(parsed.sort), item)).collect();
         let total = rows.len() as u64;
-        let (rows, next) = question.page.cut(rows);
-        (rows.into_iter().map(|(_, seen)| seen).collect(), next.map(|place| place.cursor()), total)
+        let (rows, next) = parsed.page.cut(rows);
+        (rows.into_iter().map(|(_, item)| item).collect(), next.map(|last| last.cursor()), total)
     }
 
     fn counts(&self) -> KeyCounts {
         let mut counts = KeyCounts { all: self.keys.len() as u64, ..KeyCounts::default() };
-        for seen in self.seen() {
-            counts.attention += u64::from(seen.is_in(KeysChip::Attention));
-            counts.expiring += u64::from(seen.is_in(KeysChip::Expiring));
-            counts.no_ttl += u64::from(seen.is_in(KeysChip::NoTtl));
+        for item in self.items() {
+            counts.attention += u64::from(item.is_in(KeysChip::Attention));
+            counts.expiring += u64::from(item.is_in(KeysChip::Expiring));
+            counts.no_ttl += u64::from(item.is_in(KeysChip::NoTtl));
         }
         counts
     }
 
-    /// Keys that a filter means, most in need of a look first, at most `max`, and whether there are more.
-    pub fn matching(&self, question: &Question, max: usize) -> (Vec<Key>, bool) {
-        let mut keys: Vec<Seen<'_>> = self.meant(question).collect();
-        keys.sort_by(|one, other| one.rank(KeysSort::Attention).cmp(&other.rank(KeysSort::Attention)));
-        (keys.iter().take(max).map(|seen| seen.held.key.clone()).collect(), keys.len() > max)
+    /// Returns up to `max` matching keys, most urgent first, and whether there are more.
+    pub fn matching(&self, parsed: &Question, max: usize) -> (Vec<Key>, bool) {
+        let mut keys: Vec<KeyItem<'_>> = self.filtered(parsed).collect();
+        keys.sort_by(|a, b| a.rank(KeysSort::Attention).cmp(&b.rank(KeysSort::Attention)));
+        (keys.iter().take(max).map(|item| item.held.key.clone()).collect(), keys.len() > max)
     }
 
-    /// The row of a key that is known.
-    pub fn row(&self, name: &Name) -> Option<KeyRow> {
+    pub fn row(&self, name: &KeyName) -> Option<KeyRow> {
         let held = self.keys.get(name)?;
-        Some(Seen { held, queue: self.names.of(&name.0), stats: self.stats(name), now: self.now() }.row())
+        Some(KeyItem { held, queue: self.names.display(&name.0), stats: self.stats(name), now: self.now() }.row())
     }
 }
 
-impl<'a> Seen<'a> {
+impl<'a> KeyItem<'a> {
     fn owner(&self) -> Option<&'a Owner> {
         self.held.key.owner.as_ref()
     }
 
-    fn left(&self) -> Option<i64> {
+    fn remaining(&self) -> Option<i64> {
         self.held.key.expires_at().map(|end| end.saturating_sub(self.now))
     }
 
@@ -198,7 +191,7 @@ impl<'a> Seen<'a> {
         match chip {
             KeysChip::All => true,
             KeysChip::Attention => self.held.key.verdict() == Verdict::Stuck,
-            KeysChip::Expiring => self.left().is_some_and(|left| left < EXPIRING.0),
+            KeysChip::Expiring => self.remaining().is_some_and(|time| time < EXPIRING.0),
             KeysChip::NoTtl => self.held.key.ttl_ms.is_none(),
             KeysChip::Hot | KeysChip::JobIds => false,
         }
@@ -206,9 +199,9 @@ impl<'a> Seen<'a> {
 
     fn strategy(&self) -> Strategy {
         match self.owner().and_then(|owner| owner.dedup) {
-            Some(asked) if asked.keep_last => Strategy::KeepLast,
-            Some(asked) if asked.replace => Strategy::Replace,
-            Some(asked) if asked.extend => Strategy::Extend,
+            Some(dedup) if dedup.keep_last => Strategy::KeepLast,
+            Some(dedup) if dedup.replace => Strategy::Replace,
+            Some(dedup) if dedup.extend => Strategy::Extend,
             Some(_) | None => Strategy::Plain,
         }
     }
@@ -216,18 +209,18 @@ impl<'a> Seen<'a> {
     fn rank(&self, sort: KeysSort) -> Rank<'a> {
         let (key, stats) = (&self.held.key, self.stats);
         let fields = SortFields {
-            id: self.held.own,
+            id: self.held.id,
             queue: self.queue,
             key: &key.key,
             expires_at: key.expires_at(),
             held_since: self.owner().and_then(|owner| owner.added_at),
             last_add_at: stats.last_at,
-            deduplicated: stats.absorbed,
+            deduplicated: stats.deduplicated,
             extended: stats.extended,
             replaced: stats.replaced,
         };
         let urgency = || match key.verdict() {
-            Verdict::Stuck => (Verdict::Stuck as i64, descending(stats.absorbed)),
+            Verdict::Stuck => (Verdict::Stuck as i64, descending(stats.deduplicated)),
             verdict => (verdict as i64, key.expires_at().unwrap_or(i64::MAX)),
         };
         let owner_state = || self.owner().map_or(i64::MAX, |owner| owner.state as i64);
@@ -235,19 +228,19 @@ impl<'a> Seen<'a> {
     }
 
     fn row(&self) -> KeyRow {
-        let key = aged(&self.held.key, self.now);
+        let key = with_current_ttl(&self.held.key, self.now);
         let owner = self.owner();
         KeyRow {
             queue: self.queue.to_owned(),
             kind: KeyKind::Dedup,
-            owner_id: owner.map_or_else(String::new, |owner| job_name(self.queue, &owner.id)),
+            owner_id: owner.map_or_else(String::new, |owner| qualified_id(self.queue, &owner.id)),
             owner_state: owner.map_or(JobState::Gone, |owner| state(owner.state)),
             generation: generation(&key),
             registered_at: owner.and_then(|owner| owner.added_at),
             ttl_ms: owner.and_then(|owner| owner.dedup?.ttl_ms).and_then(|ttl| i64::try_from(ttl).ok()),
             expires_at: self.held.key.expires_at(),
             strategy: self.strategy(),
-            collapsed: self.stats.absorbed,
+            collapsed: self.stats.deduplicated,
             data_differs: 0,
             extended: self.stats.extended,
             replaced: self.stats.replaced,
@@ -258,7 +251,7 @@ impl<'a> Seen<'a> {
         }
     }
 
-    /// What there is to look at.
+    /// Returns the key's alert, if it is stuck or its owner has lost its worker.
     fn attention(&self, key: &Key) -> Option<Attention> {
         let owner = self.owner()?;
         if key.verdict() != Verdict::Stuck {
@@ -272,37 +265,37 @@ impl<'a> Seen<'a> {
                 heals_at: None,
             });
         }
-        let ended = matches!(owner.state, PlaceState::Completed | PlaceState::Failed);
-        let absorbed = match self.stats.absorbed {
+        let is_finished = matches!(owner.state, BackendState::Completed | BackendState::Failed);
+        let blocked = match self.stats.deduplicated {
             0 => String::new(),
             adds => format!(" It has blocked {}.", plural(adds, "add")),
         };
         Some(Attention {
-            code: if ended { AttentionCode::OwnerEnded } else { AttentionCode::OwnerMissing },
+            code: if is_finished { AttentionCode::OwnerEnded } else { AttentionCode::OwnerMissing },
             severity: Severity::Error,
             title: "Stuck key".to_owned(),
-            text: format!("{} The key never expires.{absorbed}", holder(key)),
+            text: format!("{} The key never expires.{blocked}", holder(key)),
             since: owner.finished_at,
             heals_at: None,
         })
     }
 }
 
-/// A state in the window's words. Where the owner's id means no job of this key, its owner is gone.
-pub fn state(state: PlaceState) -> JobState {
+/// Converts a backend's job state to the API's. An owner that is not a valid job for the key counts as gone.
+pub fn state(state: BackendState) -> JobState {
     match state {
-        PlaceState::Active => JobState::Active,
-        PlaceState::Prioritized => JobState::Prioritized,
-        PlaceState::Waiting => JobState::Waiting,
-        PlaceState::Delayed => JobState::Delayed,
-        PlaceState::WaitingChildren => JobState::WaitingChildren,
-        PlaceState::Failed => JobState::Failed,
-        PlaceState::Completed => JobState::Completed,
-        PlaceState::Gone | PlaceState::OtherJob | PlaceState::InNoList => JobState::Gone,
+        BackendState::Active => JobState::Active,
+        BackendState::Prioritized => JobState::Prioritized,
+        BackendState::Waiting => JobState::Waiting,
+        BackendState::Delayed => JobState::Delayed,
+        BackendState::WaitingChildren => JobState::WaitingChildren,
+        BackendState::Failed => JobState::Failed,
+        BackendState::Completed => JobState::Completed,
+        BackendState::Gone | BackendState::OtherJob | BackendState::InNoList => JobState::Gone,
     }
 }
 
-impl Row<Field> for Seen<'_> {
+impl Row<Field> for KeyItem<'_> {
     fn text(&self, field: Field, is: &mut dyn FnMut(&str) -> bool) -> bool {
         let key = &self.held.key;
         match field {
@@ -311,16 +304,16 @@ impl Row<Field> for Seen<'_> {
             Field::Owner => self.owner().is_some_and(|owner| is(&owner.id)),
             Field::State => self.owner().is_some_and(|owner| is(owner.state.as_str())),
             Field::Strategy => is(strategy_word(self.strategy())),
-            Field::Attention => self.attention(key).is_some_and(|what| is(code_word(what.code))),
+            Field::Attention => self.attention(key).is_some_and(|alert| is(code_word(alert.code))),
             Field::Left | Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
         }
     }
 
     fn number(&self, field: Field) -> Option<i64> {
         match field {
-            Field::Left => self.left(),
+            Field::Left => self.remaining(),
             Field::Age => self.owner()?.added_at.map(|at| self.now.saturating_sub(at)),
-            Field::Collapsed => i64::try_from(self.stats.absorbed).ok(),
+            Field::Collapsed => i64::try_from(self.stats.deduplicated).ok(),
             Field::Extended => i64::try_from(self.stats.extended).ok(),
             Field::Replaced => i64::try_from(self.stats.replaced).ok(),
             Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy | Field::Attention => None,

@@ -1,8 +1,7 @@
-//! Places elsewhere: queue systems that belong to somebody else, asked through `onceover-backend`.
+//! Connections to remote servers, accessed through `onceover-backend`.
 //!
-//! A place answers the requests of the window with the views that the own broker has, so that no list knows where it is. What
-//! was read stays here (`known`), and windows are answered from it. Nothing runs by itself: a place is read a little further each
-//! time a window asks it to, so one that nobody looks at is left alone.
+//! A connection responds to the UI with the same view types as the local broker, mostly from its cache. It has no background
+//! task: the UI drives the polling, so a server that is not being viewed receives no requests.
 
 mod adds;
 mod alerts;

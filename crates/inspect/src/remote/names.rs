@@ -1,55 +1,54 @@
-//! What queues are called: by their name alone, unless another queue has the same under another prefix.
+//! Display names of queues and jobs. A queue's prefix is shown only if another queue has the same name.
 
 use onceover_backend::QueueName;
 use std::collections::BTreeMap;
 
-/// The queues that were met.
+/// The display name of every queue seen so far.
 #[derive(Debug, Default)]
 pub struct Names(BTreeMap<QueueName, String>);
 
 impl Names {
-    /// Remembers a queue.
-    pub fn meet(&mut self, queue: &QueueName) {
+    /// Adds a queue, and updates the display names of queues with the same name.
+    pub fn register(&mut self, queue: &QueueName) {
         if self.0.contains_key(queue) {
             return;
         }
         self.0.insert(queue.clone(), String::new());
-        let same: Vec<QueueName> = self.0.keys().filter(|other| other.name == queue.name).cloned().collect();
-        for one in &same {
-            let shown = if same.len() == 1 { one.name.clone() } else { one.to_string() };
-            self.0.insert(one.clone(), shown);
+        let namesakes: Vec<QueueName> = self.0.keys().filter(|other| other.name == queue.name).cloned().collect();
+        for namesake in &namesakes {
+            let display_name = if namesakes.len() == 1 { namesake.name.clone() } else { namesake.to_string() };
+            self.0.insert(namesake.clone(), display_name);
         }
     }
 
-    /// What it is called; a queue that was never met has no name here.
-    pub fn of(&self, queue: &QueueName) -> &str {
+    /// Returns an empty string for an unregistered queue.
+    pub fn display(&self, queue: &QueueName) -> &str {
         self.0.get(queue).map_or("", String::as_str)
     }
 
-    /// The queue that is called so, now or before another one came that has the same name.
+    /// Finds a queue by its display name or its qualified name.
     pub fn find(&self, text: &str) -> Option<&QueueName> {
-        let called = self.0.iter().find(|(queue, shown)| **shown == text || queue.to_string() == text);
-        called.map(|(queue, _)| queue)
+        let found = self.0.iter().find(|(queue, display_name)| **display_name == text || queue.to_string() == text);
+        found.map(|(queue, _)| queue)
     }
 
-    /// The same as the place understands it, met or not.
-    pub fn full(&self, text: &str) -> String {
+    /// Returns the qualified name to pass to the backend. An unknown name is returned unchanged.
+    pub fn qualified(&self, text: &str) -> String {
         self.find(text).map_or_else(|| text.to_owned(), ToString::to_string)
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 }
 
-/// A job's name for the window, whose requests name jobs by one text alone: in other systems an id is unique in its queue only.
-pub fn job_name(queue: &str, id: &str) -> String {
+/// Joins a queue and a job ID. The UI identifies a job by one string, but a remote ID is unique only within its queue.
+pub fn qualified_id(queue: &str, id: &str) -> String {
     format!("{}/{id}", queue.replace('%', "%25").replace('/', "%2F"))
 }
 
-/// Queue and id behind it.
-pub fn job_of(name: &str) -> Option<(String, &str)> {
+/// Reverses [`qualified_id`].
+pub fn split_qualified_id(name: &str) -> Option<(String, &str)> {
     let (queue, id) = name.split_once('/')?;
     Some((queue.replace("%2F", "/").replace("%25", "%"), id))
 }

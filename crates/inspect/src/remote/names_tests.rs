@@ -1,4 +1,4 @@
-//! Queues with and without a prefix, and jobs in them.
+//! Display names of queues, and qualified job IDs.
 
 use super::*;
 
@@ -7,23 +7,23 @@ fn queue(prefix: &str, name: &str) -> QueueName {
 }
 
 #[test]
-fn a_prefix_shows_only_where_it_tells_queues_apart() {
+fn a_prefix_is_shown_only_for_ambiguous_names() {
     let mut names = Names::default();
-    names.meet(&queue("bull", "orders"));
-    assert_eq!(names.of(&queue("bull", "orders")), "orders");
-    names.meet(&queue("shop:{eu}", "orders"));
-    names.meet(&queue("bull", "mails"));
-    assert_eq!(names.of(&queue("bull", "orders")), "bull:orders");
-    assert_eq!((names.of(&queue("bull", "mails")), names.len()), ("mails", 3));
+    names.register(&queue("bull", "orders"));
+    assert_eq!(names.display(&queue("bull", "orders")), "orders");
+    names.register(&queue("shop:{eu}", "orders"));
+    names.register(&queue("bull", "mails"));
+    assert_eq!(names.display(&queue("bull", "orders")), "bull:orders");
+    assert_eq!((names.display(&queue("bull", "mails")), names.len()), ("mails", 3));
     assert_eq!(names.find("shop:{eu}:orders"), Some(&queue("shop:{eu}", "orders")));
-    assert_eq!((names.full("mails").as_str(), names.full("new").as_str()), ("bull:mails", "new"));
+    assert_eq!((names.qualified("mails").as_str(), names.qualified("new").as_str()), ("bull:mails", "new"));
     assert_eq!(names.find("orders"), None);
 }
 
 #[test]
-fn a_jobs_name_has_both_parts_whatever_they_hold() {
+fn qualified_ids_round_trip() {
     for (queue, id) in [("orders", "12"), ("a/b%2F", "x/y"), ("shop:{eu}:orders", "repeat:nightly:1")] {
-        assert_eq!(job_of(&job_name(queue, id)), Some((queue.to_owned(), id)));
+        assert_eq!(split_qualified_id(&qualified_id(queue, id)), Some((queue.to_owned(), id)));
     }
-    assert_eq!(job_of("12"), None);
+    assert_eq!(split_qualified_id("12"), None);
 }

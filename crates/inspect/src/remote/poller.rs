@@ -1,4 +1,4 @@
-//! Reads a place part by part: what is new, then older adds and all keys by turns. Goes on where it was after a failure.
+//! Polls a server incrementally: new adds first, then older adds and the key scan in turns. Resumes after an error.
 
 use crate::query::limits::{REMOTE_BATCH_SIZE, REMOTE_POLL_TIME_MAX};
 use crate::remote::connection::Connection;
@@ -7,213 +7,211 @@ use onceover_backend::{
 };
 use std::time::{Duration, Instant};
 
-/// All keys are looked at again so long after a pass has ended: it asks something of a server with millions of names.
-const PASS_EVERY: Duration = Duration::from_secs(600);
-/// Stuck keys are read again so often: the window speaks of them until they are mended.
-const STUCK_EVERY: Duration = Duration::from_secs(5);
-/// Numbers of some queues are read so often.
-const COUNT_EVERY: Duration = Duration::from_secs(1);
-/// So many parts of queues and of older adds are read before all keys: the first ones have the large queues.
-const OTHERS_FIRST: u32 = 4;
-/// Queues whose numbers are read in one look.
-const QUEUES_AT_ONCE: usize = 10;
-/// When to look again, in ms: while there is more to read, when all is read, and when only a person can help.
-const AGAIN_MS: u32 = 20;
-const CALM_MS: u32 = 1_000;
-const HELPLESS_MS: u32 = 5_000;
+/// Pause between key scans, which are expensive on a server with millions of keys.
+const SCAN_INTERVAL: Duration = Duration::from_secs(600);
+/// Stuck keys are reread often, because the UI shows an alert until they are released.
+const STUCK_KEYS_INTERVAL: Duration = Duration::from_secs(5);
+const JOB_COUNTS_INTERVAL: Duration = Duration::from_secs(1);
+/// Pages of queues and past adds that are read during the key scan. The first pages have the large queues.
+const EARLY_PAGES: u32 = 4;
+const QUEUES_PER_POLL: usize = 10;
+/// Poll intervals, in ms: with more to read, with nothing to read, and after an error that only the user can fix.
+const BUSY_MS: u32 = 20;
+const IDLE_MS: u32 = 1_000;
+const BLOCKED_MS: u32 = 5_000;
 
-type Open<T> = Option<Box<dyn Pages<T>>>;
+type Cursor<T> = Option<Box<dyn Pages<T>>>;
 
-/// What is being read, and when it is due again.
+/// The open cursors, and when each periodic task last ran.
 #[derive(Default)]
 pub struct Poller {
-    began: bool,
-    new: Open<Add>,
-    old: Open<Add>,
-    closely: Open<Add>,
-    keys: Open<Key>,
-    queues: Open<Queue>,
-    /// Parts of `queues` and `old` that were read.
-    others: u32,
-    pass_ended: Option<Instant>,
-    stuck_read: Option<Instant>,
-    counted: Option<Instant>,
-    /// The queue that was read last.
-    queue_read: Option<QueueName>,
+    is_started: bool,
+    live_adds: Cursor<Add>,
+    past_adds: Cursor<Add>,
+    capture: Cursor<Add>,
+    keys: Cursor<Key>,
+    queues: Cursor<Queue>,
+    /// Pages read so far from `queues` and `past_adds`.
+    other_pages: u32,
+    scan_finished_at: Option<Instant>,
+    stuck_read_at: Option<Instant>,
+    counted_at: Option<Instant>,
+    last_queue: Option<QueueName>,
 }
 
 impl Poller {
-    /// Reads for a moment. Answers when to go on, in ms.
-    pub async fn go_on(&mut self, at: &Connection) -> u32 {
-        match self.read(at).await {
-            Ok(()) if self.is_busy() => AGAIN_MS,
-            Ok(()) => CALM_MS,
-            Err(failure) => {
-                let helpless = failure.kind != ErrorKind::Unreachable;
-                if is_away(&failure) {
-                    // It may come back with other data.
-                    self.renew_pass();
+    /// Reads for a limited time, and returns the delay until the next poll in ms.
+    pub async fn poll(&mut self, connection: &Connection) -> u32 {
+        match self.read(connection).await {
+            Ok(()) if self.is_busy() => BUSY_MS,
+            Ok(()) => IDLE_MS,
+            Err(error) => {
+                let needs_user = error.kind != ErrorKind::Unreachable;
+                if is_disconnected(&error) {
+                    // The server may come back with different data.
+                    self.schedule_scan();
                 }
-                at.cache().failed(failure);
-                if helpless { HELPLESS_MS } else { CALM_MS }
+                connection.cache().record_error(error);
+                if needs_user { BLOCKED_MS } else { IDLE_MS }
             }
         }
     }
 
-    /// Has all keys looked at again, without waiting until that is due.
-    pub fn renew_pass(&mut self) {
-        self.pass_ended = None;
+    /// Makes a key scan due now.
+    pub fn schedule_scan(&mut self) {
+        self.scan_finished_at = None;
     }
 
     fn is_busy(&self) -> bool {
-        self.old.is_some() || self.keys.is_some() || self.queues.is_some()
+        self.past_adds.is_some() || self.keys.is_some() || self.queues.is_some()
     }
 
-    async fn read(&mut self, at: &Connection) -> Result<(), Error> {
-        let began = Instant::now();
-        let now = at.backend.now().await?;
-        at.cache().heard(now);
-        self.begin(at);
-        if let Some(part) = part(&mut self.new).await? {
-            at.cache().take_adds(part.rows, false);
+    async fn read(&mut self, connection: &Connection) -> Result<(), Error> {
+        let started = Instant::now();
+        let now = connection.backend.now().await?;
+        connection.cache().record_response(now);
+        self.begin(connection);
+        if let Some(page) = next_page(&mut self.live_adds).await? {
+            connection.cache().insert_adds(page.rows, false);
         }
-        self.watch_closely(at).await?;
-        self.see_to_stuck(at).await?;
-        self.count(at).await?;
-        while self.is_busy() && began.elapsed() < REMOTE_POLL_TIME_MAX {
-            self.read_keys(at).await?;
-            if self.keys.is_none() || self.others < OTHERS_FIRST {
-                self.read_others(at).await?;
+        self.read_capture(connection).await?;
+        self.refresh_stuck_keys(connection).await?;
+        self.refresh_counts(connection).await?;
+        while self.is_busy() && started.elapsed() < REMOTE_POLL_TIME_MAX {
+            self.read_keys(connection).await?;
+            if self.keys.is_none() || self.other_pages < EARLY_PAGES {
+                self.read_queues_and_past_adds(connection).await?;
             }
         }
         Ok(())
     }
 
-    async fn read_others(&mut self, at: &Connection) -> Result<(), Error> {
-        self.others = self.others.saturating_add(1);
-        if let Some(part) = part(&mut self.queues).await? {
-            at.cache().take_queues(part.rows);
+    async fn read_queues_and_past_adds(&mut self, connection: &Connection) -> Result<(), Error> {
+        self.other_pages = self.other_pages.saturating_add(1);
+        if let Some(page) = next_page(&mut self.queues).await? {
+            connection.cache().insert_queues(page.rows);
         }
-        if let Some(part) = part(&mut self.old).await? {
-            let mut known = at.cache();
-            known.take_adds(part.rows, true);
-            if known.log.is_full() {
-                self.old = None;
+        if let Some(page) = next_page(&mut self.past_adds).await? {
+            let mut cache = connection.cache();
+            cache.insert_adds(page.rows, true);
+            if cache.log.is_full() {
+                self.past_adds = None;
             }
         }
         Ok(())
     }
 
-    /// Opens what is due.
-    fn begin(&mut self, at: &Connection) {
-        if !self.began {
-            self.began = true;
-            let tells = |feature| at.backend.capabilities().supports(feature);
-            self.new = tells(Capability::LiveAdds).then(|| at.backend.adds(None, AddsMode::Live));
-            self.old = tells(Capability::PastAdds).then(|| at.backend.adds(None, AddsMode::Past));
-            self.queues = Some(at.backend.queues());
+    /// Opens the cursors on the first poll, and starts a key scan if one is due.
+    fn begin(&mut self, connection: &Connection) {
+        if !self.is_started {
+            self.is_started = true;
+            let supports = |capability| connection.backend.capabilities().supports(capability);
+            self.live_adds = supports(Capability::LiveAdds).then(|| connection.backend.adds(None, AddsMode::Live));
+            self.past_adds = supports(Capability::PastAdds).then(|| connection.backend.adds(None, AddsMode::Past));
+            self.queues = Some(connection.backend.queues());
         }
-        if self.keys.is_none() && self.pass_ended.is_none_or(|ended| ended.elapsed() >= PASS_EVERY) {
-            at.cache().begin_pass();
-            self.keys = Some(at.backend.keys(None));
-            self.pass_ended = None;
+        if self.keys.is_none() && self.scan_finished_at.is_none_or(|finished| finished.elapsed() >= SCAN_INTERVAL) {
+            connection.cache().begin_scan();
+            self.keys = Some(connection.backend.keys(None));
+            self.scan_finished_at = None;
         }
     }
 
-    /// Reads once more what came, with all that programs sent. What is open costs the place, even if nobody reads it.
-    async fn watch_closely(&mut self, at: &Connection) -> Result<(), Error> {
-        if at.cache().closely_left().is_none() {
-            self.closely = None;
+    /// Reads captured adds. Closes the capture once it has expired, because it loads the server even when it is not read.
+    async fn read_capture(&mut self, connection: &Connection) -> Result<(), Error> {
+        if connection.cache().capture_remaining().is_none() {
+            self.capture = None;
             return Ok(());
         }
-        let adds = self.closely.get_or_insert_with(|| at.backend.adds(None, AddsMode::Capture));
+        let adds = self.capture.get_or_insert_with(|| connection.backend.adds(None, AddsMode::Capture));
         match adds.next().await {
-            Ok(part) => at.cache().take_adds(part.map(|part| part.rows).unwrap_or_default(), false),
-            Err(failure) if is_away(&failure) => return Err(failure),
-            Err(failure) => {
-                let mut known = at.cache();
-                (known.closely_until, known.closely_trouble) = (None, Some(failure.message));
-                known.revision += 1;
+            Ok(page) => connection.cache().insert_adds(page.map(|page| page.rows).unwrap_or_default(), false),
+            Err(error) if is_disconnected(&error) => return Err(error),
+            Err(error) => {
+                let mut cache = connection.cache();
+                (cache.capture_until, cache.capture_error) = (None, Some(error.message));
+                cache.revision += 1;
             }
         }
         Ok(())
     }
 
-    async fn read_keys(&mut self, at: &Connection) -> Result<(), Error> {
+    async fn read_keys(&mut self, connection: &Connection) -> Result<(), Error> {
         let Some(keys) = &mut self.keys else { return Ok(()) };
         let note = match keys.next().await {
-            Ok(Some(part)) => {
-                at.cache().take_keys(part);
+            Ok(Some(page)) => {
+                connection.cache().insert_keys(page);
                 return Ok(());
             }
             Ok(None) => {
-                let is_empty = at.cache().keys.is_empty();
-                if is_empty { Some(at.backend.explain_empty(None).await?) } else { None }
+                let is_empty = connection.cache().keys.is_empty();
+                if is_empty { Some(connection.backend.explain_empty(None).await?) } else { None }
             }
-            // Nothing that comes back by itself, such as a right that is missing.
-            Err(failure) if !is_away(&failure) => Some(failure.message),
-            Err(failure) => return Err(failure),
+            // A retry would not help, for example with a missing permission.
+            Err(error) if !is_disconnected(&error) => Some(error.message),
+            Err(error) => return Err(error),
         };
-        at.cache().end_pass(note);
-        (self.keys, self.pass_ended) = (None, Some(Instant::now()));
+        connection.cache().end_scan(note);
+        (self.keys, self.scan_finished_at) = (None, Some(Instant::now()));
         Ok(())
     }
 
-    async fn see_to_stuck(&mut self, at: &Connection) -> Result<(), Error> {
-        if self.stuck_read.is_some_and(|read| read.elapsed() < STUCK_EVERY) {
+    async fn refresh_stuck_keys(&mut self, connection: &Connection) -> Result<(), Error> {
+        if self.stuck_read_at.is_some_and(|read| read.elapsed() < STUCK_KEYS_INTERVAL) {
             return Ok(());
         }
-        self.stuck_read = Some(Instant::now());
+        self.stuck_read_at = Some(Instant::now());
         let stuck: Vec<Key> = {
-            let known = at.cache();
-            // Those first that were not read for the longest time.
-            let mut stuck: Vec<_> = known.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck).collect();
+            let cache = connection.cache();
+            // Least recently read first.
+            let mut stuck: Vec<_> = cache.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck).collect();
             stuck.sort_unstable_by_key(|held| held.read_at);
             stuck.into_iter().take(REMOTE_BATCH_SIZE).map(|held| held.key.clone()).collect()
         };
-        at.renew(stuck).await?;
-        at.cache().look_for_alarms();
+        connection.refresh_keys(stuck).await?;
+        connection.cache().update_alerts();
         Ok(())
     }
 
-    /// Reads the numbers of some queues, in turn.
-    async fn count(&mut self, at: &Connection) -> Result<(), Error> {
-        if self.counted.is_some_and(|counted| counted.elapsed() < COUNT_EVERY) {
+    /// Refreshes the job counts of the next few queues.
+    async fn refresh_counts(&mut self, connection: &Connection) -> Result<(), Error> {
+        if self.counted_at.is_some_and(|counted| counted.elapsed() < JOB_COUNTS_INTERVAL) {
             return Ok(());
         }
-        self.counted = Some(Instant::now());
+        self.counted_at = Some(Instant::now());
         let due: Vec<QueueName> = {
-            let known = at.cache();
-            let behind = known.queues.keys().filter(|queue| self.queue_read.as_ref().is_none_or(|last| *queue > last));
-            behind.take(QUEUES_AT_ONCE).cloned().collect()
+            let cache = connection.cache();
+            let remaining =
+                cache.queues.keys().filter(|queue| self.last_queue.as_ref().is_none_or(|last| *queue > last));
+            remaining.take(QUEUES_PER_POLL).cloned().collect()
         };
         for queue in &due {
-            match at.backend.queue(&queue.to_string()).await {
-                Ok(row) => at.cache().take_queues(vec![row]),
-                Err(failure) if failure.kind == ErrorKind::InvalidInput => at.cache().lose_queue(queue),
-                Err(failure) if is_away(&failure) => return Err(failure),
+            match connection.backend.queue(&queue.to_string()).await {
+                Ok(row) => connection.cache().insert_queues(vec![row]),
+                Err(error) if error.kind == ErrorKind::InvalidInput => connection.cache().remove_queue(queue),
+                Err(error) if is_disconnected(&error) => return Err(error),
                 Err(_) => {}
             }
         }
-        // Behind the last one it begins anew.
-        self.queue_read = due.into_iter().last();
+        // After the last queue, `due` is empty and the rotation restarts.
+        self.last_queue = due.into_iter().last();
         Ok(())
     }
 }
 
-/// Whether nothing else will be answered either.
-pub fn is_away(failure: &Error) -> bool {
-    matches!(failure.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated)
+/// Returns whether every other request would fail too.
+pub fn is_disconnected(error: &Error) -> bool {
+    matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated)
 }
 
-/// The next part of what is open, which is closed at its end or when it is refused.
-async fn part<T>(open: &mut Open<T>) -> Result<Option<Page<T>>, Error> {
-    let Some(parts) = open else { return Ok(None) };
-    match parts.next().await {
-        Ok(Some(part)) => Ok(Some(part)),
-        Err(failure) if is_away(&failure) => Err(failure),
+/// Reads the next page. Closes the cursor at its end, or if the server refuses the request.
+async fn next_page<T>(cursor: &mut Cursor<T>) -> Result<Option<Page<T>>, Error> {
+    let Some(pages) = cursor else { return Ok(None) };
+    match pages.next().await {
+        Ok(Some(page)) => Ok(Some(page)),
+        Err(error) if is_disconnected(&error) => Err(error),
         Ok(None) | Err(_) => {
-            *open = None;
+            *cursor = None;
             Ok(None)
         }
     }

@@ -1,4 +1,4 @@
-//! The queues and schedules of a place, as the own broker's are listed.
+//! Lists the queues and schedules of a remote connection.
 
 use crate::api::request::{SchedulesQuery, SchedulesSort};
 use crate::api::view::{
@@ -13,35 +13,35 @@ use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// Schedules that are read for a page. Nobody has more by hand.
+/// Schedules that are read per request.
 const SCHEDULES_MAX: usize = 10_000;
 
-/// All queues, by name.
-pub fn view(at: &Connection) -> QueuesView {
-    let known = at.cache();
+/// Returns all cached queues, sorted by name.
+pub fn view(connection: &Connection) -> QueuesView {
+    let cache = connection.cache();
     let mut keys: BTreeMap<_, u64> = BTreeMap::new();
-    for (queue, _) in known.keys.keys() {
+    for (queue, _) in cache.keys.keys() {
         *keys.entry(queue).or_default() += 1;
     }
-    let row = |queue: &Queue| row(&known, queue, keys.get(&queue.name).copied().unwrap_or_default());
-    let mut rows: Vec<QueueRow> = known.queues.values().map(row).collect();
-    rows.sort_by(|one, other| one.name.cmp(&other.name));
-    QueuesView { revision: known.revision, now: known.now(), rows }
+    let row = |queue: &Queue| row(&cache, queue, keys.get(&queue.name).copied().unwrap_or_default());
+    let mut rows: Vec<QueueRow> = cache.queues.values().map(row).collect();
+    rows.sort_by(|a, b| a.name.cmp(&b.name));
+    QueuesView { revision: cache.revision, now: cache.now(), rows }
 }
 
-fn row(known: &Cache, queue: &Queue, keys: u64) -> QueueRow {
-    let of = |state| queue.counts.get(&state).copied().unwrap_or_default();
-    let waiting = of(JobState::Waiting) + of(JobState::Prioritized);
-    let is_idle = waiting > 0 && queue.workers == Some(0) && of(JobState::Active) == 0;
+fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
+    let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
+    let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
+    let is_idle = waiting > 0 && queue.workers == Some(0) && jobs_in(JobState::Active) == 0;
     let note = if queue.is_paused { Some("paused") } else { is_idle.then_some("no workers") };
     QueueRow {
-        name: known.names.of(&queue.name).to_owned(),
+        name: cache.names.display(&queue.name).to_owned(),
         waiting,
-        active: of(JobState::Active),
-        delayed: of(JobState::Delayed),
-        waiting_children: of(JobState::WaitingChildren),
-        failed: of(JobState::Failed),
-        completed: of(JobState::Completed),
+        active: jobs_in(JobState::Active),
+        delayed: jobs_in(JobState::Delayed),
+        waiting_children: jobs_in(JobState::WaitingChildren),
+        failed: jobs_in(JobState::Failed),
+        completed: jobs_in(JobState::Completed),
         keys,
         added: Vec::new(),
         collapsed: Vec::new(),
@@ -57,30 +57,27 @@ fn row(known: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     }
 }
 
-/// A page of the schedules that match.
-///
-/// # Errors
-/// The query has a mistake, or the place does not answer.
-pub async fn schedules(at: &Connection, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
+/// Returns a page of the matching schedules.
+pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result<SchedulesView, ApiError> {
     let bad =
         |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let word = Needle::new(&query.filter)?;
-    let mut found: Vec<Schedule> = Vec::new();
-    let mut parts = at.backend.schedules(None);
-    while let Some(part) = parts.next().await? {
-        found.extend(part.rows);
-        if found.len() >= SCHEDULES_MAX {
+    let mut schedules: Vec<Schedule> = Vec::new();
+    let mut pages = connection.backend.schedules(None);
+    while let Some(batch) = pages.next().await? {
+        schedules.extend(batch.rows);
+        if schedules.len() >= SCHEDULES_MAX {
             break;
         }
     }
-    let known = at.cache();
-    let all = found.len() as u64;
-    let mut rows: Vec<ScheduleRow> = found.iter().map(|schedule| schedule_row(&known, schedule)).collect();
+    let cache = connection.cache();
+    let all = schedules.len() as u64;
+    let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(&cache, schedule)).collect();
     rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));
     match query.sort {
-        SchedulesSort::Name => rows.sort_by(|one, other| one.name.cmp(&other.name)),
-        SchedulesSort::Queue => rows.sort_by(|one, other| (&one.queue, &one.name).cmp(&(&other.queue, &other.name))),
+        SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),
+        SchedulesSort::Queue => rows.sort_by(|a, b| (&a.queue, &a.name).cmp(&(&b.queue, &b.name))),
         SchedulesSort::Next => rows.sort_by_key(|row| row.next_run),
         SchedulesSort::Executions => rows.sort_by_key(|row| Reverse(row.executions)),
     }
@@ -90,8 +87,8 @@ pub async fn schedules(at: &Connection, query: SchedulesQuery) -> Result<Schedul
     let total = rows.len() as u64;
     let end = from + query.limit as usize;
     Ok(SchedulesView {
-        revision: known.revision,
-        now: known.now(),
+        revision: cache.revision,
+        now: cache.now(),
         all,
         total,
         hidden: all - total,
@@ -101,11 +98,11 @@ pub async fn schedules(at: &Connection, query: SchedulesQuery) -> Result<Schedul
     })
 }
 
-fn schedule_row(known: &Cache, schedule: &Schedule) -> ScheduleRow {
+fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
     let every = schedule.every_ms.and_then(|every| i64::try_from(every).ok());
     ScheduleRow {
         name: schedule.id.clone(),
-        queue: known.names.of(&schedule.queue).to_owned(),
+        queue: cache.names.display(&schedule.queue).to_owned(),
         job_name: schedule.name.clone().unwrap_or_default(),
         pattern: schedule.pattern.clone(),
         words: every.map_or_else(String::new, |every| format!("Every {}", span(Millis(every)))),

@@ -8,7 +8,7 @@ use crate::keys::bulk::{Released, bounded, group, left, restored};
 use crate::keys::row::question;
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use crate::remote::cache::{Cache, generation, name_of};
+use crate::remote::cache::{Cache, generation, key_name};
 use crate::remote::changes::require_write_access;
 use crate::remote::connection::Connection;
 use crate::remote::keys::state;
@@ -18,44 +18,41 @@ use std::collections::{BTreeMap, HashSet};
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// What a release of many keys would do.
-///
-/// # Errors
-/// Too many keys, or a filter with a mistake.
-pub async fn preview(at: &Connection, chosen: KeysChosen) -> Result<KeysPreview, ApiError> {
-    let known = at.cache();
-    let (keys, refs, more) = match chosen {
+/// Previews the release of the selected keys.
+pub async fn preview(connection: &Connection, selection: KeysChosen) -> Result<KeysPreview, ApiError> {
+    let cache = connection.cache();
+    let (keys, refs, more) = match selection {
         KeysChosen::Refs { keys } => {
             let refs = bounded(keys)?;
-            let keys = refs.iter().filter_map(|seen| known.as_seen(seen)).map(|held| held.key.clone()).collect();
+            let keys = refs.iter().filter_map(|key| cache.unchanged(key)).map(|held| held.key.clone()).collect();
             (keys, refs, false)
         }
         KeysChosen::Matching { filter, chip } => {
-            let question = question(&KeysQuery { filter, chip, ..KeysQuery::default() })?;
-            let (keys, more) = known.matching(&question, BULK_KEYS_MAX);
-            let refs = keys.iter().map(|key| reference(&known, key)).collect();
+            let parsed = question(&KeysQuery { filter, chip, ..KeysQuery::default() })?;
+            let (keys, more) = cache.matching(&parsed, BULK_KEYS_MAX);
+            let refs = keys.iter().map(|key| reference(&cache, key)).collect();
             (keys, refs, more)
         }
     };
     let active = keys.iter().filter(|key| is_active(key)).count() as u64;
     Ok(KeysPreview {
-        revision: known.revision,
-        now: known.now(),
+        revision: cache.revision,
+        now: cache.now(),
         changed: (refs.len() - keys.len()) as u64,
         groups: groups(&keys),
         active,
-        sample: keys.iter().take(SAMPLE_ROWS).filter_map(|key| known.row(&name_of(key))).collect(),
+        sample: keys.iter().take(SAMPLE_ROWS).filter_map(|key| cache.row(&key_name(key))).collect(),
         note: more
             .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64))),
-        outlook: outlook(&known, &keys),
-        undoable: keys.iter().all(|key| can_restore(&at.backend, key)),
+        outlook: forecast(&cache, &keys),
+        undoable: keys.iter().all(|key| can_restore(&connection.backend, key)),
         keys: refs,
     })
 }
 
-fn reference(known: &Cache, key: &Key) -> KeyRef {
+fn reference(cache: &Cache, key: &Key) -> KeyRef {
     KeyRef {
-        queue: known.names.of(&key.queue).to_owned(),
+        queue: cache.names.display(&key.queue).to_owned(),
         key: key.key.clone(),
         owner_id: key.owner.as_ref().map_or_else(String::new, |owner| owner.id.clone()),
         generation: generation(key),
@@ -66,17 +63,17 @@ fn is_active(key: &Key) -> bool {
     key.owner.as_ref().is_some_and(|owner| owner.state == JobState::Active)
 }
 
-/// By state of the owner, the riskiest last.
+/// Groups keys by the state of their owners, unfinished ones last.
 fn groups(keys: &[Key]) -> Vec<KeyGroup> {
     let mut by_state: BTreeMap<(bool, Option<JobState>), u64> = BTreeMap::new();
     for key in keys {
         let state = key.owner.as_ref().map(|owner| owner.state);
         *by_state.entry((state.is_some_and(JobState::is_unfinished), state)).or_default() += 1;
     }
-    by_state.into_iter().map(|((_, state), keys)| in_state(state, keys)).collect()
+    by_state.into_iter().map(|((_, state), keys)| owner_group(state, keys)).collect()
 }
 
-fn in_state(owner: Option<JobState>, keys: u64) -> KeyGroup {
+fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
     let next = "the next add creates a job immediately".to_owned();
     let (has, does, carries) = if keys == 1 { ("has", "does", "its key") } else { ("have", "do", "their keys") };
     let owners = match owner {
@@ -92,42 +89,42 @@ fn in_state(owner: Option<JobState>, keys: u64) -> KeyGroup {
     KeyGroup { state: crate::api::view::JobState::Gone, keys, owners, next }
 }
 
-/// How many jobs are to be expected, from what programs did in the last hour. Nothing is said when less than that is known.
-fn outlook(known: &Cache, keys: &[Key]) -> Option<String> {
-    let stuck: HashSet<_> = keys.iter().filter(|key| key.verdict() != Verdict::Held).map(name_of).collect();
-    let since = known.now() - HOUR_MS;
-    if stuck.is_empty() || known.log.oldest().is_none_or(|oldest| oldest.at > since) {
+/// Estimates the effect on new jobs from the last hour of adds. Returns `None` if the log covers less than an hour.
+fn forecast(cache: &Cache, keys: &[Key]) -> Option<String> {
+    let stuck: HashSet<_> = keys.iter().filter(|key| key.verdict() != Verdict::Held).map(key_name).collect();
+    let since = cache.now() - HOUR_MS;
+    if stuck.is_empty() || cache.log.oldest().is_none_or(|oldest| oldest.at > since) {
         return None;
     }
-    let (mut adds, mut sent) = (0, HashSet::new());
-    for add in known.log.since(since) {
+    let (mut adds, mut used) = (0, HashSet::new());
+    for add in cache.log.since(since) {
         let Some(name) = add.key.as_ref().map(|key| (add.queue.clone(), key.clone())) else { continue };
         if stuck.contains(&name) {
             adds += add.count;
-            sent.insert(name);
+            used.insert(name);
         }
     }
     Some(match adds {
         0 => "No adds used these keys in the last hour, so new jobs are unlikely right away.".to_owned(),
         _ => {
-            let sent = sent.len() as u64;
+            let used = used.len() as u64;
             format!(
                 "Adds with these keys will create jobs again. In the last hour, {} used {}.",
                 plural(adds, "add"),
-                if sent == 1 { "1 of them".to_owned() } else { format!("{} of them", count(sent)) }
+                if used == 1 { "1 of them".to_owned() } else { format!("{} of them", count(used)) }
             )
         }
     })
 }
 
 /// Releases one key.
-pub async fn one(at: &Connection, key: KeyRef) -> Result<ActionResult, ApiError> {
-    let (report, mut skipped) = release(at, std::slice::from_ref(&key)).await?;
+pub async fn release_one(connection: &Connection, key: KeyRef) -> Result<ActionResult, ApiError> {
+    let (report, mut skipped) = release(connection, std::slice::from_ref(&key)).await?;
     if let Some(skipped) = skipped.pop() {
-        let code = if at.cache().current(&key).is_some() { RefusalCode::Changed } else { RefusalCode::Gone };
+        let code = if connection.cache().current(&key).is_some() { RefusalCode::Changed } else { RefusalCode::Gone };
         return Ok(refused(code, skipped.reason));
     }
-    let is_undoable = report.applied.iter().any(|key| can_restore(&at.backend, key));
+    let is_undoable = report.applied.iter().any(|key| can_restore(&connection.backend, key));
     let result = match report.into_result("key") {
         Ok(()) => done(format!("Released {}.", code(&key.key))),
         Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
@@ -139,14 +136,18 @@ pub async fn one(at: &Connection, key: KeyRef) -> Result<ActionResult, ApiError>
 }
 
 /// Releases many keys.
-pub async fn many(at: &Connection, keys: Vec<KeyRef>, skip_active: bool) -> Result<ActionResult, ApiError> {
+pub async fn release_many(
+    connection: &Connection,
+    keys: Vec<KeyRef>,
+    skip_active: bool,
+) -> Result<ActionResult, ApiError> {
     let mut keys = bounded(keys)?;
     let requested = keys.len();
     if skip_active {
-        let known = at.cache();
-        keys.retain(|key| !known.as_seen(key).is_some_and(|held| is_active(&held.key)));
+        let cache = connection.cache();
+        keys.retain(|key| !cache.unchanged(key).is_some_and(|held| is_active(&held.key)));
     }
-    let (report, mut skipped) = release(at, &keys).await?;
+    let (report, mut skipped) = release(connection, &keys).await?;
     let released = Released {
         keys: report.applied.len() as u64,
         active: (requested - keys.len()) as u64,
@@ -156,34 +157,35 @@ pub async fn many(at: &Connection, keys: Vec<KeyRef>, skip_active: bool) -> Resu
     let message = released.message() + &report.unknown_note("key");
     let has_failed = report.has_failed() || (report.applied.is_empty() && !skipped.is_empty());
     let result = if has_failed { refused(RefusalCode::Changed, message) } else { done(message) };
-    let known = at.cache();
-    let undoable = report.applied.iter().filter(|key| can_restore(&at.backend, key));
-    let undo: Vec<KeyRef> = undoable.map(|key| reference(&known, key)).collect();
+    let cache = connection.cache();
+    let undoable = report.applied.iter().filter(|key| can_restore(&connection.backend, key));
+    let undo: Vec<KeyRef> = undoable.map(|key| reference(&cache, key)).collect();
     let undo = (!undo.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: undo })));
     skipped.truncate(SKIPPED_ROWS_MAX);
     Ok(ActionResult { left_alone: skipped, undo, ..result })
 }
 
 /// Releases keys and updates the cache. The list of skipped keys includes those that the cache already knew to be stale.
-async fn release(at: &Connection, refs: &[KeyRef]) -> Result<(Report<Key>, Vec<Skipped>), ApiError> {
-    let stale = |known: &Cache, key: &KeyRef| left(key, actions::stale_release_message(&key.key, known.current(key)));
+async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key>, Vec<Skipped>), ApiError> {
+    let stale = |cache: &Cache, key: &KeyRef| left(key, actions::stale_release_message(&key.key, cache.current(key)));
     let (mut keys, mut skipped) = (Vec::new(), Vec::new());
     for key in refs {
-        let known = at.cache();
-        match known.as_seen(key) {
+        let cache = connection.cache();
+        match cache.unchanged(key) {
             Some(held) => keys.push(held.key.clone()),
-            None => skipped.push(stale(&known, key)),
+            None => skipped.push(stale(&cache, key)),
         }
     }
-    let report = require_write_access(actions::release(&at.backend, &keys, DeferredAdd::DiscardIfOrphaned).await)?;
+    let report =
+        require_write_access(actions::release(&connection.backend, &keys, DeferredAdd::DiscardIfOrphaned).await)?;
     for key in &report.applied {
-        at.cache().release(key.clone());
+        connection.cache().record_release(key.clone());
     }
-    refresh(at, outdated(&report)).await;
-    let known = at.cache();
+    refresh(connection, outdated(&report)).await;
+    let cache = connection.cache();
     skipped.extend(report.skipped.iter().map(|(key, reason)| match reason {
-        SkipReason::Stale => stale(&known, &reference(&known, key)),
-        SkipReason::Refused(reason) => left(&reference(&known, key), reason.clone()),
+        SkipReason::Stale => stale(&cache, &reference(&cache, key)),
+        SkipReason::Refused(reason) => left(&reference(&cache, key), reason.clone()),
     }));
     Ok((report, skipped))
 }
@@ -195,27 +197,27 @@ fn outdated(report: &Report<Key>) -> Vec<Key> {
 }
 
 /// Rereads keys after a change. An error is shown as a connection problem, because the change itself has been made.
-async fn refresh(at: &Connection, keys: Vec<Key>) {
-    if let Err(error) = at.renew(keys).await {
-        at.cache().failed(error);
+async fn refresh(connection: &Connection, keys: Vec<Key>) {
+    if let Err(error) = connection.refresh_keys(keys).await {
+        connection.cache().record_error(error);
     }
 }
 
 /// Restores keys that were recently released through this connection.
-pub async fn restore(at: &Connection, refs: Vec<KeyRef>) -> Result<ActionResult, ApiError> {
+pub async fn restore(connection: &Connection, refs: Vec<KeyRef>) -> Result<ActionResult, ApiError> {
     let (mut keys, mut skipped) = (Vec::new(), Vec::new());
     for key in bounded(refs)? {
-        match at.cache().released(&key) {
+        match connection.cache().released(&key) {
             Some(released) => keys.push(released.clone()),
             None => skipped.push(left(&key, "The key was not recently released from this connection.".to_owned())),
         }
     }
-    let report = require_write_access(actions::restore(&at.backend, &keys).await)?;
+    let report = require_write_access(actions::restore(&connection.backend, &keys).await)?;
     let mut changed = report.applied.clone();
     changed.extend(report.unknown.iter().map(|(key, _)| key.clone()));
-    refresh(at, changed).await;
+    refresh(connection, changed).await;
     for (key, reason) in &report.skipped {
-        skipped.push(left(&reference(&at.cache(), key), actions::restore_skip_message(key, reason)));
+        skipped.push(left(&reference(&connection.cache(), key), actions::restore_skip_message(key, reason)));
     }
     let error = report.error.as_ref().map(|error| error.message.as_str());
     let message = match &skipped[..] {

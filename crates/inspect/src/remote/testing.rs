@@ -1,4 +1,4 @@
-//! A place made by hand, for tests: it has what they put into it, and counts what it is asked.
+//! A fake backend for tests. It serves what a test puts into it, and counts requests.
 
 use crate::remote::connection::Connection;
 use onceover_backend::{
@@ -7,91 +7,84 @@ use onceover_backend::{
 };
 use std::sync::{Arc, Mutex};
 
-/// The place's clock.
+/// The fake server's time.
 pub const NOW: i64 = 1_700_000_000_000;
 
-/// The queue `orders`.
 pub fn queue() -> QueueName {
     QueueName { prefix: Some("bull".to_owned()), name: "orders".to_owned() }
 }
 
-/// A key whose owner is in this state.
+/// Returns a key that is owned by job 7 in this state.
 pub fn key(text: &str, state: JobState, ttl_ms: Option<u64>) -> Key {
     let owner = Owner { version: "1".to_owned(), ..Owner::new("7", state) };
     Key { queue: queue(), key: text.to_owned(), owner: Some(owner), ttl_ms, has_deferred_add: false, read_at: NOW }
 }
 
-/// An add that made this job.
+/// Returns an add that created this job.
 pub fn add(at: i64, job: &str) -> Add {
     Add { job: Some(job.to_owned()), ..Add::new(queue(), at, format!("{at}-{job}"), Decision::Created) }
 }
 
-/// What is there.
 #[derive(Default)]
 pub struct Content {
     pub keys: Vec<Key>,
-    /// Adds from before, newest first, and those that come.
-    pub old: Vec<Add>,
-    pub new: Vec<Add>,
+    /// Newest first.
+    pub past_adds: Vec<Add>,
+    pub live_adds: Vec<Add>,
     pub jobs: Vec<JobDetail>,
     pub queues: Vec<Queue>,
-    /// Whether nobody answers.
-    pub is_away: bool,
-    /// Questions so far.
-    pub asked: usize,
+    pub is_unreachable: bool,
+    pub requests: usize,
 }
 
-/// Shares its content with the test.
+/// Clones share their content.
 #[derive(Clone, Default)]
 pub struct Fake(pub Arc<Mutex<Content>>);
 
 impl Fake {
-    /// With these keys.
     pub fn with(keys: Vec<Key>) -> Fake {
         Fake(Arc::new(Mutex::new(Content { keys, ..Content::default() })))
     }
 
-    /// The same, open.
     pub fn open(&self) -> Connection {
         Connection::new("here".to_owned(), Arc::new(self.clone()))
     }
 
-    /// Changes what is there.
     pub fn change(&self, change: impl FnOnce(&mut Content)) {
-        change(&mut self.0.lock().expect("no test panics with it"));
+        change(&mut self.0.lock().expect("the lock is not poisoned"));
     }
 
-    fn answer<T>(&self, of: impl FnOnce(&mut Content) -> T) -> Result<T, Error> {
-        let mut content = self.0.lock().expect("no test panics with it");
-        content.asked += 1;
-        if content.is_away {
-            Err(Error::new(ErrorKind::Unreachable, "Nothing listens there."))
+    fn respond<T>(&self, read: impl FnOnce(&mut Content) -> T) -> Result<T, Error> {
+        let mut content = self.0.lock().expect("the lock is not poisoned");
+        content.requests += 1;
+        if content.is_unreachable {
+            Err(Error::new(ErrorKind::Unreachable, "Connection refused."))
         } else {
-            Ok(of(&mut content))
+            Ok(read(&mut content))
         }
     }
 
-    fn rows<T: Send + 'static>(&self, rows: fn(&mut Content) -> Vec<T>, ends: bool) -> Box<dyn Pages<T>> {
-        Box::new(Rows { fake: self.clone(), rows, ends, told: false })
+    fn rows<T: Send + 'static>(&self, rows: fn(&mut Content) -> Vec<T>, is_finite: bool) -> Box<dyn Pages<T>> {
+        Box::new(Rows { fake: self.clone(), rows, is_finite, has_sent: false })
     }
 }
 
 struct Rows<T> {
     fake: Fake,
     rows: fn(&mut Content) -> Vec<T>,
-    ends: bool,
-    told: bool,
+    is_finite: bool,
+    has_sent: bool,
 }
 
 #[async_trait]
 impl<T: Send + 'static> Pages<T> for Rows<T> {
     async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
-        let (rows, at_end) = (self.rows, self.ends && self.told);
-        let page = self.fake.answer(|content| {
+        let (rows, at_end) = (self.rows, self.is_finite && self.has_sent);
+        let page = self.fake.respond(|content| {
             let rows = if at_end { return None } else { rows(content) };
             Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows })
         })?;
-        self.told = true;
+        self.has_sent = true;
         Ok(page)
     }
 }
@@ -107,11 +100,11 @@ impl Backend for Fake {
     }
 
     fn capabilities(&self) -> Capabilities {
-        Capabilities::all().without(Capability::AddClient, "Nobody keeps who added.")
+        Capabilities::all().without(Capability::AddClient, "Clients are not recorded.")
     }
 
     async fn now(&self) -> Result<i64, Error> {
-        self.answer(|_| NOW)
+        self.respond(|_| NOW)
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
@@ -119,7 +112,7 @@ impl Backend for Fake {
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
-        let found = self.answer(|content| content.queues.iter().find(|one| one.name.to_string() == queue).cloned());
+        let found = self.respond(|content| content.queues.iter().find(|item| item.name.to_string() == queue).cloned());
         found?.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "There is no such queue."))
     }
 
@@ -128,16 +121,16 @@ impl Backend for Fake {
     }
 
     async fn key(&self, _: &str, key: &str) -> Result<Option<Key>, Error> {
-        self.answer(|content| content.keys.iter().find(|one| one.key == key).cloned())
+        self.respond(|content| content.keys.iter().find(|item| item.key == key).cloned())
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        assert!(query.words.is_empty(), "filters are the window's own");
+        assert!(query.words.is_empty(), "filters are applied locally");
         self.rows(|content| content.jobs.iter().map(|job| job.job.clone()).collect(), true)
     }
 
     async fn job(&self, _: &str, id: &str) -> Result<Option<JobDetail>, Error> {
-        self.answer(|content| content.jobs.iter().find(|one| one.job.id == id).cloned())
+        self.respond(|content| content.jobs.iter().find(|item| item.job.id == id).cloned())
     }
 
     async fn related_job(&self, name: &str) -> Result<Option<JobDetail>, Error> {
@@ -145,10 +138,10 @@ impl Backend for Fake {
         self.job(queue, id).await
     }
 
-    fn adds(&self, _: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
-        match way {
-            AddsMode::Past => self.rows(|content| content.old.clone(), true),
-            AddsMode::Live | AddsMode::Capture => self.rows(|content| std::mem::take(&mut content.new), false),
+    fn adds(&self, _: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        match mode {
+            AddsMode::Past => self.rows(|content| content.past_adds.clone(), true),
+            AddsMode::Live | AddsMode::Capture => self.rows(|content| std::mem::take(&mut content.live_adds), false),
         }
     }
 
@@ -157,10 +150,10 @@ impl Backend for Fake {
     }
 
     async fn release(&self, keys: &[Key], _: bool) -> Result<Vec<Outcome>, Error> {
-        self.answer(|content| {
+        self.respond(|content| {
             let mut outcome = |key: &Key| match content.keys.iter().position(|held| held == key) {
-                Some(at) => {
-                    content.keys.remove(at);
+                Some(index) => {
+                    content.keys.remove(index);
                     Outcome::Applied
                 }
                 None => Outcome::Stale,
@@ -170,24 +163,24 @@ impl Backend for Fake {
     }
 
     async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
-        self.answer(|content| {
+        self.respond(|content| {
             content.keys.extend(keys.iter().cloned());
             keys.iter().map(|_| Outcome::Applied).collect()
         })
     }
 
     async fn change_jobs(&self, jobs: &[Job], _: JobChange) -> Result<Vec<Outcome>, Error> {
-        self.answer(|content| {
+        self.respond(|content| {
             content.jobs.retain(|held| !jobs.contains(&held.job));
             jobs.iter().map(|_| Outcome::Applied).collect()
         })
     }
 
     async fn replay(&self, job: &Job, _: Option<&str>) -> Result<Replayed, Error> {
-        self.answer(|_| Replayed { decision: Decision::Created, job: format!("{}0", job.id) })
+        self.respond(|_| Replayed { decision: Decision::Created, job: format!("{}0", job.id) })
     }
 
     async fn explain_empty(&self, _: Option<&str>) -> Result<String, Error> {
-        self.answer(|_| "Nothing is here.".to_owned())
+        self.respond(|_| "No keys found.".to_owned())
     }
 }

@@ -1,19 +1,16 @@
-//! Texts in which upper and lower case are one, in every alphabet.
+//! Case-insensitive matching in every alphabet.
 
 use crate::api::view::{ApiError, ApiErrorCode};
 use regex::bytes::{Regex, RegexBuilder};
 
-/// The pattern of a text as it stands.
+/// Returns a pattern that matches the text literally.
 pub fn literal(text: &str) -> String {
-    // The library knows pairs of one letter each. ß has two in capitals, and the Turkish i crosses its pairs.
+    // The regex crate folds only single characters. ß uppercases to SS, and Turkish pairs i with İ and ı with I.
     let lower = text.replace('İ', "i").to_lowercase();
     regex::escape(&lower).replace("ss", "ß").replace('ß', "(?:ss|ß)").replace(['i', 'ı'], "[iıİ]")
 }
 
-/// Makes a pattern ready for use.
-///
-/// # Errors
-/// It is too long to be searched for.
+/// Compiles a case-insensitive pattern. Fails if it exceeds the regex size limit.
 pub fn compiled(pattern: &str) -> Result<Regex, ApiError> {
     let bad = |_| ApiError {
         code: ApiErrorCode::BadFilter,

@@ -1,4 +1,4 @@
-//! Pairs of letters in the alphabets that have them.
+//! Case folding in several alphabets.
 
 use super::*;
 
@@ -7,7 +7,7 @@ fn finds(word: &str, text: &str) -> bool {
 }
 
 #[test]
-fn upper_and_lower_case_are_one_in_every_alphabet() {
+fn matching_ignores_case_in_every_alphabet() {
     let table = [
         ("lisbon", "Lisbon"),
         ("münchen", "MÜNCHEN"),

@@ -1,15 +1,14 @@
-//! Characters that nobody sees, or that change how their neighbours are read: what users write is shown without them.
-//! `ui/src/lib/hidden.ts` has the same list.
+//! Detects characters that are invisible or change the text direction. `ui/src/lib/hidden.ts` has the same list.
 
-/// A flag is spelled in tags behind this one.
+/// Starts an emoji flag, which continues with tag characters.
 const FLAG: char = '\u{1f3f4}';
 
-/// Each character of a text, with whether it has to be shown as something else. Line ends and tabs are not among these.
+/// Pairs each character with whether it must be replaced for display. Line breaks and tabs are not flagged.
 pub fn marked(text: &str) -> impl Iterator<Item = (char, bool)> {
     let mut before = '\0';
     text.char_indices().map(move |(at, character)| {
         let after = || text[at + character.len_utf8()..].chars().next();
-        let hidden = is_hidden(character) && !is_joint(before, character, after);
+        let hidden = is_hidden(character) && !is_joiner(before, character, after);
         before = character;
         (character, hidden)
     })
@@ -32,17 +31,17 @@ fn is_hidden(character: char) -> bool {
         | '\u{e0000}'..='\u{e007f}')
 }
 
-/// Whether it belongs to how its neighbours are written, as in Persian words and joined emoji.
-fn is_joint(before: char, character: char, after: impl Fn() -> Option<char>) -> bool {
+/// Returns whether an invisible character is a legitimate joiner, as in Persian words and emoji sequences.
+fn is_joiner(before: char, character: char, after: impl Fn() -> Option<char>) -> bool {
     match character {
         '\u{e0000}'.. => before == FLAG || before >= '\u{e0000}',
-        '\u{200c}' | '\u{200d}' => is_joined(before) && after().is_some_and(is_joined),
+        '\u{200c}' | '\u{200d}' => uses_joiners(before) && after().is_some_and(uses_joiners),
         _ => false,
     }
 }
 
-/// Letters of the scripts that are written joined, and emoji.
-fn is_joined(character: char) -> bool {
+/// Returns whether the character is an emoji or belongs to a script that uses joiners.
+fn uses_joiners(character: char) -> bool {
     matches!(character,
         '\u{600}'..='\u{1cff}'
         | '\u{2190}'..='\u{2bff}'

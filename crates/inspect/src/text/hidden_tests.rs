@@ -1,4 +1,4 @@
-//! What is shown as it is, and what is not.
+//! Detection of invisible characters.
 
 use super::*;
 
@@ -7,7 +7,7 @@ fn shown(text: &str) -> String {
 }
 
 #[test]
-fn hidden_characters_are_marked_but_for_joints() {
+fn invisible_characters_are_flagged_except_joiners() {
     let table = [
         ("a\u{202e}b", "a□b"),
         ("ad\u{200d}min\u{ad}\u{e0041}", "ad□min□□"),

@@ -5,45 +5,45 @@ use onceover_backend::{JobState, Key, Owner, Verdict};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
 
-/// What holds a key, and whether that will end.
+/// Describes the job that holds a key, and says so if the key is stuck.
 pub fn holder(key: &Key) -> String {
     let Some(owner) = &key.owner else {
         return "No owner. A leftover deferred add will become a job when the next job with this key finishes."
             .to_owned();
     };
     let job = format!("job {}", visible(&owner.id));
-    let ended = |what: &str| match key.verdict() {
+    let finished = |status: &str| match key.verdict() {
         Verdict::Stuck if matches!(owner.state, JobState::Completed | JobState::Failed) => {
             format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
         }
-        Verdict::Stuck => format!("Stuck: {job} {what}."),
-        _ => format!("{}{} {what}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
+        Verdict::Stuck => format!("Stuck: {job} {status}."),
+        _ => format!("{}{} {status}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
     };
     match owner.state {
-        JobState::Gone => ended("no longer exists"),
-        JobState::Completed => ended("has completed"),
-        JobState::Failed => ended("has failed permanently"),
-        JobState::OtherJob => ended("does not reference this key"),
-        JobState::InNoList => ended("has no state, so it will never run"),
+        JobState::Gone => finished("no longer exists"),
+        JobState::Completed => finished("has completed"),
+        JobState::Failed => finished("has failed permanently"),
+        JobState::OtherJob => finished("does not reference this key"),
+        JobState::InNoList => finished("has no state, so it will never run"),
         state => {
             let until = if key.ttl_ms.is_none() { " until it finishes" } else { "" };
-            format!("Held by {job} ({}){until}.{}", state.as_str(), remarks(key, owner))
+            format!("Held by {job} ({}){until}.{}", state.as_str(), owner_notes(key, owner))
         }
     }
 }
 
-/// What is worth a word about a job that rightly holds its key.
-fn remarks(key: &Key, owner: &Owner) -> String {
-    let runs_later = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
-    let remarks = [
+/// Returns additional sentences about an unfinished owner, each with a leading space.
+fn owner_notes(key: &Key, owner: &Owner) -> String {
+    let expires_first = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
+    let notes = [
         (owner.abandoned, " No worker is processing the job."),
         (key.has_deferred_add, " A deferred add becomes a job when the owner finishes."),
-        (runs_later, " The key expires before the job runs."),
+        (expires_first, " The key expires before the job runs."),
     ];
-    remarks.iter().filter(|(holds, _)| *holds).map(|(_, remark)| *remark).collect()
+    notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect()
 }
 
-/// How long a key still lasts.
+/// Formats the key's remaining TTL. Returns an empty string if the key has no owner.
 pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {
         (Verdict::LeftOver, _) => String::new(),
@@ -53,24 +53,24 @@ pub fn time_left(key: &Key) -> String {
     }
 }
 
-/// What a release would do. `with_next`: what is kept for the end of the owner goes as well.
-pub(crate) fn release(key: &Key, with_next: bool) -> String {
+/// Describes the effect of releasing the key, with or without discarding its deferred add.
+pub(crate) fn release(key: &Key, discard_deferred: bool) -> String {
     let text = code(&key.key);
     let Some(owner) = &key.owner else {
         return format!("No job holds {text}. The leftover deferred add will be discarded.");
     };
     let id = code(&owner.id);
     let time = key.ttl_ms.map(millis);
-    let told = |state| release_effect(&id, &text, state, None, time);
+    let effect = |state| release_effect(&id, &text, state, None, time);
     let consequence = match owner.state {
-        JobState::Waiting => told(Some(EngineState::Waiting)),
-        JobState::Prioritized => told(Some(EngineState::Prioritized)),
-        JobState::Delayed => told(Some(EngineState::Delayed)),
-        JobState::Active => told(Some(EngineState::Active)),
-        JobState::WaitingChildren => told(Some(EngineState::WaitingChildren)),
-        JobState::Completed => told(Some(EngineState::Completed)),
-        JobState::Failed => told(Some(EngineState::Failed)),
-        JobState::Gone => told(None),
+        JobState::Waiting => effect(Some(EngineState::Waiting)),
+        JobState::Prioritized => effect(Some(EngineState::Prioritized)),
+        JobState::Delayed => effect(Some(EngineState::Delayed)),
+        JobState::Active => effect(Some(EngineState::Active)),
+        JobState::WaitingChildren => effect(Some(EngineState::WaitingChildren)),
+        JobState::Completed => effect(Some(EngineState::Completed)),
+        JobState::Failed => effect(Some(EngineState::Failed)),
+        JobState::Gone => effect(None),
         JobState::OtherJob => {
             format!(
                 "Job {id} does not reference this key and is not affected. The next add with key {text} creates a new job immediately."
@@ -80,7 +80,7 @@ pub(crate) fn release(key: &Key, with_next: bool) -> String {
             "Job {id} has no state and will never run. The next add with key {text} creates a new job immediately."
         ),
     };
-    match (key.has_deferred_add, with_next) {
+    match (key.has_deferred_add, discard_deferred) {
         (false, _) => consequence,
         (true, true) => format!("{consequence} The deferred add will be discarded."),
         (true, false) => {
@@ -98,9 +98,9 @@ pub(crate) fn release_effect(
     time_left: Option<Millis>,
 ) -> String {
     let second = format!("The next add with key {key} creates a second job");
-    let ended = |what: &str| {
-        let window = time_left.map_or_else(String::new, |time| format!(" instead of after {}", left(time)));
-        format!("Job {owner} {what}. The next add with key {key} creates a new job immediately{window}.")
+    let finished = |status: &str| {
+        let wait = time_left.map_or_else(String::new, |time| format!(" instead of after {}", left(time)));
+        format!("Job {owner} {status}. The next add with key {key} creates a new job immediately{wait}.")
     };
     match state {
         Some(EngineState::Active) => {
@@ -116,13 +116,13 @@ pub(crate) fn release_effect(
         Some(state @ (EngineState::Waiting | EngineState::Prioritized)) => {
             format!("Job {owner} remains {}. {second}, and both will run.", state.as_str())
         }
-        Some(EngineState::Completed) => ended("has completed"),
-        Some(EngineState::Failed) => ended("has failed permanently"),
-        None => ended("no longer exists"),
+        Some(EngineState::Completed) => finished("has completed"),
+        Some(EngineState::Failed) => finished("has failed permanently"),
+        None => finished("no longer exists"),
     }
 }
 
-/// What all keys come to.
+/// Counts the keys, and the stuck ones among them.
 pub fn summary(keys: &[Key]) -> String {
     let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stuck).count() as u64;
     let all = plural(keys.len() as u64, "key");

@@ -1,4 +1,4 @@
-//! The sentence of each verdict.
+//! Descriptions of keys for each verdict.
 
 use super::*;
 use onceover_backend::QueueName;
@@ -10,7 +10,7 @@ fn key(state: JobState, ttl_ms: Option<u64>) -> Key {
 }
 
 #[test]
-fn a_row_says_what_ends_the_key() {
+fn each_verdict_has_a_description() {
     let rows = [
         (key(JobState::Delayed, None), "Held by job 7 (delayed) until it finishes.", "no TTL"),
         (key(JobState::Waiting, Some(41_000)), "Held by job 7 (waiting).", "41s"),
@@ -26,34 +26,34 @@ fn a_row_says_what_ends_the_key() {
 }
 
 #[test]
-fn remarks_are_added() {
+fn notes_follow_the_owner() {
     let mut active = key(JobState::Active, None);
     active.has_deferred_add = true;
-    active.owner.as_mut().expect("it has one").abandoned = true;
+    active.owner.as_mut().expect("the key has an owner").abandoned = true;
     let text = "Held by job 7 (active) until it finishes. No worker is processing the job. A deferred add becomes a job when it finishes.";
     assert_eq!(holder(&active), text);
     let mut delayed = key(JobState::Delayed, Some(5));
-    delayed.owner.as_mut().expect("it has one").runs_at = Some(6);
+    delayed.owner.as_mut().expect("the key has an owner").runs_at = Some(6);
     assert_eq!(holder(&delayed), "Held by job 7 (delayed). The key expires before the job runs.");
 }
 
 #[test]
-fn a_release_is_told_as_for_the_own_broker() {
-    let told = release(&key(JobState::Waiting, None), false);
+fn a_release_is_described_as_for_the_local_broker() {
+    let effect = release(&key(JobState::Waiting, None), false);
     assert_eq!(
-        told,
+        effect,
         "Job `7` remains waiting. The next add with key `order-42` creates a second job, and both will run."
     );
-    let told = release(&key(JobState::Completed, Some(41_000)), false);
+    let effect = release(&key(JobState::Completed, Some(41_000)), false);
     let text =
         "Job `7` has completed. The next add with key `order-42` creates a new job immediately instead of after 41s.";
-    assert_eq!(told, text);
-    let mut kept = key(JobState::Active, None);
-    kept.has_deferred_add = true;
-    assert!(release(&kept, false).ends_with("a deferred add also becomes a job and takes the key back."));
-    assert!(release(&kept, true).ends_with("The deferred add will be discarded."));
-    kept.owner = None;
-    assert!(release(&kept, true).starts_with("No job holds `order-42`."));
+    assert_eq!(effect, text);
+    let mut deferred = key(JobState::Active, None);
+    deferred.has_deferred_add = true;
+    assert!(release(&deferred, false).ends_with("a deferred add also becomes a job and takes the key back."));
+    assert!(release(&deferred, true).ends_with("The deferred add will be discarded."));
+    deferred.owner = None;
+    assert!(release(&deferred, true).starts_with("No job holds `order-42`."));
 }
 
 #[test]

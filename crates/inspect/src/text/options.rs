@@ -1,18 +1,15 @@
-//! What an add requested, in the names of the wire: the drawer's list, and a job's record as text.
+//! Lists an add's options by their protocol names.
 //!
-//! Only what differs from the defaults is listed, because a client that leaves an option out and one that sends its
-//! default request the same.
+//! Default values are left out, because omitting an option and sending its default are the same request.
 
 use crate::api::view::Named;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, JobSpec, RareOptions};
 use onceover_engine::model::schedule::Timing;
 
-/// Attempts of a job whose add does not say.
 const ATTEMPTS_DEFAULT: u32 = 3;
 
-/// Every option of an add, with queue and name first. `bulk` says that it came in a batch, where the id is named
-/// differently.
+/// Lists an add's queue, name, ID and options. In a `bulk` add the ID is named `customId`.
 pub fn asked(add: &Add, bulk: bool) -> Vec<Named> {
     let spec = &add.spec;
     let mut list = List(vec![]);
@@ -25,7 +22,7 @@ pub fn asked(add: &Add, bulk: bool) -> Vec<Named> {
     list.0
 }
 
-/// The options alone.
+/// Lists the options that differ from their defaults.
 pub fn options(spec: &JobSpec, dedup_key: Option<&str>) -> Vec<Named> {
     let mut list = List(vec![]);
     if let Some(key) = dedup_key {

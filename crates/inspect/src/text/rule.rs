@@ -1,16 +1,16 @@
-//! A queue's rule in words, for the window and for terminals.
+//! Describes a queue's deduplication rule.
 
 use crate::text::words::{code, span};
 pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 
-/// What it takes for a repeat, and what it does with one.
+/// Describes which adds the rule treats as duplicates, and what it does with them.
 #[must_use]
 pub fn sentence(rule: &DeduplicationRule) -> String {
     let equal = match rule.same.as_deref() {
         None => "the same payload".to_owned(),
-        Some([part]) => format!("the same {}", code(part)),
-        Some(parts) => {
-            let named: Vec<String> = parts.iter().map(|part| code(part)).collect();
+        Some([field]) => format!("the same {}", code(field)),
+        Some(fields) => {
+            let named: Vec<String> = fields.iter().map(|field| code(field)).collect();
             let (last, others) = named.split_last().map_or(("", &named[..]), |(last, others)| (last.as_str(), others));
             format!("the same {} and {last}", others.join(", "))
         }
@@ -19,15 +19,15 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
         || "as an unfinished job".to_owned(),
         |ttl| format!("as an earlier add, within a TTL of {}", span(ttl)),
     );
-    let repeat = match (rule.replace, rule.extend) {
+    let action = match (rule.replace, rule.extend) {
         (true, _) => "replaces the waiting job",
         (false, true) => "is discarded and resets the TTL",
         (false, false) => "is discarded",
     };
     let effect = if rule.mark {
-        format!("Dry run: every add still creates a job. Once the rule is enforced, a duplicate {repeat}")
+        format!("Dry run: every add still creates a job. Once the rule is enforced, a duplicate {action}")
     } else {
-        format!("A duplicate {repeat}")
+        format!("A duplicate {action}")
     };
     format!("In {}, an add is a duplicate if it has {equal} {within}. {effect}.", code(&rule.queue))
 }
@@ -39,7 +39,7 @@ mod rule_tests {
     use std::sync::Arc;
 
     #[test]
-    fn each_part_of_a_rule_is_said() {
+    fn every_option_of_a_rule_is_described() {
         let all = DeduplicationRule {
             queue: Arc::from("invoices"),
             same: None,
@@ -51,9 +51,9 @@ mod rule_tests {
         let text = "In `invoices`, an add is a duplicate if it has the same payload as an unfinished job. A duplicate replaces the waiting job.";
         assert_eq!(sentence(&all), text);
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
-        let parts =
+        let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
         let text = "In `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add, within a TTL of 10m. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
-        assert_eq!(sentence(&parts), text);
+        assert_eq!(sentence(&fields), text);
     }
 }

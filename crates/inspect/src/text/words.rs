@@ -1,5 +1,4 @@
-//! The small words of sentences: ids, durations, states, numbers. Same rules as the front end's cells, so that a
-//! sentence and the cell beside it read alike. Nothing here knows the broker.
+//! Formats IDs, durations, states and numbers. The rules match the UI's, so that a sentence agrees with the cell beside it.
 
 use crate::api::view::{Chip, JobState, Strategy};
 use crate::text::hidden::marked;
@@ -13,10 +12,10 @@ const SECOND: i64 = 1_000;
 const MINUTE: i64 = 60 * SECOND;
 const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
-/// Characters of a long text that are shown of each end.
+/// Characters that are kept at each end of a long text.
 const END_CHARS: usize = 200;
 
-/// A generated id by its last six characters, a custom one in full and marked as code.
+/// Formats a generated ID as its last six characters, and a custom ID as code.
 pub fn short_id(id: &JobId) -> String {
     match id {
         JobId::Uuid(_) => {
@@ -27,13 +26,12 @@ pub fn short_id(id: &JobId) -> String {
     }
 }
 
-/// Text of a user as code. Nothing in it can change the sentence, or be all there is of it.
+/// Formats user-supplied text as code, sanitized and shortened so that it cannot alter or crowd out the sentence.
 pub fn code(text: &str) -> String {
     format!("`{}`", visible(&ends(text).unwrap_or_else(|| text.to_owned())))
 }
 
-/// Both ends of a text that is too long for a row: some programs take whole payloads as keys. None for a text of
-/// ordinary length.
+/// Cuts out the middle of a very long text, such as a payload used as a key. Returns `None` if the text is short enough.
 pub fn ends(text: &str) -> Option<String> {
     // A character takes at least one byte, so the characters of most texts need not be counted.
     if text.len() <= 2 * END_CHARS {
@@ -44,17 +42,17 @@ pub fn ends(text: &str) -> Option<String> {
     (end > start).then(|| format!("{}…{}", &text[..start], &text[end..]))
 }
 
-/// Text of a user for a sentence: control and hidden characters as symbols. A backtick would end what is marked as
-/// code, so a similar character replaces it.
+/// Replaces control and invisible characters in user-supplied text with symbols. Backticks delimit code, so they are
+/// replaced with a similar character.
 pub fn visible(text: &str) -> String {
-    let shown = |(character, hidden)| match character {
+    let sanitize = |(character, hidden)| match character {
         '\u{0}'..='\u{1f}' => char::from_u32(0x2400 + character as u32).unwrap_or('\u{fffd}'),
         '\u{7f}' => '\u{2421}',
         '`' => '\u{2cb}',
         _ if hidden => '\u{fffd}',
         other => other,
     };
-    marked(text).map(shown).collect()
+    marked(text).map(sanitize).collect()
 }
 
 /// Formats a duration with at most two units, rounded down: `850ms`, `2.4s`, `45s`, `10m`, `1h 5m`, `3d`. Never negative.
@@ -79,18 +77,18 @@ pub fn duration(millis: Millis) -> String {
     }
 }
 
-/// Time left, rounded up to whole seconds: it never reads 0 while it runs.
+/// Formats a remaining time, rounded up to whole seconds so that it never reads 0 too early.
 pub fn left(millis: Millis) -> String {
     let seconds = millis.0.max(1).saturating_add(SECOND - 1) / SECOND;
     duration(Millis(seconds.saturating_mul(SECOND)))
 }
 
-/// As [`ago`], but exact below a second, for what may be the cause of something: `22ms ago`.
+/// Formats an age like [`ago`], but in milliseconds below one second: `22ms ago`.
 pub fn just_ago(millis: Millis) -> String {
     if (0..SECOND).contains(&millis.0) { format!("{}ms ago", millis.0) } else { ago(millis) }
 }
 
-/// `just now`, `2s ago`.
+/// Formats an age in whole seconds: `just now`, `2s ago`.
 pub fn ago(millis: Millis) -> String {
     match millis.0 {
         ..SECOND => "just now".to_owned(),
@@ -114,7 +112,7 @@ pub fn span(millis: Millis) -> String {
     }
 }
 
-/// Digits in groups of three.
+/// Formats a number with thousands separators.
 pub fn count(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -127,9 +125,9 @@ pub fn count(number: u64) -> String {
     text
 }
 
-/// `1 add`, `2 adds`.
-pub fn plural(number: u64, one: &str) -> String {
-    format!("{} {one}{}", count(number), if number == 1 { "" } else { "s" })
+/// Formats a count with a regular noun: `1 add`, `2 adds`.
+pub fn plural(number: u64, noun: &str) -> String {
+    format!("{} {noun}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
 /// Describes a job that was removed.
@@ -140,7 +138,7 @@ pub fn state_word(state: Option<EngineJobState>) -> &'static str {
     state.map_or(MISSING, EngineJobState::as_str)
 }
 
-/// The same for views.
+/// Converts an engine state to the API's. `None` becomes `Gone`.
 pub fn state_view(state: Option<EngineJobState>) -> JobState {
     match state {
         None => JobState::Gone,
@@ -154,7 +152,7 @@ pub fn state_view(state: Option<EngineJobState>) -> JobState {
     }
 }
 
-/// The engine's state that a view's state names; none for `gone`.
+/// Converts an API state to the engine's. `Gone` becomes `None`.
 pub fn state_name(state: JobState) -> Option<EngineJobState> {
     match state {
         JobState::Gone => None,
@@ -168,7 +166,7 @@ pub fn state_name(state: JobState) -> Option<EngineJobState> {
     }
 }
 
-/// How a key became free, to be put behind its last owner.
+/// Returns a predicate that says how a job lost its key.
 pub fn freed(by: FreedBy) -> &'static str {
     match by {
         FreedBy::Completed => "completed",
@@ -188,7 +186,7 @@ pub fn freed(by: FreedBy) -> &'static str {
     }
 }
 
-/// Word and colour of a decision.
+/// Returns the group that gives a decision its label and color.
 pub fn chip(decision: DecisionCode) -> Chip {
     match decision {
         DecisionCode::Created
@@ -213,7 +211,7 @@ pub fn chip(decision: DecisionCode) -> Chip {
     }
 }
 
-/// Word of a decision, as filters name it.
+/// Returns the name of a decision group in filters.
 pub fn chip_word(chip: Chip) -> &'static str {
     match chip {
         Chip::Created => "created",
@@ -249,12 +247,12 @@ pub fn chip_label(chip: Chip) -> &'static str {
     }
 }
 
-/// Whether an add with this decision made no job because an earlier one stands for it.
+/// Returns whether the add was a duplicate and created no job.
 pub fn is_deduplicated(code: DecisionCode) -> bool {
     code.outcome() == Outcome::Deduplicated
 }
 
-/// What a request asks of a held key. `extend` without a window asks nothing.
+/// Returns the strategy that an add requests. `extend` without a TTL has no effect.
 pub fn strategy(request: &DedupRequest) -> Strategy {
     use onceover_engine::model::key::DedupPolicy;
     match DedupPolicy::of(request) {

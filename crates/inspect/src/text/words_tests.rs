@@ -1,4 +1,4 @@
-//! Texts of durations, ids and counts.
+//! Formatting of durations, IDs and counts.
 
 use super::*;
 
@@ -68,7 +68,7 @@ fn direction_and_control_characters_are_shown() {
 }
 
 #[test]
-fn of_long_texts_both_ends_are_shown() {
+fn long_texts_keep_both_ends() {
     let long = format!("{}{}", "ä".repeat(100_000), "b".repeat(200));
     assert_eq!(ends(&long), Some(format!("{}…{}", "ä".repeat(200), "b".repeat(200))));
     assert_eq!(code(&long).chars().count(), 403);

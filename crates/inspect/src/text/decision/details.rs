@@ -15,7 +15,7 @@ const SLOW_US: u64 = 20_000;
 /// An ID that is reused this soon after its job completed probably comes from a repeated request.
 const REPEAT_WITHIN: Millis = Millis(60_000);
 
-/// How the decision was reached, one step per line.
+/// Lists the steps that led to the decision.
 pub fn steps(record: &AddRecord) -> Vec<String> {
     let describer = Describer::long(record);
     let decision = &record.decision;
@@ -71,7 +71,7 @@ fn key_lookup(record: &AddRecord) -> String {
     }
 }
 
-/// What the options of the key requested, and what that means for the owner that was met.
+/// Explains the add's deduplication options and their effect on the owner.
 fn strategy_steps(record: &AddRecord) -> Vec<String> {
     let describer = Describer::long(record);
     let dedup = &record.add.spec.dedup;
@@ -92,13 +92,13 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
             steps.push("Neither `extend` nor `replace` is set, so the add is deduplicated.".to_owned())
         }
     }
-    let standing = match record.decision.owner.as_ref().and_then(|owner| owner.state) {
+    let status = match record.decision.owner.as_ref().and_then(|owner| owner.state) {
         Some(JobState::Active) => "The owner is active",
         Some(state) if state.is_live() => "The owner has not started",
         Some(_) => "The owner has finished, but the key has not expired",
         None => "The owner no longer exists",
     };
-    let then = match record.decision.code {
+    let effect = match record.decision.code {
         DecisionCode::Replaced => "it is removed",
         DecisionCode::Moved => "it keeps running, and the key is transferred to the new job",
         DecisionCode::Created => "the key is transferred to the new job",
@@ -119,7 +119,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         | DecisionCode::RejectedLimit
         | DecisionCode::RejectedStorage => return steps,
     };
-    steps.push(format!("{standing}: {then}."));
+    steps.push(format!("{status}: {effect}."));
     steps
 }
 
@@ -135,46 +135,47 @@ fn outcome(record: &AddRecord) -> String {
     }
 }
 
-/// What else to know about the add, above all what was dropped without an error.
+/// Returns notes about the add, especially anything that was discarded without an error.
 pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
     let describer = Describer::long(record);
     let mut facts: Vec<Fact> = notes::facts(&record.add).collect();
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
-    let noted = record.decision.facts;
-    if noted.data_differs {
+    let flags = record.decision.facts;
+    if flags.data_differs {
         let text = format!("Job {} keeps its original payload. This add has a different one.", describer.owner_id());
         fact("payload discarded".to_owned(), text, true);
     }
-    if noted.options_dropped {
-        let asked: Vec<String> = crate::text::options::options(&record.add.spec, None)
+    if flags.options_dropped {
+        let requested: Vec<String> = crate::text::options::options(&record.add.spec, None)
             .iter()
             .map(|option| format!("`{}` {}", option.name, visible(&option.value)))
             .collect();
-        let named = if asked.is_empty() { String::new() } else { format!(" ({})", asked.join(", ")) };
+        let named = if requested.is_empty() { String::new() } else { format!(" ({})", requested.join(", ")) };
         let text =
             format!("Job {} keeps its original options. This add has different ones{named}.", describer.owner_id());
         fact("options discarded".to_owned(), text, true);
     }
-    if noted.key_not_taken {
+    if flags.key_not_taken {
         let text = format!("The add matched an existing job ID, so it did not take key {}.", describer.key_text());
         fact("key not taken".to_owned(), text, true);
     }
-    if noted.job_id_not_used
+    if flags.job_id_not_used
         && let Some(id) = &record.add.custom_id
     {
         let text =
             format!("The add matched an existing key, so no job was created with the ID {}.", code(&id.to_string()));
         fact("job ID not used".to_owned(), text, true);
     }
-    if let Some(text) = twice(record) {
+    if let Some(text) = run_twice_warning(record) {
         fact("may run twice".to_owned(), text.to_owned(), true);
     }
-    if let Some(home) = &record.decision.elsewhere {
-        let text = format!("The existing job is in queue {}, not in {}.", code(home), code(&record.add.spec.queue));
+    if let Some(other_queue) = &record.decision.elsewhere {
+        let text =
+            format!("The existing job is in queue {}, not in {}.", code(other_queue), code(&record.add.spec.queue));
         fact("other queue".to_owned(), text, true);
     }
-    if let Some((index, of)) = record.bulk {
-        fact(format!("bulk {index}/{of}"), format!("Entry {index} of {of} in a bulk add."), false);
+    if let Some((index, total)) = record.bulk {
+        fact(format!("bulk {index}/{total}"), format!("Entry {index} of {total} in a bulk add."), false);
     }
     if let Some(seq) = record.replay_of {
         fact(format!("replay of #{seq}"), format!("Replayed manually with the options of add #{seq}."), false);
@@ -186,24 +187,24 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
     facts
 }
 
-/// Why what the add asks for may be done twice.
-fn twice(record: &AddRecord) -> Option<&'static str> {
+/// Explains why the add's work may run twice.
+fn run_twice_warning(record: &AddRecord) -> Option<&'static str> {
     match record.decision.code {
         DecisionCode::CreatedTwin => Some("Two unfinished jobs have this key and can run at the same time."),
-        DecisionCode::CreatedAgain if ran_lately(record) => Some(
+        DecisionCode::CreatedAgain if completed_recently(record) => Some(
             "If this add repeats the same request, the work runs twice. To deduplicate after a job finishes, use a deduplication key with a `ttl`.",
         ),
         _ => None,
     }
 }
 
-/// Whether a job with the same id completed so shortly before that the add may be the same request, sent twice.
-fn ran_lately(record: &AddRecord) -> bool {
-    let ended_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
-    record.decision.may_run_twice() && ended_at.is_some_and(|at| record.at.since(at) < REPEAT_WITHIN)
+/// Returns whether a job with the same ID completed so recently that this add may be a repeated request.
+fn completed_recently(record: &AddRecord) -> bool {
+    let finished_at = record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
+    record.decision.may_run_twice() && finished_at.is_some_and(|at| record.at.since(at) < REPEAT_WITHIN)
 }
 
-/// Whether the row deserves attention.
+/// Returns whether the add's row should show a warning.
 pub fn warns(record: &AddRecord) -> bool {
     match record.decision.code {
         DecisionCode::ExistingElsewhere
@@ -213,7 +214,7 @@ pub fn warns(record: &AddRecord) -> bool {
         | DecisionCode::RejectedInvalid
         | DecisionCode::RejectedLimit
         | DecisionCode::RejectedStorage => true,
-        DecisionCode::CreatedAgain => ran_lately(record),
+        DecisionCode::CreatedAgain => completed_recently(record),
         DecisionCode::Created
         | DecisionCode::CreatedFreed
         | DecisionCode::CreatedMarked
@@ -229,13 +230,14 @@ pub fn warns(record: &AddRecord) -> bool {
     }
 }
 
-/// The key before and after the add. The state beside it is that of its owner then, as far as the decision saw it.
+/// Returns the key before and after the add, each with its owner's state at that time if the decision recorded it.
 pub fn faces(record: &AddRecord) -> (Option<KeyFace>, Option<KeyFace>) {
-    let met = |key: &KeySeen| record.decision.owner.as_ref().filter(|owner| owner.key == key.owner);
-    let before = record.key_before.as_ref().map(|entry| face(entry, met(entry).and_then(|owner| owner.state)));
+    let owner_of = |key: &KeySeen| record.decision.owner.as_ref().filter(|owner| owner.key == key.owner);
+    let before = record.key_before.as_ref().map(|entry| face(entry, owner_of(entry).and_then(|owner| owner.state)));
     let after = record.key_after.as_ref().map(|entry| {
         let new = record.decision.job_key == Some(entry.owner) && !words::is_deduplicated(record.decision.code);
-        let state = if new { Some(initial_state(&record.add.spec)) } else { met(entry).and_then(|owner| owner.state) };
+        let state =
+            if new { Some(initial_state(&record.add.spec)) } else { owner_of(entry).and_then(|owner| owner.state) };
         face(entry, state)
     });
     (before, after)

@@ -1,4 +1,4 @@
-//! The sentence of every decision, built by hand.
+//! The full description of every decision.
 
 use super::*;
 use crate::api::view::JobState;
@@ -39,7 +39,7 @@ fn created() {
 }
 
 #[test]
-fn created_again_with_the_id_of_a_job_that_ended() {
+fn created_again_with_the_id_of_a_finished_job() {
     let again = |state, ago: Option<i64>| {
         let mut record = named(record(decision(DecisionCode::CreatedAgain)), "order-1");
         record.add.dedup_key = None;
@@ -101,7 +101,7 @@ fn created_with_a_key_that_became_free() {
 }
 
 #[test]
-fn returned() {
+fn deduplicated() {
     use DecisionCode as Code;
     let waiting = Some(EngineJobState::Waiting);
     let mut elsewhere = named(held(Code::ExistingElsewhere, waiting, None), "order-1");
@@ -141,7 +141,7 @@ fn returned() {
 }
 
 #[test]
-fn extended_replaced_moved_and_held() {
+fn extended_replaced_transferred_and_deferred() {
     use DecisionCode as Code;
     let (waiting, active) = (Some(EngineJobState::Waiting), Some(EngineJobState::Active));
     let mut replaced = held(Code::Replaced, Some(EngineJobState::Delayed), None);
@@ -206,7 +206,7 @@ fn rejected() {
 }
 
 #[test]
-fn steps_tell_how_it_was_decided() {
+fn steps_explain_the_decision() {
     let both = with_spec(held(DecisionCode::Moved, Some(EngineJobState::Active), Some(41_000)), |spec| {
         (spec.dedup.extend, spec.dedup.replace) = (true, true);
     });

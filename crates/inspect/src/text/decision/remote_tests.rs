@@ -1,4 +1,4 @@
-//! The sentence of each decision.
+//! Descriptions of the decisions that backends report.
 
 use super::*;
 use onceover_backend::{Add, Decision, JobState, Key, Owner, QueueName};
@@ -24,7 +24,7 @@ fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
 }
 
 #[test]
-fn an_absorbed_add_says_who_holds_its_key_and_for_how_long() {
+fn a_duplicate_names_the_owner_and_the_remaining_time() {
     let texts = [
         (add(Decision::ExistingKey), "Deduplicated: job `7` held `order-42`."),
         (held(JobState::Waiting, None), "Deduplicated: job `7` (waiting) holds `order-42` until it finishes."),

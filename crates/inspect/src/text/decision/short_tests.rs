@@ -1,4 +1,4 @@
-//! The sentence of a row for every decision, and that it is short.
+//! The short description of every decision.
 
 use super::*;
 use crate::testing::{owner, *};
@@ -11,7 +11,7 @@ use onceover_engine::model::key::{DecisionCode, FreedBy, OwnerSeen};
 use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
-/// Each sentence begins with the word of its decision, which the row colours.
+/// Checks each sentence, and that it begins with the decision's name, which the row highlights.
 fn check(table: impl IntoIterator<Item = (AddRecord, &'static str)>) {
     for (record, text) in table {
         assert_eq!(short_sentence(&record), text);
@@ -85,7 +85,7 @@ fn created_with_a_key_that_became_free() {
 }
 
 #[test]
-fn returned() {
+fn deduplicated() {
     use DecisionCode as Code;
     let waiting = Some(JobState::Waiting);
     let elsewhere = |home: &str, asked: &str| {
@@ -123,7 +123,7 @@ fn returned() {
 }
 
 #[test]
-fn extended_replaced_moved_held_and_rejected() {
+fn extended_replaced_transferred_deferred_and_rejected() {
     use DecisionCode as Code;
     let (waiting, active) = (Some(JobState::Waiting), Some(JobState::Active));
     let mut tried = held(Code::Replaced, Some(JobState::Delayed), None);

@@ -1,7 +1,7 @@
-//! Tools that only look.
+//! The read-only tools.
 
-use crate::mcp::Assistant;
-use crate::mcp::answer::{self, Answer, failed, list};
+use crate::mcp::McpServer;
+use crate::mcp::response::{self, Response, error_message, list};
 use onceover_backend::{Add, AddsMode, Backend, Job, JobState, JobsQuery, Key, Queue, Verdict};
 use onceover_inspect::actions::jobs;
 use onceover_inspect::actions::keys::{self, DeferredAdd};
@@ -10,11 +10,11 @@ use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
 
-/// Adds that are told beside a key.
-const ADDS_OF_KEY: usize = 20;
+/// Recent adds that `explain_key` lists.
+const KEY_ADDS_MAX: usize = 20;
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct KeysAsked {
+pub struct KeysArgs {
     /// Return only keys in this queue.
     queue: Option<String>,
     /// Return only stuck keys, which never expire and block new jobs.
@@ -25,7 +25,7 @@ pub struct KeysAsked {
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct KeyAsked {
+pub struct KeyArgs {
     /// The queue name, as returned by list_keys.
     queue: String,
     /// The deduplication key.
@@ -33,7 +33,7 @@ pub struct KeyAsked {
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct AddsAsked {
+pub struct AddsArgs {
     /// Return only adds to this queue.
     queue: Option<String>,
     /// Return only adds with this deduplication key.
@@ -45,7 +45,7 @@ pub struct AddsAsked {
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct JobsAsked {
+pub struct JobsArgs {
     /// Return only jobs in this queue.
     queue: Option<String>,
     /// Return only jobs in this state: waiting, prioritized, delayed, active, waiting-children, failed or completed.
@@ -58,40 +58,43 @@ pub struct JobsAsked {
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
-pub struct JobAsked {
+pub struct JobArgs {
     /// The queue that contains the job.
     pub queue: String,
     /// The job ID.
     pub id: String,
 }
 
-#[tool_router(router = looking, vis = "pub(super)")]
-impl Assistant {
+#[tool_router(router = read_tools, vis = "pub(super)")]
+impl McpServer {
     #[tool(
         description = "Lists held deduplication keys, with each key's owner, its remaining TTL and whether it is stuck.",
         annotations(read_only_hint = true)
     )]
-    async fn list_keys(&self, Parameters(asked): Parameters<KeysAsked>) -> Answer {
-        let wanted = |key: &Key| !asked.stuck || key.verdict() == Verdict::Stuck;
-        list(self.place.keys(asked.queue.as_deref()), asked.limit, wanted, answer::key).await
+    async fn list_keys(&self, Parameters(args): Parameters<KeysArgs>) -> Response {
+        let filter = |key: &Key| !args.stuck || key.verdict() == Verdict::Stuck;
+        list(self.backend.keys(args.queue.as_deref()), args.limit, filter, response::key).await
     }
 
     #[tool(
         description = "Explains one deduplication key: its owner, the effect of releasing it, and the decisions for its recent adds.",
         annotations(read_only_hint = true)
     )]
-    async fn explain_key(&self, Parameters(asked): Parameters<KeyAsked>) -> Answer {
-        let held = match self.place.key(&asked.queue, &asked.key).await.map_err(failed)? {
-            Some(key) => format!("{}\nIf released now: {}", answer::key(&key), keys::preview(&key, DeferredAdd::Keep)),
+    async fn explain_key(&self, Parameters(args): Parameters<KeyArgs>) -> Response {
+        let held = match self.backend.key(&args.queue, &args.key).await.map_err(error_message)? {
+            Some(key) => {
+                format!("{}\nIf released now: {}", response::key(&key), keys::preview(&key, DeferredAdd::Keep))
+            }
             None => format!(
                 "Key {} is not held in {}. The next add with this key will create a job.",
-                visible(&asked.key),
-                visible(&asked.queue)
+                visible(&args.key),
+                visible(&args.queue)
             ),
         };
-        let of_key = |add: &Add| add.key.as_ref() == Some(&asked.key);
+        let has_key = |add: &Add| add.key.as_ref() == Some(&args.key);
         let adds =
-            list(self.place.adds(Some(&asked.queue), AddsMode::Past), Some(ADDS_OF_KEY), of_key, answer::add).await?;
+            list(self.backend.adds(Some(&args.queue), AddsMode::Past), Some(KEY_ADDS_MAX), has_key, response::add)
+                .await?;
         Ok(format!("{held}\nRecent adds, newest first:\n{adds}"))
     }
 
@@ -99,37 +102,37 @@ impl Assistant {
         description = "Lists recent adds, newest first, and explains each decision, such as created, deduplicated, replaced or rejected.",
         annotations(read_only_hint = true)
     )]
-    async fn list_adds(&self, Parameters(asked): Parameters<AddsAsked>) -> Answer {
-        let is = |wanted: &Option<String>, have: &Option<String>| wanted.is_none() || wanted == have;
-        let wanted = |add: &Add| is(&asked.key, &add.key) && is(&asked.job, &add.job);
-        list(self.place.adds(asked.queue.as_deref(), AddsMode::Past), asked.limit, wanted, answer::add).await
+    async fn list_adds(&self, Parameters(args): Parameters<AddsArgs>) -> Response {
+        let is = |filter: &Option<String>, actual: &Option<String>| filter.is_none() || filter == actual;
+        let filter = |add: &Add| is(&args.key, &add.key) && is(&args.job, &add.job);
+        list(self.backend.adds(args.queue.as_deref(), AddsMode::Past), args.limit, filter, response::add).await
     }
 
     #[tool(
         description = "Lists queues with their job counts by state and their worker counts.",
         annotations(read_only_hint = true)
     )]
-    async fn list_queues(&self) -> Answer {
-        list(self.place.queues(), Some(usize::MAX), |_: &Queue| true, answer::queue).await
+    async fn list_queues(&self) -> Response {
+        list(self.backend.queues(), Some(usize::MAX), |_: &Queue| true, response::queue).await
     }
 
     #[tool(
         description = "Lists jobs, optionally filtered by queue, state and search words.",
         annotations(read_only_hint = true)
     )]
-    async fn list_jobs(&self, Parameters(asked): Parameters<JobsAsked>) -> Answer {
+    async fn list_jobs(&self, Parameters(args): Parameters<JobsArgs>) -> Response {
         let unknown = |state: &str| format!("state must be a job state, such as failed, not {}", visible(state));
-        let state = asked.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
+        let state = args.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
         let query =
-            JobsQuery { queue: asked.queue, states: state.into_iter().collect(), words: asked.words, skip_data: true };
-        list(self.place.jobs(query), asked.limit, |_: &Job| true, answer::job).await
+            JobsQuery { queue: args.queue, states: state.into_iter().collect(), words: args.words, skip_data: true };
+        list(self.backend.jobs(query), args.limit, |_: &Job| true, response::job).await
     }
 
     #[tool(
         description = "Returns one job's details: its payload, options, result, errors and logs. Large values are truncated.",
         annotations(read_only_hint = true)
     )]
-    async fn show_job(&self, Parameters(asked): Parameters<JobAsked>) -> Answer {
-        answer::job_detail(jobs::find(&*self.place, &asked.queue, &asked.id).await.map_err(failed)?)
+    async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+        response::job_detail(jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?)
     }
 }

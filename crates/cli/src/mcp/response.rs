@@ -1,4 +1,4 @@
-//! Answers as text: one fact a line.
+//! Formats tool responses as text, one item per line.
 
 use crate::adds::time;
 use crate::jobs::{as_text, excerpt};
@@ -9,51 +9,49 @@ use onceover_inspect::text::key::{holder, time_left};
 use onceover_inspect::text::visible;
 use std::time::{Duration, Instant};
 
-/// Rows of an answer when the assistant names no number, and the most that it can name.
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
-/// Bytes of an answer. Clients reject answers above about 25,000 tokens.
-const ANSWER_BYTES_MAX: usize = 60_000;
+/// Bytes of a response. Clients reject responses above about 25,000 tokens.
+const RESPONSE_BYTES_MAX: usize = 60_000;
 /// Bytes of one row of a list, and of the data or error in it.
 const ROW_BYTES_MAX: usize = 4_000;
 const ROW_VALUE_BYTES_MAX: usize = 500;
 /// Bytes of each value of a single job, and of each of its stack traces and log lines.
 const VALUE_BYTES_MAX: usize = 8_000;
 const LINE_BYTES_MAX: usize = 2_000;
-/// Assistants give up after a minute.
-const LOOK_FOR: Duration = Duration::from_secs(20);
+/// Time limit for a search. Clients time out after a minute.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(20);
 
-/// An answer, or why there is none.
-pub type Answer = Result<String, String>;
+/// A tool's output, or its error message.
+pub type Response = Result<String, String>;
 
-/// What people read of a failure.
-pub fn failed(error: impl std::error::Error) -> String {
+pub fn error_message(error: impl std::error::Error) -> String {
     error.to_string()
 }
 
-/// The first rows that are wanted, each as a line of `write`, and how far that is from all of them.
+/// Formats the first matching rows, one per line, and adds a note if the list is incomplete.
 pub async fn list<T>(
-    mut parts: Box<dyn Pages<T>>,
+    mut pages: Box<dyn Pages<T>>,
     limit: Option<usize>,
-    wanted: impl Fn(&T) -> bool,
+    filter: impl Fn(&T) -> bool,
     write: impl Fn(&T) -> String,
-) -> Answer {
-    let (limit, end) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + LOOK_FOR);
-    let (mut lines, mut looked) = (Vec::new(), None);
+) -> Response {
+    let (limit, end) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
+    let (mut lines, mut progress) = (Vec::new(), None);
     while lines.len() <= limit && Instant::now() < end {
-        let Some(Page { rows, scanned: seen, total: of }) = parts.next().await.map_err(failed)? else {
-            looked = None;
+        let Some(Page { rows, scanned, total }) = pages.next().await.map_err(error_message)? else {
+            progress = None;
             break;
         };
-        lines.extend(rows.iter().filter(|row| wanted(row)).map(|row| truncated(write(row), ROW_BYTES_MAX)));
-        looked = Some((seen, of));
+        lines.extend(rows.iter().filter(|row| filter(row)).map(|row| truncated(write(row), ROW_BYTES_MAX)));
+        progress = Some((scanned, total));
     }
     let has_more = lines.len() > limit;
     lines.truncate(limit);
     let mut bytes = 0;
     let fits = |line: &&String| {
         bytes += line.len() + 1;
-        bytes <= ANSWER_BYTES_MAX
+        bytes <= RESPONSE_BYTES_MAX
     };
     let fitting = lines.iter().take_while(fits).count();
     let is_too_long = fitting < lines.len();
@@ -61,30 +59,30 @@ pub async fn list<T>(
     if lines.is_empty() {
         lines.push("None found.".to_owned());
     }
-    match looked {
+    match progress {
         _ if is_too_long => lines.push(format!("Only the first {fitting} rows fit in a response. Narrow the request.")),
         _ if has_more => lines.push(format!("There are more than {limit} results. Specify a queue or a higher limit.")),
-        Some((seen, Some(of))) if seen < of => {
-            lines.push(format!("Checked only {seen} of {of}. Specify a queue to narrow the search."));
+        Some((scanned, Some(total))) if scanned < total => {
+            lines.push(format!("Checked only {scanned} of {total}. Specify a queue to narrow the search."));
         }
         Some(_) | None => {}
     }
-    lines.extend(parts.omissions().iter().map(|omission| omission_note(omission, "row")));
+    lines.extend(pages.omissions().iter().map(|omission| omission_note(omission, "row")));
     Ok(lines.join("\n"))
 }
 
 /// Returns one job, with long values truncated.
-pub fn job_detail(mut found: JobDetail) -> Answer {
-    found.job = found.job.truncated(VALUE_BYTES_MAX);
-    let values = found.result.iter_mut().chain(&mut found.progress).chain([&mut found.options]);
+pub fn job_detail(mut detail: JobDetail) -> Response {
+    detail.job = detail.job.truncated(VALUE_BYTES_MAX);
+    let values = detail.result.iter_mut().chain(&mut detail.progress).chain([&mut detail.options]);
     values.for_each(|value| value.truncate(VALUE_BYTES_MAX));
-    found.errors.iter_mut().chain(&mut found.logs).for_each(|line| line.truncate(LINE_BYTES_MAX));
+    detail.errors.iter_mut().chain(&mut detail.logs).for_each(|line| line.truncate(LINE_BYTES_MAX));
     let mut text = Vec::new();
-    as_text(&mut text, &found).map_err(|error| error.to_string())?;
-    let is_complete = found.not_loaded().is_empty() && text.len() <= ANSWER_BYTES_MAX;
+    as_text(&mut text, &detail).map_err(|error| error.to_string())?;
+    let is_complete = detail.not_loaded().is_empty() && text.len() <= RESPONSE_BYTES_MAX;
     let hint =
         "\nLarge values are truncated or not loaded. `onceoverd jobs --queue QUEUE --id ID` prints them in full.";
-    Ok(truncated(String::from_utf8_lossy(&text).into_owned(), ANSWER_BYTES_MAX) + if is_complete { "" } else { hint })
+    Ok(truncated(String::from_utf8_lossy(&text).into_owned(), RESPONSE_BYTES_MAX) + if is_complete { "" } else { hint })
 }
 
 fn truncated(mut text: String, max_bytes: usize) -> String {
@@ -95,12 +93,10 @@ fn truncated(mut text: String, max_bytes: usize) -> String {
     text
 }
 
-/// Who holds a key, and for how long.
 pub fn key(key: &Key) -> String {
     format!("{} in {} ({}): {}", visible(&key.key), visible(&key.queue.to_string()), time_left(key), holder(key))
 }
 
-/// What became of an add, and why.
 pub fn add(add: &Add) -> String {
     let data = add.data.as_ref().map(|data| excerpt(data, ROW_VALUE_BYTES_MAX));
     let facts =
@@ -110,7 +106,6 @@ pub fn add(add: &Add) -> String {
     format!("{} {}: {}{}", time(add.at), visible(&add.queue.to_string()), remote_sentence(add), facts.join(","))
 }
 
-/// A job in a list.
 pub fn job(job: &Job) -> String {
     let error = job.error.as_ref().map(|error| excerpt(error, ROW_VALUE_BYTES_MAX)).filter(|error| !error.is_empty());
     let error = error.map(|error| format!(", error: {error}")).unwrap_or_default();
@@ -125,7 +120,6 @@ pub fn job(job: &Job) -> String {
     )
 }
 
-/// A queue with its jobs.
 pub fn queue(queue: &Queue) -> String {
     let counts: Vec<String> = queue
         .counts
