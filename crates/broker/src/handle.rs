@@ -265,14 +265,14 @@ impl BrokerHandle {
         }
     }
 
-    /// Sends an add many times, over connections of its own to the port that clients know.
+    /// Sends an add many times, over in-process client connections.
     ///
     /// # Errors
-    /// Another run still sends, or there is no port to connect to.
+    /// Another run still sends, or the broker is not accepting clients.
     pub fn start_run(&self, plan: RunPlan) -> Result<RunMark, RunRefused> {
-        let BrokerStatus::Listening { addr } = self.status() else { return Err(RunRefused::NotListening) };
+        let BrokerStatus::Listening { .. } = self.status() else { return Err(RunRefused::NotListening) };
         let _inside = self.0.runtime.enter();
-        run::start(&self.0.runs, &self.0.listener, addr, plan)
+        run::start(&self.0.runs, &self.0.listener, plan)
     }
 
     /// The last run.

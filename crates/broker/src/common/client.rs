@@ -4,10 +4,9 @@ use crate::common::access::Admission;
 use crate::common::clock::wall_now;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::time::Timestamp;
-use std::collections::HashMap;
 use std::net::SocketAddr;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// Something a client's author should know of.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,41 +26,6 @@ pub struct RunMark {
     pub run: u64,
     /// The logged add that it repeats.
     pub origin: Option<u64>,
-}
-
-/// The connections of runs, so that the listener tells them from clients.
-#[derive(Default)]
-pub struct RunConnections {
-    /// By our end of each.
-    marks: Mutex<HashMap<SocketAddr, RunMark>>,
-}
-
-impl RunConnections {
-    /// The run whose connection has `peer` at its other end; none when that is a client.
-    #[must_use]
-    pub fn mark_of(&self, peer: SocketAddr) -> Option<RunMark> {
-        self.marks().get(&canonical(peer)).copied()
-    }
-
-    /// A connection of a run is about to be made.
-    pub(crate) fn add(&self, local: SocketAddr, mark: RunMark) {
-        self.marks().insert(canonical(local), mark);
-    }
-
-    /// It has ended.
-    pub(crate) fn remove(&self, local: SocketAddr) {
-        self.marks().remove(&canonical(local));
-    }
-
-    /// Each change is a single step, so a panic elsewhere cannot leave it half done.
-    fn marks(&self) -> MutexGuard<'_, HashMap<SocketAddr, RunMark>> {
-        self.marks.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// An address as both ends call it: a listener for both families sees IPv4 addresses inside IPv6 ones.
-fn canonical(addr: SocketAddr) -> SocketAddr {
-    SocketAddr::new(addr.ip().to_canonical(), addr.port())
 }
 
 /// Label of a wrong token.

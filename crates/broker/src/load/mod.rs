@@ -1,4 +1,3 @@
 //! Runs: one add sent many times from the app.
 
-mod client;
 pub mod run;

@@ -5,13 +5,17 @@
 //! it: it goes on when that closes, and ends with the broker. It decides nothing and keeps only numbers.
 
 use crate::common::client::RunMark;
-use crate::load::client::exchange;
-use crate::net::listener::Listener;
-use std::net::SocketAddr;
+use crate::net::listener::{Listener, admit_run};
+use bytes::BytesMut;
+use onceover_wire::frame::write_frame;
+use onceover_wire::json::to_tree;
+use serde_json::Value;
+use std::io;
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -250,16 +254,11 @@ impl Run {
     }
 }
 
-/// Starts a run against `addr`, the address that the broker has bound. Must be called inside a tokio runtime.
+/// Starts a run. Must be called inside a tokio runtime.
 ///
 /// # Errors
 /// Another one still sends.
-pub(crate) fn start(
-    runs: &Runs,
-    listener: &Arc<Listener>,
-    addr: SocketAddr,
-    plan: RunPlan,
-) -> Result<RunMark, RunRefused> {
+pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunMark, RunRefused> {
     let run = runs.begin(&plan)?;
     let (mark, listener) = (run.mark, Arc::clone(listener));
     tokio::spawn(async move {
@@ -268,7 +267,7 @@ pub(crate) fn start(
         for _ in 0..plan.connections.min(plan.times) {
             let (listener, run, command) = (Arc::clone(&listener), Arc::clone(&run), Arc::clone(&command));
             connections.spawn(async move {
-                if let Err(error) = exchange(&listener, addr, &run, &command).await {
+                if let Err(error) = send_adds(&listener, &run, &command).await {
                     run.lost(format!("Connection lost: {error}."));
                 }
             });
@@ -278,6 +277,33 @@ pub(crate) fn start(
         run.tally().took = Some(took);
     });
     Ok(mark)
+}
+
+/// Opens one connection and sends adds until none is left, each after the response to the previous one.
+async fn send_adds(listener: &Listener, run: &Run, command: &[u8]) -> io::Result<()> {
+    let at_limit = || io::Error::other(format!("Too many connections (max {})", listener.rules.conns_max));
+    let mut stream = admit_run(listener, run.mark).ok_or_else(at_limit)?;
+    let mut frame = BytesMut::new();
+    write_frame(&mut frame, |out| out.extend_from_slice(command));
+    while run.turn().await {
+        stream.write_all(&frame).await?;
+        let mut response = vec![0; stream.read_u32().await? as usize];
+        stream.read_exact(&mut response).await?;
+        run.answered(classify(&to_tree(&response)));
+    }
+    Ok(())
+}
+
+fn classify(response: &Value) -> RunAnswer {
+    if response["ok"] != true {
+        RunAnswer::Rejected(response["error"].as_str().unwrap_or("The response has no error message.").to_owned())
+    } else if response.get("duplicate").is_some() {
+        RunAnswer::Returned
+    } else if response.get("replaced").is_some() {
+        RunAnswer::Replaced
+    } else {
+        RunAnswer::Created
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! Runs: what they count, how they end, and that only one goes on at a time.
 
 use super::*;
-use crate::common::client::RunConnections;
 
 fn plan(times: u32, gap: Duration) -> RunPlan {
     RunPlan { command: Vec::new(), times, gap, connections: 2, origin: Some(812) }
@@ -47,15 +46,4 @@ fn figures_are_counted_by_answer() {
     let figures = runs.figures().unwrap();
     assert_eq!((figures.created, figures.returned, figures.replaced, figures.rejected), (1, 2, 1, 1));
     assert_eq!((figures.answered(), figures.error.as_deref(), figures.state), (5, Some("no"), RunState::Going));
-}
-
-#[test]
-fn a_connection_is_known_by_its_end_in_either_family() {
-    let connections = RunConnections::default();
-    let mark = RunMark { run: 1, origin: None };
-    connections.add("127.0.0.1:5000".parse().unwrap(), mark);
-    assert_eq!(connections.mark_of("[::ffff:127.0.0.1]:5000".parse().unwrap()), Some(mark));
-    assert_eq!(connections.mark_of("127.0.0.1:5001".parse().unwrap()), None);
-    connections.remove("127.0.0.1:5000".parse().unwrap());
-    assert_eq!(connections.mark_of("127.0.0.1:5000".parse().unwrap()), None);
 }

@@ -1,7 +1,7 @@
 //! The listener for clients: binds an address, accepts, and starts one task per connection.
 
 use crate::common::access::Access;
-use crate::common::client::{Client, Problem, RunConnections};
+use crate::common::client::{Client, Problem, Process, RunMark};
 use crate::common::config::ConnSettings;
 use crate::common::error::ListenError;
 use crate::common::limits::{ACCEPT_PAUSE, ACCEPTS_AT_ONCE_MAX, BACKLOG_MAX, READ_BYTES, TURNED_AWAY_MAX};
@@ -17,7 +17,7 @@ use bytes::BytesMut;
 use onceover_engine::model::ids::ConnId;
 use onceover_wire::encode::encode_error;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -39,8 +39,6 @@ pub struct Listener {
     pub rules: Rules,
     /// Where clients go whose program is wanted.
     pub wanted: UnboundedSender<Wanted>,
-    /// Of runs, which come in as any other's.
-    pub run_connections: RunConnections,
     unfinished: Arc<Unfinished>,
     room: Arc<Semaphore>,
     /// For those that are told that there is no room.
@@ -69,16 +67,7 @@ impl Listener {
         let room = Arc::new(Semaphore::new(rules.conns_max));
         let room_outside = Arc::new(Semaphore::new(TURNED_AWAY_MAX));
         let unfinished = Arc::default();
-        Listener {
-            inbox,
-            rules,
-            wanted,
-            unfinished,
-            run_connections: RunConnections::default(),
-            room,
-            room_outside,
-            conns_ever: AtomicU64::new(0),
-        }
+        Listener { inbox, rules, wanted, unfinished, room, room_outside, conns_ever: AtomicU64::new(0) }
     }
 
     /// Whether a connection is still there.
@@ -177,9 +166,6 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
 
 fn admit(socket: TcpStream, peer: SocketAddr, listener: &Arc<Listener>) {
     let client = Arc::new(Client::new(listener.next_conn(), peer));
-    if let Some(mark) = listener.run_connections.mark_of(peer) {
-        client.belongs_to(mark);
-    }
     match Arc::clone(&listener.room).try_acquire_owned() {
         Ok(place) => {
             listener.look_for(&client, socket.local_addr());
@@ -207,14 +193,33 @@ pub fn admit_inside(
     let client = Arc::new(Client::new(listener.next_conn(), peer).inside_a_websocket());
     listener.rules.access.authenticate(&client, token);
     listener.look_for(&client, Ok(local));
+    Some(serve_pipe(listener, client, place))
+}
+
+/// Opens an authenticated in-process connection for a run. Returns `None` at the connection limit.
+pub(crate) fn admit_run(listener: &Listener, mark: RunMark) -> Option<DuplexStream> {
+    let permit = Arc::clone(&listener.room).try_acquire_owned().ok()?;
+    let client = Arc::new(Client::new(listener.next_conn(), (Ipv4Addr::LOCALHOST, 0).into()));
+    client.belongs_to(mark);
+    if let Some(name) = std::env::current_exe().ok().as_deref().and_then(|path| path.file_name()) {
+        client.found(Process { pid: std::process::id(), name: name.to_string_lossy().into_owned() });
+    }
+    if let Some(token) = listener.rules.access.tokens().first() {
+        listener.rules.access.authenticate(&client, token);
+    }
+    Some(serve_pipe(listener, client, permit))
+}
+
+/// Serves a client over an in-memory pipe, and returns the client's end.
+fn serve_pipe(listener: &Listener, client: Arc<Client>, permit: OwnedSemaphorePermit) -> DuplexStream {
     let (ours, theirs) = tokio::io::duplex(READ_BYTES);
     let session = listener.session(&client);
     tokio::spawn(async move {
         serve(ours, session).await;
         client.leaves();
-        drop(place);
+        drop(permit);
     });
-    Some(theirs)
+    theirs
 }
 
 async fn serve_in(socket: TcpStream, client: Arc<Client>, listener: Arc<Listener>, place: OwnedSemaphorePermit) {
