@@ -4,7 +4,7 @@
 use crate::Broker;
 use crate::cache::Row;
 use crate::job_list::JobList;
-use crate::read;
+use crate::parse;
 use onceover_backend::{Decision, Error, JobState, Key, Page, Pages, QueueName, async_trait};
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
@@ -60,7 +60,7 @@ impl KeysOfJobs {
         let queues = match &mut self.queues {
             Some(queues) => queues,
             None => self.queues.insert(match &self.queue {
-                Some(queue) => VecDeque::from([read::queue(queue)]),
+                Some(queue) => VecDeque::from([parse::queue(queue)]),
                 None => self.broker.queue_names().await?.into(),
             }),
         };
@@ -103,7 +103,7 @@ impl KeysOfJobs {
 
 fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
     // A job that was drained or has ended lets go of its key at the next add.
-    owner.job.state.is_unfinished().then(|| read::key_of_job(&owner.job, owner.dedup, key, now))
+    owner.job.state.is_unfinished().then(|| parse::key_of_job(&owner.job, owner.dedup, key, now))
 }
 
 #[async_trait]

@@ -4,7 +4,7 @@
 //! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
 
 use crate::page_size::size_of_value;
-use crate::read;
+use crate::parse;
 use onceover_backend::{Content, Dedup, Job, JobDetail, JobState, LARGE_BYTES, Schedule};
 use serde_json::Value;
 use std::collections::HashMap;
@@ -32,7 +32,7 @@ pub struct Row {
 
 impl Row {
     pub fn new(record: &Value) -> Option<Row> {
-        let (job, dedup) = (read::job(record)?, read::dedup(record));
+        let (job, dedup) = (parse::job(record)?, parse::dedup(record));
         Some(Row { job, dedup, record_bytes: size_of_value(record), read_at: Instant::now() })
     }
 

@@ -4,7 +4,7 @@ use crate::Broker;
 use crate::cache::{Row, unload, values};
 use crate::page_size::PageSize;
 use crate::pages::rows;
-use crate::read;
+use crate::parse;
 use onceover_backend::{Content, Error, ErrorKind, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
 
@@ -59,7 +59,7 @@ impl Broker {
             return Ok(Some(detail));
         }
         let Some(record) = self.record(id).await? else { return Ok(None) };
-        Ok(self.cache_if_large(&record).or_else(|| read::detail(&record)))
+        Ok(self.cache_if_large(&record).or_else(|| parse::detail(&record)))
     }
 
     /// Returns a job of a queue with its log. The protocol cannot select fields, so requesting any loads the whole record.
@@ -69,7 +69,7 @@ impl Broker {
         } else {
             self.record(id).await?.and_then(|record| {
                 self.cache_if_large(&record);
-                read::detail(&record)
+                parse::detail(&record)
             })
         };
         let Some(mut detail) = detail.filter(|detail| detail.job.queue.name == queue) else { return Ok(None) };
@@ -80,7 +80,7 @@ impl Broker {
     /// Caches a large record, and returns it without its large values.
     fn cache_if_large(&self, record: &Value) -> Option<JobDetail> {
         let row = Row::new(record).filter(Row::is_worth_caching)?;
-        let mut detail = read::detail(record)?;
+        let mut detail = parse::detail(record)?;
         values(&mut detail).for_each(unload);
         self.cache().store(row, Some(detail.clone()));
         Some(detail)
@@ -98,7 +98,8 @@ impl Broker {
             let request = |limit| json!({ "cmd": "GetLogs", "id": id, "start": start(limit), "end": end - 1 });
             let page = size.fetch(&self.connection, request).await?;
             end = start(page.limit);
-            for mut line in rows(&page.response["data"]["logs"], |line| Some(read::log_line(line)))?.into_iter().rev() {
+            for mut line in rows(&page.response["data"]["logs"], |line| Some(parse::log_line(line)))?.into_iter().rev()
+            {
                 bytes += line.known_text().len();
                 if !is_requested {
                     unload(&mut line);

@@ -13,13 +13,13 @@ mod link;
 mod live;
 mod page_size;
 mod pages;
+mod parse;
 mod pipeline;
 mod rate_limit;
-mod read;
 mod replay_data;
 mod rules;
 mod subscription;
-mod trust;
+mod tls;
 mod tunnel;
 
 pub use crate::address::Address;
@@ -122,7 +122,7 @@ impl Broker {
 
     async fn queue_names(&self) -> Result<Vec<QueueName>, Error> {
         let answer = self.connection.query(json!({ "cmd": "ListQueues" })).await?;
-        rows(&answer["queues"], |queue| queue.as_str().map(read::queue))
+        rows(&answer["queues"], |queue| queue.as_str().map(parse::queue))
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
@@ -140,7 +140,7 @@ impl Broker {
         }
         let response =
             self.connection.query_at_most(json!({ "cmd": "CronList" }), FRAME_PAYLOAD_BYTES_MAX as usize).await?;
-        let schedules = rows(&response["crons"], read::schedule)?;
+        let schedules = rows(&response["crons"], parse::schedule)?;
         if size_of_value(&response) > LARGE_SCHEDULES_BYTES {
             self.cache().set_schedules(schedules.clone());
         }
@@ -212,7 +212,7 @@ impl Broker {
     }
 
     async fn change_one(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-        let now = self.record(&job.id).await?.as_ref().and_then(read::job);
+        let now = self.record(&job.id).await?.as_ref().and_then(parse::job);
         if now.is_none_or(|now| now.version != job.version) {
             return Ok(Outcome::Stale);
         }
@@ -315,7 +315,7 @@ impl Backend for Broker {
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
-        self.read_queue(read::queue(queue)).await
+        self.read_queue(parse::queue(queue)).await
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

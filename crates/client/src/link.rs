@@ -1,6 +1,6 @@
 //! The link that `onceoverd` prints: where its HTTP interface is, and a token for it.
 
-use crate::trust::{Fingerprint, connector};
+use crate::tls::{Fingerprint, connector};
 use onceover_backend::{Error, ErrorKind, Server, ServerUrl};
 use std::io;
 use std::net::SocketAddr;

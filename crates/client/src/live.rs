@@ -2,7 +2,7 @@
 //! made or returned.
 
 use crate::Broker;
-use crate::read;
+use crate::parse;
 use crate::subscription::Subscription;
 use onceover_backend::{Add, Decision, Error, Page, Pages, async_trait};
 use std::collections::BTreeMap;
@@ -58,7 +58,7 @@ impl LiveAdds {
             let (events, is_open) = connection.take();
             for event in events {
                 self.adds_told += 1;
-                let add = Add::new(read::queue(queue), event.at, self.adds_told.to_string(), event.decision);
+                let add = Add::new(parse::queue(queue), event.at, self.adds_told.to_string(), event.decision);
                 rows.push(Add { job: event.job, ..add });
             }
             if !is_open {
@@ -84,7 +84,7 @@ impl LiveAdds {
             self.broker.cache().forget(id);
         }
         let Some(row) = self.broker.row(id).await? else { return Ok(0) };
-        add.held = row.job.key.as_deref().map(|key| read::key_of_job(&row.job, row.dedup, key, add.at));
+        add.held = row.job.key.as_deref().map(|key| parse::key_of_job(&row.job, row.dedup, key, add.at));
         add.key = row.job.key;
         if add.decision == Decision::Created {
             (add.name, add.data) = (Some(row.job.name), Some(row.job.data));

@@ -3,7 +3,7 @@
 use crate::Broker;
 use crate::job_list::JobList;
 use crate::page_size::PageSize;
-use crate::read;
+use crate::parse;
 use onceover_backend::{
     Add, AddsMode, Error, ErrorKind, Job, JobState, JobsQuery, Key, Page, Pages, QueueName, async_trait,
 };
@@ -53,7 +53,7 @@ impl Pages<Key> for Keys {
         let page = self.size.fetch(&self.broker.connection, request).await?;
         let answer = page.response;
         let now = answer["data"]["now"].as_i64().unwrap_or_default();
-        let rows = rows(&answer["data"]["keys"], |key| read::key(key, now))?;
+        let rows = rows(&answer["data"]["keys"], |key| parse::key(key, now))?;
         self.at_end = (rows.len() as u64) < page.limit;
         self.seen += rows.len() as u64;
         Ok(Some(Page { rows, scanned: self.seen, total: answer["data"]["total"].as_u64() }))
@@ -81,7 +81,7 @@ impl Jobs {
     async fn step(&mut self) -> Result<Option<Page<Job>>, Error> {
         let Some(lists) = &mut self.lists else {
             let queues = match &self.query.queue {
-                Some(queue) => vec![read::queue(queue)],
+                Some(queue) => vec![parse::queue(queue)],
                 None => self.broker.queue_names().await?,
             };
             let found = self.by_id().await?;
@@ -142,7 +142,7 @@ impl Adds {
         let question =
             json!({ "cmd": "ListAdds", "queue": self.queue, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
         let answer = self.broker.connection.query(question).await?;
-        let rows = rows(&answer["data"]["adds"], read::add)?;
+        let rows = rows(&answer["data"]["adds"], parse::add)?;
         Ok((rows, answer["data"]["newest"].as_u64()))
     }
 
