@@ -17,7 +17,6 @@ mod words;
 use crate::asked::{Asked, Do, HELP, UsageError, Where};
 use onceover_backend::{Backend, Error};
 use onceover_bullmq::BullMq;
-use onceover_client::Broker;
 use serde::Serialize;
 use std::io::{self, IsTerminal, Write};
 
@@ -88,7 +87,7 @@ async fn carry_out(asked: Asked) -> Result<u8, Error> {
 async fn open(at: Where) -> Result<Box<dyn Backend>, Error> {
     Ok(match at {
         Where::Redis(address) => Box::new(BullMq::open(*address).await?),
-        Where::Broker(address) => Box::new(Broker::open(address).await?),
+        Where::Broker(address) => onceover_connect::open_broker(address).await?,
     })
 }
 

@@ -4,10 +4,11 @@ use crate::asked::{UsageError, Where, place};
 use crate::words::Words;
 use crate::{CHANGED, note, write_json};
 use onceover_backend::{Error, ErrorKind};
-use onceover_client::Broker;
+use onceover_client::Client;
 use onceover_inspect::duration::{DurationError, parse_duration};
 use onceover_inspect::rule::{DeduplicationRule, sentence};
 use onceover_inspect::text::visible as shown;
+use onceover_remote_onceover::RemoteOnceover;
 use serde_json::{Value, json};
 use std::io::{self, Write};
 
@@ -45,7 +46,7 @@ pub async fn carry_out(Asked { at, wish, json }: Asked) -> Result<u8, Error> {
         let text = "Rules are available only on Onceover. With BullMQ, set a deduplication key on each add.";
         return Err(Error::new(ErrorKind::Forbidden, text));
     };
-    let broker = Broker::open(address).await?;
+    let broker = RemoteOnceover::new(Client::connect(address).await?);
     match wish {
         Wish::Show(queue) => {
             let mut rules = broker.rules().await?;

@@ -111,7 +111,7 @@ impl Cache {
         self.jobs.insert(row.job.id.clone(), (row, detail));
     }
 
-    pub fn forget(&mut self, id: &str) {
+    pub fn remove(&mut self, id: &str) {
         self.jobs.remove(id);
     }
 

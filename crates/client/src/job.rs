@@ -1,11 +1,10 @@
 //! Reads single jobs and their logs.
 
-use crate::Broker;
+use crate::Client;
 use crate::cache::{Row, unload, values};
 use crate::page_size::PageSize;
-use crate::pages::rows;
 use crate::parse;
-use onceover_backend::{Content, Error, ErrorKind, JobDetail, JobField, JobState};
+use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
 
 /// Both servers keep this many lines of a job's log by default.
@@ -14,15 +13,19 @@ const LOG_LINES_MAX: u64 = 100;
 const LOG_PREVIEW_BYTES: usize = 256 * 1024;
 const LOG_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-impl Broker {
+impl Client {
     /// Downloads the complete record of a job, if it exists, and drops the cached copy.
-    pub(crate) async fn record(&self, id: &str) -> Result<Option<Value>, Error> {
-        self.cache().forget(id);
-        match self.connection.query(json!({ "cmd": "GetJob", "id": id })).await {
-            Ok(mut response) => Ok(Some(response["job"].take())),
-            Err(failure) if failure.message.ends_with("Job not found") => Ok(None),
-            Err(failure) => Err(failure),
+    pub async fn record(&self, id: &str) -> Result<Option<Value>, Error> {
+        self.evict(id);
+        match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
+            Err(rejection) if rejection.is_not_found() => Ok(None),
+            response => Ok(Some(response?["job"].take())),
         }
+    }
+
+    /// Drops the cached copy of a job, so that the next read downloads it.
+    pub fn evict(&self, id: &str) {
+        self.cache().remove(id);
     }
 
     /// Returns the cached row of a job if the job is still in the same state.
@@ -33,7 +36,7 @@ impl Broker {
     }
 
     /// Returns a job without its large values.
-    pub(crate) async fn row(&self, id: &str) -> Result<Option<Row>, Error> {
+    pub async fn row(&self, id: &str) -> Result<Option<Row>, Error> {
         if let Some(row) = self.unchanged_row(id).await? {
             return Ok(Some(row));
         }
@@ -43,18 +46,16 @@ impl Broker {
     }
 
     /// Returns a job without its large values and without its log.
-    pub(crate) async fn detail(&self, id: &str) -> Result<Option<JobDetail>, Error> {
+    pub async fn detail(&self, id: &str) -> Result<Option<JobDetail>, Error> {
         let cached = self.cache().detail(id);
         if let Some(mut detail) = cached
             && self.unchanged_row(id).await?.is_some()
         {
-            if detail.job.state == JobState::Active {
-                match self.connection.query(json!({ "cmd": "GetProgress", "id": id })).await {
-                    Ok(response) => detail.progress = Some(response["progress"].to_string().into()),
-                    // The job has just finished, which the next read shows.
-                    Err(failure) if failure.kind == ErrorKind::Other => {}
-                    Err(failure) => return Err(failure),
-                }
+            // The server rejects the request if the job has just finished, which the next read shows.
+            if detail.job.state == JobState::Active
+                && let Ok(response) = self.connection.try_query(json!({ "cmd": "GetProgress", "id": id })).await?
+            {
+                detail.progress = Some(response["progress"].to_string().into());
             }
             return Ok(Some(detail));
         }
@@ -63,7 +64,7 @@ impl Broker {
     }
 
     /// Returns a job of a queue with its log. The protocol cannot select fields, so requesting any loads the whole record.
-    pub(crate) async fn open_job(&self, queue: &str, id: &str, load: &[JobField]) -> Result<Option<JobDetail>, Error> {
+    pub async fn job(&self, queue: &str, id: &str, load: &[JobField]) -> Result<Option<JobDetail>, Error> {
         let detail = if load.iter().all(|field| *field == JobField::Logs) {
             self.detail(id).await?
         } else {
@@ -98,7 +99,8 @@ impl Broker {
             let request = |limit| json!({ "cmd": "GetLogs", "id": id, "start": start(limit), "end": end - 1 });
             let page = size.fetch(&self.connection, request).await?;
             end = start(page.limit);
-            for mut line in rows(&page.response["data"]["logs"], |line| Some(parse::log_line(line)))?.into_iter().rev()
+            for mut line in
+                parse::rows(&page.response["data"]["logs"], |line| Some(parse::log_line(line)))?.into_iter().rev()
             {
                 bytes += line.known_text().len();
                 if !is_requested {

@@ -3,10 +3,9 @@
 //! The protocol cannot list IDs without payloads. But jobs keep their order within a state: if some cached jobs are all still in
 //! that state and the last of them is at the expected position, no job has come between them. One download confirms them all.
 
-use crate::Broker;
 use crate::cache::{ListStart, Row};
 use crate::page_size::PageSize;
-use crate::pages::rows;
+use crate::{Client, parse};
 use onceover_backend::{Error, JobState};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -21,17 +20,18 @@ const RUN_ROWS: usize = 30;
 /// After this many failed confirmations, the list has changed too much for the cache to help.
 const MISSES_MAX: u32 = 3;
 /// Unchanged counts make a confirmation unnecessary, but only for a while: one job can replace another without changing them.
-const TRUST_COUNTS_FOR: Duration = Duration::from_secs(10);
+const COUNTS_MAX_AGE: Duration = Duration::from_secs(10);
 
+/// A cursor over the jobs of one queue in one state.
 pub struct JobList {
-    broker: Broker,
+    client: Client,
     queue: String,
     state: JobState,
     offset: u64,
     size: PageSize,
     is_at_end: bool,
     uses_cache: bool,
-    /// Whether the cache has been asked for this list.
+    /// Whether the cache has been checked for this list.
     has_started: bool,
     cached: Cached,
     /// The first rows of this pass, for the next one.
@@ -55,10 +55,10 @@ struct Cached {
 }
 
 impl JobList {
-    /// With `uses_cache`, rows may come without their large values. Otherwise every row is downloaded and complete.
-    pub fn new(broker: Broker, queue: String, state: JobState, uses_cache: bool) -> JobList {
+    /// Starts at the first job. With `uses_cache`, rows may come without their large values. Otherwise every row is downloaded and complete.
+    pub fn new(client: Client, queue: String, state: JobState, uses_cache: bool) -> JobList {
         JobList {
-            broker,
+            client,
             queue,
             state,
             offset: 0,
@@ -89,19 +89,19 @@ impl JobList {
         };
         self.offset += rows.len() as u64;
         if self.uses_cache {
-            self.remember(&rows);
+            self.update_cache(&rows);
         }
         Ok(rows)
     }
 
     async fn load_cache(&mut self) -> Result<(), Error> {
-        let previous = self.broker.cache().list(&self.queue, self.state);
+        let previous = self.client.cache().list(&self.queue, self.state);
         let Some(previous) = previous else {
-            self.size.expect_small(self.broker.cache().small_rows(&self.queue, self.state));
+            self.size.expect_small(self.client.cache().small_rows(&self.queue, self.state));
             return Ok(());
         };
-        let counts = self.broker.job_counts(&self.queue).await?;
-        let trusted = previous.counts.filter(|(before, at)| *before == counts && at.elapsed() < TRUST_COUNTS_FOR);
+        let counts = self.client.job_counts(&self.queue).await?;
+        let trusted = previous.counts.filter(|(before, at)| *before == counts && at.elapsed() < COUNTS_MAX_AGE);
         self.size.slow_down(previous.ids.len() as u64);
         let unchanged_rows = if trusted.is_some() { previous.confirmed } else { 0 };
         self.cached = Cached { unchecked: previous.ids.into(), unchanged_rows, ..Cached::default() };
@@ -122,14 +122,14 @@ impl JobList {
                 continue;
             }
             // A job that is no longer cached may still be in the list, so the run ends before it.
-            if !self.broker.cache().has(id) {
+            if !self.client.cache().has(id) {
                 self.cached.unchanged_rows = 0;
                 if self.cached.run.is_empty() {
                     self.cached.unchecked.pop_front();
                 }
                 break;
             }
-            let row = self.broker.unchanged_row(id).await?.filter(|row| row.job.queue.name == self.queue);
+            let row = self.client.unchanged_row(id).await?.filter(|row| row.job.queue.name == self.queue);
             match row {
                 Some(row) => self.cached.run.push(row),
                 None => self.cached.unchanged_rows = 0,
@@ -139,7 +139,7 @@ impl JobList {
         let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
         if self.offset as usize + last >= self.cached.unchanged_rows {
             let request = request(&self.queue, self.state, self.offset + last as u64, 1);
-            let found = rows(&self.broker.connection.query(request).await?["jobs"], Row::new)?.pop();
+            let found = parse::rows(&self.client.connection.query(request).await?["jobs"], Row::new)?.pop();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
                 self.cached.misses += 1;
@@ -153,8 +153,8 @@ impl JobList {
 
     async fn download(&mut self) -> Result<Vec<Row>, Error> {
         let request = |limit| request(&self.queue, self.state, self.offset, limit);
-        let page = self.size.fetch(&self.broker.connection, request).await?;
-        let rows = rows(&page.response["jobs"], Row::new)?;
+        let page = self.size.fetch(&self.client.connection, request).await?;
+        let rows = parse::rows(&page.response["jobs"], Row::new)?;
         self.is_at_end = (rows.len() as u64) < page.limit;
         self.has_large_rows |= page.was_retried;
         let is_downloaded = |cached: &Row| rows.iter().any(|row| row.job.id == cached.job.id);
@@ -165,7 +165,7 @@ impl JobList {
         Ok(rows)
     }
 
-    fn remember(&mut self, rows: &[Row]) {
+    fn update_cache(&mut self, rows: &[Row]) {
         let room = CACHED_ROWS_MAX - self.start.ids.len();
         if room == 0 {
             return;
@@ -175,7 +175,7 @@ impl JobList {
             self.start.ids.push(row.job.id.clone());
             self.unstored.push(row.clone());
         }
-        let mut cache = self.broker.cache();
+        let mut cache = self.client.cache();
         if self.has_large_rows {
             for row in self.unstored.drain(..) {
                 // Storing a reused row again would discard its details.

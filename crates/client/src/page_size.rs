@@ -4,7 +4,7 @@ use crate::connection::Connection;
 use onceover_backend::{Error, ErrorKind};
 use serde_json::Value;
 
-/// What a page should weigh if its rows are like those of the previous page.
+/// The intended size of a page, assuming that its rows are as large as those of the previous page.
 const PAGE_TARGET_BYTES: usize = 512 * 1024;
 /// A response with several rows is abandoned unread if it announces more than this.
 const PAGE_BYTES_MAX: usize = 2 * 1024 * 1024;
@@ -43,17 +43,17 @@ impl PageSize {
     }
 
     /// Sends the request that `request` builds for a number of rows. Falls back to one row if the page is too large.
-    pub async fn fetch(&mut self, talk: &Connection, request: impl Fn(u64) -> Value) -> Result<SizedPage, Error> {
+    pub async fn fetch(&mut self, connection: &Connection, request: impl Fn(u64) -> Value) -> Result<SizedPage, Error> {
         let limit = self.rows;
         if limit > 1 {
-            match talk.query_at_most(request(limit), PAGE_BYTES_MAX).await {
-                Ok(response) => return Ok(self.record(SizedPage { response, limit, was_retried: false })),
-                Err(failure) if failure.kind == ErrorKind::Unauthenticated => return Err(failure),
-                // Faced with a page beyond its own limits, Onceover refuses and bunqueue closes the connection.
-                Err(_) => self.slow_down(limit),
+            match connection.query_at_most(request(limit), PAGE_BYTES_MAX).await {
+                Ok(Ok(response)) => return Ok(self.record(SizedPage { response, limit, was_retried: false })),
+                Err(error) if error.kind == ErrorKind::Unauthenticated => return Err(error),
+                // If a page exceeds the server's own limits, Onceover rejects the request and bunqueue closes the connection.
+                Ok(Err(_)) | Err(_) => self.slow_down(limit),
             }
         }
-        let response = talk.query(request(1)).await?;
+        let response = connection.query(request(1)).await?;
         Ok(self.record(SizedPage { response, limit: 1, was_retried: limit > 1 }))
     }
 

@@ -1,7 +1,8 @@
 //! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
 
-use crate::connection::{in_time, read_response};
-use crate::rate_limit::{self, Backoff};
+use crate::connection::{read_response, with_timeout};
+use crate::rate_limit::Backoff;
+use crate::response::is_rate_limited;
 use bytes::{BufMut, BytesMut};
 use onceover_wire::frame::{FrameDecoder, write_frame};
 use onceover_wire::json::write_json;
@@ -31,10 +32,10 @@ pub async fn run(
             let (fields, body) = split_map(commands[index]).ok_or(io::ErrorKind::InvalidInput)?;
             write_frame(&mut out, |out| write_with_request_id(out, fields, body, index));
         }
-        in_time(stream.write_all(&out)).await?;
+        with_timeout(stream.write_all(&out)).await?;
         let mut accepted = 0;
         for (index, response) in read_responses(stream, frames, &pending).await? {
-            if !rate_limit::is_refusal(&response) {
+            if !is_rate_limited(&response) {
                 (responses[index], accepted) = (Some(response), accepted + 1);
             }
         }
@@ -58,18 +59,18 @@ async fn read_responses(
     frames: &mut FrameDecoder,
     ids: &[usize],
 ) -> io::Result<Vec<(usize, Value)>> {
-    let mut unanswered: BTreeSet<usize> = ids.iter().copied().collect();
+    let mut pending: BTreeSet<usize> = ids.iter().copied().collect();
     let (mut responses, mut without_id) = (Vec::new(), Vec::new());
     for _ in ids {
-        let response = in_time(read_response(stream, frames)).await?;
+        let response = with_timeout(read_response(stream, frames)).await?;
         match response["reqId"].as_str().and_then(|id| id.parse().ok()) {
-            Some(id) if unanswered.remove(&id) => responses.push((id, response)),
+            Some(id) if pending.remove(&id) => responses.push((id, response)),
             // The server cannot return the ID of a command that it fails to decode.
             None if response["ok"] == false => without_id.push(response),
             _ => return Err(io::Error::other("a response matches no request")),
         }
     }
-    responses.extend(unanswered.into_iter().zip(without_id));
+    responses.extend(pending.into_iter().zip(without_id));
     Ok(responses)
 }
 

@@ -4,7 +4,6 @@
 //! request that it refuses, and it does not say when to retry.
 
 use onceover_backend::{Error, ErrorKind};
-use serde_json::Value;
 use std::time::Duration;
 
 /// Longer than bunqueue's default window.
@@ -12,17 +11,13 @@ const MAX_WAIT: Duration = Duration::from_secs(90);
 const FIRST_DELAY: Duration = Duration::from_millis(50);
 const MAX_DELAY: Duration = Duration::from_millis(500);
 
-pub fn is_refusal(response: &Value) -> bool {
-    response["error"] == "Rate limit exceeded"
-}
-
 /// Returns the error for a rate limit that did not lift.
-pub fn failure() -> Error {
-    let text = format!(
+pub fn error() -> Error {
+    let message = format!(
         "The server's rate limit refused all requests for {}s. Try again later, or raise RATE_LIMIT_MAX_REQUESTS on the server.",
         MAX_WAIT.as_secs()
     );
-    Error::new(ErrorKind::Unreachable, text)
+    Error::new(ErrorKind::Unreachable, message)
 }
 
 /// Growing delays between the retries of a request.

@@ -31,8 +31,8 @@ pub struct Subscription {
 }
 
 impl Subscription {
-    /// `received` holds the bytes that were already read from `stream` after the response to `SubscribeEvents`.
-    pub fn new(stream: TcpStream, received: BytesMut) -> Subscription {
+    /// Starts reading events. `received` holds the bytes that were already read from `stream` after the response to `SubscribeEvents`.
+    pub(crate) fn new(stream: TcpStream, received: BytesMut) -> Subscription {
         let (sender, adds) = channel(UNREAD_ADDS_MAX);
         let stream = BufReader::new(io::Cursor::new(received).chain(stream));
         Subscription { adds, reader: tokio::spawn(read_events(stream, sender)) }

@@ -1,6 +1,6 @@
 //! The page of a distant Onceover for a browser view, which knows no certificate but those that the system trusts.
 
-use crate::Broker;
+use crate::Client;
 use crate::address::Address;
 use crate::link::{Link, Stream};
 use onceover_backend::{Error, ErrorKind};
@@ -33,7 +33,7 @@ impl WebUi {
     /// Nobody answers there, or the token is wrong.
     pub async fn open(link: Link) -> Result<WebUi, Error> {
         // A view would show an empty page instead of the reason.
-        Broker::open(Address::Http(link.clone())).await?;
+        Client::connect(Address::Http(link.clone())).await?;
         if !link.names_certificate() {
             return Ok(WebUi { url: link.page_at(&link.endpoint()), _tunnel: None });
         }

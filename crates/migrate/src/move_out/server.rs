@@ -2,9 +2,9 @@
 
 use crate::Error;
 use bytes::BytesMut;
-use onceover_backend::{Backend, Error as BackendError, ErrorKind};
+use onceover_backend::Error as BackendError;
 use onceover_broker::Progress;
-use onceover_client::{Address, Broker};
+use onceover_client::{Address, Client, ServerKind};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ pub(super) const MAX_BYTES: usize = 1024 * 1024;
 pub(super) type Response = Result<Value, String>;
 
 pub(super) struct Server {
-    broker: Broker,
+    client: Client,
     address: String,
     progress: Progress,
     /// Taken for the one extra connection that a canceled move may open.
@@ -29,14 +29,14 @@ impl Server {
         let invalid = || Error::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
         let parsed = Address::parse(address).ok_or_else(invalid)?.map_err(failed)?.or_token(token);
         let address = parsed.endpoint();
-        let broker = Broker::open(parsed.clone()).await.map_err(failed)?;
+        let client = Client::connect(parsed.clone()).await.map_err(failed)?;
         // It could be this very broker, which would confirm each job and then remove it.
-        if !broker.is_bunqueue() {
+        if client.kind() != ServerKind::Bunqueue {
             return Err(Error::Move(format!(
                 "{address} is an Onceover server, not bunqueue. Use backup and restore to transfer the data."
             )));
         }
-        Ok(Server { broker, address, progress, reconnect_to: Some(parsed) })
+        Ok(Server { client, address, progress, reconnect_to: Some(parsed) })
     }
 
     /// Returns the host and port.
@@ -45,12 +45,17 @@ impl Server {
     }
 
     pub(super) fn title(&self) -> &str {
-        self.broker.title()
+        self.client.title()
     }
 
     /// Sends MessagePack commands, which the server may execute in any order, and returns their responses in order.
     pub(super) async fn send_encoded(&mut self, commands: &[BytesMut]) -> Result<Vec<Response>, Error> {
-        let mut responses: Vec<Option<Response>> = vec![None; commands.len()];
+        let responses = self.exchange(commands).await?;
+        Ok(responses.into_iter().map(|response| response.map_err(|rejection| rejection.reason)).collect())
+    }
+
+    async fn exchange(&mut self, commands: &[BytesMut]) -> Result<Vec<onceover_client::Response>, Error> {
+        let mut responses = vec![None; commands.len()];
         let mut first = 0;
         loop {
             let pending: Vec<usize> =
@@ -58,13 +63,11 @@ impl Server {
             let Some(&lowest) = pending.first() else { return Ok(responses.into_iter().flatten().collect()) };
             first = lowest;
             let encoded: Vec<&[u8]> = pending.iter().map(|index| &commands[*index][..]).collect();
-            let received = self.broker.send_all(&encoded, &|| !self.progress.is_canceled()).await.map_err(failed)?;
+            let received =
+                self.client.connection().send_all(&encoded, &|| !self.progress.is_canceled()).await.map_err(failed)?;
             let is_rate_limited = received.iter().any(Option::is_none);
             for (index, response) in pending.into_iter().zip(received) {
-                responses[index] = match response {
-                    Some(Err(BackendError { kind: ErrorKind::Other, message: text })) => Some(Err(reason(&text))),
-                    other => other.transpose().map_err(failed)?.map(Ok),
-                };
+                responses[index] = response;
             }
             if is_rate_limited {
                 self.reconnect_after_cancel().await?;
@@ -75,17 +78,12 @@ impl Server {
     /// Lets a canceled move finish its batch and resume its queues without waiting a minute: the rate limit is per connection.
     async fn reconnect_after_cancel(&mut self) -> Result<(), Error> {
         let limited = || Error::Move("The move was canceled while it waited for the server's rate limit.".into());
-        self.broker = Broker::open(self.reconnect_to.take().ok_or_else(limited)?).await.map_err(failed)?;
+        self.client = Client::connect(self.reconnect_to.take().ok_or_else(limited)?).await.map_err(failed)?;
         Ok(())
     }
 
     pub(super) async fn send(&mut self, commands: Vec<Value>) -> Result<Vec<Response>, Error> {
-        let encode = |command: &Value| {
-            let mut encoded = BytesMut::new();
-            write_json(&mut encoded, command);
-            encoded
-        };
-        self.send_encoded(&commands.iter().map(encode).collect::<Vec<_>>()).await
+        self.send_encoded(&encode(&commands)).await
     }
 
     /// Sends commands that must all succeed.
@@ -95,12 +93,12 @@ impl Server {
 
     /// Sends lookups such as `GetJob` and returns `field` of each response, or `None` for an item that does not exist.
     pub(super) async fn look_up(&mut self, commands: Vec<Value>, field: &str) -> Result<Vec<Option<Value>>, Error> {
-        let found = |response: Response| match response {
+        let found = |response: onceover_client::Response| match response {
             Ok(mut response) => Ok(Some(response[field].take())),
-            Err(reason) if matches!(&*reason, "Job not found" | "Cron job not found") => Ok(None),
-            Err(reason) => Err(refused(reason)),
+            Err(rejection) if rejection.is_not_found() => Ok(None),
+            Err(rejection) => Err(refused(rejection.reason)),
         };
-        self.send(commands).await?.into_iter().map(found).collect()
+        self.exchange(&encode(&commands)).await?.into_iter().map(found).collect()
     }
 
     /// Returns at most one job, counted from the newest of a queue. This bounds a response when the size of the jobs is unknown.
@@ -128,9 +126,13 @@ pub(super) fn total_jobs(response: &Value) -> u64 {
     response["counts"].as_object().into_iter().flat_map(|counts| counts.values()).filter_map(Value::as_u64).sum()
 }
 
-/// Removes the client's introduction from the text of a refusal.
-fn reason(text: &str) -> String {
-    text.split_once(": ").map_or(text, |(_, reason)| reason).to_owned()
+fn encode(commands: &[Value]) -> Vec<BytesMut> {
+    let encode_one = |command| {
+        let mut encoded = BytesMut::new();
+        write_json(&mut encoded, command);
+        encoded
+    };
+    commands.iter().map(encode_one).collect()
 }
 
 fn refused(reason: String) -> Error {

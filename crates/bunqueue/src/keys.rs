@@ -1,0 +1,131 @@
+//! Finds keys through the jobs that hold them. bunqueue cannot list keys, but a key never outlives its job, so scanning the
+//! unfinished jobs finds them all.
+
+use onceover_backend::{Error, JobState, Key, Owner, Page, Pages, QueueName, async_trait};
+use onceover_client::{Client, JobList, Row, parse};
+use serde_json::json;
+use std::collections::{HashSet, VecDeque};
+
+/// The keys of one queue, or of all queues.
+pub struct KeyPages {
+    client: Client,
+    queue: Option<String>,
+    /// Queues that have not been started. `None` before the first page.
+    queues: Option<VecDeque<QueueName>>,
+    /// The unfinished lists of the current queue.
+    lists: VecDeque<JobList>,
+    /// Jobs whose keys have not been looked up yet.
+    jobs: Vec<Row>,
+    /// Keys already returned. A job can appear twice if it changes state during the scan.
+    returned: HashSet<(QueueName, String)>,
+    scanned: u64,
+}
+
+#[async_trait]
+impl Pages<Key> for KeyPages {
+    async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
+        if self.jobs.is_empty() {
+            self.lists.retain(|list| !list.is_at_end());
+            if let Some(list) = self.lists.front_mut() {
+                self.jobs = list.next().await?;
+                self.scanned += self.jobs.len() as u64;
+            } else if !self.start_next_queue().await? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Page { rows: self.look_up_keys().await?, scanned: self.scanned, total: None }))
+    }
+}
+
+impl KeyPages {
+    pub fn new(client: &Client, queue: Option<&str>) -> KeyPages {
+        KeyPages {
+            client: client.clone(),
+            queue: queue.map(str::to_owned),
+            queues: None,
+            lists: VecDeque::new(),
+            jobs: Vec::new(),
+            returned: HashSet::new(),
+            scanned: 0,
+        }
+    }
+
+    /// Returns false when no queue is left.
+    async fn start_next_queue(&mut self) -> Result<bool, Error> {
+        let queues = match &mut self.queues {
+            Some(queues) => queues,
+            None => self.queues.insert(self.client.queue_names(self.queue.as_deref()).await?.into()),
+        };
+        let Some(queue) = queues.front() else { return Ok(false) };
+        let counts = self.client.job_counts(&queue.name).await?;
+        // One request for several states can make bunqueue load every job before the page from its database.
+        let has_jobs =
+            |state: &JobState| counts[state.as_str()] != 0 || (*state == JobState::Waiting && counts["paused"] != 0);
+        let states = JobState::LISTED.into_iter().filter(|state| state.is_unfinished()).filter(has_jobs);
+        self.lists = states.map(|state| JobList::new(self.client.clone(), queue.name.clone(), state, true)).collect();
+        queues.pop_front();
+        Ok(true)
+    }
+
+    async fn look_up_keys(&mut self) -> Result<Vec<Key>, Error> {
+        let (mut keys, mut names, mut clock) = (Vec::new(), HashSet::new(), None);
+        for row in &self.jobs {
+            let Some(key) = &row.job.key else { continue };
+            // Several jobs can have the same key, but only one holds it.
+            let name = (row.job.queue.clone(), key.clone());
+            if self.returned.contains(&name) || !names.insert(name) {
+                continue;
+            }
+            let now = match clock {
+                Some(now) => now,
+                None => *clock.insert(self.client.now().await?),
+            };
+            let owner = match owner_id(&self.client, &row.job.queue.name, key).await? {
+                Some(id) if id == row.job.id => Some(row.clone()),
+                Some(id) => self.client.row(&id).await?,
+                None => None,
+            };
+            keys.extend(owner.and_then(|owner| held_key(&owner, key, now)));
+        }
+        self.returned.extend(names);
+        self.jobs.clear();
+        Ok(keys)
+    }
+}
+
+/// Returns a key with its current owner, or `None` if the key is free.
+pub async fn find(client: &Client, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+    let Some(id) = owner_id(client, queue, key).await? else { return Ok(None) };
+    let Some(owner) = client.row(&id).await? else { return Ok(None) };
+    Ok(held_key(&owner, key, client.now().await?))
+}
+
+async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
+    let request = json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key });
+    Ok(parse::string(&client.connection().query(request).await?["data"]["jobId"]))
+}
+
+fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
+    // The next add takes the key from a job that has finished or was drained.
+    owner.job.state.is_unfinished().then(|| key_of_job(owner, key, now))
+}
+
+/// Describes `key` as held by a job at time `now`. The TTL counts from the job's creation, since extensions are not reported.
+pub fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
+    let expires_at = job.added_at.zip(dedup.ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
+    let owner = Owner {
+        version: job.added_at.unwrap_or_default().to_string(),
+        added_at: job.added_at,
+        runs_at: job.runs_at,
+        dedup: Some(*dedup),
+        ..Owner::new(job.id.clone(), job.state)
+    };
+    Key {
+        queue: job.queue.clone(),
+        key: key.to_owned(),
+        owner: Some(owner),
+        ttl_ms: expires_at.map(|expires_at| u64::try_from(expires_at - now).unwrap_or(0)),
+        has_deferred_add: false,
+        read_at: now,
+    }
+}

@@ -1,0 +1,124 @@
+//! The backend for a bunqueue server. bunqueue has no key list and no add log, and its response to an add has only a job ID, so
+//! this crate derives keys and decisions from jobs and events.
+
+mod keys;
+mod live;
+
+use crate::keys::KeyPages;
+use crate::live::LiveAdds;
+use onceover_backend::{
+    Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
+    JobsQuery, Key, Outcome, Pages, Queue, Replayed, Schedule, async_trait,
+};
+use onceover_client::{Client, protocol_capabilities, single_page};
+
+const NO_ADD_LOG: &str =
+    "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
+
+/// A connection to a bunqueue server.
+pub struct Bunqueue {
+    client: Client,
+}
+
+impl Bunqueue {
+    pub fn new(client: Client) -> Bunqueue {
+        Bunqueue { client }
+    }
+}
+
+#[async_trait]
+impl Backend for Bunqueue {
+    fn title(&self) -> &str {
+        self.client.title()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        vec!["bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.".to_owned()]
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        protocol_capabilities()
+            .without(Capability::PastAdds, NO_ADD_LOG)
+            .without(Capability::AddClient, "bunqueue does not report which client sent an add.")
+            .without(Capability::DuplicatePayloads, "bunqueue does not store the payloads of duplicates.")
+    }
+
+    fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
+        Box::new(KeyPages::new(&self.client, queue))
+    }
+
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+        keys::find(&self.client, queue, key).await
+    }
+
+    fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        match mode {
+            AddsMode::Past => single_page(|| async { Err(Error::new(ErrorKind::Forbidden, NO_ADD_LOG)) }),
+            AddsMode::Live | AddsMode::Capture => Box::new(LiveAdds::new(&self.client, queue)),
+        }
+    }
+
+    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(keys.len());
+        for key in keys {
+            if let Some(owner) = &key.owner {
+                // A cached owner would hide that its ID was reused.
+                self.client.evict(&owner.id);
+            }
+            let current = self.key(&key.queue.name, &key.key).await?;
+            outcomes.push(self.client.release(key, current).await?);
+        }
+        Ok(outcomes)
+    }
+
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+        let command = self.client.replay_command(job, data).await?;
+        let sent_at = self.client.now().await?;
+        let response = self.client.connection().execute(command).await??;
+        let id = response["id"].as_str().unwrap_or_default();
+        // The response does not say whether the job is new, but the job's creation time does.
+        let record = self.client.record(id).await?.unwrap_or_default();
+        let decision = match record["createdAt"].as_f64() {
+            Some(created_at) if created_at >= sent_at as f64 => Decision::Created,
+            _ if record["uniqueKey"].is_null() => Decision::ExistingJobId,
+            _ => Decision::ExistingKey,
+        };
+        Ok(Replayed { decision, job: id.to_owned() })
+    }
+
+    async fn now(&self) -> Result<i64, Error> {
+        self.client.now().await
+    }
+
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
+        self.client.queues()
+    }
+
+    async fn queue(&self, queue: &str) -> Result<Queue, Error> {
+        self.client.queue(queue).await
+    }
+
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        self.client.jobs(query)
+    }
+
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.client.job(queue, id, &[]).await
+    }
+
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>, Error> {
+        self.client.job(queue, id, fields).await
+    }
+
+    async fn related_job(&self, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.client.detail(id).await
+    }
+
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
+        self.client.schedules(queue)
+    }
+
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
+        self.client.change_jobs(jobs, change).await
+    }
+}

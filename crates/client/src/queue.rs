@@ -1,0 +1,80 @@
+//! Reads queues and schedules.
+
+use crate::page_size::size_of_value;
+use crate::{Client, parse, single_page};
+use onceover_backend::{Error, JobState, Pages, Queue, QueueName, Schedule};
+use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// A schedule list above this size is cached, since the protocol can only return all schedules with their data.
+const LARGE_SCHEDULES_BYTES: usize = 1024 * 1024;
+
+impl Client {
+    /// Returns the name of `queue` if one is given, and otherwise the names of all queues.
+    pub async fn queue_names(&self, queue: Option<&str>) -> Result<Vec<QueueName>, Error> {
+        if let Some(queue) = queue {
+            return Ok(vec![parse::queue(queue)]);
+        }
+        let response = self.connection.query(json!({ "cmd": "ListQueues" })).await?;
+        parse::rows(&response["queues"], |queue| queue.as_str().map(parse::queue))
+    }
+
+    /// Returns the number of jobs in a queue, by the name of their state.
+    pub async fn job_counts(&self, queue: &str) -> Result<Value, Error> {
+        Ok(self.connection.query(json!({ "cmd": "GetJobCounts", "queue": queue })).await?["counts"].take())
+    }
+
+    pub async fn queue(&self, name: &str) -> Result<Queue, Error> {
+        let reported = self.job_counts(name).await?;
+        let paused = self.connection.query(json!({ "cmd": "IsPaused", "queue": name })).await?;
+        let workers = self.connection.query(json!({ "cmd": "ListWorkers" })).await?;
+        let workers = workers["data"]["workers"].as_array().into_iter().flatten();
+        let serves_queue =
+            |worker: &&Value| worker["queues"].as_array().is_some_and(|queues| queues.contains(&json!(name)));
+        // Clients can pull jobs without registering as workers, so zero means unknown.
+        let workers = Some(workers.filter(serves_queue).count() as u64).filter(|workers| *workers > 0);
+        let count = |state: &str| reported[state].as_u64().unwrap_or(0);
+        let mut counts: BTreeMap<JobState, u64> =
+            JobState::LISTED.into_iter().map(|state| (state, count(state.as_str()))).collect();
+        *counts.entry(JobState::Waiting).or_default() += count("paused");
+        Ok(Queue { name: parse::queue(name), counts, is_paused: paused["paused"] == true, workers, written_by: None })
+    }
+
+    pub fn queues(&self) -> Box<dyn Pages<Queue>> {
+        let client = self.clone();
+        single_page(move || client.clone().read_queues())
+    }
+
+    async fn read_queues(self) -> Result<Vec<Queue>, Error> {
+        let mut queues = Vec::new();
+        for name in self.queue_names(None).await? {
+            queues.push(self.queue(&name.name).await?);
+        }
+        Ok(queues)
+    }
+
+    pub fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
+        let (client, queue) = (self.clone(), queue.map(str::to_owned));
+        single_page(move || client.clone().read_schedules(queue.clone()))
+    }
+
+    async fn read_schedules(self, queue: Option<String>) -> Result<Vec<Schedule>, Error> {
+        let mut schedules = self.all_schedules().await?;
+        schedules.retain(|schedule| queue.as_ref().is_none_or(|queue| *queue == schedule.queue.name));
+        Ok(schedules)
+    }
+
+    async fn all_schedules(&self) -> Result<Vec<Schedule>, Error> {
+        if let Some(schedules) = self.cache().schedules() {
+            return Ok(schedules);
+        }
+        let response =
+            self.connection.query_at_most(json!({ "cmd": "CronList" }), FRAME_PAYLOAD_BYTES_MAX as usize).await??;
+        let schedules = parse::rows(&response["crons"], parse::schedule)?;
+        if size_of_value(&response) > LARGE_SCHEDULES_BYTES {
+            self.cache().set_schedules(schedules.clone());
+        }
+        Ok(schedules)
+    }
+}

@@ -1,0 +1,71 @@
+//! Classifies error responses. The protocol has no error codes, so this is the only module that matches their text.
+
+use crate::rate_limit;
+use onceover_backend::{Error, ErrorKind};
+use serde_json::Value;
+
+/// A successful response, or the server's rejection of that one command.
+pub type Response = Result<Value, Rejection>;
+
+/// An error response that concerns only its own command. Converts to an [`Error`] with [`ErrorKind::Other`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rejection {
+    /// The server's error message.
+    pub reason: String,
+}
+
+impl Rejection {
+    /// Returns whether the job or schedule that the command names does not exist.
+    pub fn is_not_found(&self) -> bool {
+        matches!(&*self.reason, "Job not found" | "Cron job not found")
+    }
+}
+
+impl From<Rejection> for Error {
+    fn from(rejection: Rejection) -> Error {
+        Error::new(ErrorKind::Other, format!("The broker returned an error: {}", rejection.reason))
+    }
+}
+
+pub fn is_rate_limited(response: &Value) -> bool {
+    response["error"] == "Rate limit exceeded"
+}
+
+/// Separates the errors that concern the connection (token, permissions, rate limit) from the rejection of one command.
+pub fn classify(response: Value) -> Result<Response, Error> {
+    let (kind, message) = match response["error"].as_str() {
+        _ if response["ok"] == true => return Ok(Ok(response)),
+        _ if is_rate_limited(&response) => return Err(rate_limit::error()),
+        Some("Not authenticated") => {
+            (ErrorKind::Unauthenticated, "The broker requires a token. Set AUTH_TOKENS to the broker's token.")
+        }
+        Some("Unauthorized") => (
+            ErrorKind::Unauthenticated,
+            "The token in this link is no longer valid. Copy the link from onceoverd again.",
+        ),
+        Some(reason) if reason.ends_with("is read-only") => (
+            ErrorKind::Forbidden,
+            "This link is read-only. To make changes, use the read-write link printed at startup.",
+        ),
+        reason => return Ok(Err(Rejection { reason: reason.unwrap_or("no reason given").to_owned() })),
+    };
+    Err(Error::new(kind, message))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn separates_connection_errors_from_rejections() {
+        let error = |reason: &str| classify(json!({ "ok": false, "error": reason }));
+        assert_eq!(error("Not authenticated").unwrap_err().kind, ErrorKind::Unauthenticated);
+        assert_eq!(error("This token is read-only").unwrap_err().kind, ErrorKind::Forbidden);
+        assert_eq!(error("Rate limit exceeded").unwrap_err(), rate_limit::error());
+        assert!(error("Job not found").unwrap().unwrap_err().is_not_found());
+        let rejection = error("Job not found or not delayed").unwrap().unwrap_err();
+        assert!(!rejection.is_not_found());
+        assert_eq!(Error::from(rejection).message, "The broker returned an error: Job not found or not delayed");
+    }
+}

@@ -1,0 +1,86 @@
+//! Reads the add log with `ListAdds`.
+
+use onceover_backend::{Add, AddsMode, Content, Decision, Error, Page, Pages, async_trait};
+use onceover_client::{Client, parse};
+use serde_json::{Value, json};
+
+/// The broker also ends a page after 1 MiB of payloads.
+const PAGE_ADDS_MAX: u64 = 100;
+
+/// Past adds, newest first, or new adds, oldest first.
+pub struct AddPages {
+    client: Client,
+    queue: Option<String>,
+    mode: AddsMode,
+    /// The sequence number that the next page starts after.
+    cursor: Option<u64>,
+}
+
+impl AddPages {
+    pub fn new(client: &Client, queue: Option<&str>, mode: AddsMode) -> AddPages {
+        AddPages { client: client.clone(), queue: queue.map(str::to_owned), mode, cursor: None }
+    }
+
+    /// Returns the newest adds between two sequence numbers, and the newest sequence number in the log.
+    async fn fetch(&self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Error> {
+        let request =
+            json!({ "cmd": "ListAdds", "queue": self.queue, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
+        let response = self.client.connection().query(request).await?;
+        Ok((parse::rows(&response["data"]["adds"], parse_add)?, response["data"]["newest"].as_u64()))
+    }
+
+    /// Returns the adds since the previous call. The first call only finds the end of the log.
+    async fn poll(&mut self) -> Result<Vec<Add>, Error> {
+        let Some(after) = self.cursor else {
+            self.cursor = self.fetch(Some(0), None).await?.1;
+            return Ok(Vec::new());
+        };
+        let (mut adds, newest) = self.fetch(None, Some(after)).await?;
+        while let Some(oldest) = adds.last().and_then(sequence) {
+            let (mut older, _) = self.fetch(Some(oldest), Some(after)).await?;
+            if older.is_empty() {
+                break;
+            }
+            adds.append(&mut older);
+        }
+        adds.reverse();
+        self.cursor = newest;
+        Ok(adds)
+    }
+}
+
+#[async_trait]
+impl Pages<Add> for AddPages {
+    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
+        let rows = match self.mode {
+            AddsMode::Live | AddsMode::Capture => self.poll().await?,
+            AddsMode::Past => {
+                let (adds, _) = self.fetch(self.cursor, None).await?;
+                let Some(oldest) = adds.last() else { return Ok(None) };
+                self.cursor = sequence(oldest);
+                adds
+            }
+        };
+        Ok(Some(Page { rows, scanned: 0, total: None }))
+    }
+}
+
+fn sequence(add: &Add) -> Option<u64> {
+    add.id.parse().ok()
+}
+
+fn parse_add(row: &Value) -> Option<Add> {
+    let (queue, at) = (parse::queue(row["queue"].as_str().unwrap_or_default()), parse::timestamp(&row["at"])?);
+    Some(Add {
+        job: parse::string(&row["jobId"]),
+        key: parse::string(&row["deduplicationId"]),
+        removed: parse::string(&row["replaced"]),
+        name: parse::string(&row["name"]),
+        data: parse::json(&row["data"]).map(Content::from),
+        client: parse::string(&row["client"]),
+        explanation: parse::string(&row["error"]),
+        missing_rule_field: parse::string(&row["missingRuleField"]),
+        rounded_field: parse::string(&row["roundedField"]),
+        ..Add::new(queue, at, row["seq"].to_string(), Decision::parse(row["decision"].as_str()?))
+    })
+}

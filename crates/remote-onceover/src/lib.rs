@@ -1,0 +1,111 @@
+//! The backend for a remote Onceover server. Unlike bunqueue, Onceover lists its keys, keeps an add log, and reports each add's
+//! decision in the response.
+
+mod adds;
+mod keys;
+mod rules;
+
+use crate::adds::AddPages;
+use crate::keys::KeyPages;
+use onceover_backend::{
+    Add, AddsMode, Backend, Capabilities, Decision, Error, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
+    Outcome, Pages, Queue, Replayed, Schedule, async_trait,
+};
+use onceover_client::{Client, protocol_capabilities};
+
+/// A connection to an Onceover server.
+pub struct RemoteOnceover {
+    client: Client,
+}
+
+impl RemoteOnceover {
+    pub fn new(client: Client) -> RemoteOnceover {
+        RemoteOnceover { client }
+    }
+}
+
+#[async_trait]
+impl Backend for RemoteOnceover {
+    fn title(&self) -> &str {
+        self.client.title()
+    }
+
+    fn capabilities(&self) -> Capabilities {
+        protocol_capabilities()
+    }
+
+    fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
+        Box::new(KeyPages::new(&self.client, queue))
+    }
+
+    async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+        Ok(keys::find(&self.client, &[(queue, key)]).await?.pop().flatten())
+    }
+
+    async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+        let names: Vec<_> = keys.iter().map(|key| (&*key.queue.name, &*key.key)).collect();
+        keys::find(&self.client, &names).await
+    }
+
+    fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        Box::new(AddPages::new(&self.client, queue, mode))
+    }
+
+    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+        let mut outcomes = Vec::with_capacity(keys.len());
+        for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
+            outcomes.push(self.client.release(key, current).await?);
+        }
+        Ok(outcomes)
+    }
+
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+        let command = self.client.replay_command(job, data).await?;
+        let response = self.client.connection().execute(command).await??;
+        let decision = match response["duplicate"].as_str() {
+            Some("jobId") => Decision::ExistingJobId,
+            Some("extend") => Decision::Extended,
+            Some("keepLast") => Decision::Deferred,
+            Some(_) => Decision::ExistingKey,
+            None if response["replaced"].is_null() => Decision::Created,
+            None => Decision::Replaced,
+        };
+        Ok(Replayed { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
+    }
+
+    async fn now(&self) -> Result<i64, Error> {
+        self.client.now().await
+    }
+
+    fn queues(&self) -> Box<dyn Pages<Queue>> {
+        self.client.queues()
+    }
+
+    async fn queue(&self, queue: &str) -> Result<Queue, Error> {
+        self.client.queue(queue).await
+    }
+
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        self.client.jobs(query)
+    }
+
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.client.job(queue, id, &[]).await
+    }
+
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>, Error> {
+        self.client.job(queue, id, fields).await
+    }
+
+    async fn related_job(&self, id: &str) -> Result<Option<JobDetail>, Error> {
+        self.client.detail(id).await
+    }
+
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
+        self.client.schedules(queue)
+    }
+
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
+        self.client.change_jobs(jobs, change).await
+    }
+}
