@@ -278,7 +278,7 @@ impl BrokerHandle {
     /// The last run.
     #[must_use]
     pub fn run(&self) -> Option<RunFigures> {
-        self.0.runs.figures()
+        self.0.runs.stats()
     }
 
     /// Ends a run before its time. False when it has ended already.

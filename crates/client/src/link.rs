@@ -1,4 +1,4 @@
-//! The link that `onceoverd` prints: where its HTTP interface is, and a token for it.
+//! Parses the link that `onceoverd` prints, and connects to the HTTP server that it names.
 
 use crate::tls::{Fingerprint, connector};
 use onceover_backend::{Error, ErrorKind, Server, ServerUrl};
@@ -15,37 +15,34 @@ use url::{Host, Url};
 const ADDRESS_TIMEOUT: Duration = Duration::from_secs(5);
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A way to a distant Onceover, with what opens it.
+/// The URL and credentials of a remote Onceover's HTTP server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// `http` or `https`, with the host, and a port if it is not the usual one.
+    /// Only the scheme, host and port.
     url: Url,
     pub token: String,
-    /// The certificate that may be there, whoever signed it.
+    /// A pinned certificate, which is trusted regardless of its issuer.
     cert: Option<Fingerprint>,
 }
 
-/// A connection, with TLS or without.
+/// A plain or TLS connection.
 pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 impl Link {
-    /// Reads what somebody pasted.
-    ///
-    /// # Errors
-    /// It is no URL, or has no token.
+    /// Parses an HTTP or HTTPS URL whose fragment has `token=` and optionally `cert=`.
     pub fn parse(text: &str) -> Result<Link, Error> {
-        let bad = |why: &str| Error::new(ErrorKind::InvalidInput, format!("Invalid Onceover link: {why}."));
+        let invalid = |reason: &str| Error::new(ErrorKind::InvalidInput, format!("Invalid Onceover link: {reason}."));
         let Server::Link(mut url) = ServerUrl::parse(text)?.server else {
-            return Err(bad("it must start with http:// or https:// and a host"));
+            return Err(invalid("it must start with http:// or https:// and a host"));
         };
         let fragment = url.fragment().unwrap_or_default().to_owned();
         let value = |name: &str| fragment.split([',', '&']).find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
         let no_token = "it has no token. Copy the full link that onceoverd printed, including #token=. For Redis, use a redis:// address";
-        let token = value("token").filter(|token| !token.is_empty()).ok_or_else(|| bad(no_token))?.to_owned();
-        let cert =
-            value("cert").map(|cert| Fingerprint::parse(cert).ok_or_else(|| bad("the value of cert= is incomplete")));
+        let token = value("token").filter(|token| !token.is_empty()).ok_or_else(|| invalid(no_token))?.to_owned();
+        let cert = value("cert")
+            .map(|cert| Fingerprint::parse(cert).ok_or_else(|| invalid("the value of cert= is incomplete")));
         let cert = cert.transpose()?;
         url.set_fragment(None);
         url.set_query(None);
@@ -55,46 +52,41 @@ impl Link {
         Ok(Link { url, token, cert })
     }
 
-    /// Where it leads, without the token.
+    /// Returns the URL without the token.
     #[must_use]
     pub fn endpoint(&self) -> String {
         self.url.as_str().trim_end_matches('/').to_owned()
     }
 
-    /// The address of its page as it is reached at `place`.
-    #[must_use]
-    pub fn page_at(&self, place: &str) -> String {
-        format!("{place}/#token={}", self.token)
+    /// Returns the web UI's URL at `origin`, including the token.
+    pub(crate) fn web_ui_url(&self, origin: &str) -> String {
+        format!("{origin}/#token={}", self.token)
     }
 
-    /// Whether it is trusted by the certificate that the link names.
-    #[must_use]
-    pub fn names_certificate(&self) -> bool {
+    pub(crate) fn pins_certificate(&self) -> bool {
         self.url.scheme() == "https" && self.cert.is_some()
     }
 
-    /// What `Host` has to say.
+    /// Returns the value of the `Host` header.
     #[must_use]
     pub fn host(&self) -> String {
         let host = self.url.host_str().unwrap_or_default();
         self.url.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"))
     }
 
-    /// Opens a connection to the interface.
-    ///
-    /// # Errors
-    /// Nobody answers, or it is not who the link says.
+    /// Opens a connection, and verifies the certificate if the link uses HTTPS.
     pub async fn connect(&self) -> Result<Box<dyn Stream>, Error> {
-        let failed =
-            |why: String| Error::new(ErrorKind::Unreachable, format!("Cannot connect to {}: {why}.", self.endpoint()));
-        let socket = self.socket().await.map_err(|error| {
+        let failed = |reason: String| {
+            Error::new(ErrorKind::Unreachable, format!("Cannot connect to {}: {reason}.", self.endpoint()))
+        };
+        let socket = self.connect_tcp().await.map_err(|error| {
             failed(match error.kind() {
                 io::ErrorKind::ConnectionRefused => "connection refused".to_owned(),
                 io::ErrorKind::TimedOut => "connection timed out".to_owned(),
                 _ => error.to_string(),
             })
         })?;
-        // Otherwise a small request waits for the acknowledgement of the one before. An error shows itself at the next step.
+        // Nagle's algorithm would delay small requests. A broken socket fails at its first use.
         let _ = socket.set_nodelay(true);
         if self.url.scheme() == "http" {
             return Ok(Box::new(socket));
@@ -118,8 +110,8 @@ impl Link {
         }
     }
 
-    /// The first address that takes the connection.
-    async fn socket(&self) -> io::Result<TcpStream> {
+    /// Tries each of the host's addresses in turn, and returns the last error if none accepts.
+    async fn connect_tcp(&self) -> io::Result<TcpStream> {
         let port = self.url.port_or_known_default().unwrap_or_default();
         let addresses: Vec<SocketAddr> = match self.url.host() {
             Some(Host::Domain(name)) => lookup_host((name, port)).await?.collect(),
@@ -131,7 +123,7 @@ impl Link {
         for address in addresses {
             match timeout(ADDRESS_TIMEOUT, TcpStream::connect(address)).await {
                 Ok(Ok(socket)) => return Ok(socket),
-                Ok(Err(refused)) => error = refused,
+                Ok(Err(cause)) => error = cause,
                 Err(_elapsed) => error = io::ErrorKind::TimedOut.into(),
             }
         }

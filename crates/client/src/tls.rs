@@ -1,4 +1,4 @@
-//! Whose certificate is trusted: whatever the system trusts, and the very one that a link names.
+//! Verifies server certificates against the system's roots and the certificate that a link pins.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,22 +11,22 @@ use tokio_rustls::rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
 };
 
-/// SHA-256 of a certificate.
+/// The SHA-256 hash of a certificate.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Fingerprint([u8; 32]);
 
 impl Fingerprint {
-    /// Reads 64 hexadecimal digits.
+    /// Parses 64 hexadecimal digits.
     pub fn parse(text: &str) -> Option<Fingerprint> {
         let mut bytes = [0; 32];
-        let is_whole = text.len() == 64 && text.is_ascii();
-        for (at, byte) in bytes.iter_mut().enumerate().filter(|_| is_whole) {
-            *byte = u8::from_str_radix(&text[2 * at..2 * at + 2], 16).ok()?;
+        let is_valid = text.len() == 64 && text.is_ascii();
+        for (index, byte) in bytes.iter_mut().enumerate().filter(|_| is_valid) {
+            *byte = u8::from_str_radix(&text[2 * index..2 * index + 2], 16).ok()?;
         }
-        is_whole.then_some(Fingerprint(bytes))
+        is_valid.then_some(Fingerprint(bytes))
     }
 
-    fn of(cert: &CertificateDer<'_>) -> Fingerprint {
+    fn from_cert(cert: &CertificateDer<'_>) -> Fingerprint {
         let mut bytes = [0; 32];
         bytes.copy_from_slice(::ring::digest::digest(&::ring::digest::SHA256, cert).as_ref());
         Fingerprint(bytes)
@@ -39,14 +39,14 @@ impl fmt::Debug for Fingerprint {
     }
 }
 
-/// Makes handshakes with servers that are trusted.
-pub fn connector(named: Option<Fingerprint>) -> Result<TlsConnector, String> {
+/// Returns a connector that trusts the system's roots and the `pinned` certificate.
+pub fn connector(pinned: Option<Fingerprint>) -> Result<TlsConnector, String> {
     let provider = Arc::new(ring::default_provider());
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    // Without roots only the certificate that is named can be trusted.
-    let usual = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider)).build().ok();
-    let verifier = Arc::new(Verifier { usual, named, provider: Arc::clone(&provider) });
+    // This fails if the system has no roots. Only the pinned certificate is trusted then.
+    let webpki = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::clone(&provider)).build().ok();
+    let verifier = Arc::new(Verifier { webpki, pinned, provider: Arc::clone(&provider) });
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
@@ -58,8 +58,8 @@ pub fn connector(named: Option<Fingerprint>) -> Result<TlsConnector, String> {
 
 #[derive(Debug)]
 struct Verifier {
-    usual: Option<Arc<WebPkiServerVerifier>>,
-    named: Option<Fingerprint>,
+    webpki: Option<Arc<WebPkiServerVerifier>>,
+    pinned: Option<Fingerprint>,
     provider: Arc<CryptoProvider>,
 }
 
@@ -67,16 +67,16 @@ impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
         cert: &CertificateDer<'_>,
-        between: &[CertificateDer<'_>],
+        intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if self.named == Some(Fingerprint::of(cert)) {
+        if self.pinned == Some(Fingerprint::from_cert(cert)) {
             return Ok(ServerCertVerified::assertion());
         }
-        match &self.usual {
-            Some(usual) => usual.verify_server_cert(cert, between, name, ocsp, now),
+        match &self.webpki {
+            Some(webpki) => webpki.verify_server_cert(cert, intermediates, name, ocsp, now),
             None => Err(Error::InvalidCertificate(CertificateError::UnknownIssuer)),
         }
     }
@@ -85,18 +85,18 @@ impl ServerCertVerifier for Verifier {
         &self,
         message: &[u8],
         cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
+        signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, cert, signed, &self.provider.signature_verification_algorithms)
+        verify_tls12_signature(message, cert, signature, &self.provider.signature_verification_algorithms)
     }
 
     fn verify_tls13_signature(
         &self,
         message: &[u8],
         cert: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
+        signature: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, cert, signed, &self.provider.signature_verification_algorithms)
+        verify_tls13_signature(message, cert, signature, &self.provider.signature_verification_algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {

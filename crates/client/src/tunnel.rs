@@ -1,23 +1,22 @@
-//! The page of a distant Onceover for a browser view, which knows no certificate but those that the system trusts.
+//! Opens a remote Onceover's web UI in a webview. Webviews cannot pin certificates, so a link that pins one gets a local tunnel.
 
 use crate::Client;
 use crate::address::Address;
-use crate::link::{Link, Stream};
+use crate::link::Link;
 use onceover_backend::{Error, ErrorKind};
 use std::net::Ipv4Addr;
 use tokio::io::copy_bidirectional;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-/// Where the page is.
+/// The location of a remote web UI. Dropping it stops its tunnel from accepting connections.
 pub struct WebUi {
-    /// With the token.
+    /// Includes the token.
     pub url: String,
-    /// The way there, if it needs one of its own. It ends when this is dropped.
     _tunnel: Option<Tunnel>,
 }
 
-/// A port of this machine that leads to the distant one.
+/// The task that forwards a loopback port to the server.
 struct Tunnel(JoinHandle<()>);
 
 impl Drop for Tunnel {
@@ -27,37 +26,29 @@ impl Drop for Tunnel {
 }
 
 impl WebUi {
-    /// Finds the page that a link leads to. Must be called inside a tokio runtime.
-    ///
-    /// # Errors
-    /// Nobody answers there, or the token is wrong.
+    /// Checks the link, and starts a tunnel if it needs one. Must be called inside a tokio runtime.
     pub async fn open(link: Link) -> Result<WebUi, Error> {
-        // A view would show an empty page instead of the reason.
+        // A webview would show a blank page instead of the error.
         Client::connect(Address::Http(link.clone())).await?;
-        if !link.names_certificate() {
-            return Ok(WebUi { url: link.page_at(&link.endpoint()), _tunnel: None });
+        if !link.pins_certificate() {
+            return Ok(WebUi { url: link.web_ui_url(&link.endpoint()), _tunnel: None });
         }
-        let refused = |error| Error::new(ErrorKind::Other, format!("Cannot open a local port: {error}."));
-        let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(refused)?;
-        let place = format!("http://{}", socket.local_addr().map_err(refused)?);
-        let url = link.page_at(&place);
-        Ok(WebUi { url, _tunnel: Some(Tunnel(tokio::spawn(lead(socket, link)))) })
+        let bind_error = |error| Error::new(ErrorKind::Other, format!("Cannot open a local port: {error}."));
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bind_error)?;
+        let origin = format!("http://{}", listener.local_addr().map_err(bind_error)?);
+        let url = link.web_ui_url(&origin);
+        Ok(WebUi { url, _tunnel: Some(Tunnel(tokio::spawn(forward(listener, link)))) })
     }
 }
 
-async fn lead(socket: TcpListener, link: Link) {
-    while let Ok((near, _)) = socket.accept().await {
+async fn forward(listener: TcpListener, link: Link) {
+    while let Ok((mut local, _)) = listener.accept().await {
         let link = link.clone();
+        // Any error closes the local connection, which the web UI reports.
         tokio::spawn(async move {
-            // When the distant end is gone the page says so, as it does at home.
-            if let Ok(far) = link.connect().await {
-                join(near, far).await;
+            if let Ok(mut remote) = link.connect().await {
+                let _ = copy_bidirectional(&mut local, &mut remote).await;
             }
         });
     }
-}
-
-async fn join(mut near: TcpStream, mut far: Box<dyn Stream>) {
-    // An error is the end of one of both.
-    let _ = copy_bidirectional(&mut near, &mut far).await;
 }

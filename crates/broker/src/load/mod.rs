@@ -1,3 +1,3 @@
-//! Runs: one add sent many times from the app.
+//! Runs, which send one add many times from the composer.
 
 pub mod run;

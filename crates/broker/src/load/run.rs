@@ -1,8 +1,6 @@
-//! One add sent many times from the app, over real connections to the broker's own port: so adds race as those of
-//! clients do, and each is decided, logged and answered as any client's.
+//! Sends one add many times over in-process client connections, so the adds race and are decided and logged like any client's.
 //!
-//! One run at a time, bounded in number, pace and connections. It belongs to the broker, not to the app that started
-//! it: it goes on when that closes, and ends with the broker. It decides nothing and keeps only numbers.
+//! Only one run is active at a time. It belongs to the broker, so it continues if the UI that started it closes.
 
 use crate::common::client::RunMark;
 use crate::net::listener::{Listener, admit_run};
@@ -19,68 +17,60 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// How many adds a run may have.
+/// The allowed number of adds in a run.
 pub const RUN_TIMES: RangeInclusive<u32> = 1..=1_000;
-/// Over how many connections.
+/// The allowed number of connections.
 pub const RUN_CONNECTIONS: RangeInclusive<u32> = 1..=16;
-/// Longest time between two adds.
+/// The longest allowed interval between two adds.
 pub const RUN_GAP_MAX: Duration = Duration::from_secs(60);
 
-/// What is sent.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub struct RunPlan {
     /// A PUSH command as MessagePack.
     pub command: Vec<u8>,
-    /// How often, see [`RUN_TIMES`].
+    /// The number of adds, within [`RUN_TIMES`].
     pub times: u32,
-    /// Time from one add to the next, over all connections.
+    /// The interval between two adds, across all connections.
     pub gap: Duration,
-    /// Over how many connections, see [`RUN_CONNECTIONS`].
+    /// Within [`RUN_CONNECTIONS`].
     pub connections: u32,
-    /// Number of the logged add that is repeated, if it is one.
+    /// The sequence number of the logged add that the run replays, if any.
     pub origin: Option<u64>,
 }
 
-/// How far a run is.
+/// Whether a run is still sending, or how it finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunState {
-    /// It sends.
     Going,
-    /// Every add was answered.
+    /// Every add got a response.
     Done,
-    /// It was stopped before all were sent.
+    /// The user stopped the run before all adds were sent.
     Stopped,
-    /// Connections were lost before all were sent.
+    /// Connections were lost before all adds were sent.
     Failed,
 }
 
-/// A run in numbers.
+/// A snapshot of a run's progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunFigures {
-    /// Its number and what it repeats.
     pub mark: RunMark,
-    /// Adds it was to send.
+    /// The planned number of adds.
     pub times: u32,
-    /// Over how many connections.
     pub connections: u32,
-    /// Answered with a new job.
     pub created: u32,
-    /// Answered with a new job that took another one's place.
     pub replaced: u32,
-    /// Answered with a job that was there.
     pub returned: u32,
-    /// Answered with an error.
     pub rejected: u32,
-    /// From its start until now, or until its end.
+    /// Stops increasing when the run finishes.
     pub took: Duration,
-    /// How far it is.
     pub state: RunState,
-    /// The first error: the text of a rejected add, or why a connection was lost.
+    /// Why a connection was lost, or otherwise the error of the first rejected add.
     pub error: Option<String>,
 }
 
 impl RunFigures {
-    /// Adds that were answered.
+    /// Returns the number of adds that got a response.
     #[must_use]
     pub fn answered(&self) -> u32 {
         self.created + self.replaced + self.returned + self.rejected
@@ -90,40 +80,38 @@ impl RunFigures {
 /// Why a run did not start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunRefused {
-    /// One at a time.
     #[error("Run {0} is still sending. Stop it, or wait for it to finish.")]
     Busy(u64),
-    /// There is no port to connect to.
     #[error("The broker is not accepting client connections, so nothing was sent.")]
     NotListening,
 }
 
-/// The runs of a broker, of which only the last one is kept.
+/// Holds a broker's most recent run.
 #[derive(Default)]
 pub struct Runs {
     last: Mutex<Option<Arc<Run>>>,
 }
 
 impl Runs {
-    /// The last run.
+    /// Returns the progress of the most recent run.
     #[must_use]
-    pub fn figures(&self) -> Option<RunFigures> {
-        self.last().as_ref().map(|run| run.figures())
+    pub fn stats(&self) -> Option<RunFigures> {
+        self.last().as_ref().map(|run| run.stats())
     }
 
-    /// Ends a run before its time. False when it has ended or is not the last one.
+    /// Stops a run. Returns false if no active run has this ID.
     pub fn stop(&self, id: u64) -> bool {
         let last = self.last().clone();
-        let Some(run) = last.filter(|run| run.mark.run == id && run.is_going()) else { return false };
-        // Nobody listens when its connections have just ended.
+        let Some(run) = last.filter(|run| run.mark.run == id && run.is_running()) else { return false };
+        // Unlike `send`, this stores the value even if no connection is waiting.
         run.stop.send_replace(true);
         true
     }
 
     fn begin(&self, plan: &RunPlan) -> Result<Arc<Run>, RunRefused> {
         let mut last = self.last();
-        if let Some(going) = last.as_ref().filter(|run| run.is_going()) {
-            return Err(RunRefused::Busy(going.mark.run));
+        if let Some(running) = last.as_ref().filter(|run| run.is_running()) {
+            return Err(RunRefused::Busy(running.mark.run));
         }
         let number = last.as_ref().map_or(1, |run| run.mark.run + 1);
         let run = Arc::new(Run::new(plan, number));
@@ -131,35 +119,28 @@ impl Runs {
         Ok(run)
     }
 
-    /// It is only replaced as a whole, so a panic elsewhere cannot leave it half changed.
+    /// Ignores poisoning: the value is only ever replaced, so it cannot be half updated.
     fn last(&self) -> MutexGuard<'_, Option<Arc<Run>>> {
         self.last.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// What came back for one add.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RunAnswer {
-    /// A new job.
+/// The result of one add.
+enum AddOutcome {
     Created,
-    /// A new job in another one's place.
     Replaced,
-    /// A job that was there.
-    Returned,
-    /// An error.
+    Deduplicated,
     Rejected(String),
 }
 
-/// A run at work.
-pub(crate) struct Run {
-    pub(crate) mark: RunMark,
+struct Run {
+    mark: RunMark,
     times: u32,
     gap: Duration,
     connections: u32,
     started: Instant,
-    /// How often a connection has asked for an add to send. Can exceed `times`: each connection asks once more at the
-    /// end.
-    begun: AtomicU32,
+    /// The index of the next add. Can exceed `times`, because each connection increments it once more before it exits.
+    next_index: AtomicU32,
     stop: watch::Sender<bool>,
     tally: Mutex<Tally>,
 }
@@ -168,35 +149,35 @@ pub(crate) struct Run {
 struct Tally {
     created: u32,
     replaced: u32,
-    returned: u32,
+    deduplicated: u32,
     rejected: u32,
     error: Option<String>,
-    /// From start to end, once it has ended.
-    took: Option<Duration>,
+    /// Set when the run finishes.
+    elapsed: Option<Duration>,
 }
 
 impl Run {
-    pub(crate) fn new(plan: &RunPlan, number: u64) -> Run {
+    fn new(plan: &RunPlan, number: u64) -> Run {
         Run {
             mark: RunMark { run: number, origin: plan.origin },
             times: plan.times,
             gap: plan.gap,
             connections: plan.connections,
             started: Instant::now(),
-            begun: AtomicU32::new(0),
+            next_index: AtomicU32::new(0),
             stop: watch::channel(false).0,
             tally: Mutex::default(),
         }
     }
 
-    /// Waits until the next add is due. False when none is left to send, or the run was stopped.
-    pub(crate) async fn turn(&self) -> bool {
+    /// Waits until the next add is due. Returns false if none is left or the run was stopped.
+    async fn wait_for_next(&self) -> bool {
         let mut stop = self.stop.subscribe();
-        let at = self.begun.fetch_add(1, Ordering::Relaxed);
-        if at >= self.times {
+        let index = self.next_index.fetch_add(1, Ordering::Relaxed);
+        if index >= self.times {
             return false;
         }
-        let due = tokio::time::Instant::from_std(self.started + self.gap * at);
+        let due = tokio::time::Instant::from_std(self.started + self.gap * index);
         tokio::select! {
             biased;
             // The sender lives as long as the run.
@@ -205,48 +186,48 @@ impl Run {
         }
     }
 
-    pub(crate) fn answered(&self, answer: RunAnswer) {
+    fn record(&self, outcome: AddOutcome) {
         let mut tally = self.tally();
-        match answer {
-            RunAnswer::Created => tally.created += 1,
-            RunAnswer::Replaced => tally.replaced += 1,
-            RunAnswer::Returned => tally.returned += 1,
-            RunAnswer::Rejected(text) => {
+        match outcome {
+            AddOutcome::Created => tally.created += 1,
+            AddOutcome::Replaced => tally.replaced += 1,
+            AddOutcome::Deduplicated => tally.deduplicated += 1,
+            AddOutcome::Rejected(text) => {
                 tally.rejected += 1;
                 tally.error.get_or_insert(text);
             }
         }
     }
 
-    fn lost(&self, why: String) {
-        self.tally().error = Some(why);
+    fn record_error(&self, message: String) {
+        self.tally().error = Some(message);
     }
 
-    fn is_going(&self) -> bool {
-        self.tally().took.is_none()
+    fn is_running(&self) -> bool {
+        self.tally().elapsed.is_none()
     }
 
-    fn figures(&self) -> RunFigures {
+    fn stats(&self) -> RunFigures {
         let tally = self.tally();
-        let mut figures = RunFigures {
+        let mut stats = RunFigures {
             mark: self.mark,
             times: self.times,
             connections: self.connections,
             created: tally.created,
             replaced: tally.replaced,
-            returned: tally.returned,
+            returned: tally.deduplicated,
             rejected: tally.rejected,
-            took: tally.took.unwrap_or_else(|| self.started.elapsed()),
+            took: tally.elapsed.unwrap_or_else(|| self.started.elapsed()),
             state: RunState::Going,
             error: tally.error.clone(),
         };
-        figures.state = match tally.took {
+        stats.state = match tally.elapsed {
             None => RunState::Going,
-            Some(_) if figures.answered() == self.times => RunState::Done,
+            Some(_) if stats.answered() == self.times => RunState::Done,
             Some(_) if *self.stop.borrow() => RunState::Stopped,
             Some(_) => RunState::Failed,
         };
-        figures
+        stats
     }
 
     fn tally(&self) -> MutexGuard<'_, Tally> {
@@ -255,9 +236,6 @@ impl Run {
 }
 
 /// Starts a run. Must be called inside a tokio runtime.
-///
-/// # Errors
-/// Another one still sends.
 pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunMark, RunRefused> {
     let run = runs.begin(&plan)?;
     let (mark, listener) = (run.mark, Arc::clone(listener));
@@ -268,13 +246,13 @@ pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Res
             let (listener, run, command) = (Arc::clone(&listener), Arc::clone(&run), Arc::clone(&command));
             connections.spawn(async move {
                 if let Err(error) = send_adds(&listener, &run, &command).await {
-                    run.lost(format!("Connection lost: {error}."));
+                    run.record_error(format!("Connection lost: {error}."));
                 }
             });
         }
         while connections.join_next().await.is_some() {}
-        let took = run.started.elapsed();
-        run.tally().took = Some(took);
+        let elapsed = run.started.elapsed();
+        run.tally().elapsed = Some(elapsed);
     });
     Ok(mark)
 }
@@ -285,24 +263,24 @@ async fn send_adds(listener: &Listener, run: &Run, command: &[u8]) -> io::Result
     let mut stream = admit_run(listener, run.mark).ok_or_else(at_limit)?;
     let mut frame = BytesMut::new();
     write_frame(&mut frame, |out| out.extend_from_slice(command));
-    while run.turn().await {
+    while run.wait_for_next().await {
         stream.write_all(&frame).await?;
         let mut response = vec![0; stream.read_u32().await? as usize];
         stream.read_exact(&mut response).await?;
-        run.answered(classify(&to_tree(&response)));
+        run.record(classify(&to_tree(&response)));
     }
     Ok(())
 }
 
-fn classify(response: &Value) -> RunAnswer {
+fn classify(response: &Value) -> AddOutcome {
     if response["ok"] != true {
-        RunAnswer::Rejected(response["error"].as_str().unwrap_or("The response has no error message.").to_owned())
+        AddOutcome::Rejected(response["error"].as_str().unwrap_or("The response has no error message.").to_owned())
     } else if response.get("duplicate").is_some() {
-        RunAnswer::Returned
+        AddOutcome::Deduplicated
     } else if response.get("replaced").is_some() {
-        RunAnswer::Replaced
+        AddOutcome::Replaced
     } else {
-        RunAnswer::Created
+        AddOutcome::Created
     }
 }
 

@@ -1,4 +1,4 @@
-//! Runs: what they count, how they end, and that only one goes on at a time.
+//! Tests for the counts, pacing and exclusivity of runs.
 
 use super::*;
 
@@ -7,43 +7,45 @@ fn plan(times: u32, gap: Duration) -> RunPlan {
 }
 
 #[test]
-fn one_run_at_a_time_and_numbers_ascend() {
+fn allows_one_run_at_a_time_with_ascending_ids() {
     let runs = Runs::default();
     let first = runs.begin(&plan(1, Duration::ZERO)).unwrap();
     assert_eq!(runs.begin(&plan(1, Duration::ZERO)).err(), Some(RunRefused::Busy(1)));
-    first.answered(RunAnswer::Created);
-    first.tally().took = Some(Duration::from_millis(1));
-    assert_eq!(runs.figures().unwrap().state, RunState::Done);
+    first.record(AddOutcome::Created);
+    first.tally().elapsed = Some(Duration::from_millis(1));
+    assert_eq!(runs.stats().unwrap().state, RunState::Done);
     assert_eq!(runs.begin(&plan(1, Duration::ZERO)).unwrap().mark, RunMark { run: 2, origin: Some(812) });
-    assert!(!runs.stop(1), "it has ended");
+    assert!(!runs.stop(1), "run 1 has finished");
 }
 
 #[tokio::test(start_paused = true)]
-async fn turns_keep_the_pace_and_end_at_a_stop() {
+async fn paces_adds_until_stopped() {
     let runs = Runs::default();
     let run = runs.begin(&plan(3, Duration::from_secs(10))).unwrap();
-    assert!(run.turn().await);
+    assert!(run.wait_for_next().await);
     let waiting = tokio::spawn({
         let run = Arc::clone(&run);
-        async move { run.turn().await }
+        async move { run.wait_for_next().await }
     });
     tokio::time::sleep(Duration::from_secs(5)).await;
-    assert!(!waiting.is_finished(), "its turn comes after ten seconds");
+    assert!(!waiting.is_finished(), "the second add is due after 10s");
     assert!(runs.stop(1));
-    assert!(!waiting.await.unwrap(), "a stop does not wait for the next turn");
-    run.tally().took = Some(Duration::from_secs(5));
-    assert_eq!(runs.figures().unwrap().state, RunState::Stopped);
+    assert!(!waiting.await.unwrap(), "stopping interrupts the wait");
+    run.tally().elapsed = Some(Duration::from_secs(5));
+    assert_eq!(runs.stats().unwrap().state, RunState::Stopped);
 }
 
 #[test]
-fn figures_are_counted_by_answer() {
+fn counts_adds_by_outcome() {
     let runs = Runs::default();
     let run = runs.begin(&plan(5, Duration::ZERO)).unwrap();
-    let rejected = || RunAnswer::Rejected("no".to_owned());
-    for answer in [RunAnswer::Created, RunAnswer::Returned, RunAnswer::Returned, RunAnswer::Replaced, rejected()] {
-        run.answered(answer);
+    let rejected = || AddOutcome::Rejected("no".to_owned());
+    for outcome in
+        [AddOutcome::Created, AddOutcome::Deduplicated, AddOutcome::Deduplicated, AddOutcome::Replaced, rejected()]
+    {
+        run.record(outcome);
     }
-    let figures = runs.figures().unwrap();
-    assert_eq!((figures.created, figures.returned, figures.replaced, figures.rejected), (1, 2, 1, 1));
-    assert_eq!((figures.answered(), figures.error.as_deref(), figures.state), (5, Some("no"), RunState::Going));
+    let stats = runs.stats().unwrap();
+    assert_eq!((stats.created, stats.returned, stats.replaced, stats.rejected), (1, 2, 1, 1));
+    assert_eq!((stats.answered(), stats.error.as_deref(), stats.state), (5, Some("no"), RunState::Going));
 }
