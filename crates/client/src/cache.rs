@@ -5,6 +5,7 @@
 
 use crate::page_size::size_of_value;
 use crate::parse;
+use onceover_backend::budget::PREVIEW_BYTES;
 use onceover_backend::{Content, Dedup, Job, JobDetail, JobState, LARGE_BYTES, Schedule};
 use serde_json::Value;
 use std::collections::HashMap;
@@ -15,8 +16,6 @@ const CACHE_MAX_AGE: Duration = Duration::from_secs(60);
 const CACHE_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Smaller records are downloaded again: that takes fewer requests than checking each of them.
 const WORTH_CACHING_BYTES: usize = 16 * 1024;
-/// How much of a large value is kept.
-const PREVIEW_BYTES: usize = 1024;
 /// An allowance for the short fields of a cached job.
 const ROW_BYTES: usize = 1024;
 

@@ -3,7 +3,7 @@
 use crate::address::Address;
 use crate::link::Link;
 use crate::pipeline;
-use crate::rate_limit::{self, Backoff};
+use crate::rate_limit;
 use crate::response::{Response, classify, is_rate_limited};
 use crate::subscription::Subscription;
 use bytes::{Bytes, BytesMut};
@@ -13,19 +13,17 @@ use hyper::body::Body;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
+use onceover_backend::budget::{BROKER_TIMEOUT, Backoff};
 use onceover_backend::{Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
 use onceover_wire::json::{read_answer, to_tree, write_json};
 use serde_json::{Value, json};
 use std::io;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-/// Long enough for a broker that is busy writing.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Accepts every response that the protocol allows.
 const ANY_SIZE: usize = usize::MAX;
 
@@ -150,7 +148,7 @@ impl Connection {
 
     /// Connects to the client port, and authenticates if there is a token.
     async fn connect_tcp(&self, address: &str, token: Option<&str>) -> Result<Transport, Error> {
-        let connected = timeout(RESPONSE_TIMEOUT, TcpStream::connect(address)).await;
+        let connected = timeout(BROKER_TIMEOUT, TcpStream::connect(address)).await;
         let stream = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(|error| {
             let message = match error.kind() {
                 io::ErrorKind::ConnectionRefused => {
@@ -220,7 +218,7 @@ impl Connection {
 }
 
 pub(crate) async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    timeout(RESPONSE_TIMEOUT, future).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    timeout(BROKER_TIMEOUT, future).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }
 
 async fn exchange_tcp(

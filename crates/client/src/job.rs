@@ -2,8 +2,8 @@
 
 use crate::Client;
 use crate::cache::{Row, unload, values};
-use crate::page_size::PageSize;
 use crate::parse;
+use onceover_backend::budget::PageSize;
 use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
 
@@ -97,7 +97,7 @@ impl Client {
         while end > first && bytes < if is_requested { LOG_BYTES_MAX } else { LOG_PREVIEW_BYTES } {
             let start = |limit| end.saturating_sub(limit).max(first);
             let request = |limit| json!({ "cmd": "GetLogs", "id": id, "start": start(limit), "end": end - 1 });
-            let page = size.fetch(&self.connection, request).await?;
+            let page = self.connection.query_page(&mut size, request).await?;
             end = start(page.limit);
             for mut line in
                 parse::rows(&page.response["data"]["logs"], |line| Some(parse::log_line(line)))?.into_iter().rev()

@@ -4,8 +4,8 @@
 //! that state and the last of them is at the expected position, no job has come between them. One download confirms them all.
 
 use crate::cache::{ListStart, Row};
-use crate::page_size::PageSize;
 use crate::{Client, parse};
+use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
@@ -153,7 +153,7 @@ impl JobList {
 
     async fn download(&mut self) -> Result<Vec<Row>, Error> {
         let request = |limit| request(&self.queue, self.state, self.offset, limit);
-        let page = self.size.fetch(&self.client.connection, request).await?;
+        let page = self.client.connection.query_page(&mut self.size, request).await?;
         let rows = parse::rows(&page.response["jobs"], Row::new)?;
         self.is_at_end = (rows.len() as u64) < page.limit;
         self.has_large_rows |= page.was_retried;

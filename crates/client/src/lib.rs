@@ -29,7 +29,7 @@ pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::job_list::JobList;
 pub use crate::link::Link;
-pub use crate::page_size::{PageSize, SizedPage};
+pub use crate::page_size::SizedPage;
 pub use crate::pages::single_page;
 pub use crate::response::{Rejection, Response};
 pub use crate::subscription::{AddEvent, Subscription};

@@ -1,9 +1,9 @@
 //! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
 
 use crate::connection::{read_response, with_timeout};
-use crate::rate_limit::Backoff;
 use crate::response::is_rate_limited;
 use bytes::{BufMut, BytesMut};
+use onceover_backend::budget::Backoff;
 use onceover_wire::frame::{FrameDecoder, write_frame};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};

@@ -1,7 +1,8 @@
 //! Reads keys with `ListDeduplicationKeys`, the only command that returns a key's TTL and its owner's state.
 
+use onceover_backend::budget::PageSize;
 use onceover_backend::{Dedup, Error, JobState, Key, Owner, Page, Pages, async_trait};
-use onceover_client::{Client, PageSize, parse};
+use onceover_client::{Client, parse};
 use serde_json::{Value, json};
 use std::collections::{BTreeSet, HashMap};
 
@@ -31,7 +32,7 @@ impl Pages<Key> for KeyPages {
             return Ok(None);
         }
         let request = |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.offset, "limit": limit });
-        let page = self.size.fetch(self.client.connection(), request).await?;
+        let page = self.client.connection().query_page(&mut self.size, request).await?;
         let data = &page.response["data"];
         let now = data["now"].as_i64().unwrap_or_default();
         let rows = parse::rows(&data["keys"], |row| parse_key(row, now))?;
