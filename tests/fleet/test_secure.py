@@ -59,7 +59,7 @@ def plain(site):
 
 @checks
 def window_run(site):
-    """a run of many adds from the window comes in over TLS with a token, as any client's"""
+    """a run of many adds from the composer works on a broker that requires TLS and a token"""
     add = {"queue": "secure-run", "dedupId": "once", "ttlMs": 60_000}
     with Broker(env=site.env) as broker:
         started = broker.rpc({"type": "startRun", "add": add, "times": 40, "gapMs": 0, "connections": 8})
