@@ -1,55 +1,118 @@
-//! A place that may only be looked at until somebody allows changes.
+//! The wrapper around every open backend. It enforces the rules that can be checked from outside, so a backend cannot forget them.
 
+use crate::budget::{BATCH_SIZE, CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
+use crate::pages::Failing;
 use crate::{
-    Add, AddsMode, Backend, Capabilities, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
-    MinuteCount, Outcome, Pages, Queue, Replayed, Result, Schedule, async_trait,
+    Add, AddsMode, Backend, Capabilities, Capability, Content, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
+    JobsQuery, Key, MinuteCount, Omission, Outcome, Page, Pages, Queue, Replayed, Result, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
+use tokio::time::timeout;
 
-/// How far changes are allowed.
+/// Whether changes are allowed on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteAccess {
-    /// Not at all.
+    /// The connection is read-only.
     Denied,
-    /// Until then.
+    /// Changes are allowed until this time.
     Until(Instant),
-    /// For as long as the place is open.
+    /// Changes are allowed while the connection is open.
     Always,
 }
 
-/// Asks a place, and refuses every change that nobody has allowed.
+/// A backend with these guarantees:
+///
+/// - It is read-only until [`Guarded::allow`] is called.
+/// - A call that needs a missing [`Capability`] fails without reaching the backend.
+/// - Every call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`].
+/// - Changes reach the backend in batches of at most [`BATCH_SIZE`], each with its own timeout, and every item gets one outcome.
+/// - List rows hold no oversized values. [`Backend::load_job`] fetches those of a job.
 pub struct Guarded {
     backend: Arc<dyn Backend>,
-    allowed: Mutex<WriteAccess>,
+    access: Mutex<WriteAccess>,
+    time_limit: Duration,
 }
 
 impl Guarded {
-    /// A place that may only be looked at.
-    pub fn new(place: Arc<dyn Backend>) -> Guarded {
-        Guarded { backend: place, allowed: Mutex::new(WriteAccess::Denied) }
+    /// Wraps a backend in read-only mode.
+    pub fn new(backend: Arc<dyn Backend>) -> Guarded {
+        Guarded { backend, access: Mutex::new(WriteAccess::Denied), time_limit: CALL_TIMEOUT }
     }
 
-    /// Allows changes, or no longer.
-    pub fn allow(&self, allowed: WriteAccess) {
-        *self.allowed.lock().unwrap_or_else(PoisonError::into_inner) = allowed;
+    /// Grants or revokes write access.
+    pub fn allow(&self, access: WriteAccess) {
+        *self.access.lock().unwrap_or_else(PoisonError::into_inner) = access;
     }
 
-    /// How far changes are allowed now.
+    /// Returns the current write access, which is [`WriteAccess::Denied`] once a time limit has passed.
     pub fn allowed(&self) -> WriteAccess {
-        let mut allowed = self.allowed.lock().unwrap_or_else(PoisonError::into_inner);
-        if matches!(*allowed, WriteAccess::Until(end) if end <= Instant::now()) {
-            *allowed = WriteAccess::Denied;
+        match *self.access.lock().unwrap_or_else(PoisonError::into_inner) {
+            WriteAccess::Until(end) if end <= Instant::now() => WriteAccess::Denied,
+            access => access,
         }
-        *allowed
     }
 
-    fn writable(&self) -> Result<&dyn Backend> {
+    fn check_write(&self, capability: Capability) -> Result<()> {
         if self.allowed() == WriteAccess::Denied {
-            let text = format!("The connection to {} is read-only. Allow changes first.", self.backend.title());
-            return Err(Error::new(ErrorKind::ReadOnly, text));
+            let message = format!("The connection to {} is read-only. Allow changes first.", self.title());
+            return Err(Error::new(ErrorKind::ReadOnly, message));
         }
-        Ok(&*self.backend)
+        self.capabilities().require(capability)
+    }
+
+    fn timed_out(&self) -> Error {
+        let message = format!("The request to {} timed out after {}s.", self.title(), self.time_limit.as_secs());
+        Error::new(ErrorKind::Unreachable, message)
+    }
+
+    async fn read<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
+        timeout(self.time_limit, request).await.unwrap_or_else(|_| Err(self.timed_out()))
+    }
+
+    fn list<T: 'static>(
+        &self,
+        capability: Option<Capability>,
+        open: impl FnOnce() -> Box<dyn Pages<T>>,
+        limit_row: fn(&mut T),
+    ) -> Box<dyn Pages<T>> {
+        if let Some(Err(error)) = capability.map(|capability| self.capabilities().require(capability)) {
+            return Box::new(Failing(error));
+        }
+        let (time_limit, timeout_error) = (self.time_limit, self.timed_out());
+        Box::new(GuardedPages { pages: open(), limit_row, time_limit, timeout_error, was_interrupted: false })
+    }
+
+    /// Applies a change in batches, and stops at the first batch that fails. Only the first batch can fail the call, because an error
+    /// would hide the outcomes of the batches before it.
+    async fn write<'a, T, F: Future<Output = Result<Vec<Outcome>>>>(
+        &self,
+        capability: Capability,
+        items: &'a [T],
+        apply: impl Fn(&'a [T]) -> F,
+    ) -> Result<Vec<Outcome>> {
+        self.check_write(capability)?;
+        let mut outcomes = Vec::with_capacity(items.len());
+        for batch in items.chunks(BATCH_SIZE) {
+            let reason = match timeout(self.time_limit, apply(batch)).await {
+                Ok(Ok(results)) if results.len() == batch.len() => {
+                    outcomes.extend(results);
+                    match self.check_write(capability) {
+                        Ok(()) => continue,
+                        Err(error) => outcomes.resize(items.len(), Outcome::Refused(error.message)),
+                    }
+                    break;
+                }
+                Ok(Ok(results)) => format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len()),
+                Ok(Err(error)) if outcomes.is_empty() => return Err(error),
+                Ok(Err(error)) => error.message,
+                Err(_) => self.timed_out().message,
+            };
+            outcomes.resize(outcomes.len() + batch.len(), Outcome::Unknown(reason));
+            outcomes.resize(items.len(), Outcome::Refused("Not attempted because an earlier change failed.".to_owned()));
+            break;
+        }
+        Ok(outcomes)
     }
 }
 
@@ -68,74 +131,123 @@ impl Backend for Guarded {
     }
 
     async fn now(&self) -> Result<i64> {
-        self.backend.now().await
+        self.read(self.backend.now()).await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
-        self.backend.queues()
+        self.list(None, || self.backend.queues(), |_| {})
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue> {
-        self.backend.queue(queue).await
+        self.read(self.backend.queue(queue)).await
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
-        self.backend.keys(queue)
+        self.list(Some(Capability::Keys), || self.backend.keys(queue), |_| {})
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>> {
-        self.backend.key(queue, key).await
+        self.capabilities().require(Capability::Keys)?;
+        self.read(self.backend.key(queue, key)).await
     }
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {
-        self.backend.refresh_keys(keys).await
-    }
-
-    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        self.backend.jobs(query)
-    }
-
-    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>> {
-        self.backend.job(queue, id).await
-    }
-
-    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>> {
-        self.backend.load_job(queue, id, fields).await
-    }
-
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
-        self.backend.related_job(name).await
-    }
-
-    async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>> {
-        self.backend.counts_per_minute(queue, since).await
-    }
-
-    fn adds(&self, queue: Option<&str>, way: AddsMode) -> Box<dyn Pages<Add>> {
-        self.backend.adds(queue, way)
-    }
-
-    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
-        self.backend.schedules(queue)
-    }
-
-    async fn release(&self, keys: &[Key], kept: bool) -> Result<Vec<Outcome>> {
-        self.writable()?.release(keys, kept).await
-    }
-
-    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>> {
-        self.writable()?.restore(keys).await
-    }
-
-    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>> {
-        self.writable()?.change_jobs(jobs, change).await
-    }
-
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed> {
-        self.writable()?.replay(job, data).await
+        self.capabilities().require(Capability::Keys)?;
+        self.read(self.backend.refresh_keys(keys)).await
     }
 
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String> {
-        self.backend.explain_empty(queue).await
+        self.capabilities().require(Capability::Keys)?;
+        self.read(self.backend.explain_empty(queue)).await
+    }
+
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        let limit_row = |job: &mut Job| job.error.iter_mut().chain([&mut job.data]).for_each(|value| limit(value, LARGE_BYTES));
+        self.list(None, || self.backend.jobs(query), limit_row)
+    }
+
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>> {
+        self.read(self.backend.job(queue, id)).await
+    }
+
+    async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>> {
+        self.read(self.backend.load_job(queue, id, fields)).await
+    }
+
+    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
+        self.read(self.backend.related_job(name)).await
+    }
+
+    async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>> {
+        self.read(self.backend.counts_per_minute(queue, since)).await
+    }
+
+    fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        // The limit is higher than for jobs, because the payload of an add cannot be loaded later.
+        let limit_row = |add: &mut Add| add.data.iter_mut().for_each(|value| limit(value, ROUND_TRIP_BYTES));
+        self.list(Some(mode.capability()), || self.backend.adds(queue, mode), limit_row)
+    }
+
+    fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
+        self.list(Some(Capability::Schedules), || self.backend.schedules(queue), |_| {})
+    }
+
+    async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>> {
+        self.write(Capability::Release, keys, |batch| self.backend.release(batch, drop_deferred)).await
+    }
+
+    async fn restore(&self, keys: &[Key]) -> Result<Vec<Outcome>> {
+        self.write(Capability::Restore, keys, |batch| self.backend.restore(batch)).await
+    }
+
+    async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>> {
+        self.write(Capability::ChangeJobs, jobs, |batch| self.backend.change_jobs(batch, change)).await
+    }
+
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed> {
+        self.check_write(Capability::Replay)?;
+        // The kind is not `Unreachable`, which would invite a retry.
+        timeout(self.time_limit, self.backend.replay(job, data)).await.unwrap_or_else(|_| {
+            Err(Error::new(ErrorKind::Other, format!("{} The add may have been applied.", self.timed_out())))
+        })
     }
 }
+
+/// Replaces a value above `max_bytes` with its size and a preview.
+fn limit(value: &mut Content, max_bytes: usize) {
+    if value.known_text().len() > max_bytes {
+        value.truncate(PREVIEW_BYTES);
+    }
+}
+
+struct GuardedPages<T> {
+    pages: Box<dyn Pages<T>>,
+    limit_row: fn(&mut T),
+    time_limit: Duration,
+    timeout_error: Error,
+    /// A page timed out. The cursor may have moved past rows that it never returned.
+    was_interrupted: bool,
+}
+
+#[async_trait]
+impl<T> Pages<T> for GuardedPages<T> {
+    async fn next(&mut self) -> Result<Option<Page<T>>> {
+        let Ok(page) = timeout(self.time_limit, self.pages.next()).await else {
+            self.was_interrupted = true;
+            return Err(self.timeout_error.clone());
+        };
+        let mut page = page?;
+        page.iter_mut().flat_map(|page| &mut page.rows).for_each(self.limit_row);
+        Ok(page)
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        let mut omissions = self.pages.omissions();
+        omissions.extend(self.was_interrupted.then_some(Omission::TimeLimit(self.time_limit)));
+        omissions
+    }
+}
+
+#[cfg(test)]
+#[path = "guarded_tests.rs"]
+mod guarded_tests;

@@ -227,4 +227,4 @@ pub enum JobChange {
 
 #[cfg(test)]
 #[path = "job_tests.rs"]
-mod job_tests;
+pub(crate) mod job_tests;

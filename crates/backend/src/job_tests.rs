@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn job(name: &str, data: &str) -> Job {
+pub fn job(name: &str, data: &str) -> Job {
     Job {
         queue: QueueName { prefix: None, name: "q".to_owned() },
         id: "42".to_owned(),
