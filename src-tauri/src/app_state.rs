@@ -70,7 +70,7 @@ impl AppState {
     /// # Errors
     /// The data belongs to a running broker.
     pub fn open(start: Start, log: LogTail) -> Result<AppState, OpenError> {
-        let places = Connections::new(onceover_connect::open, start.place.clone());
+        let places = Connections::new(start.place.clone());
         let (running, seen) = begin(&start, &places)?;
         Ok(AppState {
             places,

@@ -151,12 +151,12 @@ fn is_ours(url: &Url, dev_url: Option<&Url>) -> bool {
 fn on_second_start(app: &AppHandle, args: Vec<String>) {
     show(app);
     if let Some(address) = args.into_iter().skip(1).find(|arg| args::is_address(arg)) {
-        look_at(app, address);
+        look_at(app, &address);
     }
 }
 
 /// The page asks where to begin once more.
-fn look_at<R: Runtime>(app: &AppHandle<R>, address: String) {
+fn look_at<R: Runtime>(app: &AppHandle<R>, address: &str) {
     app.state::<AppState>().places().begin_at(address);
     if let Some(Err(error)) = app.get_webview_window(MAIN).map(|window| window.eval(PLACE)) {
         tracing::warn!("cannot switch the window to the requested connection: {error}");

@@ -1,7 +1,7 @@
 //! Windows on distant brokers. Each shows the page that its `onceoverd` serves, so that all is as at home, whatever its version. It is
 //! a page like any other: it can ask this program for nothing.
 
-use onceover_client::{Link, WebUi};
+use onceover_connect::{ServerUrl, open_web_ui};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tauri::webview::WebviewWindowBuilder;
@@ -15,9 +15,9 @@ static OPENED: AtomicU64 = AtomicU64::new(0);
 /// # Errors
 /// The text says why there is none.
 pub async fn open<R: Runtime>(app: &AppHandle<R>, link: &str) -> Result<(), String> {
-    let link = Link::parse(link).map_err(|failure| failure.message)?;
-    let title = format!("Onceover at {}", link.endpoint());
-    let page = WebUi::open(link).await.map_err(|failure| failure.message)?;
+    let link = ServerUrl::parse(link).map_err(|error| format!("Invalid address: {error}"))?;
+    let title = format!("Onceover at {}", link.to_string().trim_end_matches('/'));
+    let page = open_web_ui(&link).await.map_err(|failure| failure.message)?;
     let url = Url::parse(&page.url).map_err(|error| error.to_string())?;
     let origin = url.origin();
     let label = format!("visit-{}", OPENED.fetch_add(1, Ordering::Relaxed));

@@ -103,13 +103,16 @@ impl Guarded {
                     }
                     break;
                 }
-                Ok(Ok(results)) => format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len()),
+                Ok(Ok(results)) => {
+                    format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len())
+                }
                 Ok(Err(error)) if outcomes.is_empty() => return Err(error),
                 Ok(Err(error)) => error.message,
                 Err(_) => self.timed_out().message,
             };
             outcomes.resize(outcomes.len() + batch.len(), Outcome::Unknown(reason));
-            outcomes.resize(items.len(), Outcome::Refused("Not attempted because an earlier change failed.".to_owned()));
+            outcomes
+                .resize(items.len(), Outcome::Refused("Not attempted because an earlier change failed.".to_owned()));
             break;
         }
         Ok(outcomes)
@@ -162,7 +165,8 @@ impl Backend for Guarded {
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        let limit_row = |job: &mut Job| job.error.iter_mut().chain([&mut job.data]).for_each(|value| limit(value, LARGE_BYTES));
+        let limit_row =
+            |job: &mut Job| job.error.iter_mut().chain([&mut job.data]).for_each(|value| limit(value, LARGE_BYTES));
         self.list(None, || self.backend.jobs(query), limit_row)
     }
 

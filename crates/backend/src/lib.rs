@@ -31,7 +31,6 @@ mod job;
 mod key;
 mod pages;
 mod queue;
-mod server_url;
 
 pub use add::{Add, AddsMode, Decision, Replayed};
 pub use async_trait::async_trait;
@@ -44,7 +43,6 @@ pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Dedup, Key, Owner, Verdict};
 pub use pages::{Omission, Page, Pages};
 pub use queue::{MinuteCount, Queue, QueueName, Schedule};
-pub use server_url::{AddressError, HostPort, Server, ServerUrl};
 
 use crate::pages::Failing;
 

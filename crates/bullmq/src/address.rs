@@ -1,10 +1,26 @@
 //! Where a Redis server is. A password in it goes to the server and nowhere else: no text, error or log shows it.
 
-use onceover_backend::{AddressError, Server, ServerUrl};
+use onceover_backend::{Error, ErrorKind};
 use redis::{ConnectionAddr, ConnectionInfo, IntoConnectionInfo, RedisConnectionInfo};
 use std::fmt;
+use std::path::PathBuf;
 
-const DEFAULT_PORT: u16 = 6379;
+/// The settings for connecting to Redis.
+pub struct Settings {
+    pub endpoint: Endpoint,
+    pub user: Option<String>,
+    pub password: Option<String>,
+    pub database: u32,
+    /// The master's name, if the endpoint is a Sentinel.
+    pub master: Option<String>,
+}
+
+/// Where a Redis server listens.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Endpoint {
+    Tcp { host: String, port: u16, tls: bool },
+    Unix(PathBuf),
+}
 
 /// A server and how to log in there.
 #[derive(Clone)]
@@ -15,37 +31,21 @@ pub struct Address {
 }
 
 impl Address {
-    /// Parses a Redis address in any form that [`ServerUrl::parse`] accepts.
-    ///
-    /// # Errors
-    /// The text is not valid, or is the address of another kind of server.
-    pub fn parse(text: &str) -> Result<Address, AddressError> {
-        let url = ServerUrl::parse(text)?;
-        let server = match url.server {
-            Server::Redis { at, tls: false } => ConnectionAddr::Tcp(at.host, at.port.unwrap_or(DEFAULT_PORT)),
-            Server::Redis { at, tls: true } => {
-                let port = at.port.unwrap_or(DEFAULT_PORT);
-                ConnectionAddr::TcpTls { host: at.host, port, insecure: false, tls_params: None }
+    pub(crate) fn new(settings: Settings) -> Result<Address, Error> {
+        let server = match settings.endpoint {
+            Endpoint::Tcp { host, port, tls: false } => ConnectionAddr::Tcp(host, port),
+            Endpoint::Tcp { host, port, tls: true } => {
+                ConnectionAddr::TcpTls { host, port, insecure: false, tls_params: None }
             }
-            Server::RedisSocket(path) => ConnectionAddr::Unix(path.into()),
-            Server::Bunqueue(_) | Server::Link(_) => return Err(AddressError::Scheme),
+            Endpoint::Unix(path) => ConnectionAddr::Unix(path),
         };
-        // To send the library's name (`CLIENT SETINFO`) would need a permission of its own.
-        let login = RedisConnectionInfo::default().set_db(url.database.unwrap_or(0).into()).set_skip_set_lib_name();
-        let login = url.user.iter().fold(login, RedisConnectionInfo::set_username);
-        let login = url.password.iter().fold(login, RedisConnectionInfo::set_password);
-        let info = server.into_connection_info().map_err(|_| AddressError::Host)?;
-        Ok(Address { info: info.set_redis_settings(login), master: url.master })
-    }
-
-    /// Logs in with this password unless the address has one.
-    #[must_use]
-    pub fn or_password(self, password: &str) -> Address {
-        let login = self.info.redis_settings().clone();
-        if login.password().is_some() {
-            return self;
-        }
-        Address { info: self.info.set_redis_settings(login.set_password(password)), ..self }
+        // Sending the library name (`CLIENT SETINFO`) would need an extra permission.
+        let login = RedisConnectionInfo::default().set_db(settings.database.into()).set_skip_set_lib_name();
+        let login = settings.user.iter().fold(login, RedisConnectionInfo::set_username);
+        let login = settings.password.iter().fold(login, RedisConnectionInfo::set_password);
+        let info =
+            server.into_connection_info().map_err(|error| Error::new(ErrorKind::InvalidInput, error.to_string()))?;
+        Ok(Address { info: info.set_redis_settings(login), master: settings.master })
     }
 
     /// The same login at another server.

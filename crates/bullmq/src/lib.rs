@@ -37,9 +37,9 @@ mod state;
 mod value;
 mod waiting;
 
-pub use address::Address;
-pub use onceover_backend::AddressError;
+pub use address::{Endpoint, Settings};
 
+use crate::address::Address;
 use crate::connection::Connection;
 use crate::detail::Scope;
 use crate::discovery::Discovery;
@@ -62,8 +62,8 @@ impl BullMq {
     ///
     /// # Errors
     /// The server is unreachable, authentication fails, or the address does not identify one of a Sentinel's masters.
-    pub async fn open(address: Address) -> Result<BullMq, Error> {
-        Ok(BullMq { servers: Servers::open(address).await? })
+    pub async fn open(settings: Settings) -> Result<BullMq, Error> {
+        Ok(BullMq { servers: Servers::open(Address::new(settings)?).await? })
     }
 
     fn discover(&self, queue: Option<&str>) -> Discovery {

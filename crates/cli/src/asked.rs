@@ -1,9 +1,9 @@
 //! The command line of these commands.
 
 use crate::words::Words;
-use onceover_backend::{Error, JobChange, JobState, JobsQuery, Server, ServerUrl};
+use onceover_backend::{Error, JobChange, JobState, JobsQuery};
 use onceover_broker::common::config::{ConfigError, Environment, PORT_DEFAULT, parse_host, parse_port, redact};
-use onceover_bullmq::{Address, AddressError};
+use onceover_connect::{AddressError, ServerUrl, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// Shown by `onceoverd keys --help`.
@@ -70,18 +70,9 @@ found or has changed, or if a replay was deduplicated or rejected.
 /// What to do, and where.
 pub struct Asked {
     /// The place.
-    pub at: Where,
+    pub at: ServerUrl,
     /// The command.
     pub what: Do,
-}
-
-/// A place.
-#[derive(Debug)]
-pub enum Where {
-    /// BullMQ's queues.
-    Redis(Box<Address>),
-    /// A broker, here or elsewhere.
-    Broker(onceover_client::Address),
 }
 
 /// A command.
@@ -319,7 +310,7 @@ fn jobs(words: &Words, queue: Option<String>, json: bool) -> Result<JobsWanted, 
 }
 
 /// What is left of the loose words is the address.
-pub fn place(words: &Words, lookup: impl Fn(&str) -> Option<String>) -> Result<Where, UsageError> {
+pub fn place(words: &Words, lookup: impl Fn(&str) -> Option<String>) -> Result<ServerUrl, UsageError> {
     match &words.loose[..] {
         [] => {
             let environment = Environment::read(&lookup)?;
@@ -327,48 +318,25 @@ pub fn place(words: &Words, lookup: impl Fn(&str) -> Option<String>) -> Result<W
             let port = words.value("--port").map(|port| parse_port("--port", &port)).transpose()?;
             let host = host.or(environment.host).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
             let port = port.or(environment.tcp_port).unwrap_or(PORT_DEFAULT);
-            let (at, token) = (SocketAddr::new(host, port).to_string(), environment.auth_tokens.into_iter().next());
-            Ok(Where::Broker(onceover_client::Address::Clients { at, token }))
+            Ok(ServerUrl::broker(SocketAddr::new(host, port)).or_password(environment.auth_tokens.into_iter().next()))
         }
         [typed] => {
             let mut url = ServerUrl::parse(typed)?;
-            // The displayed form of an address omits its password, which is added again below.
-            let address = if apply_flags(&mut url, words)? { &url.to_string() } else { typed };
-            if let Some(broker) = onceover_client::Address::parse(address) {
-                let token = Environment::read(&lookup)?.auth_tokens.into_iter().next();
-                return Ok(Where::Broker(broker?.or_token(url.password.or(token))));
+            let port = words.value("--port").map(|port| parse_port("--port", &port)).transpose()?;
+            if words.value("--host").is_some_and(|host| !url.has_host(&host)) {
+                return Err(UsageError::Contradicts("--host"));
             }
-            let address = Address::parse(address)?;
-            let password = url.password.or_else(|| lookup("REDISCLI_AUTH"));
-            Ok(Where::Redis(Box::new(match password.filter(|password| !password.is_empty()) {
-                Some(password) => address.or_password(&password),
-                None => address,
-            })))
+            if port.is_some_and(|port| !url.default_port(port)) {
+                return Err(UsageError::Contradicts("--port"));
+            }
+            let password = match broker_address(&url)? {
+                Some(_) => Environment::read(&lookup)?.auth_tokens.into_iter().next(),
+                None => lookup("REDISCLI_AUTH").filter(|password| !password.is_empty()),
+            };
+            Ok(url.or_password(password))
         }
         _ => Err(UsageError::TooMany),
     }
-}
-
-/// Checks that `--host` and `--port` agree with an address. Returns whether `--port` supplied a port that the address lacked.
-fn apply_flags(url: &mut ServerUrl, words: &Words) -> Result<bool, UsageError> {
-    let port_flag = words.value("--port").map(|port| parse_port("--port", &port)).transpose()?;
-    let (host, port, is_supplied) = match &mut url.server {
-        Server::Redis { at, .. } | Server::Bunqueue(at) => {
-            let is_supplied = at.port.is_none() && port_flag.is_some();
-            at.port = at.port.or(port_flag);
-            (Some(at.host.as_str()), at.port, is_supplied)
-        }
-        Server::Link(link) => (link.host_str(), link.port_or_known_default(), false),
-        Server::RedisSocket(_) => (None, None, false),
-    };
-    let normalized = |host: &str| host.trim_matches(['[', ']']).to_lowercase().replace("localhost", "127.0.0.1");
-    if words.value("--host").is_some_and(|flag| Some(normalized(&flag)) != host.map(normalized)) {
-        return Err(UsageError::Contradicts("--host"));
-    }
-    if port_flag.is_some() && port_flag != port {
-        return Err(UsageError::Contradicts("--port"));
-    }
-    Ok(is_supplied)
 }
 
 #[cfg(test)]

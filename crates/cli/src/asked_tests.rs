@@ -24,9 +24,9 @@ fn refusal(args: &[&str]) -> String {
 
 #[test]
 fn without_an_address_it_is_the_local_broker() {
-    let place = |args: &[&str], names: &[(&str, &str)]| match asked(args, names).at {
-        Where::Broker(onceover_client::Address::Clients { at, token }) => (at, token),
-        other => panic!("{other:?}"),
+    let place = |args: &[&str], names: &[(&str, &str)]| {
+        let url = asked(args, names).at;
+        (url.to_string().replace("bunqueue://", ""), url.password().map(str::to_owned))
     };
     assert_eq!(place(&["keys"], &[]), ("127.0.0.1:6789".to_owned(), None));
     let names = [("TCP_PORT", "1"), ("AUTH_TOKENS", "a,b")];
@@ -37,7 +37,7 @@ fn without_an_address_it_is_the_local_broker() {
 #[test]
 fn the_last_loose_word_of_a_release_is_the_key() {
     let wanted = |args: &[&str]| match asked(args, &[]) {
-        Asked { at, what: Do::Release(wanted) } => (matches!(at, Where::Redis(_)), wanted),
+        Asked { at, what: Do::Release(wanted) } => (broker_address(&at) == Ok(None), wanted),
         Asked { what, .. } => panic!("{what:?}"),
     };
     let (is_redis, one) = wanted(&["release", "--queue", "q", "a b"]);
@@ -63,9 +63,7 @@ fn flags_and_their_aliases_mean_the_same() {
 #[test]
 fn the_environment_may_have_the_password() {
     let names = [("REDISCLI_AUTH", "secret")];
-    assert!(
-        matches!(asked(&["keys", "localhost"], &names).at, Where::Redis(address) if !format!("{address:?}").contains("secret"))
-    );
+    assert!(matches!(asked(&["keys", "localhost"], &names).at, address if !format!("{address:?}").contains("secret")));
 }
 
 #[test]
@@ -107,10 +105,7 @@ fn each_command_reads_its_own_flags() {
 
 #[test]
 fn port_and_host_flags_complete_an_address_or_agree_with_it() {
-    let server = |args: &[&str]| match asked(args, &[]).at {
-        Where::Redis(address) => address.to_string(),
-        Where::Broker(address) => format!("{address:?}"),
-    };
+    let server = |args: &[&str]| asked(args, &[]).at.to_string();
     assert_eq!(server(&["keys", "redis.example", "--port", "6380"]), "redis.example:6380");
     assert_eq!(server(&["keys", "localhost:6380/2", "--port", "6380", "--host", "127.0.0.1"]), "localhost:6380/2");
     assert_eq!(

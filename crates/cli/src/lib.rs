@@ -14,9 +14,8 @@ mod rule;
 mod table;
 mod words;
 
-use crate::asked::{Asked, Do, HELP, UsageError, Where};
-use onceover_backend::{Backend, Error};
-use onceover_bullmq::BullMq;
+use crate::asked::{Asked, Do, HELP, UsageError};
+use onceover_backend::{Backend, Error, WriteAccess};
 use serde::Serialize;
 use std::io::{self, IsTerminal, Write};
 
@@ -68,27 +67,23 @@ fn end<T, F: Future<Output = Result<u8, Error>>>(
 }
 
 async fn carry_out(asked: Asked) -> Result<u8, Error> {
-    let place = open(asked.at).await?;
+    let place = onceover_connect::open(&asked.at).await?;
+    if matches!(asked.what, Do::Release(_) | Do::Change(_) | Do::Replay(_)) {
+        place.allow(WriteAccess::Always);
+    }
     for warning in place.warnings() {
         note(&warning);
     }
     match asked.what {
-        Do::Keys(wanted) => keys::list(&*place, &wanted).await,
-        Do::Adds(wanted) => adds::list(&*place, &wanted).await,
-        Do::Jobs(wanted) => jobs::list(&*place, &wanted).await,
-        Do::Job(wanted) => jobs::show(&*place, &wanted).await,
-        Do::Release(wanted) => release::release(&*place, &wanted).await,
-        Do::Change(wanted) => change::change(&*place, &wanted).await,
-        Do::Replay(wanted) => replay::replay(&*place, &wanted).await,
+        Do::Keys(wanted) => keys::list(&place, &wanted).await,
+        Do::Adds(wanted) => adds::list(&place, &wanted).await,
+        Do::Jobs(wanted) => jobs::list(&place, &wanted).await,
+        Do::Job(wanted) => jobs::show(&place, &wanted).await,
+        Do::Release(wanted) => release::release(&place, &wanted).await,
+        Do::Change(wanted) => change::change(&place, &wanted).await,
+        Do::Replay(wanted) => replay::replay(&place, &wanted).await,
         Do::Mcp { allow_changes } => mcp::serve(place, allow_changes).await,
     }
-}
-
-async fn open(at: Where) -> Result<Box<dyn Backend>, Error> {
-    Ok(match at {
-        Where::Redis(address) => Box::new(BullMq::open(*address).await?),
-        Where::Broker(address) => onceover_connect::open_broker(address).await?,
-    })
 }
 
 /// Writes a line to stderr, and goes on if that is closed.

@@ -1,14 +1,13 @@
 //! `onceoverd rule`: what queues take for a repeat where programs name no key.
 
-use crate::asked::{UsageError, Where, place};
+use crate::asked::{UsageError, place};
 use crate::words::Words;
 use crate::{CHANGED, note, write_json};
-use onceover_backend::{Error, ErrorKind};
-use onceover_client::Client;
+use onceover_backend::Error;
+use onceover_connect::{ServerUrl, open_rules};
 use onceover_inspect::duration::{DurationError, parse_duration};
 use onceover_inspect::rule::{DeduplicationRule, sentence};
 use onceover_inspect::text::visible as shown;
-use onceover_remote_onceover::RemoteOnceover;
 use serde_json::{Value, json};
 use std::io::{self, Write};
 
@@ -24,7 +23,7 @@ pub enum Wish {
 /// A wish, where, and whether the answer is for a program.
 #[derive(Debug)]
 pub struct Asked {
-    at: Where,
+    at: ServerUrl,
     wish: Wish,
     json: bool,
 }
@@ -42,11 +41,7 @@ pub fn parse(args: &[String], lookup: impl Fn(&str) -> Option<String>) -> Result
 
 /// Lists rules, sets one, or stops it.
 pub async fn carry_out(Asked { at, wish, json }: Asked) -> Result<u8, Error> {
-    let Where::Broker(address) = at else {
-        let text = "Rules are available only on Onceover. With BullMQ, set a deduplication key on each add.";
-        return Err(Error::new(ErrorKind::Forbidden, text));
-    };
-    let broker = RemoteOnceover::new(Client::connect(address).await?);
+    let broker = open_rules(&at).await?;
     match wish {
         Wish::Show(queue) => {
             let mut rules = broker.rules().await?;

@@ -1,7 +1,7 @@
 //! The words of a command line, sorted into flags and others.
 
 use crate::asked::UsageError;
-use onceover_backend::ServerUrl;
+use onceover_connect::ServerUrl;
 
 /// Flags with a value.
 const VALUED: [&str; 11] =

@@ -1,7 +1,7 @@
-//! Parses the link that `onceoverd` prints, and connects to the HTTP server that it names.
+//! Connects to the HTTP server that an `onceoverd` link names.
 
 use crate::tls::{Fingerprint, connector};
-use onceover_backend::{Error, ErrorKind, Server, ServerUrl};
+use onceover_backend::{Error, ErrorKind};
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -31,19 +31,14 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
 impl Link {
-    /// Parses an HTTP or HTTPS URL whose fragment has `token=` and optionally `cert=`.
-    pub fn parse(text: &str) -> Result<Link, Error> {
+    /// Creates a link to the origin of `url`. Fails if the token is missing or the certificate fingerprint is incomplete.
+    pub fn new(url: &Url, token: Option<&str>, cert: Option<&str>) -> Result<Link, Error> {
         let invalid = |reason: &str| Error::new(ErrorKind::InvalidInput, format!("Invalid Onceover link: {reason}."));
-        let Server::Link(mut url) = ServerUrl::parse(text)?.server else {
-            return Err(invalid("it must start with http:// or https:// and a host"));
-        };
-        let fragment = url.fragment().unwrap_or_default().to_owned();
-        let value = |name: &str| fragment.split([',', '&']).find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
         let no_token = "it has no token. Copy the full link that onceoverd printed, including #token=. For Redis, use a redis:// address";
-        let token = value("token").filter(|token| !token.is_empty()).ok_or_else(|| invalid(no_token))?.to_owned();
-        let cert = value("cert")
-            .map(|cert| Fingerprint::parse(cert).ok_or_else(|| invalid("the value of cert= is incomplete")));
+        let token = token.filter(|token| !token.is_empty()).ok_or_else(|| invalid(no_token))?.to_owned();
+        let cert = cert.map(|cert| Fingerprint::parse(cert).ok_or_else(|| invalid("the value of cert= is incomplete")));
         let cert = cert.transpose()?;
+        let mut url = url.clone();
         url.set_fragment(None);
         url.set_query(None);
         url.set_path("");
@@ -130,7 +125,3 @@ impl Link {
         Err(error)
     }
 }
-
-#[cfg(test)]
-#[path = "link_tests.rs"]
-mod link_tests;

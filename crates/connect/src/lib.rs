@@ -1,33 +1,93 @@
-//! Opens the place behind an address. The hosts of the window know no more of the kinds of places than this.
+//! Parses, displays and opens server addresses for every front end. This is the only crate that names the backends.
+//!
+//! ```
+//! use onceover_connect::ServerUrl;
+//!
+//! let url = ServerUrl::parse("REDIS_URL='rediss://ada:secret@db:6380/2'")?;
+//! assert_eq!(url.to_string(), "rediss://ada@db:6380/2");
+//! assert_eq!(url.password(), Some("secret"));
+//! # Ok::<(), onceover_connect::AddressError>(())
+//! ```
 
-use onceover_backend::{Backend, Result};
-use onceover_bullmq::{Address, BullMq};
+mod server_url;
+
+pub use onceover_client::WebUi;
+pub use onceover_remote_onceover::RuleClient;
+pub use server_url::{AddressError, ServerUrl};
+
+use crate::server_url::{HostPort, Server};
+use onceover_backend::{Backend, Error, ErrorKind, Guarded, Result};
+use onceover_bullmq::{BullMq, Endpoint, Settings};
 use onceover_bunqueue::Bunqueue;
-use onceover_client::{Client, ServerKind};
+use onceover_client::{Client, Link, ServerKind};
 use onceover_remote_onceover::RemoteOnceover;
-use std::pin::Pin;
 use std::sync::Arc;
 
-type Opening = Pin<Box<dyn Future<Output = Result<Arc<dyn Backend>>> + Send>>;
+const REDIS_PORT: u16 = 6379;
+const BROKER_PORT: u16 = 6789;
 
-/// Opens what listens at an address, as somebody typed it. A password or token beside it counts where the address has none.
-pub fn open(address: String, password: Option<String>) -> Opening {
-    Box::pin(async move {
-        if let Some(broker) = onceover_client::Address::parse(&address) {
-            return Ok(open_broker(broker?.or_token(password)).await?.into());
+/// The typed settings that an address stands for.
+enum Target {
+    Redis(Settings),
+    Broker(onceover_client::Address),
+}
+
+/// Connects to a server. The connection is read-only until [`Guarded::allow`] is called.
+pub async fn open(url: &ServerUrl) -> Result<Guarded> {
+    let backend: Arc<dyn Backend> = match target(url)? {
+        Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),
+        Target::Broker(address) => {
+            let client = Client::connect(address).await?;
+            match client.kind() {
+                ServerKind::Onceover => Arc::new(RemoteOnceover::new(client)),
+                ServerKind::Bunqueue => Arc::new(Bunqueue::new(client)),
+            }
         }
-        let address = Address::parse(&address)?;
-        let address = password.iter().fold(address, |address, password| address.or_password(password));
-        let place: Arc<dyn Backend> = Arc::new(BullMq::open(address).await?);
-        Ok(place)
-    })
+    };
+    Ok(Guarded::new(backend))
 }
 
-/// Connects to a broker, and picks the backend that matches its response to `Hello`.
-pub async fn open_broker(address: onceover_client::Address) -> Result<Box<dyn Backend>> {
-    let client = Client::connect(address).await?;
-    Ok(match client.kind() {
-        ServerKind::Onceover => Box::new(RemoteOnceover::new(client)),
-        ServerKind::Bunqueue => Box::new(Bunqueue::new(client)),
-    })
+/// Connects to an Onceover broker to manage its deduplication rules.
+pub async fn open_rules(url: &ServerUrl) -> Result<RuleClient> {
+    let message = "Rules are available only on Onceover. With BullMQ, set a deduplication key on each add.";
+    let address = broker_address(url)?.ok_or_else(|| Error::new(ErrorKind::Forbidden, message))?;
+    Ok(RuleClient::new(Client::connect(address).await?))
 }
+
+/// Makes the web UI behind an `onceoverd` link available to a web view.
+pub async fn open_web_ui(url: &ServerUrl) -> Result<WebUi> {
+    let Some(onceover_client::Address::Http(link)) = broker_address(url)? else {
+        let message = "Invalid Onceover link: it must start with http:// or https:// and a host.";
+        return Err(Error::new(ErrorKind::InvalidInput, message));
+    };
+    WebUi::open(link).await
+}
+
+/// Returns the protocol client's settings for a broker, or `None` for another kind of server. Fails if a link is incomplete.
+pub fn broker_address(url: &ServerUrl) -> Result<Option<onceover_client::Address>> {
+    Ok(if let Target::Broker(address) = target(url)? { Some(address) } else { None })
+}
+
+fn target(url: &ServerUrl) -> Result<Target> {
+    let ServerUrl { server, user, password, database, master, .. } = url.clone();
+    let endpoint = match server {
+        Server::Redis { at, tls } => Endpoint::Tcp { host: at.host, port: at.port.unwrap_or(REDIS_PORT), tls },
+        Server::RedisSocket(path) => Endpoint::Unix(path.into()),
+        Server::Bunqueue(at) => {
+            let at = HostPort { port: at.port.or(Some(BROKER_PORT)), ..at }.to_string();
+            return Ok(Target::Broker(onceover_client::Address::Clients { at, token: password }));
+        }
+        Server::Link(link) => {
+            let field = |name| server_url::link_field(&link, name);
+            return Ok(Target::Broker(onceover_client::Address::Http(Link::new(
+                &link,
+                field("token"),
+                field("cert"),
+            )?)));
+        }
+    };
+    Ok(Target::Redis(Settings { endpoint, user, password, database: database.unwrap_or(0), master }))
+}
+
+#[cfg(test)]
+mod target_tests;

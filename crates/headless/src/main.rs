@@ -186,7 +186,7 @@ fn open_ui(
     rules: Rules,
 ) -> Result<Arc<Interface>, Failure> {
     let (settings, outside) = (WindowSettings::fixed(rules.read_only), rules.opening.outside);
-    let places = Connections::new(onceover_connect::open, None);
+    let places = Connections::new(None);
     let inspector = inspector.with_settings(settings.clone()).with_connections(places);
     let port = sockets.addr().port();
     let interface = Interface::new(broker, (inspector, &settings), rules, port, Handle::current())?;

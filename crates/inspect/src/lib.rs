@@ -27,7 +27,7 @@ pub use crate::admin::http::HttpHost;
 pub use crate::admin::overview::Closed;
 pub use crate::admin::settings::{Keeper, Kept, Settings};
 pub use crate::inspector::Inspector;
-pub use crate::remote::{Connections, Opener};
+pub use crate::remote::Connections;
 pub use crate::text::{duration, rule};
 
 #[cfg(test)]

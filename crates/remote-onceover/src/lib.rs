@@ -5,6 +5,8 @@ mod adds;
 mod keys;
 mod rules;
 
+pub use rules::RuleClient;
+
 use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{

@@ -1,10 +1,19 @@
 //! Deduplication rules, which only Onceover has. Rules are passed as the JSON objects of the protocol.
 
-use crate::RemoteOnceover;
 use onceover_backend::Error;
+use onceover_client::Client;
 use serde_json::{Value, json};
 
-impl RemoteOnceover {
+/// Reads and changes the rules of one broker.
+pub struct RuleClient {
+    client: Client,
+}
+
+impl RuleClient {
+    pub fn new(client: Client) -> RuleClient {
+        RuleClient { client }
+    }
+
     /// Returns the rules of all queues.
     pub async fn rules(&self) -> Result<Vec<Value>, Error> {
         let mut response = self.client.connection().query(json!({ "cmd": "ListDeduplicationRules" })).await?;

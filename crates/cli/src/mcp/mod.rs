@@ -35,8 +35,7 @@ impl ServerHandler for McpServer {
 }
 
 /// Serves requests until the client disconnects.
-pub async fn serve(backend: Box<dyn Backend>, allow_changes: bool) -> Result<u8, Error> {
-    let backend = Guarded::new(Arc::from(backend));
+pub async fn serve(backend: Guarded, allow_changes: bool) -> Result<u8, Error> {
     let mut tools = McpServer::read_tools();
     if allow_changes {
         backend.allow(WriteAccess::Always);

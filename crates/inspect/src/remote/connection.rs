@@ -37,11 +37,11 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Creates a read-only connection with an empty cache.
-    pub fn new(address: String, backend: Arc<dyn Backend>) -> Connection {
+    /// Creates a connection with an empty cache.
+    pub fn new(address: String, backend: Guarded) -> Connection {
         Connection {
             address,
-            backend: Guarded::new(backend),
+            backend,
             cache: Mutex::default(),
             poller: Mutex::new(Some(Poller::default())),
             searches: Mutex::default(),

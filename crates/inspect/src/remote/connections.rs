@@ -3,14 +3,14 @@
 use crate::api::request::OpenConnection;
 use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, ParsedAddress};
 use crate::remote::connection::{Connection, locked};
-use onceover_backend::{Backend, Error, Server, ServerUrl};
+use onceover_backend::{Backend, Error, Guarded};
+use onceover_connect::{AddressError, ServerUrl};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-/// Opens the backend at an address, with an optional separate password. The host program supplies the implementation.
-pub type Opener = fn(address: String, password: Option<String>) -> Opening;
-
-type Opening = std::pin::Pin<Box<dyn Future<Output = Result<Arc<dyn Backend>, Error>> + Send>>;
+/// Connects to a server. Tests replace it.
+type Opener = fn(ServerUrl) -> Opening;
+type Opening = std::pin::Pin<Box<dyn Future<Output = Result<Guarded, Error>> + Send>>;
 
 /// Placeholder for a startup address that cannot be parsed and may contain a password.
 const INVALID: &str = "(invalid address)";
@@ -24,34 +24,33 @@ struct Shared {
     opener: Option<Opener>,
     open: Mutex<BTreeMap<String, Arc<Connection>>>,
     /// Credentials, by redacted address.
-    logins: Mutex<BTreeMap<String, Login>>,
+    logins: Mutex<BTreeMap<String, Result<ServerUrl, AddressError>>>,
     /// The redacted address that the UI should open first.
     startup_address: Mutex<Option<String>>,
-}
-
-#[derive(Clone, Default)]
-struct Login {
-    address: String,
-    password: Option<String>,
 }
 
 impl Connections {
     /// Creates an empty set. `startup_address` is the address that the program was started with.
     #[must_use]
-    pub fn new(opener: Opener, startup_address: Option<String>) -> Connections {
+    pub fn new(startup_address: Option<String>) -> Connections {
+        Connections::with_opener(|url| Box::pin(async move { onceover_connect::open(&url).await }), startup_address)
+    }
+
+    fn with_opener(opener: Opener, startup_address: Option<String>) -> Connections {
         let shared = Shared { opener: Some(opener), ..Shared::default() };
         let connections = Connections(Arc::new(shared));
         if let Some(address) = startup_address {
-            connections.begin_at(address);
+            connections.begin_at(&address);
         }
         connections
     }
 
     /// Sets the address that the UI opens when it next requests the connections view.
-    pub fn begin_at(&self, address: String) {
+    pub fn begin_at(&self, address: &str) {
         // Opening this placeholder reports what is wrong with the address, without showing it.
-        let redacted = ServerUrl::parse(&address).map_or_else(|_| INVALID.to_owned(), |url| url.to_string());
-        locked(&self.0.logins).insert(redacted.clone(), Login { address, password: None });
+        let url = ServerUrl::parse(address);
+        let redacted = url.as_ref().map_or_else(|_| INVALID.to_owned(), ServerUrl::to_string);
+        locked(&self.0.logins).insert(redacted.clone(), url);
         *locked(&self.0.startup_address) = Some(redacted);
     }
 
@@ -72,21 +71,22 @@ impl Connections {
             return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
         };
         let startup = locked(&self.0.logins).get(INVALID).filter(|_| address == INVALID).cloned();
-        let url = parse(startup.as_ref().map_or(&address, |login| &login.address))?;
+        let url = startup.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
         let redacted = url.to_string();
         let has_no_password = password.is_none() && !url.has_secret();
         // Try the password that worked before.
-        let login = if has_no_password { locked(&self.0.logins).get(&redacted).cloned() } else { None };
+        let login =
+            if has_no_password { locked(&self.0.logins).get(&redacted).cloned().and_then(Result::ok) } else { None };
         let is_new = login.is_none();
-        let login = login.unwrap_or(Login { address, password });
+        let login = login.unwrap_or_else(|| url.or_password(password));
         let existing = locked(&self.0.open).get(&redacted).cloned();
         if let Some(open) = existing.filter(|open| !is_new && open.cache().outage().is_none()) {
             open.reopen();
             return Ok(ConnectionOpened { address: redacted, title: open.backend.title().to_owned() });
         }
-        let backend = opener(login.address.clone(), login.password.clone()).await?;
+        let backend = opener(login.clone()).await?;
         let title = backend.title().to_owned();
-        locked(&self.0.logins).insert(redacted.clone(), login);
+        locked(&self.0.logins).insert(redacted.clone(), Ok(login));
         locked(&self.0.open).insert(redacted.clone(), Arc::new(Connection::new(redacted.clone(), backend)));
         Ok(ConnectionOpened { address: redacted, title })
     }
@@ -108,13 +108,8 @@ impl Connections {
 /// # Errors
 /// The text is not a valid address.
 pub fn parse_address(text: &str) -> Result<ParsedAddress, ApiError> {
-    let url = parse(text)?;
-    let link = if let Server::Link(link) = &url.server { Some(link.to_string()) } else { None };
-    Ok(ParsedAddress { address: url.to_string(), has_secret: url.has_secret(), link })
-}
-
-fn parse(text: &str) -> Result<ServerUrl, ApiError> {
-    ServerUrl::parse(text).map_err(|error| onceover_backend::Error::from(error).into())
+    let url = ServerUrl::parse(text).map_err(Error::from)?;
+    Ok(ParsedAddress { address: url.to_string(), has_secret: url.has_secret(), link: url.link().map(str::to_owned) })
 }
 
 #[cfg(test)]

@@ -5,9 +5,9 @@ use crate::remote::testing::Fake;
 use onceover_backend::{ErrorKind, WriteAccess};
 
 /// Opens a fake backend that requires the password `right`.
-fn opener(address: String, password: Option<String>) -> Opening {
-    let is_correct = address.contains(":right@") || password.as_deref() == Some("right");
-    let backend: Arc<dyn Backend> = Arc::new(Fake::default());
+fn opener(url: ServerUrl) -> Opening {
+    let is_correct = url.password() == Some("right");
+    let backend = Guarded::new(Arc::new(Fake::default()));
     let wrong = onceover_backend::Error::new(ErrorKind::Unauthenticated, "The password is wrong.");
     Box::pin(std::future::ready(if is_correct { Ok(backend) } else { Err(wrong) }))
 }
@@ -34,7 +34,7 @@ fn addresses_are_shown_without_their_password() {
 
 #[tokio::test]
 async fn a_password_is_remembered_while_the_program_runs() {
-    let connections = Connections::new(opener, None);
+    let connections = Connections::with_opener(opener, None);
     let refused = connections.open(request("shop", None), false).await.expect_err("a password is required");
     assert_eq!(refused.code, ApiErrorCode::Password);
     assert_eq!(connections.at("shop").map(|_| ()).expect_err("it is not open").code, ApiErrorCode::NotOpen);
@@ -52,7 +52,7 @@ async fn a_password_is_remembered_while_the_program_runs() {
 
 #[tokio::test]
 async fn the_ui_starts_at_the_startup_address() {
-    let connections = Connections::new(opener, Some("redis://:right@shop".to_owned()));
+    let connections = Connections::with_opener(opener, Some("redis://:right@shop".to_owned()));
     let address = connections.view(false).asked.expect("the value is present");
     assert_eq!((address.as_str(), connections.view(false).asked), ("redis://shop", None));
     assert!(connections.open(request(&address, None), false).await.is_ok());
@@ -60,7 +60,7 @@ async fn the_ui_starts_at_the_startup_address() {
 
 #[tokio::test]
 async fn read_only_mode_refuses_connections() {
-    let connections = Connections::new(opener, None);
+    let connections = Connections::with_opener(opener, None);
     assert!(!connections.view(true).allowed);
     let refused =
         connections.open(request("redis://:right@shop", None), true).await.expect_err("read-only mode refuses");
@@ -69,7 +69,7 @@ async fn read_only_mode_refuses_connections() {
 
 #[tokio::test]
 async fn an_invalid_startup_address_is_reported_but_not_shown() {
-    let connections = Connections::new(opener, Some("redis+tls://:right@shop".to_owned()));
+    let connections = Connections::with_opener(opener, Some("redis+tls://:right@shop".to_owned()));
     let address = connections.view(false).asked.expect("the value is present");
     let refused = connections.open(request(&address, None), false).await.expect_err("the address is invalid");
     assert!(refused.message.contains("scheme is not supported") && !address.contains("right"), "{refused:?}");

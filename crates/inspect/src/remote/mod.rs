@@ -20,7 +20,7 @@ mod poller;
 mod queues;
 mod release;
 
-pub use connections::{Connections, Opener, parse_address};
+pub use connections::{Connections, parse_address};
 
 #[cfg(test)]
 pub(crate) mod testing;

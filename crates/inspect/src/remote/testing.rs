@@ -47,7 +47,7 @@ impl Fake {
     }
 
     pub fn open(&self) -> Connection {
-        Connection::new("here".to_owned(), Arc::new(self.clone()))
+        Connection::new("here".to_owned(), onceover_backend::Guarded::new(Arc::new(self.clone())))
     }
 
     pub fn change(&self, change: impl FnOnce(&mut Content)) {

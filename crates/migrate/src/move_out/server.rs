@@ -5,6 +5,7 @@ use bytes::BytesMut;
 use onceover_backend::Error as BackendError;
 use onceover_broker::Progress;
 use onceover_client::{Address, Client, ServerKind};
+use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
 
@@ -27,7 +28,8 @@ pub(super) struct Server {
 impl Server {
     pub(super) async fn open(address: &str, token: Option<String>, progress: Progress) -> Result<Server, Error> {
         let invalid = || Error::Move("The address must be bunqueue://HOST:PORT or bunqueue://TOKEN@HOST:PORT.".into());
-        let parsed = Address::parse(address).ok_or_else(invalid)?.map_err(failed)?.or_token(token);
+        let url = ServerUrl::parse(address).map_err(|error| failed(error.into()))?.or_password(token);
+        let parsed = broker_address(&url).map_err(failed)?.ok_or_else(invalid)?;
         let address = parsed.endpoint();
         let client = Client::connect(parsed.clone()).await.map_err(failed)?;
         // It could be this very broker, which would confirm each job and then remove it.

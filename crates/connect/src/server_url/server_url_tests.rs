@@ -1,12 +1,12 @@
-//! Addresses as people type and paste them.
+//! Addresses as users type and paste them.
 
 use super::*;
 
 /// Checks the displayed address and the password, and that a saved connection reopens the same way.
-fn check(text: &str, shown: &str, password: Option<&str>) {
+fn check(text: &str, displayed: &str, password: Option<&str>) {
     let url = ServerUrl::parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
-    assert_eq!((url.to_string().as_str(), url.password.as_deref()), (shown, password), "{text}");
-    assert_eq!(ServerUrl::parse(shown), Ok(ServerUrl { password: None, ..url }), "{text}");
+    assert_eq!((url.to_string().as_str(), url.password.as_deref()), (displayed, password), "{text}");
+    assert_eq!(ServerUrl::parse(displayed), Ok(ServerUrl { password: None, ..url }), "{text}");
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn passwords_may_contain_special_characters() {
 
 #[test]
 fn short_forms_and_options_select_the_server() {
-    for (text, shown) in [
+    for (text, displayed) in [
         ("", "localhost"),
         ("6380", "localhost:6380"),
         ("redis:6379", "redis:6379"),
@@ -62,9 +62,9 @@ fn short_forms_and_options_select_the_server() {
         ("redis://db?tls=true#shop", "rediss://db#shop"),
         ("redis://db?ssl=false&maxRetriesPerRequest=3", "redis://db"),
     ] {
-        check(text, shown, None);
+        check(text, displayed, None);
     }
-    let link = ServerUrl::parse("window at HTTPS://ada:pw@db:6790/?a=b#token=s3cret").expect("it is a link");
+    let link = ServerUrl::parse("window at HTTPS://ada:pw@db:6790/?a=b#token=s3cret").expect("a valid link");
     assert_eq!((link.to_string().as_str(), link.has_secret()), ("https://db:6790/", true));
 }
 

@@ -2,7 +2,7 @@
 
 use super::{AddressError, Server, ServerUrl, parse};
 
-/// Shell prompts, list markers and keywords that may precede an address. `onceoverd` prints its link after the last one.
+/// Shell prompts, list markers and keywords that may precede an address. `onceoverd` prints its link after the last c.
 const PREFIXES: [&str; 9] = ["$ ", "> ", "- ", "export ", "set ", "ENV ", "-e ", "$env:", "window at "];
 const QUOTES: [(char, char); 6] = [('"', '"'), ('\'', '\''), ('`', '`'), ('“', '”'), ('‘', '’'), ('<', '>')];
 /// Endings of setting names whose value is an address even without a scheme. Other values may be passwords.
@@ -39,7 +39,7 @@ fn strip_prefix(text: &str) -> Option<&str> {
 fn strip_name(text: &str) -> Option<&str> {
     let unquoted = text.strip_prefix('"');
     let start = unquoted.unwrap_or(text);
-    let (name, rest) = start.split_at(start.find(|one: char| !one.is_ascii_alphanumeric() && !"_.-".contains(one))?);
+    let (name, rest) = start.split_at(start.find(|c: char| !c.is_ascii_alphanumeric() && !"_.-".contains(c))?);
     let value = match unquoted {
         Some(_) => rest.strip_prefix('"')?.trim_start().strip_prefix(':')?,
         None => rest.trim_start().strip_prefix('=').or_else(|| rest.strip_prefix(": "))?,

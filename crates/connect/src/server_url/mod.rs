@@ -1,4 +1,4 @@
-//! Server addresses as people type or paste them. Every command, screen and backend reads addresses through this module.
+//! Server addresses as users type or paste them.
 //!
 //! Text that is not fully understood is rejected, because the unread part may be what asks for TLS. Errors never quote the text,
 //! because it may contain a password.
@@ -6,8 +6,10 @@
 mod parse;
 mod pasted;
 
+use onceover_backend::{Error, ErrorKind};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use std::fmt;
+use std::net::SocketAddr;
 
 /// Characters that are percent-encoded in a displayed user name or socket path.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
@@ -16,30 +18,22 @@ const ESCAPED_IN_PATH: &AsciiSet = &ESCAPED.remove(b'/');
 /// A parsed address. `Display` and `Debug` omit the password; the displayed text parses to the same server, user and TLS mode.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ServerUrl {
-    /// The protocol and location.
-    pub server: Server,
-    /// The Redis user.
-    pub user: Option<String>,
+    pub(crate) server: Server,
+    pub(crate) user: Option<String>,
     /// The Redis password or the bunqueue token.
-    pub password: Option<String>,
-    /// The Redis database number.
-    pub database: Option<u32>,
+    pub(crate) password: Option<String>,
+    pub(crate) database: Option<u32>,
     /// The master name, if the server is a Redis Sentinel.
-    pub master: Option<String>,
+    pub(crate) master: Option<String>,
     /// Whether the text had a scheme. Saved connections are identified by the displayed text, so `host:6379` stays as typed.
     has_scheme: bool,
 }
 
 /// The protocol and location of a server.
 #[derive(Clone, PartialEq, Eq)]
-pub enum Server {
+pub(crate) enum Server {
     /// Redis or Valkey over TCP.
-    Redis {
-        /// The host and port.
-        at: HostPort,
-        /// Whether the connection must use TLS.
-        tls: bool,
-    },
+    Redis { at: HostPort, tls: bool },
     /// Redis or Valkey at the path of a Unix socket.
     RedisSocket(String),
     /// The client port of a bunqueue or Onceover broker.
@@ -50,7 +44,7 @@ pub enum Server {
 
 /// A host with an optional port.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HostPort {
+pub(crate) struct HostPort {
     /// A host name or an IP address, without brackets.
     pub host: String,
     /// `None` means the protocol's default port.
@@ -89,11 +83,49 @@ pub enum AddressError {
 
 impl ServerUrl {
     /// Parses a URL, `HOST:PORT`, a line from a configuration file or a `redis-cli` command. Empty text means Redis on localhost.
-    ///
-    /// # Errors
-    /// Any part of the text is not understood, or it asks for TLS where TLS is not available.
     pub fn parse(text: &str) -> Result<ServerUrl, AddressError> {
         pasted::parse(text)
+    }
+
+    /// Returns the address of a broker's client port.
+    pub fn broker(socket: SocketAddr) -> ServerUrl {
+        ServerUrl::new(Server::Bunqueue(HostPort { host: socket.ip().to_string(), port: Some(socket.port()) }))
+    }
+
+    /// Uses this password or token unless the address has one. A link always uses its own token.
+    #[must_use]
+    pub fn or_password(self, password: Option<String>) -> ServerUrl {
+        ServerUrl { password: self.password.or(password), ..self }
+    }
+
+    /// Uses this port unless the address has one. Returns whether the address now has this port.
+    pub fn default_port(&mut self, port: u16) -> bool {
+        match &mut self.server {
+            Server::Redis { at, .. } | Server::Bunqueue(at) => *at.port.get_or_insert(port) == port,
+            Server::Link(url) => url.port_or_known_default() == Some(port),
+            Server::RedisSocket(_) => false,
+        }
+    }
+
+    /// Returns whether the address names this host. Ignores case and brackets, and treats `localhost` as `127.0.0.1`.
+    pub fn has_host(&self, host: &str) -> bool {
+        let actual = match &self.server {
+            Server::Redis { at, .. } | Server::Bunqueue(at) => Some(at.host.as_str()),
+            Server::Link(url) => url.host_str(),
+            Server::RedisSocket(_) => None,
+        };
+        let normalize = |host: &str| host.trim_matches(['[', ']']).to_lowercase().replace("localhost", "127.0.0.1");
+        actual.map(normalize) == Some(normalize(host))
+    }
+
+    /// Returns the Redis password or the bunqueue token.
+    pub fn password(&self) -> Option<&str> {
+        self.password.as_deref()
+    }
+
+    /// Returns the complete URL, including its token, if the address is an `onceoverd` link.
+    pub fn link(&self) -> Option<&str> {
+        if let Server::Link(url) = &self.server { Some(url.as_str()) } else { None }
     }
 
     /// Returns whether the address contains a password or a token.
@@ -114,6 +146,11 @@ impl ServerUrl {
         (*tls, self.has_scheme) = (true, true);
         Ok(())
     }
+}
+
+/// Returns a value from a link's fragment, which has the form `token=…,cert=…`.
+pub(crate) fn link_field<'a>(link: &'a url::Url, name: &str) -> Option<&'a str> {
+    link.fragment()?.split([',', '&']).find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
 }
 
 impl fmt::Display for ServerUrl {
@@ -159,9 +196,9 @@ impl fmt::Display for HostPort {
     }
 }
 
-impl From<AddressError> for crate::Error {
-    fn from(error: AddressError) -> crate::Error {
-        crate::Error::new(crate::ErrorKind::InvalidInput, format!("Invalid address: {error}"))
+impl From<AddressError> for Error {
+    fn from(error: AddressError) -> Error {
+        Error::new(ErrorKind::InvalidInput, format!("Invalid address: {error}"))
     }
 }
 

@@ -25,10 +25,12 @@ pub(super) fn address(text: &str) -> Result<ServerUrl, AddressError> {
     let Some((scheme, rest)) = text.split_once("://") else { return without_scheme(text) };
     match scheme.to_ascii_lowercase().as_str() {
         "http" | "https" => link(text),
-        "redis" | "valkey" => parts(rest, |at| redis(at, false)),
-        "rediss" | "valkeys" => parts(rest, |at| redis(at, true)),
-        "unix" | "redis+unix" | "valkey+unix" => parts(rest, socket),
-        "bunqueue" => parts(rest, |at| Ok(ServerUrl::new(Server::Bunqueue(host_port(at.trim_end_matches('/'))?)))),
+        "redis" | "valkey" => with_location(rest, |at| redis(at, false)),
+        "rediss" | "valkeys" => with_location(rest, |at| redis(at, true)),
+        "unix" | "redis+unix" | "valkey+unix" => with_location(rest, socket),
+        "bunqueue" => {
+            with_location(rest, |at| Ok(ServerUrl::new(Server::Bunqueue(host_port(at.trim_end_matches('/'))?))))
+        }
         "bunqueues" | "bunqueue+tls" | "bunqueue+ssl" => Err(AddressError::TlsUnsupported),
         _ => Err(AddressError::Scheme),
     }
@@ -36,10 +38,10 @@ pub(super) fn address(text: &str) -> Result<ServerUrl, AddressError> {
 
 fn without_scheme(text: &str) -> Result<ServerUrl, AddressError> {
     if let Some(rest) = text.strip_prefix("//") {
-        return parts(rest, |at| redis(at, false));
+        return with_location(rest, |at| redis(at, false));
     }
     if text.starts_with('/') {
-        return parts(text, socket);
+        return with_location(text, socket);
     }
     if let Some((login, _)) = text.rsplit_once('@') {
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
@@ -57,14 +59,17 @@ fn without_scheme(text: &str) -> Result<ServerUrl, AddressError> {
     let mut url = match text.strip_prefix(':').unwrap_or(text) {
         "" => redis("localhost", false)?,
         port if port.bytes().all(|byte| byte.is_ascii_digit()) => redis(&format!("localhost:{port}"), false)?,
-        _ => parts(text, |at| redis(at, false))?,
+        _ => with_location(text, |at| redis(at, false))?,
     };
     url.has_scheme = matches!(url.server, Server::Redis { tls: true, .. });
     Ok(url)
 }
 
 /// Parses `LOGIN@LOCATION?OPTIONS#MASTER`.
-fn parts(text: &str, location: impl Fn(&str) -> Result<ServerUrl, AddressError>) -> Result<ServerUrl, AddressError> {
+fn with_location(
+    text: &str,
+    location: impl Fn(&str) -> Result<ServerUrl, AddressError>,
+) -> Result<ServerUrl, AddressError> {
     let (login, rest) = split_login(text)?;
     if rest.contains(char::is_whitespace) || text.contains("://") || text.contains(['\n', '\r']) {
         return Err(AddressError::ExtraText);
@@ -151,7 +156,7 @@ pub(super) fn host_port(text: &str) -> Result<HostPort, AddressError> {
         Some((host, port)) => (host, non_empty(port).as_deref().map(self::port).transpose()?),
         None => (text, None),
     };
-    let is_name = !host.is_empty() && host.chars().all(|one| one.is_alphanumeric() || matches!(one, '.' | '-' | '_'));
+    let is_name = !host.is_empty() && host.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
     let ipv6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
     let host = ipv6.filter(|ip| ip.parse::<Ipv6Addr>().is_ok()).or(is_name.then_some(host));
     Ok(HostPort { host: host.ok_or(AddressError::Host)?.to_owned(), port })
