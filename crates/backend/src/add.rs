@@ -1,39 +1,37 @@
-//! Adds, and what became of them.
+//! Adds and their deduplication decisions.
 
 use crate::{Capability, Content, Key, QueueName};
 
-/// An add that reached a queue.
+/// One call of `queue.add`. Fields that the server does not record are `None`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Add {
-    /// The queue.
     pub queue: QueueName,
-    /// When it was decided.
+    /// When the decision was made.
     pub at: i64,
-    /// Names it among the adds of its queue.
+    /// Unique within the queue.
     pub id: String,
-    /// What became of it.
     pub decision: Decision,
-    /// How many adds this stands for: more than one only for [`Decision::Unknown`].
+    /// The number of adds in this row. Above 1 only for [`Decision::Unknown`].
     pub count: u64,
-    /// The job that was made, or returned.
+    /// The ID of the created or existing job.
     pub job: Option<String>,
-    /// Its deduplication key, as far as that is known.
+    /// The deduplication key.
     pub key: Option<String>,
-    /// The job that was removed to make room.
+    /// The ID of the job that this add replaced.
     pub removed: Option<String>,
-    /// The returned job was put off until then.
+    /// The time to which the existing job was postponed.
     pub postponed_until: Option<i64>,
-    /// The schedule that sent it.
+    /// The schedule that sent the add.
     pub schedule: Option<String>,
-    /// Name of the job that it asked for; none when nobody keeps it.
+    /// The requested job name.
     pub name: Option<String>,
-    /// Its data, as JSON; none when nobody keeps it.
+    /// The payload as JSON.
     pub data: Option<Content>,
-    /// Who sent it; none when nobody keeps it.
+    /// The client that sent the add.
     pub client: Option<String>,
-    /// The key as it is now, if the job that was made or returned still holds it.
+    /// The current state of the key, if [`Add::job`] still holds it.
     pub held: Option<Key>,
-    /// What the place itself says of it, in a sentence or two.
+    /// The server's own explanation.
     pub explanation: Option<String>,
     /// The field of the queue's rule that the payload lacked, so that the rule was not applied.
     pub missing_rule_field: Option<String>,
@@ -42,13 +40,13 @@ pub struct Add {
 }
 
 impl Add {
-    /// An add of which nothing more is known.
+    /// Creates an add whose optional fields are all unknown.
     #[must_use]
-    pub fn new(queue: QueueName, at: i64, mark: String, decision: Decision) -> Add {
+    pub fn new(queue: QueueName, at: i64, id: String, decision: Decision) -> Add {
         Add {
             queue,
             at,
-            id: mark,
+            id,
             decision,
             count: 1,
             job: None,
@@ -67,31 +65,31 @@ impl Add {
     }
 }
 
-/// What became of an add.
+/// What the server did with an add.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// A job was made.
+    /// A job was created.
     Created,
-    /// A job with its id was returned.
+    /// Deduplicated, because a job with the same ID exists.
     ExistingJobId,
-    /// The job that holds its key was returned.
+    /// Deduplicated, because a job holds the key.
     ExistingKey,
-    /// The same, and the key's time began anew.
+    /// Deduplicated, and the key's TTL was reset.
     Extended,
-    /// The job that held its key was removed, and a new one made.
+    /// A new job replaced the key's owner.
     Replaced,
-    /// It is kept until the job that holds its key has ended.
+    /// Deferred until the key's owner finishes.
     Deferred,
-    /// The same, in place of an add that was kept before.
+    /// Deferred, replacing an earlier deferred add.
     DeferredUpdated,
-    /// It made no job. The place does not keep more than that.
+    /// No job was created, and the server does not record why.
     Unknown,
-    /// Something that only this place knows, in its own word.
+    /// A decision that only this server has, by its own name.
     Other(String),
 }
 
 impl Decision {
-    /// As commands write it.
+    /// Returns the name used in JSON output.
     pub fn as_str(&self) -> &str {
         match self {
             Decision::Created => "created",
@@ -102,12 +100,12 @@ impl Decision {
             Decision::Deferred => "next.held",
             Decision::DeferredUpdated => "next.updated",
             Decision::Unknown => "unknown",
-            Decision::Other(word) => word,
+            Decision::Other(name) => name,
         }
     }
 
-    /// The decision that is written so.
-    pub fn parse(word: &str) -> Decision {
+    /// Parses the result of [`Decision::as_str`].
+    pub fn parse(name: &str) -> Decision {
         let known = [
             Decision::Created,
             Decision::ExistingJobId,
@@ -118,19 +116,18 @@ impl Decision {
             Decision::DeferredUpdated,
             Decision::Unknown,
         ];
-        known.into_iter().find(|one| one.as_str() == word).unwrap_or_else(|| Decision::Other(word.to_owned()))
+        known.into_iter().find(|decision| decision.as_str() == name).unwrap_or_else(|| Decision::Other(name.to_owned()))
     }
 }
 
-/// In which direction adds are read.
+/// Which adds to list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AddsMode {
-    /// From the newest back to the oldest that the place keeps.
+    /// The retained adds, newest first.
     Past,
-    /// As they come, oldest first. It never ends: a part without rows says that there is no news.
+    /// New adds, oldest first. The list never ends; an empty page means that no add has arrived.
     Live,
-    /// The same with client and data of every add, also where nobody keeps them. That costs the place and all who use it a lot, so
-    /// it stops by itself when no part is asked for.
+    /// Like `Live`, with the client and payload of every add. This slows the server down, so it stops when no page is requested.
     Capture,
 }
 
@@ -145,11 +142,10 @@ impl AddsMode {
     }
 }
 
-/// What became of an add that was sent again.
+/// The result of a replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Replayed {
-    /// What was decided.
     pub decision: Decision,
-    /// The job that was made, or returned.
+    /// The ID of the created or existing job.
     pub job: String,
 }

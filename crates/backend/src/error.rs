@@ -1,40 +1,38 @@
-//! Why a place did not do what it was asked.
+//! The error type of all backends.
 
 /// The result of a request to a backend.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// A failure: a text for people, and a cause that code can act upon.
+/// A failed request, with a message for users and a kind for code.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct Error {
-    /// Why it failed.
     pub kind: ErrorKind,
-    /// What happened and what helps: whole sentences, without a password.
+    /// The cause and the fix, in complete sentences. Never contains a password.
     pub message: String,
 }
 
-/// Why something failed, told apart by what helps.
+/// The category of an [`Error`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorKind {
-    /// Nobody answers. It may come back by itself.
+    /// The server did not respond. A later retry may succeed.
     Unreachable,
     /// A password is missing or wrong.
     Unauthenticated,
-    /// This user may not do it, or this server cannot.
+    /// The user lacks a permission, or the server does not support the request.
     Forbidden,
-    /// Onceover changes nothing in this place until its user allows changes.
+    /// Write access has not been granted; see [`Guarded::allow`](crate::Guarded::allow).
     ReadOnly,
-    /// What was asked for does not exist, fits several things, or is not valid, such as data that is no JSON.
+    /// An argument is invalid, is ambiguous, or names something that does not exist.
     InvalidInput,
     /// The server cannot send or store a value of this size without risk, for example because it is low on memory.
     TooLarge,
-    /// Something else.
+    /// Any other error.
     Other,
 }
 
 impl Error {
-    /// A failure with this text.
-    pub fn new(cause: ErrorKind, text: impl Into<String>) -> Error {
-        Error { kind: cause, message: text.into() }
+    pub fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
+        Error { kind, message: message.into() }
     }
 }

@@ -1,29 +1,25 @@
-//! Jobs, and what can be done with them.
+//! Jobs, job queries and job changes.
 
 use crate::{Content, QueueName};
 
-/// Where a job stands that a key or a list names. In the order of lists.
+/// The state of a job, in list order. The last three occur only for a key's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum JobState {
-    /// A worker has it.
     Active,
-    /// It waits for a worker, ahead of others.
+    /// Waiting, with a priority.
     Prioritized,
-    /// It waits for a worker.
     Waiting,
-    /// Its time is still to come.
     Delayed,
-    /// It waits for jobs that it depends on.
+    /// Waiting for the jobs that it depends on.
     WaitingChildren,
-    /// It has failed for good.
+    /// Failed, with no attempts left.
     Failed,
-    /// It has completed.
     Completed,
-    /// It does not exist.
+    /// The job does not exist.
     Gone,
-    /// Its id now belongs to a job that does not carry the key that names it.
+    /// The ID was reused by a job that does not have this key.
     OtherJob,
-    /// It exists, but no worker will ever find it.
+    /// The job exists but is in none of the queue's lists, so no worker will receive it.
     InNoList,
 }
 
@@ -39,7 +35,7 @@ impl JobState {
         JobState::Completed,
     ];
 
-    /// As commands and filters write it.
+    /// Returns the name used in filters and JSON output.
     pub fn as_str(self) -> &'static str {
         match self {
             JobState::Active => "active",
@@ -55,12 +51,12 @@ impl JobState {
         }
     }
 
-    /// The listed state that is written so.
+    /// Parses the name of a state in [`JobState::LISTED`].
     pub fn parse(text: &str) -> Option<JobState> {
         JobState::LISTED.into_iter().find(|state| state.as_str() == text)
     }
 
-    /// Whether the job is still to end, and its key with it.
+    /// Returns whether the job has yet to finish.
     pub fn is_unfinished(self) -> bool {
         match self {
             JobState::Active
@@ -73,34 +69,30 @@ impl JobState {
     }
 }
 
-/// A job as a list has it.
+/// A row of a job list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Job {
-    /// Its queue.
     pub queue: QueueName,
-    /// Unique in its queue.
+    /// Unique within the queue.
     pub id: String,
-    /// Its name; empty for none.
+    /// Empty if the job has no name.
     pub name: String,
-    /// Where it stands.
     pub state: JobState,
-    /// Another one once the job ends, is retried, or gives its id to another job. Only the place itself reads it.
+    /// Opaque token for detecting concurrent changes. Changes when the job finishes, is retried, or its ID is reused.
     pub version: String,
-    /// The deduplication key that it carries, whether it holds it or not.
+    /// The job's deduplication key, whether or not the job still holds it.
     pub key: Option<String>,
-    /// Attempts that have ended.
+    /// The number of finished attempts.
     pub attempts: u64,
-    /// When it was added.
     pub added_at: Option<i64>,
-    /// When it may run, if it is delayed.
+    /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
-    /// When the running or last attempt began.
+    /// When the current or last attempt started.
     pub started_at: Option<i64>,
-    /// When it ended.
     pub finished_at: Option<i64>,
-    /// What the last failed attempt said.
+    /// The error of the last failed attempt.
     pub error: Option<Content>,
-    /// Its data, as JSON.
+    /// The payload as JSON.
     pub data: Content,
 }
 
@@ -131,34 +123,33 @@ pub enum JobField {
     Logs,
 }
 
-/// A job with all that is known of it.
+/// A job with the fields that lists leave out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobDetail {
-    /// What lists have.
     pub job: Job,
-    /// Its options, as JSON, in the words of the place.
+    /// JSON in the server's own format.
     pub options: Content,
-    /// What the worker returned, as JSON.
+    /// The return value as JSON.
     pub result: Option<Content>,
-    /// What the worker reported, as JSON.
+    /// The last reported progress as JSON.
     pub progress: Option<Content>,
-    /// The worker that has or had it.
+    /// The current or last worker.
     pub worker: Option<String>,
-    /// A worker holds it now.
+    /// Whether a worker holds the job's lock.
     pub is_locked: bool,
     /// Errors with their stacks, oldest attempt first. A single entry that is not loaded stands for all of them.
     pub errors: Vec<Content>,
-    /// The newest lines that workers logged, oldest first.
+    /// The newest log lines, oldest first.
     pub logs: Vec<Content>,
-    /// How many lines there are.
+    /// The number of log lines on the server.
     pub logs_total: u64,
-    /// The job that waits for this one: its queue and id as the place writes them.
+    /// The parent's name for [`Backend::related_job`](crate::Backend::related_job).
     pub parent: Option<String>,
-    /// Some of the jobs that this one waits or waited for.
+    /// The names of the children, in the same form as `parent`.
     pub children: Vec<String>,
-    /// Whether these are not all.
+    /// Whether `children` is incomplete.
     pub has_more_children: bool,
-    /// Whether its parent goes on without it when it fails.
+    /// Whether the parent continues if this job fails.
     pub may_fail: bool,
 }
 
@@ -181,21 +172,21 @@ impl JobDetail {
     }
 }
 
-/// Which jobs are wanted.
+/// The filter for a job list.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JobsQuery {
-    /// Those of this queue only.
+    /// `None` means all queues.
     pub queue: Option<String>,
-    /// In these states; empty for all.
+    /// Empty means all states.
     pub states: Vec<JobState>,
-    /// Each of these words is in the id, name, key, error or data, in upper or lower case; empty for all jobs.
+    /// Words that must all occur in the ID, name, key, error or payload, ignoring case.
     pub words: String,
     /// The caller needs only the size of each job's data, so the backend may leave it [`Content::NotLoaded`].
     pub skip_data: bool,
 }
 
 impl JobsQuery {
-    /// Whether jobs in this state are wanted.
+    /// Returns whether the query includes this state.
     pub fn wants(&self, state: JobState) -> bool {
         self.states.is_empty() || self.states.contains(&state)
     }
@@ -214,14 +205,14 @@ impl JobsQuery {
     }
 }
 
-/// What can be done with a job.
+/// A change to a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobChange {
-    /// A failed one runs again.
+    /// Runs a failed job again.
     Retry,
-    /// A delayed one runs now.
+    /// Runs a delayed job now.
     Promote,
-    /// It goes, with its key.
+    /// Removes a job and releases its key.
     Remove,
 }
 

@@ -1,4 +1,4 @@
-//! Which jobs a query finds.
+//! Which jobs a query matches.
 
 use super::*;
 
@@ -21,7 +21,7 @@ pub fn job(name: &str, data: &str) -> Job {
 }
 
 #[test]
-fn every_word_has_to_be_somewhere() {
+fn every_word_must_match() {
     let finds = |words: &str| {
         let query = JobsQuery { words: words.to_owned(), ..JobsQuery::default() };
         query.has_words(&job("Ship", r#"{"city":"MÜNCHEN"}"#)) == Some(true)
@@ -39,7 +39,7 @@ fn a_value_that_is_not_loaded_leaves_a_search_undecided() {
 }
 
 #[test]
-fn states_are_read_as_they_are_written() {
+fn state_names_round_trip() {
     assert!(JobState::LISTED.into_iter().all(|state| JobState::parse(state.as_str()) == Some(state)));
     assert_eq!(JobState::parse("gone"), None);
     let query = JobsQuery { states: vec![JobState::Failed], ..JobsQuery::default() };

@@ -1,60 +1,53 @@
-//! A deduplication key, the job that holds it, and whether anything will ever end it.
+//! Deduplication keys, their owners, and whether they are stuck.
 
 use crate::{JobState, QueueName};
 
 /// A deduplication key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Key {
-    /// The queue it belongs to.
     pub queue: QueueName,
-    /// Its text.
     pub key: String,
-    /// The job it names; none when it is free and only an add is kept for it.
+    /// `None` if the key is free and only a deferred add remains.
     pub owner: Option<Owner>,
-    /// Milliseconds until it ends by itself; none when no time ends it.
+    /// The remaining TTL; `None` if the key never expires.
     pub ttl_ms: Option<u64>,
-    /// An add is kept that becomes a job when the owner ends.
+    /// Whether a deferred add will become a job when the owner finishes.
     pub has_deferred_add: bool,
-    /// When this was read.
+    /// The server's time when the key was read.
     pub read_at: i64,
 }
 
-/// The job that a key names.
+/// The job that holds a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
-    /// Its id.
     pub id: String,
-    /// Where it stands.
     pub state: JobState,
-    /// Another one once the job ends, is retried, or gives its id to another job. Only the place itself reads it.
+    /// See [`Job::version`](crate::Job::version).
     pub version: String,
-    /// It is active, and no worker holds it.
+    /// Whether the job is active although no worker holds its lock.
     pub abandoned: bool,
-    /// When it was added.
     pub added_at: Option<i64>,
-    /// When it may run, if it is delayed.
+    /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
-    /// When it ended.
     pub finished_at: Option<i64>,
-    /// What its add asked for; none when nobody keeps that.
+    /// `None` if the server does not record the options.
     pub dedup: Option<Dedup>,
 }
 
-/// How an add asked for deduplication.
+/// The deduplication options of an add.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Dedup {
-    /// How long the key is held at least.
     pub ttl_ms: Option<u64>,
-    /// An add that is absorbed lets this time begin anew.
+    /// A duplicate resets the TTL.
     pub extend: bool,
-    /// An add takes the place of a delayed owner.
+    /// A duplicate replaces a delayed owner.
     pub replace: bool,
-    /// The newest add is kept for the end of an active owner.
+    /// The newest duplicate is deferred until an active owner finishes.
     pub keep_last: bool,
 }
 
 impl Owner {
-    /// A job of which no more is known.
+    /// Creates an owner whose other fields are unknown.
     pub fn new(id: impl Into<String>, state: JobState) -> Owner {
         Owner {
             id: id.into(),
@@ -69,21 +62,21 @@ impl Owner {
     }
 }
 
-/// What will end a key. In the order in which keys deserve a look.
+/// What will free a key, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// Nothing: adds with it do nothing until somebody releases it.
+    /// Nothing. The key blocks new jobs until it is released.
     Stuck,
-    /// It is free, but an add from before is still kept and will become a job.
+    /// The key is free, but an earlier deferred add remains and will become a job.
     LeftOver,
-    /// Its time: the job it names will not end any more.
+    /// The TTL, because the owner has finished or no longer exists.
     HeldUntilExpiry,
-    /// Its owner, which is still to end.
+    /// The owner, which has yet to finish.
     Held,
 }
 
 impl Verdict {
-    /// As commands write it.
+    /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         match self {
             Verdict::Stuck => "stray",
@@ -95,18 +88,18 @@ impl Verdict {
 }
 
 impl Key {
-    /// When its time ends it; none when no time does.
+    /// Returns when the key expires, or `None` if it never does.
     pub fn expires_at(&self) -> Option<i64> {
         self.ttl_ms.map(|ttl| self.read_at.saturating_add_unsigned(ttl))
     }
 
-    /// Whether nothing has happened to it since `before` but that time went by.
+    /// Returns whether the key is the same as `before`, apart from its remaining TTL.
     pub fn is_unchanged_since(&self, before: &Key) -> bool {
         let facts = |key: &Key| key.owner.as_ref().map(|owner| (owner.id.clone(), owner.version.clone(), owner.state));
         facts(self) == facts(before) && self.has_deferred_add == before.has_deferred_add
     }
 
-    /// What will end it.
+    /// Returns what will free the key.
     pub fn verdict(&self) -> Verdict {
         match &self.owner {
             None => Verdict::LeftOver,

@@ -1,4 +1,4 @@
-//! What ends a key, for each state of its owner.
+//! The verdict for each state of a key's owner.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn verdict(state: Option<JobState>, ttl_ms: Option<u64>) -> Verdict {
 }
 
 #[test]
-fn a_key_without_a_time_is_stray_once_its_owner_will_not_end() {
+fn a_key_without_a_ttl_is_stuck_if_its_owner_will_not_finish() {
     use JobState::*;
     for state in [Waiting, Prioritized, Delayed, Active, WaitingChildren] {
         assert_eq!((verdict(Some(state), None), verdict(Some(state), Some(5))), (Verdict::Held, Verdict::Held));
