@@ -82,8 +82,8 @@ pub struct Job {
     pub version: String,
     /// The job's deduplication key, whether or not the job still holds it.
     pub key: Option<String>,
-    /// The number of finished attempts.
-    pub attempts: u64,
+    /// The number of finished attempts; `None` if the server does not report it.
+    pub attempts: Option<u64>,
     pub added_at: Option<i64>,
     /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,

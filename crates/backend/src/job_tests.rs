@@ -10,7 +10,7 @@ pub fn job(name: &str, data: &str) -> Job {
         state: JobState::Waiting,
         version: String::new(),
         key: Some("order-7".to_owned()),
-        attempts: 0,
+        attempts: None,
         added_at: None,
         runs_at: None,
         started_at: None,

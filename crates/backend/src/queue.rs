@@ -25,9 +25,10 @@ impl fmt::Display for QueueName {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Queue {
     pub name: QueueName,
-    /// Jobs in each state; a state without jobs may be left out.
+    /// The number of jobs in each state. A state is missing if its count is unknown.
     pub counts: BTreeMap<JobState, u64>,
-    pub is_paused: bool,
+    /// `None` if the server does not report it.
+    pub is_paused: Option<bool>,
     /// Connected workers; `None` if the server does not report them.
     pub workers: Option<u64>,
     /// The library that last wrote to the queue, such as `BullMQ 5.81.6`.

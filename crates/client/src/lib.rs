@@ -92,7 +92,8 @@ impl Client {
     /// Returns the server's time, in milliseconds since the Unix epoch.
     pub async fn now(&self) -> Result<i64, Error> {
         let response = self.connection.query(json!({ "cmd": "Ping" })).await?;
-        Ok(response["data"]["time"].as_f64().map_or(0, |time| time as i64))
+        let time = response["data"]["time"].as_f64().map(|time| time as i64);
+        time.ok_or_else(|| Error::new(ErrorKind::Other, "The broker did not report its time."))
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {

@@ -52,7 +52,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         state,
         version: format!("{}/{}/{}", job["createdAt"], state.as_str(), job["attempts"]),
         key: string(&job["uniqueKey"]),
-        attempts: job["attempts"].as_u64().unwrap_or(0),
+        attempts: job["attempts"].as_u64(),
         added_at: timestamp(&job["createdAt"]),
         runs_at: timestamp(&job["runAt"]).filter(|_| state == JobState::Delayed),
         started_at: timestamp(&job["startedAt"]),

@@ -34,11 +34,10 @@ impl Client {
             |worker: &&Value| worker["queues"].as_array().is_some_and(|queues| queues.contains(&json!(name)));
         // Clients can pull jobs without registering as workers, so zero means unknown.
         let workers = Some(workers.filter(serves_queue).count() as u64).filter(|workers| *workers > 0);
-        let count = |state: &str| reported[state].as_u64().unwrap_or(0);
-        let mut counts: BTreeMap<JobState, u64> =
-            JobState::LISTED.into_iter().map(|state| (state, count(state.as_str()))).collect();
-        *counts.entry(JobState::Waiting).or_default() += count("paused");
-        Ok(Queue { name: parse::queue(name), counts, is_paused: paused["paused"] == true, workers, written_by: None })
+        let count = |state: JobState| Some((state, reported[state.as_str()].as_u64()?));
+        let mut counts: BTreeMap<JobState, u64> = JobState::LISTED.into_iter().filter_map(count).collect();
+        counts.entry(JobState::Waiting).and_modify(|waiting| *waiting += reported["paused"].as_u64().unwrap_or(0));
+        Ok(Queue { name: parse::queue(name), counts, is_paused: paused["paused"].as_bool(), workers, written_by: None })
     }
 
     pub fn queues(&self) -> Box<dyn Pages<Queue>> {

@@ -34,7 +34,10 @@ impl Pages<Key> for KeyPages {
         let request = |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.offset, "limit": limit });
         let page = self.client.connection().query_page(&mut self.size, request).await?;
         let data = &page.response["data"];
-        let now = data["now"].as_i64().unwrap_or_default();
+        let now = match data["now"].as_i64() {
+            Some(now) => now,
+            None => self.client.now().await?,
+        };
         let rows = parse::rows(&data["keys"], |row| parse_key(row, now))?;
         self.is_at_end = (rows.len() as u64) < page.limit;
         self.offset += rows.len() as u64;

@@ -128,7 +128,7 @@ pub fn queue(queue: &Queue) -> String {
         .map(|(state, count)| format!("{count} {}", state.as_str()))
         .collect();
     let counts = if counts.is_empty() { "no jobs".to_owned() } else { counts.join(", ") };
-    let paused = if queue.is_paused { ", paused" } else { "" };
+    let paused = if queue.is_paused == Some(true) { ", paused" } else { "" };
     let workers = match queue.workers {
         Some(0) => ", no workers connected".to_owned(),
         Some(workers) => format!(", workers: {workers}"),

@@ -16,7 +16,11 @@ impl Cache {
             let count = |state| queue.counts.get(&state).copied().unwrap_or_default();
             Vitals {
                 queue: self.names.display(&queue.name).to_owned(),
-                ready: if queue.is_paused { 0 } else { count(JobState::Waiting) + count(JobState::Prioritized) },
+                ready: if queue.is_paused == Some(true) {
+                    0
+                } else {
+                    count(JobState::Waiting) + count(JobState::Prioritized)
+                },
                 ready_since: None,
                 has_worker: queue.workers.unwrap_or_default() + count(JobState::Active) > 0,
                 taken: count(JobState::Completed) + count(JobState::Failed),

@@ -196,7 +196,7 @@ fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
     let errors = if has_all_errors {
         detail.errors.len() as u64
     } else {
-        job.attempts - u64::from(job.state == JobState::Completed).min(job.attempts)
+        job.attempts.map_or(0, |attempts| attempts.saturating_sub(u64::from(job.state == JobState::Completed)))
     };
     let mut spans = if errors > u64::from(job.state == JobState::Failed) {
         vec![before(

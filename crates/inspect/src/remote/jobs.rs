@@ -167,7 +167,7 @@ impl Cache {
     /// Builds a job's row. `options` is null in lists, where they are not loaded.
     pub fn job_row(&self, job: &Job, options: &Value) -> JobRow {
         let queue = self.names.display(&job.queue);
-        let attempts = job.attempts + u64::from(job.state == JobState::Active);
+        let attempts = job.attempts.unwrap_or(0) + u64::from(job.state == JobState::Active);
         JobRow {
             id: qualified_id(queue, &job.id),
             custom_id: true,
@@ -259,7 +259,7 @@ impl Row<Field> for JobItem<'_> {
     fn number(&self, field: Field) -> Option<i64> {
         let since = |at: Option<i64>| at.map(|at| self.now.saturating_sub(at));
         match field {
-            Field::Attempts => i64::try_from(self.job.attempts).ok(),
+            Field::Attempts => i64::try_from(self.job.attempts?).ok(),
             Field::Added => self.job.added_at,
             Field::Ended => self.job.finished_at,
             Field::Age => since(self.job.added_at),

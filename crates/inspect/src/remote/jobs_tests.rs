@@ -14,7 +14,7 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         state,
         version: "1".to_owned(),
         key: None,
-        attempts: 1,
+        attempts: Some(1),
         added_at: Some(NOW - 5_000),
         runs_at: None,
         started_at: None,

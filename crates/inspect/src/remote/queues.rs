@@ -33,7 +33,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
     let is_idle = waiting > 0 && queue.workers == Some(0) && jobs_in(JobState::Active) == 0;
-    let note = if queue.is_paused { Some("paused") } else { is_idle.then_some("no workers") };
+    let note = if queue.is_paused == Some(true) { Some("paused") } else { is_idle.then_some("no workers") };
     QueueRow {
         name: cache.names.display(&queue.name).to_owned(),
         waiting,
@@ -48,7 +48,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         ended: Vec::new(),
         oldest_waiting_at: None,
         workers: queue.workers.and_then(|workers| u32::try_from(workers).ok()),
-        paused: queue.is_paused,
+        paused: queue.is_paused == Some(true),
         limits: QueueLimits::default(),
         note: note.map(str::to_owned),
         config: QueueConfig::default(),
