@@ -129,7 +129,7 @@ impl Inspector {
     async fn handle_app(&self, request: AppRequest) -> Result<Reply, ApiError> {
         let now = Instant::now();
         Ok(match request {
-            AppRequest::Connections => Reply::Places(self.connections.view(self.settings.read_only())),
+            AppRequest::Connections => Reply::Connections(self.connections.view(self.settings.read_only())),
             AppRequest::ParseAddress(typed) => Reply::ParsedAddress(parse_address(&typed.address)?),
             AppRequest::OpenConnection(request) => {
                 self.connections.open(request, self.settings.read_only()).await?.into()

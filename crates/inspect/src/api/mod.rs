@@ -1,4 +1,4 @@
-//! What the app asks and is told, exported to TypeScript.
+//! The UI's requests and responses, which are exported to TypeScript.
 
 pub(crate) mod new_add;
 pub(crate) mod request;

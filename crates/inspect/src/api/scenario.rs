@@ -1,138 +1,129 @@
-//! A scenario of the playground, as it is saved and sent.
+//! The file format of playground scenarios.
 
 use serde::{Deserialize, Serialize};
 
-/// A whole scenario. Its JSON is the file that Share writes and Open reads.
+/// A scenario, as Share saves it and Open reads it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Scenario {
-    /// Short name, unique among those that are shipped; `custom` for one's own.
+    /// Unique among the built-in scenarios; `custom` for a user's own.
     pub id: String,
-    /// What it is called, 1 to 80 characters.
+    /// 1 to 80 characters.
     pub title: String,
-    /// What happens, what to watch, which option to take; at most 5 lines of 400 characters.
+    /// The description: at most 5 lines of 400 characters.
     #[serde(default)]
     pub text: Vec<String>,
-    /// Queue of the adds that name none.
+    /// The default queue of adds.
     pub queue: String,
-    /// Key or job id of the adds that name none, 1 to 256 characters.
+    /// The default key or job ID of adds, 1 to 256 characters.
     pub key: String,
     /// 1 to 3 lanes.
     pub lanes: Vec<LaneSpec>,
-    /// How jobs are worked on, in every lane.
+    /// Applies to every lane.
     pub worker: WorkerSpec,
-    /// What happens by itself, in order of time; empty for a scenario that is played by hand.
+    /// Scripted steps in time order. Empty for an interactive scenario.
     #[serde(default)]
     pub script: Vec<ScriptStep>,
-    /// When the run ends by itself, in ms, 0 to 600,000; 0 for one that is played by hand.
+    /// Up to 600,000, or 0 for an interactive scenario.
     #[serde(default)]
     pub length_ms: u32,
 }
 
-/// What a lane does with every add.
+/// The options that a lane applies to every add.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LaneSpec {
     pub strategy: LaneStrategy,
-    /// Window of the key, in ms, 0 to 3,600,000; absent = none. Only strategies with a key take one.
+    /// Up to 3,600,000. Allowed only for strategies that have a key.
     #[serde(default)]
     pub ttl_ms: Option<u32>,
-    /// Delay of each job, in ms, 0 to 3,600,000.
+    /// Up to 3,600,000.
     #[serde(default)]
     pub delay_ms: u32,
 }
 
-/// What identifies an add and what it asks of a job that is there already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum LaneStrategy {
-    /// Nothing: every add is a job.
+    /// No deduplication.
     None,
     JobId,
-    /// A key that ends with its job.
+    /// A key that is released when its job finishes.
     Plain,
-    /// A key with a window.
     Ttl,
-    /// A key whose window every add starts anew.
     Extend,
-    /// A key that the newest add takes.
     Replace,
-    /// `extend` and `replace` together, of which `replace` wins.
+    /// Both options are set, and `replace` takes precedence.
     ExtendReplace,
-    /// The hash of the payload is the key.
+    /// The key is the payload's hash.
     Hash,
-    /// While the job runs, the newest add is kept for afterwards.
+    /// While the job is active, the newest add is deferred.
     KeepLast,
 }
 
-/// How jobs are worked on.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct WorkerSpec {
-    /// Takes a job as soon as one is there and none is in its hands. Otherwise jobs are taken by hand.
+    /// Whether an idle worker pulls the next job automatically.
     pub auto: bool,
-    /// Time it takes for a job, in ms, 10 to 600,000.
+    /// The run time of a job, from 10 to 600,000.
     pub duration_ms: u32,
-    /// Every n-th attempt fails, 0 to 100; 0 = none.
+    /// Every nth attempt fails. Up to 100, or 0 for no failures.
     #[serde(default)]
     pub fail_every: u32,
-    /// How long a worker that says nothing keeps its job, in ms, 1,000 to 600,000.
+    /// The lock duration, from 1,000 to 600,000.
     pub lease_ms: u32,
 }
 
-/// One thing that happens by itself.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ScriptStep {
-    /// When, in ms from the start.
+    /// Time since the start of the run.
     pub at_ms: u32,
     pub act: ScriptAct,
-    /// Said beside it in the log.
+    /// Shown next to the step in the log.
     #[serde(default)]
     pub note: Option<String>,
 }
 
-/// What a step does, in every lane at the same instant.
+/// A scripted action, applied to all lanes at the same instant.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum ScriptAct {
-    /// Adds a job with the data `{"v": n}`.
+    /// Adds a job with the payload `{"v": n}`.
     Add {
-        /// The version of the data, 1 and more.
+        /// The payload version, starting at 1.
         v: u32,
-        /// Another key or job id than the scenario's.
+        /// Overrides the scenario's key or job ID.
         #[serde(default)]
         key: Option<String>,
-        /// Another queue than the scenario's.
+        /// Overrides the scenario's queue.
         #[serde(default)]
         queue: Option<String>,
     },
-    /// The worker does something.
     Work {
-        /// What it does.
         what: WorkerMove,
-        /// In this lane only, from 0; absent for all.
+        /// The zero-based lane, or absent for all lanes.
         #[serde(default)]
         lane: Option<u8>,
     },
 }
 
-/// What a worker does by hand.
+/// A manual worker action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum WorkerMove {
-    /// Takes the next job.
     PickUp,
-    /// Completes the job it has had longest.
+    /// Completes the worker's oldest active job.
     Complete,
     Fail,
-    /// Is gone without a word: no answer, no heartbeat.
+    /// Stops responding and sending heartbeats.
     Kill,
 }

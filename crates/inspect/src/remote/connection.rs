@@ -67,7 +67,7 @@ impl Connection {
         let mut result = match request {
             Request::QueueQuery(query) => return self.query_queues(query).await,
             Request::QueueAction(action) => self.change_queues(action).await?,
-            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Looked(self.poll().await)),
+            Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
             Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
             Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms),
             Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),

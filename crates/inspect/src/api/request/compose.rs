@@ -1,43 +1,38 @@
-//! What the composer and the log's export ask besides an add.
+//! Requests for load runs and for exporting the add log.
 
 use super::{AddsQuery, NewAdd};
 use serde::{Deserialize, Serialize};
 
-/// An add to be sent many times.
+/// Sends an add repeatedly.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct StartRun {
-    /// What is sent.
     pub add: Box<NewAdd>,
-    /// How often, 1 to 1,000.
+    /// 1 to 1,000.
     pub times: u32,
-    /// Time from one add to the next, 0 to 60,000 ms.
+    /// The interval between adds, up to 60,000.
     pub gap_ms: u64,
-    /// Over how many connections, 1 to 16.
+    /// 1 to 16.
     pub connections: u32,
 }
 
-/// A part of the log of adds, as a file.
+/// Requests the next chunk of an export of the add log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ExportAdds {
-    /// Filter and chip of the list; its other members mean nothing here.
+    /// Only the filter and the chip are used.
     pub query: AddsQuery,
-    /// How the file is written.
     pub format: ExportFormat,
-    /// `next` of the part before this one; absent for the newest adds.
+    /// The previous chunk's `next`, or absent to start with the newest adds.
     pub after: Option<u64>,
 }
 
-/// How a file of adds is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum ExportFormat {
-    /// An object per line.
     Ndjson,
-    /// A table, with a line of names first.
     Csv,
 }

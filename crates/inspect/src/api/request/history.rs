@@ -1,8 +1,7 @@
-//! Questions about the past.
+//! Requests for the History screen.
 
 use serde::{Deserialize, Serialize};
 
-/// How far to look back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
@@ -13,25 +12,24 @@ pub enum HistoryPeriod {
     Month,
 }
 
-/// Which curves are wanted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryQuery {
-    /// Absent for all together.
+    /// Absent for the total of all queues.
     pub queue: Option<String>,
     pub period: HistoryPeriod,
 }
 
-/// Of which time the worst errors, names and keys are wanted.
+/// Requests the most common errors, slowest job names and most duplicated keys in a time range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct HotspotsQuery {
-    /// Absent for all.
+    /// Absent for all queues.
     pub queue: Option<String>,
-    /// Its first moment, in ms.
+    /// The inclusive start, in milliseconds since the epoch.
     pub from: i64,
-    /// The first moment behind it, in ms.
+    /// The exclusive end.
     pub to: i64,
 }

@@ -1,4 +1,4 @@
-//! What is asked about limits and groups.
+//! Requests about queue limits and groups.
 
 use crate::api::view::RateLimit;
 use serde::{Deserialize, Serialize};
@@ -7,32 +7,25 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct OfQueue {
-    /// Its name.
     pub queue: String,
 }
 
-/// The limits that a queue has from now on; what is absent is cleared, and a temporary rate ends.
+/// Replaces a queue's limits. An absent limit is cleared, and any temporary rate limit ends.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LimitChange {
-    /// Name of the queue.
     pub queue: String,
-    /// Active jobs at once; 0 = none.
+    /// Maximum number of active jobs. With 0, no job is delivered.
     pub concurrency: Option<u64>,
-    /// Jobs in a time.
     pub rate: Option<RateLimit>,
 }
 
-/// Whether a group is paused from now on.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct GroupPause {
-    /// Name of the queue.
     pub queue: String,
-    /// Id of the group.
     pub group: String,
-    /// Paused or not.
     pub paused: bool,
 }

@@ -1,233 +1,179 @@
-//! Which rows of a list the window asks for, and which of them an action is for.
+//! List queries, and selections for bulk actions.
+//!
+//! In every query, `filter` is the text of the filter box, `after` is the previous page's `next`, and `limit` is at most 200.
 
 use crate::api::view::JobState;
 use serde::{Deserialize, Serialize};
 
-/// One key or one job, whatever characters its name has: what a button asks for. The text of a filter takes upper and lower
-/// case as one.
+/// Selects one key or job by its exact name. A filter is case-insensitive and treats some characters specially.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Exactly {
-    /// What has to do with this key.
-    Key {
-        /// Queue the key is scoped to.
-        queue: String,
-        /// The whole key.
-        key: String,
-    },
-    /// What has to do with this job.
-    Job {
-        /// Its whole public id.
-        id: String,
-    },
+    Key { queue: String, key: String },
+    Job { id: String },
 }
 
-/// Which adds to list.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", default)]
 pub struct AddsQuery {
-    /// Text of the filter box; empty for all. Free words, `field:value`, `-field:value`, `*` as wildcard.
+    /// Words, `field:value` and `-field:value`, with `*` as a wildcard.
     pub filter: String,
-    /// Only those of this key or job.
     pub exactly: Option<Exactly>,
-    /// The chip that is switched on.
     pub chip: AddsChip,
-    /// `next` of the page before this one; absent for the newest rows.
     pub after: Option<String>,
-    /// Rows wanted, 0 to 200. With 0 only the counts are answered.
+    /// With 0, only the counts are returned.
     pub limit: u32,
-    /// Newest entry the window shows; the answer's `newer` counts matching entries after it. Of groups: the first entry of
-    /// the newest group.
+    /// The newest entry on the screen, or the first entry of the newest group. The response's `newer` counts later matches.
     pub since: Option<u64>,
-    /// Whether adds of the same queue, identity and decision within ten seconds are one row.
+    /// Combines adds with the same queue, identity and decision within ten seconds into one row.
     pub grouped: bool,
-    /// Only the adds of this group.
+    /// Lists only the adds of this group.
     pub within: Option<u64>,
 }
 
-/// Quick filters above the log of adds.
+/// The quick filters of the Adds screen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum AddsChip {
-    /// Every add.
     #[default]
     All,
-    /// Adds that made no new job because an earlier one stands for them.
+    /// Deduplicated adds.
     Collapsed,
-    /// Adds that were answered with an error.
     Rejected,
-    /// Absorbed adds whose payload is not the owner's.
+    /// Duplicates whose payload differs from the owner's.
     DataDiffers,
-    /// Adds that were sent again from the window.
     Replays,
-    /// Adds whose job runs beside, or after, another that was to do the same.
+    /// Adds that created a job although another job was meant to do the same work.
     MayRunTwice,
 }
 
-/// Which keys to list, and in which order.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", default)]
 pub struct KeysQuery {
-    /// Text of the filter box; empty for all.
     pub filter: String,
-    /// The chip that is switched on.
     pub chip: KeysChip,
-    /// The column that orders the rows.
     pub sort: KeysSort,
-    /// True for the reverse of the column's natural order.
+    /// Reverses the column's default order.
     pub reverse: bool,
-    /// `next` of the page before this one; absent for the first rows.
     pub after: Option<String>,
-    /// Rows wanted, 0 to 200.
     pub limit: u32,
 }
 
-/// Quick filters above the keys. `JobIds` is the only one that lists custom job ids.
+/// The quick filters of the Keys screen. Only `JobIds` lists custom job IDs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum KeysChip {
-    /// Every deduplication key.
     #[default]
     All,
-    /// Keys with something to look at.
+    /// Keys with an alert.
     Attention,
-    /// Less than 10 s left.
+    /// Less than 10s left.
     Expiring,
-    /// Ends with its owner, not by time.
     NoTtl,
-    /// More than 60 adds a minute were absorbed.
+    /// More than 60 duplicates per minute.
     Hot,
-    /// Custom job ids of unfinished jobs.
+    /// Custom IDs of unfinished jobs.
     JobIds,
 }
 
-/// Columns that can order the keys. Natural order: attention and least time left first, most collapsed first, texts from A to Z.
+/// The sortable columns of the key list. By default, text is sorted in ascending order and counts in descending order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum KeysSort {
-    /// Severity, then time left.
+    /// By severity, then by time left.
     #[default]
     Attention,
-    /// Time left; keys without TTL last.
+    /// Soonest expiry first, and keys without a TTL last.
     TimeLeft,
-    /// Key text.
     Key,
-    /// Queue name, then key text.
+    /// By queue, then by key.
     Queue,
-    /// Adds absorbed since the owner took the key.
+    /// By the number of duplicates since the owner acquired the key.
     Collapsed,
-    /// Time of the last decision, newest first.
+    /// Newest first.
     LastDecision,
-    /// State of the owner, then its id.
+    /// By the owner's state, then by its ID.
     Owner,
-    /// When the owner took it, oldest first.
+    /// Oldest first.
     Age,
-    /// How often the window was set anew, most first.
     Extended,
-    /// How often the owner was replaced, most first.
     Replaced,
-    /// Strategy of the owner.
     Strategy,
 }
 
-/// Which jobs to list.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", default)]
 pub struct JobsQuery {
-    /// Only this queue.
     pub queue: Option<String>,
-    /// Only this state.
     pub state: Option<JobState>,
-    /// Text of the filter box; empty for all.
     pub filter: String,
-    /// Only those with this key or id.
     pub exactly: Option<Exactly>,
-    /// `next` of the page before this one; absent for the newest rows.
     pub after: Option<String>,
-    /// Rows wanted, 0 to 200.
     pub limit: u32,
 }
 
-/// Jobs for an action on many.
+/// The jobs that a bulk action applies to, at most 10,000.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum JobsChosen {
-    /// These.
     Ids {
-        /// Public ids, at most 10,000.
         ids: Vec<String>,
     },
-    /// All that match when it happens, at most 10,000.
+    /// All jobs that match when the action runs.
     Matching {
-        /// Only this queue.
         queue: Option<String>,
-        /// Only this state.
         state: Option<JobState>,
-        /// Text of the filter box; empty for all.
         filter: String,
-        /// Only those with this key or id.
         #[serde(default)]
         exactly: Option<Exactly>,
     },
 }
 
-/// A key as it was on the screen: actions on it are refused once owner or generation changed.
+/// A key as the user saw it. An action is refused if the owner or generation has changed since.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct KeyRef {
-    /// Queue the key is scoped to.
     pub queue: String,
-    /// The whole key.
     pub key: String,
-    /// Public id of the job that held it.
     pub owner_id: String,
-    /// Grows with each change of owner.
     pub generation: u64,
 }
 
-/// Another window for a key, as it was on the screen.
+/// A new TTL for a key, which is identified as in [`KeyRef`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct KeyWindow {
-    /// Queue the key is scoped to.
     pub queue: String,
-    /// The whole key.
     pub key: String,
-    /// Public id of the job that held it.
     pub owner_id: String,
-    /// Grows with each change of owner.
     pub generation: u64,
-    /// Length of the window, 1 ms to 365 days; absent for none: the key then ends with its owner.
+    /// From 1ms to 365d. If absent, the key is released when its owner finishes.
     pub ttl_ms: Option<i64>,
-    /// Its end, in ms; absent for `ttlMs` from now.
+    /// The expiry time. Defaults to `ttlMs` from now.
     pub expires_at: Option<i64>,
 }
 
-/// Keys for an action on many.
+/// The keys that a bulk action applies to, at most 10,000.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum KeysChosen {
-    /// These, as they were on the screen.
     Refs {
-        /// At most 10,000.
         keys: Vec<KeyRef>,
     },
-    /// All that match now, at most 10,000.
+    /// All keys that match when the request runs.
     Matching {
-        /// Text of the filter box; empty for all.
         filter: String,
-        /// The chip that is switched on.
         chip: KeysChip,
     },
 }

@@ -29,106 +29,92 @@ pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
 pub use crate::api::scenario::{Scenario, WorkerMove, WorkerSpec};
 
-/// A place elsewhere, and how to log in there.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct OpenConnection {
-    /// As it is typed; the empty text stands for this machine.
+    /// The address as typed. Empty text means localhost.
     pub address: String,
-    /// Absent for the one in the address, or the one that worked before.
+    /// If absent, the password in the address is used, or the one that last worked.
     pub password: Option<String>,
 }
 
 impl std::fmt::Debug for OpenConnection {
-    /// Without what logs in.
+    /// Omits both fields, since either can contain a password.
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.debug_struct("OpenConnection").finish_non_exhaustive()
     }
 }
 
-/// A job whose add is sent again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayJob {
-    /// Public id of the job.
     pub id: String,
-    /// Other data than the job has, as JSON text.
+    /// A replacement payload, as JSON.
     pub data_text: Option<String>,
 }
 
-/// The long texts of a job.
+/// A field of a job that can be large.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum JobPart {
-    /// What it was added with.
     #[default]
     Data,
-    /// What its worker returned.
     Result,
-    /// The options that it was added with.
     Options,
-    /// What its worker last reported as progress.
     Progress,
-    /// The errors of its attempts, with their stack traces.
     Errors,
-    /// The newest lines of its log.
     Logs,
-    /// Everything, as a client reads it.
+    /// The entire job record, as a client receives it.
     Record,
 }
 
-/// What a window does in its run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum PlaygroundAct {
-    /// Only looks.
+    /// Returns the current state without changing it.
     Look {
-        /// The revision that the window has; the content is left out when it is still that.
+        /// If the session is still at this revision, the response omits `run`.
         since: Option<u64>,
     },
-    /// Takes another scenario and goes to its start.
-    Load { scenario: Scenario },
-    /// The same from the text of a file.
+    /// Loads a scenario and resets the run.
+    Load {
+        scenario: Scenario,
+    },
+    /// Loads a scenario from the contents of a file.
     Open {
         /// JSON, at most 256 KiB.
         text: String,
     },
-    /// Starts, goes on, or starts anew after the end.
+    /// Starts or resumes the run, or restarts it if it has finished.
     Run,
-    /// Stops the clock.
     Pause,
-    /// Goes to the next thing that happens.
+    /// Advances to the next event.
     Step,
-    /// Back to the start.
     Reset,
-    /// Sets how fast the clock goes.
     Speed {
         /// 1, 2 or 5.
         speed: u32,
     },
-    /// One add, into every lane at the same instant.
+    /// Sends one add to all lanes at the same instant.
     Add {
-        /// Version of its data; absent for the next one.
+        /// The payload version. Defaults to the next one.
         v: Option<u32>,
-        /// Another key or job id than the scenario's.
+        /// Overrides the scenario's key or job ID.
         key: Option<String>,
-        /// Another queue than the scenario's.
+        /// Overrides the scenario's queue.
         queue: Option<String>,
     },
-    /// A worker does something.
     Work {
-        /// In this lane, from 0; absent for all.
+        /// The zero-based lane, or absent for all lanes.
         lane: Option<u8>,
-        /// What it does.
         what: WorkerMove,
     },
-    /// Changes how jobs are worked on, without a new start.
+    /// Changes the worker's settings without restarting the run.
     SetWorker {
-        /// From now on.
         worker: WorkerSpec,
     },
 }

@@ -1,8 +1,8 @@
-//! What somebody should be told without having asked.
+//! Views of alerts.
 
 use serde::{Deserialize, Serialize};
 
-/// What an alarm is about, the worst first.
+/// The cause of an alert, most severe first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
@@ -13,30 +13,26 @@ pub enum AlertCause {
     LongWait,
 }
 
-/// One cause, with the queues in which it holds now.
+/// One cause, with the queues that it currently affects.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Alert {
     pub cause: AlertCause,
-    /// The cause in a few words.
     pub title: String,
-    /// Whether nobody is told of it.
     pub muted: bool,
-    /// The first of them; none while all is well, or it is muted.
+    /// The first affected queues. Empty if the alert is inactive or muted.
     pub queues: Vec<AlertedQueue>,
-    /// How many more there are.
+    /// The number of affected queues that are not listed.
     pub more: u64,
-    /// Why it cannot be found at this place.
+    /// Why this cause cannot be detected on this server.
     pub unknown: Option<String>,
 }
 
-/// What is wrong in one queue.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct AlertedQueue {
     pub queue: String,
-    /// One sentence.
     pub text: String,
 }

@@ -1,119 +1,102 @@
-//! Views of the composer and of the log's export: a logged add as a draft, what an add would come to, how far a run is.
+//! Views of the composer, load runs and exports of the add log.
 
 use super::{Chip, Fact};
 use crate::api::request::NewAdd;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
-/// A logged add, ready to be changed and sent again.
+/// A logged add, ready to be edited and sent again.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct DraftView {
-    /// See the module `view`.
     pub revision: u64,
-    /// Its options, with `origin`, and with its payload left to it.
+    /// Has `origin` set and no `dataText`.
     pub add: NewAdd,
-    /// Size of its payload, in bytes; 0 for none.
     pub data_bytes: u64,
-    /// What is different when it is sent again, one sentence each.
+    /// The ways in which a replay differs from the original add.
     pub notes: Vec<String>,
 }
 
-/// A command that was read from JSON text.
+/// A command parsed from JSON.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct AddRead {
-    /// See the module `view`.
     pub revision: u64,
-    /// What it asks for; absent when it cannot be sent.
+    /// Absent if the command is invalid.
     pub add: Option<NewAdd>,
-    /// Why it cannot be sent, as a client would be told.
+    /// The error that a client would receive.
     pub error: Option<String>,
-    /// Members that are no options of an add, which the broker ignores.
+    /// Unknown fields, which the broker ignores.
     pub ignored: Vec<String>,
 }
 
-/// What would become of an add if it were sent now.
+/// The decision that an add would get now.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct DryRun {
-    /// See the module `view`.
     pub revision: u64,
-    /// The broker's clock, in ms.
     pub now: i64,
-    /// What would be decided.
     #[cfg_attr(test, ts(as = "crate::typescript_tests::Decision"))]
     pub decision: DecisionCode,
-    /// Word and colour of it.
     pub chip: Chip,
-    /// Whether it deserves a second look.
     pub warn: bool,
-    /// The sentence. For an add that is not valid, what a client would be told.
+    /// The explanation or, for an invalid add, the error that a client would receive.
     pub why: String,
-    /// What else to know.
     pub facts: Vec<Fact>,
-    /// The option that is wrong, by its name on the wire.
+    /// The protocol name of the invalid option.
     pub field: Option<String>,
-    /// Size of the payload, in bytes; absent when there is none or it cannot be read.
+    /// Absent if there is no payload or it cannot be parsed.
     pub data_bytes: Option<u64>,
-    /// Options that have no effect, and why, one sentence each.
+    /// Explains each option that has no effect.
     pub notes: Vec<String>,
 }
 
-/// The last run of many adds.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct RunView {
-    /// See the module `view`.
     pub revision: u64,
-    /// Absent when there was none since the start.
+    /// The latest load run, if there has been one since the broker started.
     pub run: Option<RunProgress>,
 }
 
-/// How far a run is.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct RunProgress {
-    /// Its number, from 1. `run:3` in the filter of the log finds its adds.
+    /// Starts at 1. The filter `run:3` finds the adds of run 3.
     pub id: u64,
-    /// The logged add that it repeats.
+    /// The logged add that the run repeats.
     pub origin: Option<u64>,
-    /// Whether it still sends.
+    /// Whether the run is still sending.
     pub going: bool,
-    /// Adds it was to send.
+    /// The number of adds requested.
     pub times: u32,
-    /// Adds that were answered.
+    /// The number of responses received.
     pub answered: u32,
-    /// Answered with a new job.
     pub created: u32,
-    /// Answered with a new job in another one's place.
     pub replaced: u32,
-    /// Answered with a job that was there.
+    /// The number of duplicates.
     pub returned: u32,
-    /// Answered with an error.
     pub rejected: u32,
-    /// So far, or from start to end, in ms.
     pub took_ms: u64,
-    /// What came of it, one sentence.
+    /// A summary of the results.
     pub sentence: String,
-    /// The first error, if any.
+    /// The first error.
     pub error: Option<String>,
 }
 
-/// A part of the log as a file.
+/// One chunk of an exported file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ExportPart {
-    /// Whole lines, to be put after those of the parts before.
+    /// Complete lines, to be appended to the previous chunks.
     pub text: String,
-    /// How many adds they are.
     pub rows: u32,
-    /// Ask for the part after this number; absent at the end.
+    /// The cursor of the next chunk, or absent after the last one.
     pub next: Option<u64>,
 }

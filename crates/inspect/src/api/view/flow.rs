@@ -1,48 +1,42 @@
-//! A job among those that wait for one another, and its own life.
+//! Views of flows and job timelines.
 
 use super::JobState;
 use serde::{Deserialize, Serialize};
 
-/// The tree that a job belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct FlowView {
-    /// The root first. Each comes behind the one that waits for it.
+    /// Starts with the root. Each job is listed after its parent.
     pub jobs: Vec<FlowJob>,
-    /// What the tree lacks.
+    /// Describes jobs that are missing from the tree.
     pub note: Option<String>,
 }
 
-/// A job in a tree.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct FlowJob {
-    /// Public id.
     pub id: String,
     pub name: String,
     pub queue: String,
     pub state: JobState,
-    /// Where the jobs that it waits or waited for stand in the list; those that hold it up come first.
+    /// The indexes of the job's dependencies in `FlowView::jobs`, with those that block it first.
     pub children: Vec<u32>,
-    /// Why it does not run, or why it failed.
+    /// Why the job is blocked or has failed.
     pub why: Option<String>,
 }
 
-/// A piece of a job's life.
+/// One interval of a job's timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LifeSpan {
-    /// In ms.
     pub from: i64,
-    /// In ms; absent while it lasts.
+    /// Absent for the current interval.
     pub to: Option<i64>,
-    /// The state that it is drawn as; of an attempt, what came of it.
+    /// The state to draw. For an attempt, this is its outcome.
     pub state: JobState,
-    /// What the job did, and why.
     pub text: String,
-    /// Who ran it, where that is known.
     pub worker: Option<String>,
 }

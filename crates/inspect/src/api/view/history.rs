@@ -1,35 +1,34 @@
-//! Views of the past: curves, and what hurt most.
+//! Views of the History screen.
 
 use serde::{Deserialize, Serialize};
 
-/// A period beside the one before it.
+/// The metrics of a period and of the previous period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryView {
-    /// The broker's clock, in ms.
     pub now: i64,
-    /// Those that can be asked for.
+    /// The queues that can be selected.
     pub queues: Vec<String>,
-    /// How long each point lasts, in ms.
+    /// The interval that each point covers.
     pub step_ms: i64,
-    /// Oldest first; the last one is still running.
+    /// Oldest first. The last interval is incomplete.
     pub points: Vec<HistoryPoint>,
-    /// All of them as one.
+    /// The aggregate of `points`.
     pub total: HistoryPoint,
-    /// As many of the period before.
+    /// The same number of points from the previous period.
     pub before: Vec<HistoryPoint>,
     pub total_before: HistoryPoint,
-    /// What the curves lack.
+    /// Describes data that is missing from the charts.
     pub notes: Vec<String>,
 }
 
-/// What happened in some time. Durations are in ms, and absent where there was nothing to measure.
+/// The metrics of one interval. Durations are in milliseconds, and absent if there was nothing to measure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct HistoryPoint {
-    /// When it began, in ms.
+    /// The start of the interval.
     pub at: i64,
     pub created: u64,
     pub absorbed: u64,
@@ -44,7 +43,7 @@ pub struct HistoryPoint {
     pub oldest_wait: Option<i64>,
 }
 
-/// What hurt most in some time, the worst first.
+/// The most common errors, slowest job names and most duplicated keys in a time range, worst first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
@@ -52,27 +51,27 @@ pub struct HotspotsView {
     pub errors: Vec<ErrorGroup>,
     pub slowest: Vec<SlowName>,
     pub keys: Vec<AbsorbingKey>,
-    /// What they were found among.
+    /// Describes the data that the results are based on.
     pub note: String,
 }
 
-/// Jobs whose last errors say the same but for numbers and ids.
+/// Jobs whose last errors differ only in numbers and IDs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ErrorGroup {
-    /// What they say; something else stands between two parts in each.
+    /// The text that the errors share, split where they differ.
     pub parts: Vec<String>,
-    /// The first line of one of them.
+    /// The first line of one of the errors.
     pub example: String,
     pub jobs: u64,
-    /// Those of them that failed for good.
+    /// The number of these jobs that failed permanently.
     pub failed: u64,
-    /// Some of their names.
+    /// A sample of their names.
     pub names: Vec<String>,
 }
 
-/// How long the jobs of one name ran, in ms.
+/// The run times of the jobs with one name, in milliseconds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
@@ -84,7 +83,7 @@ pub struct SlowName {
     pub p95: i64,
 }
 
-/// A key, and how many adds made no job because of it.
+/// A key and its number of duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]

@@ -1,70 +1,55 @@
-//! Views of jobs: the table, its counts, and one job in full.
+//! Views of the job list and the job drawer.
 
 use serde::{Deserialize, Serialize};
 
 use super::{ActionStatus, JobState, LifeSpan, Named, Strategy, Text};
 use crate::api::request::JobPart;
 
-/// A page of jobs: active, ready (next to run first), delayed (soonest first), waiting for children, failed and completed
-/// (newest first); within a state queue by queue.
+/// A page of jobs, ordered by state and then by queue: active, ready (next to run first), delayed (soonest first), waiting for
+/// children, failed and completed (newest first).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobsPage {
-    /// See the module `view`.
     pub revision: u64,
-    /// The broker's clock, in ms.
     pub now: i64,
     pub rows: Vec<JobRow>,
-    /// Cursor of the next page; absent at the end.
     pub next: Option<String>,
-    /// Jobs that match; with a filter, as far as a first look reaches.
+    /// The number of matching jobs. With a filter, this may be a lower bound.
     pub total: u64,
-    /// Whether that look reached all of them.
+    /// Whether `total` is exact.
     pub counted: bool,
-    /// Jobs that queue, state and filter hide.
+    /// The number of jobs that the queue, state and filter exclude.
     pub hidden: u64,
-    /// Numbers at the chips, of the asked queue or of all.
+    /// The counts of the selected queue, or of all queues.
     pub counts: JobCounts,
-    /// How far a search looked that took too long to fill the page; `next` goes on from there.
+    /// Set if a search reached its time limit before it filled the page. `next` continues the search.
     pub note: Option<String>,
 }
 
-/// Jobs per state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobCounts {
-    /// All of them.
     pub all: u64,
-    /// Ready to run.
     pub waiting: u64,
-    /// Ready to run, with a priority.
     pub prioritized: u64,
-    /// Run later.
     pub delayed: u64,
-    /// A worker has them.
     pub active: u64,
-    /// Run when their children ended.
     pub waiting_children: u64,
-    /// Ended well.
     pub completed: u64,
-    /// Ended badly.
     pub failed: u64,
 }
 
-/// A word that was searched for, with the text around it.
+/// A search match with its surrounding text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Found {
-    /// `key`, `error` or `data`.
+    /// The field that matched: `key`, `error` or `data`.
     pub place: String,
-    /// What stands in front of it.
     pub before: String,
-    /// As it is written there.
     pub word: String,
-    /// What stands behind it.
     pub after: String,
 }
 
@@ -72,177 +57,145 @@ pub struct Found {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobRow {
-    /// Public id.
     pub id: String,
-    /// Whether the id was chosen by a client; generated ids are shown shortened.
+    /// Whether a client chose the ID. The UI shortens generated IDs.
     pub custom_id: bool,
-    /// Job name; empty for none.
     pub name: String,
     pub queue: String,
     pub state: JobState,
-    /// Its deduplication key, if it carries one.
     pub key: Option<JobKey>,
-    /// Attempts started.
+    /// The number of attempts started.
     pub attempts_made: u32,
-    /// Attempts allowed, where that is known.
     pub attempts_max: Option<u32>,
-    /// When it was added, in ms, where that is known.
     pub created_at: Option<i64>,
-    /// When it may run, in ms; for delayed jobs.
+    /// When a delayed job becomes ready.
     pub run_at: Option<i64>,
-    /// When the running or last attempt started, in ms.
+    /// The start of the current or last attempt.
     pub started_at: Option<i64>,
-    /// When it ended, in ms.
     pub finished_at: Option<i64>,
-    /// First line of the last error.
+    /// The first line of the last error.
     pub error: Option<String>,
-    /// How often it stalled or lost its lease.
+    /// How often the job stalled or lost its lock.
     pub stalls: u32,
-    /// Who has it, while it is active.
+    /// The worker of an active job.
     pub holder: Option<JobHolder>,
-    /// Why it is a dead letter, in the protocol's word; while failed.
+    /// The protocol's failure reason for a dead letter.
     pub reason: Option<String>,
-    /// Where a searched word stands, when no other member of the row has it.
+    /// Set if the search matched text that the row does not otherwise show.
     pub found: Option<Found>,
-    /// Size of its data in bytes, if that is too large to be loaded with a list from a remote server.
+    /// The payload's size, if it is too large to load with a list from a remote server.
     pub large_bytes: Option<u64>,
 }
 
-/// Who has an active job, and for how long.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobHolder {
-    /// The registered worker, else the program, else the name in the lease.
+    /// The name of the registered worker, or else of the process, or else of the lock's owner.
     pub name: String,
-    /// Program and connection it was taken by, as in the log of adds; absent when that connection has ended.
+    /// The process and connection that pulled the job. Absent if that connection has closed.
     pub client: Option<String>,
-    /// Process id of that program, where known.
     pub pid: Option<u32>,
-    /// When it left or was last heard of, in ms; while it is gone.
+    /// If the worker is gone, when it disconnected or was last seen.
     pub gone_since: Option<i64>,
-    /// End of the lease, in ms; absent without a lease.
+    /// When the lock expires. Absent if the job has no lock.
     pub lease_ends_at: Option<i64>,
-    /// Whole length of the lease, in ms.
+    /// The lock's full duration.
     pub lease_ms: Option<i64>,
-    /// How often the lease was renewed.
     pub renewals: u32,
 }
 
-/// A job's deduplication key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobKey {
-    /// The whole key.
     pub key: String,
-    /// Whether the job holds it, or only carries it.
+    /// Whether this job owns the key.
     pub held: bool,
-    /// Who holds it otherwise.
+    /// The key's owner, if that is another job.
     pub holder_id: Option<String>,
-    /// Window, in ms; absent without TTL.
     pub ttl_ms: Option<i64>,
-    /// End of the window, in ms, while held with TTL.
     pub expires_at: Option<i64>,
-    /// Strategy it was added with.
     pub strategy: Strategy,
-    /// Adds absorbed by this job.
+    /// The number of adds that were deduplicated against this job.
     pub absorbed: u64,
 }
 
-/// One job in full.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobDetail {
-    /// See the module `view`.
     pub revision: u64,
-    /// The broker's clock, in ms.
     pub now: i64,
     pub row: JobRow,
-    /// Higher runs earlier.
+    /// Higher priorities run first.
     pub priority: i32,
-    /// Options that differ from the defaults (delay, backoff, timeout, lifo, …), in wire names.
+    /// The options that differ from the defaults, with their protocol names.
     pub options: Vec<Named>,
-    /// Created, runs, started, ended, …
     pub times: Vec<TimeEntry>,
-    /// What it did from when to when, oldest first.
+    /// The intervals of the job's timeline, oldest first.
     pub life: Vec<LifeSpan>,
-    /// Whether it waits for others, or others for it.
     pub in_flow: bool,
-    /// Its place among other jobs.
     pub family: Family,
-    /// Its generation, to be named when its data is edited.
+    /// Must be sent back to edit the payload.
     pub generation: u64,
-    /// Stands for the data that is shown, to be named when it is edited.
+    /// An opaque version of the payload, which must be sent back to edit it.
     pub data_mark: String,
-    /// Log entry of the add that made it, while the log has it.
+    /// The add that created the job, if it is still in the add log.
     pub add_seq: Option<u64>,
-    /// Progress as reported, as text.
     pub progress: Option<String>,
-    /// The payload.
     pub data: Text,
-    /// What the worker returned.
     pub result: Option<Text>,
-    /// Errors, newest attempt first.
+    /// Newest first.
     pub errors: Vec<JobError>,
-    /// What happened to it, oldest first.
+    /// Oldest first.
     pub timeline: Vec<TimelineEntry>,
-    /// What workers logged, oldest first.
+    /// Oldest first.
     pub logs: Vec<LogLine>,
-    /// The job record as a client would get it, as text.
+    /// The job record as a client receives it.
     pub raw: Text,
-    /// Parts that a remote server has, but that are too large to load without being asked for with `JobData`.
+    /// Fields on a remote server that are too large to load until they are requested with `JobData`.
     pub not_loaded: Vec<NotLoaded>,
-    /// Possible actions.
     pub can: Vec<ActionStatus>,
 }
 
-/// A part of a job that was not loaded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct NotLoaded {
     pub part: JobPart,
-    /// Its size in bytes, if the server reports it.
+    /// Absent if the server does not report the size.
     pub bytes: Option<u64>,
 }
 
-/// A job's place among others.
+/// A job's parent and dependencies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Family {
-    /// Its parent, once that is named.
     pub parent: Option<Relative>,
-    /// Its first children.
+    /// The first few children.
     pub children: Vec<Relative>,
-    /// How many there are.
     pub children_total: u64,
-    /// The first of what it waits for besides its children.
+    /// The first few dependencies that are not children.
     pub waits_for: Vec<Relative>,
-    /// What keeps it blocked, in a sentence or two.
+    /// Explains why the job is blocked.
     pub note: Option<String>,
 }
 
-/// A job that has to do with another one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Relative {
     pub id: String,
-    /// Its state, gone included.
     pub state: JobState,
 }
 
-/// A labelled moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct TimeEntry {
-    /// One or two words.
     pub label: String,
-    /// In ms.
     pub at: i64,
 }
 
@@ -251,63 +204,51 @@ pub struct TimeEntry {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobError {
-    /// From 1.
+    /// Starts at 1.
     pub attempt: u32,
-    /// When, in ms; absent when not recorded.
     pub at: Option<i64>,
-    /// What the worker said.
     pub message: String,
-    /// Stack, as sent; empty when none was.
+    /// Empty if the worker sent no stack trace.
     pub stack: String,
 }
 
-/// Something that happened to a job.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct TimelineEntry {
-    /// When, in ms.
     pub at: i64,
-    /// A word or two.
     pub label: String,
-    /// One sentence; may be empty.
+    /// May be empty.
     pub text: String,
-    /// The add in the log that this was.
+    /// The corresponding entry in the add log.
     pub add_seq: Option<u64>,
 }
 
-/// A line a worker logged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LogLine {
-    /// When, in ms; absent when not recorded.
     pub at: Option<i64>,
-    /// As sent; empty when none was.
+    /// Empty if the worker sent no level.
     pub level: String,
-    /// The line.
     pub text: String,
 }
 
-/// What a bulk action would meet, before it is confirmed.
+/// The expected effect of a bulk action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct JobsPreview {
-    /// See the module `view`.
     pub revision: u64,
-    /// The broker's clock, in ms.
     pub now: i64,
-    /// Jobs it would be tried on.
+    /// The number of selected jobs.
     pub total: u64,
-    /// Of them, those for which the action is possible now.
+    /// The number of jobs whose current state allows the action.
     pub possible: u64,
-    /// Of the total, by state.
     pub counts: JobCounts,
-    /// Of those that hold a key.
+    /// The number of jobs that hold a key.
     pub keys: u64,
-    /// The first few.
     pub sample: Vec<JobRow>,
-    /// Said when there are more than one action takes.
+    /// Set if more jobs match than one action can change.
     pub note: Option<String>,
 }

@@ -1,8 +1,8 @@
-//! What a window is told: plain structs that travel as JSON in camelCase, and the words of the product as enums.
+//! The responses to the UI's requests, serialized as camelCase JSON.
 //!
-//! Sentences, steps, facts, attention texts and payload texts arrive here finished; the front end only places them.
-//! Times are milliseconds since 1970 by the broker's clock; every view carries that clock as `now`, and `revision`,
-//! which grows with every change the window could show. Nothing here computes anything.
+//! All explanations and payload texts arrive ready to display. These fields mean the same in every view: `now` is the broker's
+//! clock, `revision` increases with every visible change, and `next` is the cursor of the next page, absent on the last one.
+//! Timestamps are milliseconds since the epoch, by the broker's clock.
 
 pub(crate) mod adds;
 pub(crate) mod alerts;
@@ -55,79 +55,45 @@ pub use system::{
 pub use webhooks::{WebhookRow, WebhooksView};
 pub use what_if::{RuleInForce, WhatIfAdd, WhatIfGroup, WhatIfPart, WhatIfQueue, WhatIfValue, WhatIfView};
 
-/// Any answer. It travels without a tag: the request's type says what comes back.
+/// Any response. It has no tag, because the request determines its type.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Reply {
-    /// To `Overview`.
     Overview(Box<Overview>),
-    /// To `Adds`.
     Adds(AddsPage),
-    /// To `Add`.
     Add(Box<AddDetail>),
-    /// To `ReadAdd`.
     AddRead(Box<AddRead>),
-    /// To `DryRun`.
     DryRun(Box<DryRun>),
-    /// To `Run`.
     Run(RunView),
-    /// To `ExportAdds`.
     Export(ExportPart),
-    /// To `Draft`.
     Draft(Box<DraftView>),
-    /// To `Keys`.
     Keys(KeysPage),
-    /// To `Key`.
     Key(Box<KeyDetail>),
-    /// To `ReleasePreview`.
     ReleasePreview(ReleasePreview),
-    /// To `Jobs`.
     Jobs(JobsPage),
-    /// To `Job`.
     Job(Box<JobDetail>),
-    /// To `Flow`.
     Flow(FlowView),
-    /// To `History`.
     History(Box<HistoryView>),
-    /// To `Hotspots`.
     Hotspots(HotspotsView),
-    /// To `Queues`.
     Queues(QueuesView),
-    /// To `Groups`.
     Groups(GroupsView),
-    /// To `Clients`.
     Clients(ClientsView),
-    /// To `Schedules`.
     Schedules(SchedulesView),
-    /// To `Webhooks`.
     Webhooks(WebhooksView),
-    /// To `Scenarios`.
     Scenarios(ScenariosView),
-    /// To `Playground`.
     Playground(PlaygroundView),
     Action(Box<ActionResult>),
-    /// To `JobData`.
     Text(Text),
-    /// To `Settings`.
     Settings(Box<SettingsView>),
-    /// To `JobsPreview`.
     JobsPreview(JobsPreview),
-    /// To `KeysPreview`.
     KeysPreview(KeysPreview),
-    /// To `Attention`.
     Attention(AttentionView),
-    /// To `WhatIf`.
     WhatIf(Box<WhatIfView>),
-    /// To `WhatIfScenario`.
     Scenario(Box<Scenario>),
-    /// To `Places`.
-    Places(ConnectionsView),
-    /// To `OpenPlace`.
-    PlaceOpened(ConnectionOpened),
-    /// To `ParseAddress`.
+    Connections(ConnectionsView),
+    ConnectionOpened(ConnectionOpened),
     ParsedAddress(ParsedAddress),
-    /// To `Look`.
-    Looked(PollResult),
+    Poll(PollResult),
 }
 
 impl From<JobsPreview> for Reply {
@@ -138,7 +104,7 @@ impl From<JobsPreview> for Reply {
 
 impl From<ConnectionOpened> for Reply {
     fn from(opened: ConnectionOpened) -> Reply {
-        Reply::PlaceOpened(opened)
+        Reply::ConnectionOpened(opened)
     }
 }
 
@@ -148,241 +114,199 @@ impl From<ActionResult> for Reply {
     }
 }
 
-/// A request that could not be answered. The HTTP door sends it with a status other than 200, the window's as a rejected call.
+/// A failed request. HTTP sends it with an error status, and the desktop app as a rejected call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 #[error("{message}")]
 pub struct ApiError {
-    /// For the program.
     pub code: ApiErrorCode,
-    /// For the reader: cause, consequence, next step.
+    /// The cause and a suggested fix, for people.
     pub message: String,
 }
 
-/// Why a request failed. Never compared by text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum ApiErrorCode {
-    /// The request itself makes no sense.
     BadRequest,
-    /// The filter text has a mistake; the window marks it and keeps the last good result.
+    /// The filter text is invalid. The UI marks the error and keeps the last result.
     BadFilter,
-    /// The job, key or add is not there (any more).
     NotFound,
-    /// No session with this door, or it ended.
+    /// The token is missing or no longer valid.
     Unauthorized,
-    /// The window may only look.
+    /// The UI is in read-only mode.
     ReadOnly,
-    /// The broker is not running.
     NotRunning,
-    /// The place elsewhere was not opened yet.
+    /// The remote connection has not been opened.
     NotOpen,
-    /// The place elsewhere does not answer.
+    /// The remote server is unreachable.
     Away,
-    /// The place elsewhere wants another password.
+    /// The remote server rejected the password.
     Password,
-    /// The place elsewhere may only be looked at until changes are allowed.
+    /// The remote connection is read-only until changes are allowed.
     LookingOnly,
-    /// The place elsewhere refuses, or cannot do it.
+    /// The remote server refused the request or does not support it.
     Refused,
-    /// A fault of ours.
     Internal,
 }
 
-/// What became of an action. `ok: false` is an expected refusal, not a `ApiError`.
+/// The result of an action. An expected refusal has `ok: false` and is not an [`ApiError`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ActionResult {
-    /// Whether it was done.
     pub ok: bool,
-    /// What happened, one sentence.
     pub message: String,
-    /// Why it was refused.
+    /// Why the action was refused.
     pub code: Option<RefusalCode>,
-    /// More to read, if any.
     pub detail: Option<String>,
-    /// The job this is about: the new one, the returned one, or the owner in the way.
+    /// The job that was created or returned, or the owner that prevented the action.
     pub job_id: Option<String>,
-    /// Log entry that the action made.
+    /// The entry that the action created in the add log.
     pub seq: Option<u64>,
-    /// The action that undoes it, to be sent within 10 s.
+    /// The request that undoes the action, valid for 10s.
     pub undo: Option<Box<Request>>,
-    /// Of an action on many: those that were left alone, at most the first 100, with the reason of each.
+    /// The first 100 items that a bulk action skipped.
     pub left_alone: Vec<Skipped>,
-    /// State after the action.
     pub revision: u64,
 }
 
-/// One of many that an action left as it was.
+/// A job or key that a bulk action did not change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Skipped {
-    /// The job's id, or the key.
+    /// The job ID or the key.
     pub id: String,
-    /// The key's queue; empty for a job.
+    /// The key's queue. Empty for a job.
     pub queue: String,
-    /// Why, one sentence.
     pub reason: String,
 }
 
-/// Expected refusals of actions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum RefusalCode {
-    /// Owner or generation is not the one on the screen any more.
+    /// The owner or generation has changed since the user saw it.
     Changed,
-    /// The key, job or add is not there any more.
+    /// The key, job or add no longer exists.
     Gone,
-    /// Not possible in the present state; the message says why.
+    /// The current state does not allow the action.
     NotPossible,
-    /// The key belongs to another job; `jobId` names it.
+    /// Another job, identified by `jobId`, holds the key.
     KeyTaken,
-    /// The add was refused by the broker; the message is the text a client gets.
+    /// The broker rejected the add. The message is the error that a client receives.
     Rejected,
-    /// The log kept the payload in part only.
+    /// The add log retained only part of the payload.
     PayloadNotKept,
 }
 
-/// An action the window may offer, with the reason when it is not possible now.
+/// Whether an action is currently available.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ActionStatus {
     pub action: Action,
-    /// Whether it is possible now.
     pub allowed: bool,
-    /// Why not; shown at the disabled button.
+    /// Why it is not. Shown on the disabled button.
     pub reason: Option<String>,
 }
 
-/// Names of the actions in `ActionStatus`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum Action {
-    /// `ReleaseKey`.
     Release,
-    /// `SetKeyWindow`.
+    /// Changes a key's TTL.
     Window,
-    /// `ReplayAdd`; of a key: its last add.
+    /// For a key, replays its last add.
     Replay,
-    /// `RetryJob`.
     Retry,
-    /// `RemoveJob`.
     Remove,
-    /// `PromoteJob`.
     Promote,
-    /// `PauseQueue`.
     Pause,
-    /// `ResumeQueue`.
     Resume,
-    /// `EditJobData`.
     Edit,
-    /// `FailJob`.
     Fail,
-    /// `ReturnJob`.
+    /// Moves an active job back to waiting.
     Return,
-    /// `DrainQueue`.
     Drain,
-    /// `CleanQueue`.
     Clean,
-    /// `ObliterateQueue`.
     Obliterate,
 }
 
-/// A change hint: something the window could show is different. Sent ten times a second at most, never per event.
+/// Notifies the UI that something has changed. Sent at most ten times per second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Changed {
-    /// The newest revision.
     pub revision: u64,
-    /// The broker's clock.
     pub now: i64,
 }
 
-/// States of a job, in the protocol's words, and `gone` for an owner that does not exist.
+/// The protocol's job states.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "kebab-case")]
 pub enum JobState {
-    /// Ready to run.
     Waiting,
-    /// Ready to run, with a priority.
     Prioritized,
-    /// Runs later.
     Delayed,
-    /// A worker has it.
     Active,
-    /// Runs when its children ended.
     WaitingChildren,
-    /// Ended well.
     Completed,
-    /// Ended badly, no attempts left.
     Failed,
-    /// Not there; only ever the state of a key's owner.
+    /// The job no longer exists. Used only for the owner of a key.
     Gone,
 }
 
-/// The word and colour of a decision.
+/// The category of a decision, which determines its label and color.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum Chip {
-    /// A new job.
     Created,
-    /// The id of an earlier job went back.
+    /// Deduplicated.
     Returned,
-    /// The window of the key started anew.
     Extended,
-    /// A job took the place of another.
     Replaced,
-    /// The key moved on while its owner runs.
+    /// The key was transferred while its owner was active.
     Moved,
-    /// Kept until the owner ends.
+    /// Deferred until the owner finishes.
     Held,
-    /// An error went back.
     Rejected,
 }
 
-/// Something worth knowing about an add besides its decision, above all what was dropped without an error.
+/// Additional information about an add, especially data that was discarded without an error.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Fact {
-    /// A few words, such as `data differs`.
     pub label: String,
-    /// One sentence.
     pub text: String,
-    /// Whether something was lost.
+    /// Whether data was lost.
     pub warn: bool,
 }
 
-/// A name and a value, both finished for display.
+/// A protocol field and its value, formatted for display.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Named {
-    /// Name as on the wire.
     pub name: String,
-    /// Value as text.
     pub value: String,
 }
 
-/// A payload rendered to text by the broker's side.
+/// A payload rendered as text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct Text {
-    /// At most 64 KiB of it.
+    /// At most 64 KiB.
     pub text: String,
-    /// Size of the payload on the wire, in bytes.
+    /// The size of the encoded payload.
     pub bytes: u64,
-    /// Whether `text` is all of it.
+    /// Whether `text` is the entire payload.
     pub complete: bool,
 }

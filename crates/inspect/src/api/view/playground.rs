@@ -1,4 +1,4 @@
-//! Views of the playground: what became of the same adds in lanes with different strategies, as a picture can be drawn of it.
+//! Views of the playground, which sends the same adds to lanes with different strategies.
 //!
 //! Times are milliseconds since the start of the run.
 
@@ -7,65 +7,54 @@ use crate::api::scenario::{LaneSpec, Scenario, ScriptStep};
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
-/// The shipped scenarios, in the order of the list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ScenariosView {
-    /// The last one is to be played by hand.
+    /// The built-in scenarios in display order. The last one is interactive.
     pub scenarios: Vec<Scenario>,
 }
 
-/// A window's run as it stands.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct PlaygroundView {
-    /// Grows with everything that happens but the passing of time.
+    /// Increases with every event, but not with the passage of time.
     pub revision: u64,
-    /// Whether time passes.
     pub clock: PlayClock,
-    /// Where the clock stands.
+    /// The current time.
     pub t_ms: i64,
-    /// Milliseconds of the run in one of the wall's.
+    /// The run's speed, as a multiple of real time.
     pub speed: u32,
-    /// Why the clock stands still, or why nothing was done; one sentence.
+    /// Why the clock is stopped, or why the action had no effect.
     pub note: Option<String>,
-    /// The rest; absent when it is what the window has already.
+    /// Absent if the UI already has this revision.
     pub run: Option<Box<PlayRun>>,
 }
 
-/// Whether time passes in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum PlayClock {
-    /// At the start.
     Ready,
-    /// Passes.
     Running,
-    /// Stands.
     Paused,
-    /// The scenario has ended.
     Done,
 }
 
-/// Everything that happened in a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct PlayRun {
-    /// What is played.
     pub scenario: Scenario,
-    /// What was done by hand so far together with the script's steps; empty when nothing was done by hand.
+    /// The manual actions merged with the script's steps. Empty if there were no manual actions.
     pub played: Vec<ScriptStep>,
-    /// Version of the newest data that was added; 0 before the first add.
+    /// The latest payload version, or 0 before the first add.
     pub newest_v: u32,
-    /// In the order of the scenario's.
     pub lanes: Vec<LaneView>,
     /// The log, oldest first.
     pub lines: Vec<PlayLine>,
-    /// Lines that were dropped, oldest first.
+    /// The number of older lines that were dropped.
     pub lines_dropped: u64,
 }
 
@@ -73,21 +62,17 @@ pub struct PlayRun {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneView {
-    /// What it does with every add.
     pub spec: LaneSpec,
-    /// The same in words, such as `extend, TTL 3 s`.
+    /// Describes `spec`, such as `extend, TTL 3s`.
     pub title: String,
-    /// Every job it made, oldest first.
+    /// Oldest first, like `adds` and `keys`.
     pub jobs: Vec<LaneJob>,
-    /// Every add, oldest first.
     pub adds: Vec<LaneAdd>,
-    /// Every holding of a key or job id, oldest first.
     pub keys: Vec<LaneKey>,
-    /// What came of it.
     pub figures: LaneFigures,
-    /// Jobs that a worker could take now.
+    /// The number of jobs that are ready to run.
     pub ready: u32,
-    /// Jobs in the hands of a worker that is there.
+    /// The number of jobs held by a live worker.
     pub held: u32,
 }
 
@@ -95,51 +80,43 @@ pub struct LaneView {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneJob {
-    /// Public id.
     pub id: String,
-    /// Version of its data.
+    /// The payload version.
     pub v: u32,
-    /// Queue it lives in.
     pub queue: String,
-    /// Its states one after another, without gaps.
+    /// The job's consecutive states, without gaps.
     pub spans: Vec<LaneSpan>,
     pub end: Option<LaneEnd>,
 }
 
-/// A stretch of a job's life in one state.
+/// An interval that a job spent in one state.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneSpan {
     pub state: JobState,
-    /// Its beginning.
     pub from: i64,
-    /// Its end; absent while it lasts.
+    /// Absent for the current state.
     pub to: Option<i64>,
-    /// Since when its worker is gone.
+    /// When the job's worker was killed.
     pub worker_gone: Option<i64>,
 }
 
-/// The end of a job.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneEnd {
-    /// When.
     pub t: i64,
     pub how: LaneEnding,
 }
 
-/// How a job ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum LaneEnding {
-    /// It is done.
     Completed,
-    /// It failed for good.
     Failed,
-    /// A newer one took its place.
+    /// A newer job replaced it.
     Removed,
 }
 
@@ -147,84 +124,71 @@ pub enum LaneEnding {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneAdd {
-    /// When.
     pub t: i64,
-    /// Version of its data.
+    /// The payload version.
     pub v: u32,
-    /// What was decided.
     #[cfg_attr(test, ts(as = "crate::typescript_tests::Decision"))]
     pub decision: DecisionCode,
-    /// Word and colour of it.
     pub chip: Chip,
-    /// Whether it deserves a second look.
     pub warn: bool,
-    /// The sentence, as in the log of adds.
+    /// The explanation, as in the add log.
     pub why: String,
-    /// Public id of the job that stands for it.
+    /// The job that was created or returned.
     pub job: Option<String>,
-    /// Whether the broker made it, out of data that was kept.
+    /// Whether this is a deferred add that the broker turned into a job.
     pub follows: bool,
 }
 
-/// A key, hash or job id while one job holds it.
+/// The interval during which one job holds a key, hash or job ID.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneKey {
-    /// Its text.
     pub key: String,
-    /// Its queue; a job id is known in all, and this is where its job lives.
+    /// For a job ID, which is unique across queues, the job's queue.
     pub queue: String,
-    /// Version of its owner's data.
+    /// The owner's payload version.
     pub v: u32,
-    /// When the owner took it.
     pub from: i64,
-    /// When it became free or changed hands; absent while it is held.
+    /// When the key was released or transferred. Absent while it is held.
     pub to: Option<i64>,
-    /// When its window ends, or would have ended; absent without one.
+    /// When the TTL expires or would have expired.
     pub until: Option<i64>,
-    /// When its owner ended, if the window outlives it.
+    /// When the owner finished, if the key outlived it.
     pub owner_ended: Option<i64>,
 }
 
-/// What came of the adds of a lane.
+/// The totals of a lane.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct LaneFigures {
-    /// Jobs that were made.
     pub jobs: u32,
-    /// Attempts that were started.
+    /// The number of attempts started.
     pub runs: u32,
-    /// Adds that made no job because an earlier one stands for them.
+    /// The number of duplicates.
     pub absorbed: u32,
-    /// Jobs that a newer one took the place of.
+    /// The number of replaced jobs.
     pub removed: u32,
-    /// Adds that were answered with an error.
     pub rejected: u32,
-    /// Jobs that failed for good.
     pub failed: u32,
-    /// Version of the data that ran first.
+    /// The payload version that ran first.
     pub first_run: Option<u32>,
-    /// Version of the data that ran last.
     pub last_run: Option<u32>,
-    /// Which data ran, in words.
+    /// Describes which payloads ran.
     pub ran: String,
 }
 
-/// A line of a run's log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct PlayLine {
-    /// Number of the line, ascending.
+    /// The line number.
     pub n: u64,
-    /// When.
     pub t: i64,
-    /// The lane, from 0; absent for what concerns all.
+    /// The zero-based lane, or absent if the line concerns all lanes.
     pub lane: Option<u8>,
-    /// Word and colour of an add's decision; absent for everything else.
+    /// Set only for an add.
     pub chip: Option<Chip>,
-    /// What happened.
     pub text: String,
 }

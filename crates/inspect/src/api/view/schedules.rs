@@ -1,27 +1,21 @@
-//! Schedules as the window shows them.
+//! Views of schedules.
 
 use serde::{Deserialize, Serialize};
 
-/// Answer to `Schedules`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct SchedulesView {
-    /// See the module `view`.
     pub revision: u64,
-    /// The broker's clock, in ms.
     pub now: i64,
-    /// All there are, whatever the filter says.
+    /// The number of schedules, regardless of the filter.
     pub all: u64,
-    /// How many match.
+    /// The number of matching schedules.
     pub total: u64,
-    /// How many the filter hides.
     pub hidden: u64,
-    /// Whose rules of time zones count, and of which version they are.
+    /// The source and version of the time zone database.
     pub zone_rules: String,
-    /// Those of the page.
     pub rows: Vec<ScheduleRow>,
-    /// Asks for the page behind this one; none = this is the last.
     pub next: Option<String>,
 }
 
@@ -30,29 +24,26 @@ pub struct SchedulesView {
 #[serde(rename_all = "camelCase")]
 pub struct ScheduleRow {
     pub name: String,
-    /// Where its jobs go.
     pub queue: String,
     pub job_name: String,
-    /// Its cron text; none when it is an interval.
+    /// The cron expression. Absent for an interval.
     pub pattern: Option<String>,
-    /// When it runs, in words.
+    /// Describes when the schedule runs.
     pub words: String,
-    /// The zone of its pattern, the broker's own included; empty for an interval.
+    /// The pattern's effective time zone. Empty for an interval.
     pub zone: String,
-    /// Whether that is the broker's own, because it names none.
+    /// Whether the schedule has no time zone and uses the broker's.
     pub own_zone: bool,
-    /// When it runs next, in ms; of one that has made all its runs, when it goes.
+    /// The next run or, after the last run, when the schedule will be removed.
     pub next_run: i64,
-    /// Runs so far.
     pub executions: u64,
-    /// Runs at most.
+    /// The maximum number of runs.
     pub limit: Option<u64>,
-    /// Whether it has made all its runs.
     pub finished: bool,
-    /// When it was last due, in ms.
+    /// When the schedule was last due.
     pub last_at: Option<i64>,
-    /// What came of that, in words.
+    /// Describes the result of the last run.
     pub last: String,
-    /// The job that stands for the last run.
+    /// The job that the last run created or was deduplicated against.
     pub last_job: Option<String>,
 }

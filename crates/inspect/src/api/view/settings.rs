@@ -1,4 +1,4 @@
-//! Settings of the broker and of the window's door, and their changes.
+//! Views of the settings, and requests to change them.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,124 +8,114 @@ use super::DedupWindow;
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct SettingsView {
-    /// See the module `view`.
     pub revision: u64,
-    /// The broker's clock, in ms.
     pub now: i64,
-    /// Address for clients, as it is or as it is wanted.
+    /// The address that the broker listens on, or is trying to listen on.
     pub host: String,
     pub port: u16,
-    /// Whether only this machine can reach it.
     pub loopback: bool,
-    /// How many tokens there are, of which clients must know one; 0 = everybody may connect.
+    /// With 0, clients do not need to authenticate.
     pub auth_token_count: u32,
-    /// The tokens; empty in a window that could not change them.
+    /// Empty if this UI cannot change the tokens.
     pub auth_tokens: Vec<String>,
-    /// Whether clients must speak TLS; only a start changes that.
+    /// Whether clients must use TLS. Changing this requires a restart.
     pub tls: bool,
-    /// How the data was named.
     pub data: DataKind,
     pub data_file: String,
-    /// Its size, in bytes.
     pub data_bytes: u64,
-    /// When a key with TTL ends, until the next start.
+    /// The setting in effect.
     pub dedup_window: DedupWindow,
-    /// The same after it.
+    /// The setting that applies after a restart.
     pub dedup_window_next: DedupWindow,
-    /// Whether this window may only look.
     pub read_only: bool,
-    /// Whether that cannot be switched off here.
+    /// Whether this UI cannot turn read-only mode off.
     pub read_only_locked: bool,
-    /// Address of the HTTP interface; none while it is closed.
+    /// Absent while the HTTP API is disabled.
     pub http_url: Option<String>,
-    /// The address that opens the app in a browser, for a window that could change it. It holds a secret.
+    /// The link to the web UI, which contains a token. Absent if this UI cannot change settings.
     pub page_link: Option<String>,
-    /// Whether changes hold after the program ended.
+    /// Whether changes persist across restarts.
     pub kept: bool,
-    /// Settings that the start was given by flag or environment, so that they win the next time too.
+    /// Settings given by a flag or an environment variable, which take precedence again at the next start.
     pub pinned: Vec<String>,
 }
 
-/// How the data was named.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum DataKind {
     Folder,
-    /// By the file itself.
     File,
-    /// A workspace that goes away.
     Temporary,
 }
 
-/// Data to be opened.
+/// The database to open.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum DataChoice {
-    /// This file, made when it is not there; or `onceover.db` in this folder.
+    /// A database file, which is created if necessary, or a folder that contains `onceover.db`.
     File {
-        /// A whole path.
+        /// An absolute path.
         path: String,
     },
-    /// A workspace that goes away when other data is opened or the program ends.
+    /// A database that is deleted when another one is opened or the program exits.
     Temporary,
 }
 
-/// One setting to be changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "setting", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum SettingChange {
-    /// Where clients connect.
     Address {
         /// An IP address, or `localhost`.
         host: String,
-        /// 1 to 65535.
         port: u16,
     },
-    /// These tokens and no others.
     Tokens {
-        /// None = everybody may connect.
+        /// If empty, clients do not need to authenticate.
         tokens: Vec<String>,
     },
-    /// Other data.
-    Data { data: DataChoice },
-    /// Removes every queue of the present data.
+    /// Opens another database.
+    Data {
+        data: DataChoice,
+    },
+    /// Removes every queue.
     Empty,
-    /// Writes a whole copy of the data.
     BackUp {
-        /// A whole path, at which nothing lies yet.
+        /// An absolute path that does not exist yet.
         path: String,
     },
-    /// Goes on with a copy of a backup; the present data is kept aside.
+    /// Replaces the database with a copy of a backup, and keeps the previous file.
     Restore {
-        /// The backup's whole path.
+        /// An absolute path.
         path: String,
     },
-    /// Goes on with empty queues; the present data is kept aside.
+    /// Starts an empty database, and keeps the previous file.
     StartAfresh,
-    /// Takes over what a file of bunqueue holds.
+    /// Imports a bunqueue database.
     Import {
-        /// The file's whole path.
+        /// An absolute path.
         path: String,
     },
-    /// Queues go to a bunqueue server. The answer has several lines.
+    /// Moves queues to a bunqueue server. The result's message has several lines.
     MoveOut {
         /// `bunqueue://TOKEN@HOST:PORT`.
         address: String,
-        /// Absent for all.
+        /// Absent for all queues.
         queue: Option<String>,
-        /// Only say what would move, and what would stay.
+        /// Only reports what would be moved.
         preview: bool,
     },
-    /// Whether this window may only look.
     ReadOnly {
-        /// Whether it may not act.
         on: bool,
     },
-    /// Whether the HTTP interface is open.
-    Http { on: bool },
-    /// When a key with TTL ends; from the next start on.
-    DedupWindow { window: DedupWindow },
+    /// Enables or disables the HTTP API.
+    Http {
+        on: bool,
+    },
+    /// Takes effect after a restart.
+    DedupWindow {
+        window: DedupWindow,
+    },
 }

@@ -1,44 +1,36 @@
-//! Webhooks as the window shows them.
+//! Views of webhooks.
 
 use serde::{Deserialize, Serialize};
 
-/// Answer to `Webhooks`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WebhooksView {
-    /// See the module `view`.
     pub revision: u64,
-    /// How many there may be.
+    /// The maximum number of webhooks.
     pub most: u64,
-    /// All of them, oldest first.
+    /// Oldest first.
     pub rows: Vec<WebhookRow>,
 }
 
-/// One webhook. Its secret is never shown.
+/// A webhook, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WebhookRow {
     pub id: String,
-    /// Whom it calls.
     pub url: String,
-    /// For what, such as `job.failed`.
     pub events: Vec<String>,
-    /// Of which queue; none = of all.
+    /// Absent for all queues.
     pub queue: Option<String>,
-    /// Whether calls are signed.
     pub signed: bool,
-    /// Whether it is called.
     pub enabled: bool,
-    /// When it was added, in ms.
     pub created_at: i64,
-    /// When a call ended last, in ms.
+    /// When the last delivery finished.
     pub last_triggered: Option<i64>,
-    /// Calls that were taken.
     pub successes: u64,
-    /// Calls that were given up.
+    /// Deliveries that failed after all retries.
     pub failures: u64,
-    /// Why the last call was given up; none when it was taken, or the broker has started since.
+    /// Why the last delivery failed. Cleared by a successful delivery or a restart.
     pub last_error: Option<String>,
 }

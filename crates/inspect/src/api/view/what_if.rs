@@ -1,4 +1,4 @@
-//! What a rule would have done to the adds of the log.
+//! The result of simulating a rule on the add log.
 
 use super::Chip;
 use crate::api::request::RuleAsked;
@@ -8,127 +8,114 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WhatIfView {
-    /// The broker's clock, in ms.
     pub now: i64,
-    /// The queue whose adds were judged; empty when the log has none.
+    /// The simulated queue. Empty if the log has no adds.
     pub queue: String,
-    /// All queues with adds in the log, those first that a rule has the most adds of.
+    /// All queues in the log, sorted by the number of adds that a rule would apply to.
     pub queues: Vec<WhatIfQueue>,
-    /// The rule that was tried.
     pub rule: RuleAsked,
-    /// The same in words.
     pub rule_text: String,
-    /// Parts of the data, in the order in which they come.
+    /// The payload fields, in order of appearance.
     pub parts: Vec<WhatIfPart>,
-    /// Adds that were judged.
+    /// The number of simulated adds.
     pub adds: u64,
-    /// Jobs that the rule would have made of them.
+    /// The number of jobs that they would have created.
     pub jobs: u64,
-    /// Adds that it would have absorbed.
+    /// The number of duplicates.
     pub absorbed: u64,
-    /// Of these, how many carried other data than what ran.
+    /// The number of duplicates whose payload differs from the one that ran.
     pub other_data: u64,
-    /// The answer in a sentence.
+    /// A summary of the result.
     pub answer: String,
-    /// What would have become of the data; empty when nothing was absorbed.
+    /// What would have happened to the duplicates' payloads. Empty if there are no duplicates.
     pub data: String,
-    /// Chosen parts that are another one in every add: without them the rule may find repeats.
+    /// Selected fields that differ in every add, and so prevent the rule from matching.
     pub spoiled_by: Vec<String>,
-    /// What else to know: adds that were left out, ends of jobs that are guessed.
+    /// Caveats, such as excluded adds or estimated finish times.
     pub notes: Vec<String>,
-    /// Adds with a key or job id of their own.
+    /// The number of adds that have their own key or job ID.
     pub with_own: u64,
-    /// Programs whose adds a rule would be for.
+    /// The clients whose adds a rule would apply to.
     pub programs: Vec<String>,
-    /// The parts whose values are the titles of the groups; none where that is all data.
+    /// The fields whose values form the group titles. Empty if the entire payload is compared.
     pub titled_by: Vec<String>,
-    /// Those first that lose data.
+    /// Groups that lose data come first.
     pub groups: Vec<WhatIfGroup>,
-    /// How many groups there are.
+    /// The number of groups.
     pub total: u64,
 }
 
-/// The rule that a queue has.
+/// A queue's current rule.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct RuleInForce {
     pub rule: RuleAsked,
-    /// Whether it only marks repeats in the log of adds.
+    /// Whether the rule is a dry run.
     pub mark: bool,
-    /// The same in words.
     pub text: String,
 }
 
-/// A queue in the log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WhatIfQueue {
     pub name: String,
-    /// Its adds in the log.
     pub adds: u64,
-    /// How many of them its rule has absorbed, or has marked as repeats.
+    /// The number of adds that the queue's rule deduplicated or marked.
     pub by_rule: u64,
 }
 
-/// A part of the data.
+/// A payload field.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WhatIfPart {
-    /// As a rule names it.
+    /// The field's path, as a rule specifies it.
     pub name: String,
-    /// How many values it has.
+    /// The number of distinct values.
     pub values: u64,
-    /// Whether it is chosen at first, once not all data is compared.
+    /// Whether the field is selected by default when the user compares individual fields.
     pub proposed: bool,
-    /// Whether it is another one in every add.
+    /// Whether the field differs in every add.
     pub always_another: bool,
-    /// Whether it tells when the add was made. Such parts are not compared.
+    /// Whether the field holds the time of the add. Such fields are ignored when payloads are compared.
     pub tells_time: bool,
 }
 
-/// Adds that would have become one job.
+/// Adds that would have resulted in one job.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WhatIfGroup {
-    /// What they share.
+    /// The values that the adds share.
     pub title: String,
-    /// How many they are.
     pub adds: u64,
-    /// What would have become of their data.
+    /// What would have happened to their payloads.
     pub data: String,
-    /// Whether some of it would have been lost.
+    /// Whether a different payload would have been discarded.
     pub loses: bool,
-    /// Its first adds, at most 20.
+    /// The first 20 adds.
     pub first: Vec<WhatIfAdd>,
 }
 
-/// An add of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WhatIfAdd {
-    /// Its number in the log.
     pub seq: u64,
-    /// When it came, in ms.
     pub at: i64,
-    /// What would have been decided.
     pub chip: Chip,
-    /// Parts in which the adds of the group differ, at most 4.
+    /// Up to 4 fields that differ within the group.
     pub values: Vec<WhatIfValue>,
 }
 
-/// A part of an add's data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct WhatIfValue {
-    /// Name of the part.
     pub part: String,
     pub text: String,
-    /// Whether it is not what the job had then.
+    /// Whether the value differs from the job's payload at that time.
     pub differs: bool,
 }
