@@ -82,7 +82,7 @@ class Session:
 
     def lacks(self, name):
         """Returns the reason why the backend lacks a capability, or None."""
-        self.capabilities = self.capabilities or read_capabilities(self)
+        self.capabilities = self.capabilities or self.status()["capabilities"]
         capability = self.capabilities[name]
         assert capability["supported"] or capability["reason"], f"no reason is given for the lack of {name}"
         return None if capability["supported"] else capability["reason"]
@@ -135,28 +135,3 @@ class Session:
 
     def mcp(self, *flags):
         return Mcp("mcp", self.address, *flags, env={})
-
-
-def read_capabilities(session):
-    """Returns `{name: {"supported", "reason"}}` for the session's open connection."""
-    status = session.status()
-    if "capabilities" in status:
-        return status["capabilities"]
-    # Without that field, the same facts are spread over the overview, a release preview and the `adds` command.
-    unknown, can = status["unknown"] or "", {entry["action"]: entry["reason"] for entry in status["can"]}
-    probe = f"{session.queue}-probe"
-    session.server.add(probe, key="probe")
-    adds = subprocess.run([program(), "adds", session.address, "--queue", probe], env={}, capture_output=True, text=True, timeout=PATIENCE_S)
-    reasons = {
-        **{name: None if shown in status["lists"] else "The list is not offered."
-           for name, shown in (("keys", "keys"), ("liveAdds", "adds"), ("schedules", "schedules"))},
-        "pastAdds": adds.stderr.splitlines()[-1] if "no add log" in adds.stderr else None,
-        "liveCapture": None if status["closely"] else "Live capture is not offered.",
-        "addClient": unknown if "which client" in unknown else None,
-        "duplicatePayloads": unknown if "payloads of duplicates" in unknown else None,
-        "release": can["release"],
-        "restore": None if session.rpc("releasePreview", queue=probe, key="probe")["undoable"] else "A release cannot be undone.",
-        "changeJobs": can["retry"],
-        "replay": can["retry"],
-    }
-    return {name: {"supported": reason is None, "reason": reason} for name, reason in reasons.items()}

@@ -15,6 +15,7 @@
   import ShortcutsDialog from './components/ShortcutsDialog.svelte';
   import Toasts from './components/Toasts.svelte';
   import Composer from './composer/Composer.svelte';
+  import { supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
   import { attention } from './lib/attention.svelte';
   import { ask, live } from './lib/live.svelte';
@@ -173,7 +174,7 @@
         live.setPaused(!live.paused);
         return true;
       case '!':
-        if (route.place.at) go('keys', { chip: 'attention' });
+        if (!supports('keyAlerts')) go('keys', { chip: 'attention' });
         else attention.open = true;
         return true;
       case 'z':
@@ -181,7 +182,7 @@
         return toasts.undoLast();
       case 'n':
       case 'N':
-        if (!live.readOnly && !route.place.at) openComposer();
+        if (!live.readOnly && supports('addJobs')) openComposer();
         return true;
       case '?':
         shortcuts = true;

@@ -166,6 +166,8 @@ const TYPES: &[Exported] = &types![
     RuleUse,
     Request,
     Envelope,
+    CapabilitiesView,
+    Support,
     QueueQuery,
     QueueAction,
     BrokerQuery,

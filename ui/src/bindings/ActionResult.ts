@@ -4,42 +4,26 @@ import type { Request } from "./Request";
 import type { Skipped } from "./Skipped";
 
 /**
- * What became of an action. `ok: false` is an expected refusal, not a `ApiError`.
+ * The result of an action. An expected refusal has `ok: false` and is not an [`ApiError`].
  */
-export type ActionResult = { 
+export type ActionResult = { ok: boolean, message: string, 
 /**
- * Whether it was done.
+ * Why the action was refused.
  */
-ok: boolean, 
+code: RefusalCode | null, detail: string | null, 
 /**
- * What happened, one sentence.
- */
-message: string, 
-/**
- * Why it was refused.
- */
-code: RefusalCode | null, 
-/**
- * More to read, if any.
- */
-detail: string | null, 
-/**
- * The job this is about: the new one, the returned one, or the owner in the way.
+ * The job that was created or returned, or the owner that prevented the action.
  */
 jobId: string | null, 
 /**
- * Log entry that the action made.
+ * The entry that the action created in the add log.
  */
 seq: number | null, 
 /**
- * The action that undoes it, to be sent within 10 s.
+ * The request that undoes the action, valid for 10s.
  */
 undo: Request | null, 
 /**
- * Of an action on many: those that were left alone, at most the first 100, with the reason of each.
+ * The first 100 items that a bulk action skipped.
  */
-leftAlone: Array<Skipped>, 
-/**
- * State after the action.
- */
-revision: number, };
+leftAlone: Array<Skipped>, revision: number, };

@@ -2,14 +2,10 @@
 import type { Action } from "./Action";
 
 /**
- * An action the window may offer, with the reason when it is not possible now.
+ * Whether an action is currently available.
  */
-export type ActionStatus = { action: Action, 
+export type ActionStatus = { action: Action, allowed: boolean, 
 /**
- * Whether it is possible now.
- */
-allowed: boolean, 
-/**
- * Why not; shown at the disabled button.
+ * Why it is not. Shown on the disabled button.
  */
 reason: string | null, };

@@ -5,43 +5,28 @@ import type { KeyFace } from "./KeyFace";
 import type { Named } from "./Named";
 import type { Text } from "./Text";
 
+export type AddDetail = { revision: number, now: number, row: AddRow, 
 /**
- * One add in full.
- */
-export type AddDetail = { 
-/**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, row: AddRow, 
-/**
- * Every option as received, in wire names.
+ * The options as received, with their protocol names.
  */
 asked: Array<Named>, 
 /**
- * How it was decided, step by step.
+ * The steps that led to the decision.
  */
 steps: Array<string>, 
 /**
- * The key before; absent when it was free or there was none.
+ * The key before the add. Absent if the add had no key or the key was free.
  */
 keyBefore: KeyFace | null, keyAfter: KeyFace | null, 
 /**
- * The payload; absent when not kept.
+ * Absent if the payload was not retained.
  */
 data: Text | null, 
 /**
- * The owner's payload, while it is still known and differs.
+ * The owner's payload, if it differs and is still available.
  */
 ownerData: Text | null, 
 /**
- * The answer as sent, as text.
+ * The response that the client received.
  */
-answered: string, 
-/**
- * Possible actions.
- */
-can: Array<ActionStatus>, };
+answered: string, can: Array<ActionStatus>, };

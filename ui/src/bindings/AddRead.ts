@@ -2,22 +2,18 @@
 import type { NewAdd } from "./NewAdd";
 
 /**
- * A command that was read from JSON text.
+ * A command parsed from JSON.
  */
-export type AddRead = { 
+export type AddRead = { revision: number, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * What it asks for; absent when it cannot be sent.
+ * Absent if the command is invalid.
  */
 add: NewAdd | null, 
 /**
- * Why it cannot be sent, as a client would be told.
+ * The error that a client would receive.
  */
 error: string | null, 
 /**
- * Members that are no options of an add, which the broker ignores.
+ * Unknown fields, which the broker ignores.
  */
 ignored: Array<string>, };

@@ -8,43 +8,19 @@ import type { IdKind } from "./IdKind";
 
 export type AddRow = { 
 /**
- * Number in the log, ascending.
+ * The entry's sequence number in the log.
  */
-seq: number, 
+seq: number, at: number, 
 /**
- * When it was decided, in ms.
+ * The sender: a process and connection, `UI` or `scheduler`.
  */
-at: number, 
+client: string, queue: string, name: string, idKind: IdKind, 
 /**
- * Who sent it: process and connection, `UI` or `scheduler`.
+ * The key, job ID or hash, or empty if there is none.
  */
-client: string, 
+idText: string, decision: Decision, chip: Chip, 
 /**
- * Queue it named.
- */
-queue: string, 
-/**
- * Job name; empty for none.
- */
-name: string, 
-/**
- * What identified it.
- */
-idKind: IdKind, 
-/**
- * The key, job id or hash; empty for none.
- */
-idText: string, 
-/**
- * What was decided.
- */
-decision: Decision, 
-/**
- * Word and colour of it.
- */
-chip: Chip, 
-/**
- * Whether the row deserves a second look.
+ * Whether the row is highlighted as a warning.
  */
 warn: boolean, 
 /**
@@ -52,46 +28,34 @@ warn: boolean,
  */
 jobId: string | null, 
 /**
- * The sentence.
+ * The explanation of the decision.
  */
 why: string, 
 /**
- * The same in so few words that two lines of a list have room for it. Its first word is that of the decision.
+ * A version of `why` that fits on two lines of a list. It starts with the decision's name.
  */
 short: string, 
 /**
- * What of the add was lost; only told in a page of the log.
+ * Summarizes what was discarded. Set only in an `AddsPage`.
  */
-lost: string | null, 
+lost: string | null, facts: Array<Fact>, 
 /**
- * What else to know.
+ * The start of the payload on one line, at most 120 characters.
  */
-facts: Array<Fact>, 
+dataPreview: string, sizeBytes: number, 
 /**
- * Start of the payload in one line, at most 120 characters.
- */
-dataPreview: string, 
-/**
- * Size of the payload, in bytes.
- */
-sizeBytes: number, 
-/**
- * From decode to answer, in microseconds.
+ * The time from decoding the request to responding.
  */
 tookUs: number, 
 /**
- * The entry this one repeats.
+ * The entry that this add replays.
  */
-replayOf: number | null, 
+replayOf: number | null, bulk: BulkPlace | null, 
 /**
- * Its place in a bulk add.
- */
-bulk: BulkPlace | null, 
-/**
- * Whether `idText` and `jobId` are too long for a list, so that only their ends are given; `AddDetail` has them whole.
+ * Whether `idText` and `jobId` are shortened in the middle. `AddDetail` has their full text.
  */
 cut: boolean, 
 /**
- * The group that the row stands for, if groups were asked for; the rest of the row is its newest add.
+ * Set if the query groups adds. The other fields then describe the group's newest add.
  */
 group: AddGroup | null, };

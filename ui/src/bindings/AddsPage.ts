@@ -3,46 +3,34 @@ import type { AddCounts } from "./AddCounts";
 import type { AddRow } from "./AddRow";
 
 /**
- * A page of the log, newest first.
+ * A page of the add log, newest first.
  */
-export type AddsPage = { 
+export type AddsPage = { revision: number, now: number, rows: Array<AddRow>, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, rows: Array<AddRow>, 
-/**
- * Cursor of the next older page; absent at the end.
+ * The cursor of the next older page, or absent on the last page.
  */
 next: string | null, 
 /**
- * Newest entry of the log, whether it matches or not; 0 when empty.
+ * The newest entry in the log, even if it does not match. 0 if the log is empty.
  */
 newestSeq: number, 
 /**
- * Matching entries after the query's `since`.
+ * The number of matching entries after the query's `since`.
  */
 newer: number, 
 /**
- * Entries that match.
+ * The number of matching entries.
  */
 total: number, 
 /**
- * Entries that the filter and chip hide.
+ * The number of entries that the filter and chip exclude.
  */
-hidden: number, 
+hidden: number, counts: AddCounts, 
 /**
- * Numbers at the chips.
- */
-counts: AddCounts, 
-/**
- * Said when a search did not look at everything.
+ * Set if the search did not cover the entire log.
  */
 note?: string, 
 /**
- * What is missing among the oldest entries.
+ * Describes older entries that are missing from the log.
  */
 gap?: string, };

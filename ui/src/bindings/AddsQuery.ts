@@ -2,40 +2,24 @@
 import type { AddsChip } from "./AddsChip";
 import type { Exactly } from "./Exactly";
 
-/**
- * Which adds to list.
- */
 export type AddsQuery = { 
 /**
- * Text of the filter box; empty for all. Free words, `field:value`, `-field:value`, `*` as wildcard.
+ * Words, `field:value` and `-field:value`, with `*` as a wildcard.
  */
-filter: string, 
+filter: string, exactly: Exactly | null, chip: AddsChip, after: string | null, 
 /**
- * Only those of this key or job.
- */
-exactly: Exactly | null, 
-/**
- * The chip that is switched on.
- */
-chip: AddsChip, 
-/**
- * `next` of the page before this one; absent for the newest rows.
- */
-after: string | null, 
-/**
- * Rows wanted, 0 to 200. With 0 only the counts are answered.
+ * With 0, only the counts are returned.
  */
 limit: number, 
 /**
- * Newest entry the window shows; the answer's `newer` counts matching entries after it. Of groups: the first entry of
- * the newest group.
+ * The newest entry on the screen, or the first entry of the newest group. The response's `newer` counts later matches.
  */
 since: number | null, 
 /**
- * Whether adds of the same queue, identity and decision within ten seconds are one row.
+ * Combines adds with the same queue, identity and decision within ten seconds into one row.
  */
 grouped: boolean, 
 /**
- * Only the adds of this group.
+ * Lists only the adds of this group.
  */
 within: number | null, };

@@ -3,26 +3,18 @@ import type { AlertCause } from "./AlertCause";
 import type { AlertedQueue } from "./AlertedQueue";
 
 /**
- * One cause, with the queues in which it holds now.
+ * One cause, with the queues that it currently affects.
  */
-export type Alert = { cause: AlertCause, 
+export type Alert = { cause: AlertCause, title: string, muted: boolean, 
 /**
- * The cause in a few words.
- */
-title: string, 
-/**
- * Whether nobody is told of it.
- */
-muted: boolean, 
-/**
- * The first of them; none while all is well, or it is muted.
+ * The first affected queues. Empty if the alert is inactive or muted.
  */
 queues: Array<AlertedQueue>, 
 /**
- * How many more there are.
+ * The number of affected queues that are not listed.
  */
 more: number, 
 /**
- * Why it cannot be found at this place.
+ * Why this cause cannot be detected on this server.
  */
 unknown: string | null, };

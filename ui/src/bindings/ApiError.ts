@@ -2,14 +2,10 @@
 import type { ApiErrorCode } from "./ApiErrorCode";
 
 /**
- * A request that could not be answered. The HTTP door sends it with a status other than 200, the window's as a rejected call.
+ * A failed request. HTTP sends it with an error status, and the desktop app as a rejected call.
  */
-export type ApiError = { 
+export type ApiError = { code: ApiErrorCode, 
 /**
- * For the program.
- */
-code: ApiErrorCode, 
-/**
- * For the reader: cause, consequence, next step.
+ * The cause and a suggested fix, for people.
  */
 message: string, };

@@ -3,26 +3,14 @@ import type { AttentionCode } from "./AttentionCode";
 import type { Severity } from "./Severity";
 
 /**
- * Something about a key that deserves a look.
+ * An alert about a key.
  */
-export type Attention = { code: AttentionCode, 
+export type Attention = { code: AttentionCode, severity: Severity, title: string, 
 /**
- * How bad.
+ * The consequences, and whether the problem will resolve itself.
  */
-severity: Severity, 
+text: string, since: number | null, 
 /**
- * One line.
- */
-title: string, 
-/**
- * What follows from it, and whether it heals by itself.
- */
-text: string, 
-/**
- * Since when, in ms, where that is known.
- */
-since: number | null, 
-/**
- * When it heals by itself, in ms; absent when it does not or nobody knows.
+ * When the problem will resolve itself, if that is known.
  */
 healsAt: number | null, };

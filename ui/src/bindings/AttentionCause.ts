@@ -3,18 +3,14 @@ import type { Attention } from "./Attention";
 import type { KeyRow } from "./KeyRow";
 
 /**
- * One reason to look, in one queue.
+ * One cause of key alerts in one queue.
  */
 export type AttentionCause = { 
 /**
- * What it is; of many keys, what they have in common.
+ * The alert, or a summary if it affects several keys.
  */
-what: Attention, queue: string, 
+what: Attention, queue: string, keys: number, 
 /**
- * How many keys it concerns.
- */
-keys: number, 
-/**
- * The one that was taken first.
+ * The affected key that was acquired first.
  */
 key: KeyRow, };

@@ -2,22 +2,14 @@
 import type { AttentionCause } from "./AttentionCause";
 
 /**
- * The keys that deserve a look.
+ * The key alerts.
  */
-export type AttentionView = { 
+export type AttentionView = { revision: number, now: number, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * How many causes there are.
+ * The number of causes, including those that are not listed.
  */
 total: number, 
 /**
- * Worst first; at most 200.
+ * Most severe first, at most 200.
  */
 causes: Array<AttentionCause>, };

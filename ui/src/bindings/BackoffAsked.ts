@@ -2,14 +2,6 @@
 import type { BackoffKind } from "./BackoffKind";
 
 /**
- * The wait before another attempt: a number on the wire when the kind is absent, an object otherwise.
+ * The delay before a retry. Sent as a number if `kind` is absent, and as an object otherwise.
  */
-export type BackoffAsked = { 
-/**
- * How it grows.
- */
-kind: BackoffKind | null, 
-/**
- * Its base, in milliseconds.
- */
-delayMs: number, };
+export type BackoffAsked = { kind: BackoffKind | null, delayMs: number, };

@@ -4,58 +4,34 @@ import type { Lease } from "./Lease";
 import type { WorkerRow } from "./WorkerRow";
 
 /**
- * One program with its connections.
+ * A client process and its connections.
  */
 export type ClientProcess = { 
 /**
- * Process name, or address and port where it is unknown.
+ * The process name, or its address and port if the name is unknown.
  */
-label: string, 
+label: string, pid: number | null, connections: Array<number>, 
 /**
- * Process id, where known.
- */
-pid: number | null, 
-/**
- * Numbers of its open connections.
- */
-connections: Array<number>, 
-/**
- * What it does, as seen from its commands.
+ * Inferred from the commands that it sends.
  */
 roles: Array<ClientRole>, 
 /**
- * When its first open connection came, in ms.
+ * When its oldest open connection was established.
  */
 since: number, 
 /**
- * Commands per second, over the last seconds.
+ * Averaged over the last few seconds.
  */
-commandsPerS: number, 
+commandsPerS: number, commands: number, 
 /**
- * Commands since it connected.
+ * Empty before the first command.
  */
-commands: number, 
+lastCommand: string, lastCommandAt: number | null, 
 /**
- * Name of the last command; empty before the first.
- */
-lastCommand: string, 
-/**
- * When that was, in ms.
- */
-lastCommandAt: number | null, 
-/**
- * Jobs it has.
+ * The number of active jobs that it holds.
  */
 leases: number, 
 /**
- * The first of them.
+ * The first few of those jobs.
  */
-leased: Array<Lease>, 
-/**
- * Commands answered with an error.
- */
-errors: number, 
-/**
- * Workers it registered.
- */
-workers: Array<WorkerRow>, };
+leased: Array<Lease>, errors: number, workers: Array<WorkerRow>, };

@@ -2,23 +2,12 @@
 import type { ClientProcess } from "./ClientProcess";
 import type { ProtocolProblem } from "./ProtocolProblem";
 
+export type ClientsView = { revision: number, now: number, 
 /**
- * Who is connected.
- */
-export type ClientsView = { 
-/**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * Programs, newest first.
+ * Newest first.
  */
 processes: Array<ClientProcess>, 
 /**
- * What clients sent that the broker could not take, newest first, at most 100.
+ * Invalid requests, newest first, at most 100.
  */
 problems: Array<ProtocolProblem>, };

@@ -2,22 +2,14 @@
 import type { NewAdd } from "./NewAdd";
 
 /**
- * A logged add, ready to be changed and sent again.
+ * A logged add, ready to be edited and sent again.
  */
-export type DraftView = { 
+export type DraftView = { revision: number, 
 /**
- * See the module `view`.
+ * Has `origin` set and no `dataText`.
  */
-revision: number, 
+add: NewAdd, dataBytes: number, 
 /**
- * Its options, with `origin`, and with its payload left to it.
- */
-add: NewAdd, 
-/**
- * Size of its payload, in bytes; 0 for none.
- */
-dataBytes: number, 
-/**
- * What is different when it is sent again, one sentence each.
+ * The ways in which a replay differs from the original add.
  */
 notes: Array<string>, };

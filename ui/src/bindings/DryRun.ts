@@ -4,46 +4,22 @@ import type { Decision } from "./Decision";
 import type { Fact } from "./Fact";
 
 /**
- * What would become of an add if it were sent now.
+ * The decision that an add would get now.
  */
-export type DryRun = { 
+export type DryRun = { revision: number, now: number, decision: Decision, chip: Chip, warn: boolean, 
 /**
- * See the module `view`.
+ * The explanation or, for an invalid add, the error that a client would receive.
  */
-revision: number, 
+why: string, facts: Array<Fact>, 
 /**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * What would be decided.
- */
-decision: Decision, 
-/**
- * Word and colour of it.
- */
-chip: Chip, 
-/**
- * Whether it deserves a second look.
- */
-warn: boolean, 
-/**
- * The sentence. For an add that is not valid, what a client would be told.
- */
-why: string, 
-/**
- * What else to know.
- */
-facts: Array<Fact>, 
-/**
- * The option that is wrong, by its name on the wire.
+ * The protocol name of the invalid option.
  */
 field: string | null, 
 /**
- * Size of the payload, in bytes; absent when there is none or it cannot be read.
+ * Absent if there is no payload or it cannot be parsed.
  */
 dataBytes: number | null, 
 /**
- * Options that have no effect, and why, one sentence each.
+ * Explains each option that has no effect.
  */
 notes: Array<string>, };

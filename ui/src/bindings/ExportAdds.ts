@@ -3,18 +3,14 @@ import type { AddsQuery } from "./AddsQuery";
 import type { ExportFormat } from "./ExportFormat";
 
 /**
- * A part of the log of adds, as a file.
+ * Requests the next chunk of an export of the add log.
  */
 export type ExportAdds = { 
 /**
- * Filter and chip of the list; its other members mean nothing here.
+ * Only the filter and the chip are used.
  */
-query: AddsQuery, 
+query: AddsQuery, format: ExportFormat, 
 /**
- * How the file is written.
- */
-format: ExportFormat, 
-/**
- * `next` of the part before this one; absent for the newest adds.
+ * The previous chunk's `next`, or absent to start with the newest adds.
  */
 after: number | null, };

@@ -2,26 +2,18 @@
 import type { Relative } from "./Relative";
 
 /**
- * A job's place among others.
+ * A job's parent and dependencies.
  */
-export type Family = { 
+export type Family = { parent: Relative | null, 
 /**
- * Its parent, once that is named.
+ * The first few children.
  */
-parent: Relative | null, 
+children: Array<Relative>, childrenTotal: number, 
 /**
- * Its first children.
- */
-children: Array<Relative>, 
-/**
- * How many there are.
- */
-childrenTotal: number, 
-/**
- * The first of what it waits for besides its children.
+ * The first few dependencies that are not children.
  */
 waitsFor: Array<Relative>, 
 /**
- * What keeps it blocked, in a sentence or two.
+ * Explains why the job is blocked.
  */
 note: string | null, };

@@ -3,18 +3,10 @@ import type { GroupRow } from "./GroupRow";
 import type { QueueLimits } from "./QueueLimits";
 
 /**
- * The groups of a queue, by name.
+ * The groups of a queue, sorted by name.
  */
-export type GroupsView = { 
+export type GroupsView = { limits: QueueLimits, 
 /**
- * What limits the queue as a whole.
+ * May be fewer than `total`.
  */
-limits: QueueLimits, 
-/**
- * The first of them.
- */
-rows: Array<GroupRow>, 
-/**
- * How many there are.
- */
-total: number, };
+rows: Array<GroupRow>, total: number, };

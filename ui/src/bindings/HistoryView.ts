@@ -2,34 +2,30 @@
 import type { HistoryPoint } from "./HistoryPoint";
 
 /**
- * A period beside the one before it.
+ * The metrics of a period and of the previous period.
  */
-export type HistoryView = { 
+export type HistoryView = { now: number, 
 /**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * Those that can be asked for.
+ * The queues that can be selected.
  */
 queues: Array<string>, 
 /**
- * How long each point lasts, in ms.
+ * The interval that each point covers.
  */
 stepMs: number, 
 /**
- * Oldest first; the last one is still running.
+ * Oldest first. The last interval is incomplete.
  */
 points: Array<HistoryPoint>, 
 /**
- * All of them as one.
+ * The aggregate of `points`.
  */
 total: HistoryPoint, 
 /**
- * As many of the period before.
+ * The same number of points from the previous period.
  */
 before: Array<HistoryPoint>, totalBefore: HistoryPoint, 
 /**
- * What the curves lack.
+ * Describes data that is missing from the charts.
  */
 notes: Array<string>, };

@@ -4,10 +4,10 @@ import type { ErrorGroup } from "./ErrorGroup";
 import type { SlowName } from "./SlowName";
 
 /**
- * What hurt most in some time, the worst first.
+ * The most common errors, slowest job names and most duplicated keys in a time range, worst first.
  */
 export type HotspotsView = { errors: Array<ErrorGroup>, slowest: Array<SlowName>, keys: Array<AbsorbingKey>, 
 /**
- * What they were found among.
+ * Describes the data that the results are based on.
  */
 note: string, };

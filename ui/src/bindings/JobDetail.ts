@@ -11,87 +11,48 @@ import type { Text } from "./Text";
 import type { TimeEntry } from "./TimeEntry";
 import type { TimelineEntry } from "./TimelineEntry";
 
+export type JobDetail = { revision: number, now: number, row: JobRow, 
 /**
- * One job in full.
- */
-export type JobDetail = { 
-/**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, row: JobRow, 
-/**
- * Higher runs earlier.
+ * Higher priorities run first.
  */
 priority: number, 
 /**
- * Options that differ from the defaults (delay, backoff, timeout, lifo, …), in wire names.
+ * The options that differ from the defaults, with their protocol names.
  */
-options: Array<Named>, 
+options: Array<Named>, times: Array<TimeEntry>, 
 /**
- * Created, runs, started, ended, …
+ * The intervals of the job's timeline, oldest first.
  */
-times: Array<TimeEntry>, 
+life: Array<LifeSpan>, inFlow: boolean, family: Family, 
 /**
- * What it did from when to when, oldest first.
- */
-life: Array<LifeSpan>, 
-/**
- * Whether it waits for others, or others for it.
- */
-inFlow: boolean, 
-/**
- * Its place among other jobs.
- */
-family: Family, 
-/**
- * Its generation, to be named when its data is edited.
+ * Must be sent back to edit the payload.
  */
 generation: number, 
 /**
- * Stands for the data that is shown, to be named when it is edited.
+ * An opaque version of the payload, which must be sent back to edit it.
  */
 dataMark: string, 
 /**
- * Log entry of the add that made it, while the log has it.
+ * The add that created the job, if it is still in the add log.
  */
-addSeq: number | null, 
+addSeq: number | null, progress: string | null, data: Text, result: Text | null, 
 /**
- * Progress as reported, as text.
- */
-progress: string | null, 
-/**
- * The payload.
- */
-data: Text, 
-/**
- * What the worker returned.
- */
-result: Text | null, 
-/**
- * Errors, newest attempt first.
+ * Newest first.
  */
 errors: Array<JobError>, 
 /**
- * What happened to it, oldest first.
+ * Oldest first.
  */
 timeline: Array<TimelineEntry>, 
 /**
- * What workers logged, oldest first.
+ * Oldest first.
  */
 logs: Array<LogLine>, 
 /**
- * The job record as a client would get it, as text.
+ * The job record as a client receives it.
  */
 raw: Text, 
 /**
- * Parts that a remote server has, but that are too large to load without being asked for with `JobData`.
+ * Fields on a remote server that are too large to load until they are requested with `JobData`.
  */
-notLoaded: Array<NotLoaded>, 
-/**
- * Possible actions.
- */
-can: Array<ActionStatus>, };
+notLoaded: Array<NotLoaded>, can: Array<ActionStatus>, };

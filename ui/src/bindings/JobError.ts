@@ -5,18 +5,10 @@
  */
 export type JobError = { 
 /**
- * From 1.
+ * Starts at 1.
  */
-attempt: number, 
+attempt: number, at: number | null, message: string, 
 /**
- * When, in ms; absent when not recorded.
- */
-at: number | null, 
-/**
- * What the worker said.
- */
-message: string, 
-/**
- * Stack, as sent; empty when none was.
+ * Empty if the worker sent no stack trace.
  */
 stack: string, };

@@ -4,68 +4,44 @@ import type { JobHolder } from "./JobHolder";
 import type { JobKey } from "./JobKey";
 import type { JobState } from "./JobState";
 
-export type JobRow = { 
+export type JobRow = { id: string, 
 /**
- * Public id.
+ * Whether a client chose the ID. The UI shortens generated IDs.
  */
-id: string, 
+customId: boolean, name: string, queue: string, state: JobState, key: JobKey | null, 
 /**
- * Whether the id was chosen by a client; generated ids are shown shortened.
+ * The number of attempts started.
  */
-customId: boolean, 
+attemptsMade: number, attemptsMax: number | null, createdAt: number | null, 
 /**
- * Job name; empty for none.
- */
-name: string, queue: string, state: JobState, 
-/**
- * Its deduplication key, if it carries one.
- */
-key: JobKey | null, 
-/**
- * Attempts started.
- */
-attemptsMade: number, 
-/**
- * Attempts allowed, where that is known.
- */
-attemptsMax: number | null, 
-/**
- * When it was added, in ms, where that is known.
- */
-createdAt: number | null, 
-/**
- * When it may run, in ms; for delayed jobs.
+ * When a delayed job becomes ready.
  */
 runAt: number | null, 
 /**
- * When the running or last attempt started, in ms.
+ * The start of the current or last attempt.
  */
-startedAt: number | null, 
+startedAt: number | null, finishedAt: number | null, 
 /**
- * When it ended, in ms.
- */
-finishedAt: number | null, 
-/**
- * First line of the last error.
+ * The first line of the last error.
  */
 error: string | null, 
 /**
- * How often it stalled or lost its lease.
+ * How often the job stalled or lost its lock.
  */
 stalls: number, 
 /**
- * Who has it, while it is active.
+ * The worker of an active job.
  */
 holder: JobHolder | null, 
 /**
- * Why it is a dead letter, in the protocol's word; while failed.
+ * The protocol's failure reason for a dead letter.
  */
 reason: string | null, 
 /**
- * Where a searched word stands, when no other member of the row has it.
+ * Set if the search matched text that the row does not otherwise show.
  */
 found: Found | null, 
 /**
- * Size of its data in bytes, if that is too large to be loaded with a list from a remote server.
+ * The payload's size, if it is too large to load with a list from a remote server.
  */
 largeBytes: number | null, };

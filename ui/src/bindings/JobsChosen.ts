@@ -3,26 +3,6 @@ import type { Exactly } from "./Exactly";
 import type { JobState } from "./JobState";
 
 /**
- * Jobs for an action on many.
+ * The jobs that a bulk action applies to, at most 10,000.
  */
-export type JobsChosen = { "by": "ids", 
-/**
- * Public ids, at most 10,000.
- */
-ids: Array<string>, } | { "by": "matching", 
-/**
- * Only this queue.
- */
-queue: string | null, 
-/**
- * Only this state.
- */
-state: JobState | null, 
-/**
- * Text of the filter box; empty for all.
- */
-filter: string, 
-/**
- * Only those with this key or id.
- */
-exactly: Exactly | null, };
+export type JobsChosen = { "by": "ids", ids: Array<string>, } | { "by": "matching", queue: string | null, state: JobState | null, filter: string, exactly: Exactly | null, };

@@ -3,39 +3,27 @@ import type { JobCounts } from "./JobCounts";
 import type { JobRow } from "./JobRow";
 
 /**
- * A page of jobs: active, ready (next to run first), delayed (soonest first), waiting for children, failed and completed
- * (newest first); within a state queue by queue.
+ * A page of jobs, ordered by state and then by queue: active, ready (next to run first), delayed (soonest first), waiting for
+ * children, failed and completed (newest first).
  */
-export type JobsPage = { 
+export type JobsPage = { revision: number, now: number, rows: Array<JobRow>, next: string | null, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, rows: Array<JobRow>, 
-/**
- * Cursor of the next page; absent at the end.
- */
-next: string | null, 
-/**
- * Jobs that match; with a filter, as far as a first look reaches.
+ * The number of matching jobs. With a filter, this may be a lower bound.
  */
 total: number, 
 /**
- * Whether that look reached all of them.
+ * Whether `total` is exact.
  */
 counted: boolean, 
 /**
- * Jobs that queue, state and filter hide.
+ * The number of jobs that the queue, state and filter exclude.
  */
 hidden: number, 
 /**
- * Numbers at the chips, of the asked queue or of all.
+ * The counts of the selected queue, or of all queues.
  */
 counts: JobCounts, 
 /**
- * How far a search looked that took too long to fill the page; `next` goes on from there.
+ * Set if a search reached its time limit before it filled the page. `next` continues the search.
  */
 note: string | null, };

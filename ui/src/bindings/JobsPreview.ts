@@ -3,38 +3,22 @@ import type { JobCounts } from "./JobCounts";
 import type { JobRow } from "./JobRow";
 
 /**
- * What a bulk action would meet, before it is confirmed.
+ * The expected effect of a bulk action.
  */
-export type JobsPreview = { 
+export type JobsPreview = { revision: number, now: number, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * Jobs it would be tried on.
+ * The number of selected jobs.
  */
 total: number, 
 /**
- * Of them, those for which the action is possible now.
+ * The number of jobs whose current state allows the action.
  */
-possible: number, 
+possible: number, counts: JobCounts, 
 /**
- * Of the total, by state.
+ * The number of jobs that hold a key.
  */
-counts: JobCounts, 
+keys: number, sample: Array<JobRow>, 
 /**
- * Of those that hold a key.
- */
-keys: number, 
-/**
- * The first few.
- */
-sample: Array<JobRow>, 
-/**
- * Said when there are more than one action takes.
+ * Set if more jobs match than one action can change.
  */
 note: string | null, };

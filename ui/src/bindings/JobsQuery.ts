@@ -2,31 +2,4 @@
 import type { Exactly } from "./Exactly";
 import type { JobState } from "./JobState";
 
-/**
- * Which jobs to list.
- */
-export type JobsQuery = { 
-/**
- * Only this queue.
- */
-queue: string | null, 
-/**
- * Only this state.
- */
-state: JobState | null, 
-/**
- * Text of the filter box; empty for all.
- */
-filter: string, 
-/**
- * Only those with this key or id.
- */
-exactly: Exactly | null, 
-/**
- * `next` of the page before this one; absent for the newest rows.
- */
-after: string | null, 
-/**
- * Rows wanted, 0 to 200.
- */
-limit: number, };
+export type JobsQuery = { queue: string | null, state: JobState | null, filter: string, exactly: Exactly | null, after: string | null, limit: number, };

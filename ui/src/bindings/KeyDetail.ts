@@ -5,39 +5,16 @@ import type { KeyRow } from "./KeyRow";
 import type { KeyWorker } from "./KeyWorker";
 import type { ReleasePreview } from "./ReleasePreview";
 
+export type KeyDetail = { revision: number, now: number, row: KeyRow, worker: KeyWorker | null, 
 /**
- * One key in full.
- */
-export type KeyDetail = { 
-/**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, row: KeyRow, 
-/**
- * Who works on the owner.
- */
-worker: KeyWorker | null, 
-/**
- * A sentence about the window where it needs one, such as which setting applies.
+ * Additional information about the TTL, such as the setting that applies to it.
  */
 windowNote: string | null, 
 /**
- * The text that was hashed, for a hash key.
+ * For a hash key, the text that was hashed.
  */
-hashedText: string | null, 
+hashedText: string | null, release: ReleasePreview, 
 /**
- * What a release would do now.
+ * The key's most recent adds, at most 20.
  */
-release: ReleasePreview, 
-/**
- * Newest adds of this key, at most 20.
- */
-lastAdds: Array<AddRow>, 
-/**
- * Possible actions.
- */
-can: Array<ActionStatus>, };
+lastAdds: Array<AddRow>, can: Array<ActionStatus>, };

@@ -2,22 +2,6 @@
 import type { JobState } from "./JobState";
 
 /**
- * A key at one moment.
+ * The state of a key at one point in time.
  */
-export type KeyFace = { 
-/**
- * Public id of the owner.
- */
-ownerId: string, ownerState: JobState, 
-/**
- * Grows with each change of owner.
- */
-generation: number, 
-/**
- * Window, in ms; absent without TTL.
- */
-ttlMs: number | null, 
-/**
- * End of the window, in ms; absent without TTL.
- */
-expiresAt: number | null, };
+export type KeyFace = { ownerId: string, ownerState: JobState, generation: number, ttlMs: number | null, expiresAt: number | null, };

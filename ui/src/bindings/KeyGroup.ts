@@ -4,20 +4,12 @@ import type { JobState } from "./JobState";
 /**
  * Keys whose owners are in the same state.
  */
-export type KeyGroup = { 
+export type KeyGroup = { state: JobState, keys: number, 
 /**
- * State of the owners.
- */
-state: JobState, 
-/**
- * How many keys.
- */
-keys: number, 
-/**
- * What the owners do, a few words.
+ * Describes the owners' state.
  */
 owners: string, 
 /**
- * What the next add does.
+ * What the next add will do.
  */
 next: string, };

@@ -5,64 +5,32 @@ import type { KeyKind } from "./KeyKind";
 import type { LastDecision } from "./LastDecision";
 import type { Strategy } from "./Strategy";
 
-export type KeyRow = { 
+export type KeyRow = { queue: string, key: string, kind: KeyKind, ownerId: string, ownerState: JobState, 
 /**
- * Queue it is scoped to.
- */
-queue: string, 
-/**
- * The whole key.
- */
-key: string, kind: KeyKind, 
-/**
- * Public id of the job that holds it.
- */
-ownerId: string, ownerState: JobState, 
-/**
- * Grows with each change of owner.
+ * Increases with each change of owner.
  */
 generation: number, 
 /**
- * When the owner took it, in ms; absent where nobody keeps that.
+ * When the owner acquired the key. Absent if the server does not record it.
  */
-registeredAt: number | null, 
+registeredAt: number | null, ttlMs: number | null, expiresAt: number | null, 
 /**
- * Window, in ms; absent without TTL.
- */
-ttlMs: number | null, 
-/**
- * End of the window, in ms; absent without TTL.
- */
-expiresAt: number | null, 
-/**
- * Strategy of the last add.
+ * The strategy of the last add.
  */
 strategy: Strategy, 
 /**
- * Adds absorbed since the owner took it.
+ * The number of duplicates since the owner acquired the key.
  */
 collapsed: number, 
 /**
- * Of those, with other data than the owner's.
+ * The number of those duplicates whose payload differed from the owner's.
  */
-dataDiffers: number, 
+dataDiffers: number, extended: number, replaced: number, lastDecision: LastDecision | null, 
 /**
- * How often the window was set anew.
- */
-extended: number, 
-/**
- * How often the owner was replaced.
- */
-replaced: number, 
-/**
- * The last add of this key.
- */
-lastDecision: LastDecision | null, 
-/**
- * What to look at, worst first; empty for a healthy key.
+ * The key's alerts, most severe first.
  */
 attention: Array<Attention>, 
 /**
- * What holds it and what will end it, in a sentence; only of places elsewhere.
+ * Describes the owner and when the key will be released. Set only for remote connections.
  */
 holder?: string, };

@@ -3,18 +3,6 @@ import type { KeyRef } from "./KeyRef";
 import type { KeysChip } from "./KeysChip";
 
 /**
- * Keys for an action on many.
+ * The keys that a bulk action applies to, at most 10,000.
  */
-export type KeysChosen = { "by": "refs", 
-/**
- * At most 10,000.
- */
-keys: Array<KeyRef>, } | { "by": "matching", 
-/**
- * Text of the filter box; empty for all.
- */
-filter: string, 
-/**
- * The chip that is switched on.
- */
-chip: KeysChip, };
+export type KeysChosen = { "by": "refs", keys: Array<KeyRef>, } | { "by": "matching", filter: string, chip: KeysChip, };

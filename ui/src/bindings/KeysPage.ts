@@ -3,32 +3,16 @@ import type { EndedKey } from "./EndedKey";
 import type { KeyCounts } from "./KeyCounts";
 import type { KeyRow } from "./KeyRow";
 
-export type KeysPage = { 
+export type KeysPage = { revision: number, now: number, rows: Array<KeyRow>, next: string | null, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, rows: Array<KeyRow>, 
-/**
- * Cursor of the next page; absent at the end.
- */
-next: string | null, 
-/**
- * Keys that match.
+ * The number of matching keys.
  */
 total: number, 
 /**
- * Keys that the filter and chip hide.
+ * The number of keys that the filter and chip exclude.
  */
 hidden: number, 
 /**
- * Keys that ended in the last 3 s, newest first, at most 200.
+ * Keys that were released or expired in the last 3s, newest first, at most 200.
  */
-ended: Array<EndedKey>, 
-/**
- * Numbers at the chips, without the filter.
- */
-counts: KeyCounts, };
+ended: Array<EndedKey>, counts: KeyCounts, };

@@ -4,46 +4,30 @@ import type { KeyRef } from "./KeyRef";
 import type { KeyRow } from "./KeyRow";
 
 /**
- * What a release of many keys would do.
+ * The expected effect of releasing several keys.
  */
-export type KeysPreview = { 
+export type KeysPreview = { revision: number, now: number, 
 /**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * The keys it would be tried on, to be sent back with the release.
+ * The keys to send back with the release.
  */
 keys: Array<KeyRef>, 
 /**
- * Of those that were chosen one by one: how many changed or ended since. They will be left alone.
+ * The number of selected keys that have since changed or been released, and will be skipped.
  */
 changed: number, 
 /**
- * By state of the owner, the riskiest last.
+ * The keys by owner state, riskiest last.
  */
 groups: Array<KeyGroup>, 
 /**
- * Owners that are active.
+ * The number of active owners.
  */
-active: number, 
+active: number, sample: Array<KeyRow>, 
 /**
- * The first few.
- */
-sample: Array<KeyRow>, 
-/**
- * Said when there are more than one action takes.
+ * Set if more keys match than one action can release.
  */
 note: string | null, 
 /**
- * What is to be expected afterwards, where that is known.
+ * What to expect after the release, if that is known.
  */
-outlook: string | null, 
-/**
- * Whether all of it can be undone.
- */
-undoable: boolean, };
+outlook: string | null, undoable: boolean, };

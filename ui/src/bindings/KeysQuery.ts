@@ -2,31 +2,8 @@
 import type { KeysChip } from "./KeysChip";
 import type { KeysSort } from "./KeysSort";
 
+export type KeysQuery = { filter: string, chip: KeysChip, sort: KeysSort, 
 /**
- * Which keys to list, and in which order.
+ * Reverses the column's default order.
  */
-export type KeysQuery = { 
-/**
- * Text of the filter box; empty for all.
- */
-filter: string, 
-/**
- * The chip that is switched on.
- */
-chip: KeysChip, 
-/**
- * The column that orders the rows.
- */
-sort: KeysSort, 
-/**
- * True for the reverse of the column's natural order.
- */
-reverse: boolean, 
-/**
- * `next` of the page before this one; absent for the first rows.
- */
-after: string | null, 
-/**
- * Rows wanted, 0 to 200.
- */
-limit: number, };
+reverse: boolean, after: string | null, limit: number, };

@@ -2,36 +2,20 @@
 import type { Chip } from "./Chip";
 import type { Decision } from "./Decision";
 
-export type LaneAdd = { 
+export type LaneAdd = { t: number, 
 /**
- * When.
+ * The payload version.
  */
-t: number, 
+v: number, decision: Decision, chip: Chip, warn: boolean, 
 /**
- * Version of its data.
- */
-v: number, 
-/**
- * What was decided.
- */
-decision: Decision, 
-/**
- * Word and colour of it.
- */
-chip: Chip, 
-/**
- * Whether it deserves a second look.
- */
-warn: boolean, 
-/**
- * The sentence, as in the log of adds.
+ * The explanation, as in the add log.
  */
 why: string, 
 /**
- * Public id of the job that stands for it.
+ * The job that was created or returned.
  */
 job: string | null, 
 /**
- * Whether the broker made it, out of data that was kept.
+ * Whether this is a deferred add that the broker turned into a job.
  */
 follows: boolean, };

@@ -2,20 +2,12 @@
 import type { LaneEnd } from "./LaneEnd";
 import type { LaneSpan } from "./LaneSpan";
 
-export type LaneJob = { 
+export type LaneJob = { id: string, 
 /**
- * Public id.
+ * The payload version.
  */
-id: string, 
+v: number, queue: string, 
 /**
- * Version of its data.
- */
-v: number, 
-/**
- * Queue it lives in.
- */
-queue: string, 
-/**
- * Its states one after another, without gaps.
+ * The job's consecutive states, without gaps.
  */
 spans: Array<LaneSpan>, end: LaneEnd | null, };

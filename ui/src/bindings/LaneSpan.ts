@@ -2,18 +2,14 @@
 import type { JobState } from "./JobState";
 
 /**
- * A stretch of a job's life in one state.
+ * An interval that a job spent in one state.
  */
-export type LaneSpan = { state: JobState, 
+export type LaneSpan = { state: JobState, from: number, 
 /**
- * Its beginning.
- */
-from: number, 
-/**
- * Its end; absent while it lasts.
+ * Absent for the current state.
  */
 to: number | null, 
 /**
- * Since when its worker is gone.
+ * When the job's worker was killed.
  */
 workerGone: number | null, };

@@ -2,14 +2,14 @@
 import type { LaneStrategy } from "./LaneStrategy";
 
 /**
- * What a lane does with every add.
+ * The options that a lane applies to every add.
  */
 export type LaneSpec = { strategy: LaneStrategy, 
 /**
- * Window of the key, in ms, 0 to 3,600,000; absent = none. Only strategies with a key take one.
+ * Up to 3,600,000. Allowed only for strategies that have a key.
  */
 ttlMs: number | null, 
 /**
- * Delay of each job, in ms, 0 to 3,600,000.
+ * Up to 3,600,000.
  */
 delayMs: number, };

@@ -5,36 +5,20 @@ import type { LaneJob } from "./LaneJob";
 import type { LaneKey } from "./LaneKey";
 import type { LaneSpec } from "./LaneSpec";
 
-export type LaneView = { 
+export type LaneView = { spec: LaneSpec, 
 /**
- * What it does with every add.
- */
-spec: LaneSpec, 
-/**
- * The same in words, such as `extend, TTL 3 s`.
+ * Describes `spec`, such as `extend, TTL 3s`.
  */
 title: string, 
 /**
- * Every job it made, oldest first.
+ * Oldest first, like `adds` and `keys`.
  */
-jobs: Array<LaneJob>, 
+jobs: Array<LaneJob>, adds: Array<LaneAdd>, keys: Array<LaneKey>, figures: LaneFigures, 
 /**
- * Every add, oldest first.
- */
-adds: Array<LaneAdd>, 
-/**
- * Every holding of a key or job id, oldest first.
- */
-keys: Array<LaneKey>, 
-/**
- * What came of it.
- */
-figures: LaneFigures, 
-/**
- * Jobs that a worker could take now.
+ * The number of jobs that are ready to run.
  */
 ready: number, 
 /**
- * Jobs in the hands of a worker that is there.
+ * The number of jobs held by a live worker.
  */
 held: number, };

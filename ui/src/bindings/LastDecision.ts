@@ -2,23 +2,4 @@
 import type { Chip } from "./Chip";
 import type { Decision } from "./Decision";
 
-/**
- * The last decision about a key.
- */
-export type LastDecision = { 
-/**
- * What was decided.
- */
-decision: Decision, 
-/**
- * Word and colour of it.
- */
-chip: Chip, 
-/**
- * When, in ms.
- */
-at: number, 
-/**
- * Who asked.
- */
-client: string, };
+export type LastDecision = { decision: Decision, chip: Chip, at: number, client: string, };

@@ -2,26 +2,14 @@
 import type { JobState } from "./JobState";
 
 /**
- * A piece of a job's life.
+ * One interval of a job's timeline.
  */
-export type LifeSpan = { 
+export type LifeSpan = { from: number, 
 /**
- * In ms.
- */
-from: number, 
-/**
- * In ms; absent while it lasts.
+ * Absent for the current interval.
  */
 to: number | null, 
 /**
- * The state that it is drawn as; of an attempt, what came of it.
+ * The state to draw. For an attempt, this is its outcome.
  */
-state: JobState, 
-/**
- * What the job did, and why.
- */
-text: string, 
-/**
- * Who ran it, where that is known.
- */
-worker: string | null, };
+state: JobState, text: string, worker: string | null, };

@@ -2,18 +2,10 @@
 import type { RateLimit } from "./RateLimit";
 
 /**
- * The limits that a queue has from now on; what is absent is cleared, and a temporary rate ends.
+ * Replaces a queue's limits. An absent limit is cleared, and any temporary rate limit ends.
  */
-export type LimitChange = { 
+export type LimitChange = { queue: string, 
 /**
- * Name of the queue.
+ * Maximum number of active jobs. With 0, no job is delivered.
  */
-queue: string, 
-/**
- * Active jobs at once; 0 = none.
- */
-concurrency: number | null, 
-/**
- * Jobs in a time.
- */
-rate: RateLimit | null, };
+concurrency: number | null, rate: RateLimit | null, };

@@ -3,162 +3,62 @@ import type { BackoffAsked } from "./BackoffAsked";
 import type { RepeatAsked } from "./RepeatAsked";
 
 /**
- * An add made in the window. Absent options mean what they mean for a client that leaves them out.
+ * The options of an add. An absent option has the same default as it has for a client.
  */
 export type NewAdd = { 
 /**
- * The logged add it was made from. The new entry points to it, and what was not changed of its payload stays as it is.
+ * The logged add that this one was copied from. Unedited parts of its payload keep their exact encoding.
  */
-origin: number | null, 
+origin: number | null, queue: string, 
 /**
- * Queue to add to.
- */
-queue: string, 
-/**
- * Job name; empty for the default name.
+ * Empty for the default name.
  */
 name: string, 
 /**
- * The payload as text, empty for none. Absent: the payload of `origin`, untouched.
+ * The payload as text, or empty for no payload. If absent, the payload of `origin` is sent unchanged.
  */
-dataText: string | null, 
+dataText: string | null, jobId: string | null, dedupId: string | null, 
 /**
- * Custom job id.
- */
-jobId: string | null, 
-/**
- * Deduplication id.
- */
-dedupId: string | null, 
-/**
- * The key is the hash of the payload, unless `dedupId` gives one.
+ * Uses the payload's hash as the key, unless `dedupId` is set.
  */
 dedupHash: boolean, 
 /**
- * Window of the deduplication, in milliseconds.
+ * The TTL of the deduplication key.
  */
-ttlMs: number | null, 
+ttlMs: number | null, extend: boolean, replace: boolean, 
 /**
- * Sets the window anew when the key is held.
+ * Defers the add while the owner is active.
  */
-extend: boolean, 
+keepLastIfActive: boolean, delayMs: number | null, 
 /**
- * Takes the place of an owner that has not started.
+ * Higher priorities run first. Within a group, lower priorities run first.
  */
-replace: boolean, 
+priority: number | null, attempts: number | null, backoff: BackoffAsked | null, timeoutMs: number | null, 
 /**
- * While the owner is active the add is kept, and becomes a job when the owner ends.
+ * The job is dropped if no worker pulls it within this time.
  */
-keepLastIfActive: boolean, 
+jobTtlMs: number | null, lifo: boolean, 
 /**
- * Milliseconds until the job may run.
+ * The add survives a power failure, not only a killed process.
  */
-delayMs: number | null, 
+durable: boolean, removeOnComplete: boolean, removeOnFail: boolean, stallTimeoutMs: number | null, tags: Array<string>, 
 /**
- * Higher runs earlier; in a group lower runs earlier.
+ * IDs of jobs that must complete first.
  */
-priority: number | null, 
+dependsOn: Array<string>, parentId: string | null, childrenIds: Array<string>, groupId: string | null, 
 /**
- * Attempts before the job fails for good.
- */
-attempts: number | null, 
-/**
- * Wait before another attempt.
- */
-backoff: BackoffAsked | null, 
-/**
- * Longest run of one attempt, in milliseconds.
- */
-timeoutMs: number | null, 
-/**
- * The job is dropped when it was not taken within so many milliseconds.
- */
-jobTtlMs: number | null, 
-/**
- * Newest first.
- */
-lifo: boolean, 
-/**
- * Survives a power loss, not only a killed process.
- */
-durable: boolean, 
-/**
- * Forget the job when it completes.
- */
-removeOnComplete: boolean, 
-/**
- * Forget the job when it fails for good.
- */
-removeOnFail: boolean, 
-/**
- * Silence after which the job counts as stalled, in milliseconds.
- */
-stallTimeoutMs: number | null, 
-/**
- * Free labels.
- */
-tags: Array<string>, 
-/**
- * Ids of jobs that must complete first.
- */
-dependsOn: Array<string>, 
-/**
- * Id of the parent job.
- */
-parentId: string | null, 
-/**
- * Ids of the child jobs.
- */
-childrenIds: Array<string>, 
-/**
- * The group whose lane the job waits in.
- */
-groupId: string | null, 
-/**
- * The add is refused while the group has so many queued jobs.
+ * The add is rejected if the group already has this many queued jobs.
  */
 groupMaxSize: number | null, 
 /**
- * Becomes the job's time of creation, in milliseconds since the epoch.
+ * The job's creation time, in milliseconds since the epoch.
  */
-timestamp: number | null, 
+timestamp: number | null, stackTraceLimit: number | null, keepLogs: number | null, 
 /**
- * Lines of a stack trace that are kept.
- */
-stackTraceLimit: number | null, 
-/**
- * Log lines that are kept.
- */
-keepLogs: number | null, 
-/**
- * Largest payload, in bytes.
+ * Maximum payload size in bytes.
  */
 sizeLimit: number | null, 
 /**
- * Stored with the job.
+ * This and the next five options are only stored with the job.
  */
-debounceId: string | null, 
-/**
- * Stored with the job.
- */
-debounceTtl: number | null, 
-/**
- * Stored with the job.
- */
-failParentOnFailure: boolean, 
-/**
- * Stored with the job.
- */
-removeDependencyOnFailure: boolean, 
-/**
- * Stored with the job.
- */
-continueParentOnFailure: boolean, 
-/**
- * Stored with the job.
- */
-ignoreDependencyOnFailure: boolean, 
-/**
- * Makes its successor when it completes.
- */
-repeat: RepeatAsked | null, };
+debounceId: string | null, debounceTtl: number | null, failParentOnFailure: boolean, removeDependencyOnFailure: boolean, continueParentOnFailure: boolean, ignoreDependencyOnFailure: boolean, repeat: RepeatAsked | null, };

@@ -7,102 +7,58 @@ import type { NavCounts } from "./NavCounts";
 import type { Notice } from "./Notice";
 
 /**
- * State of the broker and the counts beside the navigation.
+ * The broker's state and the counts in the navigation.
  */
-export type Overview = { 
+export type Overview = { revision: number, now: number, 
 /**
- * See the module `view`.
+ * When this view will change because of the passage of time alone, if ever.
  */
-revision: number, 
+staleAt: number | null, version: string, broker: BrokerState, 
 /**
- * The broker's clock, in ms.
+ * The address that the broker listens on, or is trying to listen on.
  */
-now: number, 
+host: string, port: number, 
 /**
- * When this will be different though nothing happens, in ms; absent when that is never.
- */
-staleAt: number | null, 
-/**
- * Version of the program.
- */
-version: string, 
-/**
- * What the broker does now.
- */
-broker: BrokerState, 
-/**
- * Address really bound, or the one wanted while it is not.
- */
-host: string, 
-/**
- * Port really bound, or the one wanted.
- */
-port: number, 
-/**
- * Address of the HTTP interface; absent while it is closed.
+ * Absent while the HTTP API is disabled.
  */
 httpUrl: string | null, 
 /**
- * Path of the data file; absent for a workspace in memory.
+ * Absent for an in-memory database.
  */
-dataFile: string | null, 
+dataFile: string | null, dataBytes: number, 
 /**
- * Size of the data file, in bytes.
+ * The error that clients received, if the last write to the database failed.
  */
-dataBytes: number, 
+storageTrouble: string | null, startedAt: number, counts: NavCounts, 
 /**
- * Why the file could not be written the last time, as clients were told; absent when it could.
+ * Averaged over the last few seconds.
  */
-storageTrouble: string | null, 
+addsPerS: number, connections: number, 
 /**
- * When the broker started, in ms.
+ * Workers that have registered or are pulling jobs.
  */
-startedAt: number, 
+workers: number, dedupWindow: DedupWindow, 
 /**
- * Numbers beside the navigation.
- */
-counts: NavCounts, 
-/**
- * Adds per second, over the last seconds.
- */
-addsPerS: number, 
-/**
- * Open connections.
- */
-connections: number, 
-/**
- * Registered or pulling workers.
- */
-workers: number, 
-/**
- * When a key with TTL ends.
- */
-dedupWindow: DedupWindow, 
-/**
- * Whether a client ever connected to this data file.
+ * Whether a client has ever connected with this database.
  */
 everConnected: boolean, 
 /**
- * Label of the client that connected last.
+ * The label of the client that connected most recently.
  */
 lastClient: string | null, 
 /**
- * Oldest entry of the log of adds.
+ * The oldest entry in the add log.
  */
-firstAddSeq: number | null, 
+firstAddSeq: number | null, readOnly: boolean, 
 /**
- * Whether the window may only look.
- */
-readOnly: boolean, 
-/**
- * What happened to the data file or the clock, oldest first, at most 8.
+ * Events that affected the database or the clock, oldest first, at most 8.
  */
 notices: Array<Notice>, 
 /**
- * One for each cause, raised or not.
+ * One entry for each cause, whether active or not.
  */
 alarms: Array<Alert>, 
 /**
- * The place elsewhere that this is about; absent for the own broker.
+ * Absent for the local broker.
  */
 place?: ConnectionView, };

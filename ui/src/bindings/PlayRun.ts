@@ -4,31 +4,20 @@ import type { PlayLine } from "./PlayLine";
 import type { Scenario } from "./Scenario";
 import type { ScriptStep } from "./ScriptStep";
 
+export type PlayRun = { scenario: Scenario, 
 /**
- * Everything that happened in a run.
- */
-export type PlayRun = { 
-/**
- * What is played.
- */
-scenario: Scenario, 
-/**
- * What was done by hand so far together with the script's steps; empty when nothing was done by hand.
+ * The manual actions merged with the script's steps. Empty if there were no manual actions.
  */
 played: Array<ScriptStep>, 
 /**
- * Version of the newest data that was added; 0 before the first add.
+ * The latest payload version, or 0 before the first add.
  */
-newestV: number, 
-/**
- * In the order of the scenario's.
- */
-lanes: Array<LaneView>, 
+newestV: number, lanes: Array<LaneView>, 
 /**
  * The log, oldest first.
  */
 lines: Array<PlayLine>, 
 /**
- * Lines that were dropped, oldest first.
+ * The number of older lines that were dropped.
  */
 linesDropped: number, };

@@ -3,12 +3,9 @@ import type { Scenario } from "./Scenario";
 import type { WorkerMove } from "./WorkerMove";
 import type { WorkerSpec } from "./WorkerSpec";
 
-/**
- * What a window does in its run.
- */
 export type PlaygroundAct = { "do": "look", 
 /**
- * The revision that the window has; the content is left out when it is still that.
+ * If the session is still at this revision, the response omits `run`.
  */
 since: number | null, } | { "do": "load", scenario: Scenario, } | { "do": "open", 
 /**
@@ -20,26 +17,18 @@ text: string, } | { "do": "run" } | { "do": "pause" } | { "do": "step" } | { "do
  */
 speed: number, } | { "do": "add", 
 /**
- * Version of its data; absent for the next one.
+ * The payload version. Defaults to the next one.
  */
 v: number | null, 
 /**
- * Another key or job id than the scenario's.
+ * Overrides the scenario's key or job ID.
  */
 key: string | null, 
 /**
- * Another queue than the scenario's.
+ * Overrides the scenario's queue.
  */
 queue: string | null, } | { "do": "work", 
 /**
- * In this lane, from 0; absent for all.
+ * The zero-based lane, or absent for all lanes.
  */
-lane: number | null, 
-/**
- * What it does.
- */
-what: WorkerMove, } | { "do": "setWorker", 
-/**
- * From now on.
- */
-worker: WorkerSpec, };
+lane: number | null, what: WorkerMove, } | { "do": "setWorker", worker: WorkerSpec, };

@@ -2,31 +2,24 @@
 import type { PlayClock } from "./PlayClock";
 import type { PlayRun } from "./PlayRun";
 
-/**
- * A window's run as it stands.
- */
 export type PlaygroundView = { 
 /**
- * Grows with everything that happens but the passing of time.
+ * Increases with every event, but not with the passage of time.
  */
-revision: number, 
+revision: number, clock: PlayClock, 
 /**
- * Whether time passes.
- */
-clock: PlayClock, 
-/**
- * Where the clock stands.
+ * The current time.
  */
 tMs: number, 
 /**
- * Milliseconds of the run in one of the wall's.
+ * The run's speed, as a multiple of real time.
  */
 speed: number, 
 /**
- * Why the clock stands still, or why nothing was done; one sentence.
+ * Why the clock is stopped, or why the action had no effect.
  */
 note: string | null, 
 /**
- * The rest; absent when it is what the window has already.
+ * Absent if the UI already has this revision.
  */
 run: PlayRun | null, };

@@ -6,70 +6,30 @@ import type { RuleInForce } from "./RuleInForce";
 
 export type QueueRow = { name: string, 
 /**
- * Ready to run, prioritized ones included.
+ * Includes prioritized jobs.
  */
-waiting: number, 
+waiting: number, active: number, delayed: number, waitingChildren: number, failed: number, completed: number, keys: number, 
 /**
- * A worker has them.
- */
-active: number, 
-/**
- * Run later.
- */
-delayed: number, 
-/**
- * Run when their children ended.
- */
-waitingChildren: number, 
-/**
- * Ended badly.
- */
-failed: number, 
-/**
- * Ended well and kept.
- */
-completed: number, 
-/**
- * Keys held.
- */
-keys: number, 
-/**
- * Jobs made in each of the last 60 full seconds, oldest first; empty when nothing happened.
+ * The jobs created in each of the last 60 complete seconds, oldest first. Empty if the queue was idle.
  */
 added: Array<number>, 
 /**
- * Adds that made no job, in the same seconds.
+ * The duplicates in the same seconds.
  */
 collapsed: Array<number>, 
 /**
- * Jobs that ended in them.
+ * The jobs that finished in the same seconds.
  */
 ended: Array<number>, 
 /**
- * When the oldest ready job was added, in ms.
+ * When the oldest ready job was added.
  */
 oldestWaitingAt: number | null, 
 /**
- * Workers that take from it, where that is known.
+ * Absent if the server does not report its workers.
  */
-workers: number | null, 
+workers: number | null, paused: boolean, limits: QueueLimits, 
 /**
- * Whether it hands out no jobs.
+ * A short warning, such as `no workers`.
  */
-paused: boolean, limits: QueueLimits, 
-/**
- * A few words when something is wrong, such as `no workers`; absent for a healthy queue.
- */
-note: string | null, 
-/**
- * What it takes for a repeat, if it has a rule.
- */
-rule: RuleInForce | null, 
-/**
- * What is set about stalled jobs and dead letters.
- */
-config: QueueConfig, 
-/**
- * Possible actions.
- */
-can: Array<ActionStatus>, };
+note: string | null, rule: RuleInForce | null, config: QueueConfig, can: Array<ActionStatus>, };

@@ -2,14 +2,6 @@
 import type { QueueRow } from "./QueueRow";
 
 /**
- * All queues, by name.
+ * All queues, sorted by name.
  */
-export type QueuesView = { 
-/**
- * See the module `view`.
- */
-revision: number, 
-/**
- * The broker's clock, in ms.
- */
-now: number, rows: Array<QueueRow>, };
+export type QueuesView = { revision: number, now: number, rows: Array<QueueRow>, };

@@ -2,42 +2,18 @@
 import type { JobState } from "./JobState";
 
 /**
- * What a release would do.
+ * The expected effect of releasing a key.
  */
-export type ReleasePreview = { 
+export type ReleasePreview = { queue: string, key: string, ownerId: string, ownerState: JobState, generation: number, 
 /**
- * Queue it is scoped to.
- */
-queue: string, 
-/**
- * The whole key.
- */
-key: string, 
-/**
- * Public id of the owner.
- */
-ownerId: string, ownerState: JobState, 
-/**
- * Grows with each change of owner.
- */
-generation: number, 
-/**
- * What becomes of the owner and of the next add.
+ * What happens to the owner and to the next add.
  */
 text: string, 
 /**
- * Whether two jobs could run at once; the focus then starts on Cancel.
+ * Whether two jobs could run concurrently. If so, the UI focuses Cancel.
  */
-risky: boolean, 
+risky: boolean, allowed: boolean, 
 /**
- * Whether a release is possible.
+ * Why the release is not allowed.
  */
-allowed: boolean, 
-/**
- * Why not.
- */
-reason: string | null, 
-/**
- * Whether it can be undone.
- */
-undoable: boolean, };
+reason: string | null, undoable: boolean, };

@@ -2,14 +2,10 @@
 import type { RuleAsked } from "./RuleAsked";
 
 /**
- * The rule that a queue has.
+ * A queue's current rule.
  */
 export type RuleInForce = { rule: RuleAsked, 
 /**
- * Whether it only marks repeats in the log of adds.
+ * Whether the rule is a dry run.
  */
-mark: boolean, 
-/**
- * The same in words.
- */
-text: string, };
+mark: boolean, text: string, };

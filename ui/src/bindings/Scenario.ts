@@ -4,27 +4,27 @@ import type { ScriptStep } from "./ScriptStep";
 import type { WorkerSpec } from "./WorkerSpec";
 
 /**
- * A whole scenario. Its JSON is the file that Share writes and Open reads.
+ * A scenario, as Share saves it and Open reads it.
  */
 export type Scenario = { 
 /**
- * Short name, unique among those that are shipped; `custom` for one's own.
+ * Unique among the built-in scenarios; `custom` for a user's own.
  */
 id: string, 
 /**
- * What it is called, 1 to 80 characters.
+ * 1 to 80 characters.
  */
 title: string, 
 /**
- * What happens, what to watch, which option to take; at most 5 lines of 400 characters.
+ * The description: at most 5 lines of 400 characters.
  */
 text: Array<string>, 
 /**
- * Queue of the adds that name none.
+ * The default queue of adds.
  */
 queue: string, 
 /**
- * Key or job id of the adds that name none, 1 to 256 characters.
+ * The default key or job ID of adds, 1 to 256 characters.
  */
 key: string, 
 /**
@@ -32,14 +32,14 @@ key: string,
  */
 lanes: Array<LaneSpec>, 
 /**
- * How jobs are worked on, in every lane.
+ * Applies to every lane.
  */
 worker: WorkerSpec, 
 /**
- * What happens by itself, in order of time; empty for a scenario that is played by hand.
+ * Scripted steps in time order. Empty for an interactive scenario.
  */
 script: Array<ScriptStep>, 
 /**
- * When the run ends by itself, in ms, 0 to 600,000; 0 for one that is played by hand.
+ * Up to 600,000, or 0 for an interactive scenario.
  */
 lengthMs: number, };

@@ -2,26 +2,22 @@
 import type { WorkerMove } from "./WorkerMove";
 
 /**
- * What a step does, in every lane at the same instant.
+ * A scripted action, applied to all lanes at the same instant.
  */
 export type ScriptAct = { "do": "add", 
 /**
- * The version of the data, 1 and more.
+ * The payload version, starting at 1.
  */
 v: number, 
 /**
- * Another key or job id than the scenario's.
+ * Overrides the scenario's key or job ID.
  */
 key: string | null, 
 /**
- * Another queue than the scenario's.
+ * Overrides the scenario's queue.
  */
-queue: string | null, } | { "do": "work", 
+queue: string | null, } | { "do": "work", what: WorkerMove, 
 /**
- * What it does.
- */
-what: WorkerMove, 
-/**
- * In this lane only, from 0; absent for all.
+ * The zero-based lane, or absent for all lanes.
  */
 lane: number | null, };

@@ -2,32 +2,25 @@
 import type { DataChoice } from "./DataChoice";
 import type { DedupWindow } from "./DedupWindow";
 
-/**
- * One setting to be changed.
- */
 export type SettingChange = { "setting": "address", 
 /**
  * An IP address, or `localhost`.
  */
-host: string, 
+host: string, port: number, } | { "setting": "tokens", 
 /**
- * 1 to 65535.
- */
-port: number, } | { "setting": "tokens", 
-/**
- * None = everybody may connect.
+ * If empty, clients do not need to authenticate.
  */
 tokens: Array<string>, } | { "setting": "data", data: DataChoice, } | { "setting": "empty" } | { "setting": "backUp", 
 /**
- * A whole path, at which nothing lies yet.
+ * An absolute path that does not exist yet.
  */
 path: string, } | { "setting": "restore", 
 /**
- * The backup's whole path.
+ * An absolute path.
  */
 path: string, } | { "setting": "startAfresh" } | { "setting": "import", 
 /**
- * The file's whole path.
+ * An absolute path.
  */
 path: string, } | { "setting": "moveOut", 
 /**
@@ -35,14 +28,10 @@ path: string, } | { "setting": "moveOut",
  */
 address: string, 
 /**
- * Absent for all.
+ * Absent for all queues.
  */
 queue: string | null, 
 /**
- * Only say what would move, and what would stay.
+ * Only reports what would be moved.
  */
-preview: boolean, } | { "setting": "readOnly", 
-/**
- * Whether it may not act.
- */
-on: boolean, } | { "setting": "http", on: boolean, } | { "setting": "dedupWindow", window: DedupWindow, };
+preview: boolean, } | { "setting": "readOnly", on: boolean, } | { "setting": "http", on: boolean, } | { "setting": "dedupWindow", window: DedupWindow, };

@@ -2,72 +2,48 @@
 import type { DataKind } from "./DataKind";
 import type { DedupWindow } from "./DedupWindow";
 
-export type SettingsView = { 
+export type SettingsView = { revision: number, now: number, 
 /**
- * See the module `view`.
+ * The address that the broker listens on, or is trying to listen on.
  */
-revision: number, 
+host: string, port: number, loopback: boolean, 
 /**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * Address for clients, as it is or as it is wanted.
- */
-host: string, port: number, 
-/**
- * Whether only this machine can reach it.
- */
-loopback: boolean, 
-/**
- * How many tokens there are, of which clients must know one; 0 = everybody may connect.
+ * With 0, clients do not need to authenticate.
  */
 authTokenCount: number, 
 /**
- * The tokens; empty in a window that could not change them.
+ * Empty if this UI cannot change the tokens.
  */
 authTokens: Array<string>, 
 /**
- * Whether clients must speak TLS; only a start changes that.
+ * Whether clients must use TLS. Changing this requires a restart.
  */
-tls: boolean, 
+tls: boolean, data: DataKind, dataFile: string, dataBytes: number, 
 /**
- * How the data was named.
- */
-data: DataKind, dataFile: string, 
-/**
- * Its size, in bytes.
- */
-dataBytes: number, 
-/**
- * When a key with TTL ends, until the next start.
+ * The setting in effect.
  */
 dedupWindow: DedupWindow, 
 /**
- * The same after it.
+ * The setting that applies after a restart.
  */
-dedupWindowNext: DedupWindow, 
+dedupWindowNext: DedupWindow, readOnly: boolean, 
 /**
- * Whether this window may only look.
- */
-readOnly: boolean, 
-/**
- * Whether that cannot be switched off here.
+ * Whether this UI cannot turn read-only mode off.
  */
 readOnlyLocked: boolean, 
 /**
- * Address of the HTTP interface; none while it is closed.
+ * Absent while the HTTP API is disabled.
  */
 httpUrl: string | null, 
 /**
- * The address that opens the app in a browser, for a window that could change it. It holds a secret.
+ * The link to the web UI, which contains a token. Absent if this UI cannot change settings.
  */
 pageLink: string | null, 
 /**
- * Whether changes hold after the program ended.
+ * Whether changes persist across restarts.
  */
 kept: boolean, 
 /**
- * Settings that the start was given by flag or environment, so that they win the next time too.
+ * Settings given by a flag or an environment variable, which take precedence again at the next start.
  */
 pinned: Array<string>, };

@@ -2,22 +2,18 @@
 import type { NewAdd } from "./NewAdd";
 
 /**
- * An add to be sent many times.
+ * Sends an add repeatedly.
  */
-export type StartRun = { 
+export type StartRun = { add: NewAdd, 
 /**
- * What is sent.
- */
-add: NewAdd, 
-/**
- * How often, 1 to 1,000.
+ * 1 to 1,000.
  */
 times: number, 
 /**
- * Time from one add to the next, 0 to 60,000 ms.
+ * The interval between adds, up to 60,000.
  */
 gapMs: number, 
 /**
- * Over how many connections, 1 to 16.
+ * 1 to 16.
  */
 connections: number, };

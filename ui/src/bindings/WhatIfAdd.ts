@@ -2,23 +2,8 @@
 import type { Chip } from "./Chip";
 import type { WhatIfValue } from "./WhatIfValue";
 
+export type WhatIfAdd = { seq: number, at: number, chip: Chip, 
 /**
- * An add of a group.
- */
-export type WhatIfAdd = { 
-/**
- * Its number in the log.
- */
-seq: number, 
-/**
- * When it came, in ms.
- */
-at: number, 
-/**
- * What would have been decided.
- */
-chip: Chip, 
-/**
- * Parts in which the adds of the group differ, at most 4.
+ * Up to 4 fields that differ within the group.
  */
 values: Array<WhatIfValue>, };

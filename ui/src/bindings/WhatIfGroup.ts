@@ -2,26 +2,22 @@
 import type { WhatIfAdd } from "./WhatIfAdd";
 
 /**
- * Adds that would have become one job.
+ * Adds that would have resulted in one job.
  */
 export type WhatIfGroup = { 
 /**
- * What they share.
+ * The values that the adds share.
  */
-title: string, 
+title: string, adds: number, 
 /**
- * How many they are.
- */
-adds: number, 
-/**
- * What would have become of their data.
+ * What would have happened to their payloads.
  */
 data: string, 
 /**
- * Whether some of it would have been lost.
+ * Whether a different payload would have been discarded.
  */
 loses: boolean, 
 /**
- * Its first adds, at most 20.
+ * The first 20 adds.
  */
 first: Array<WhatIfAdd>, };

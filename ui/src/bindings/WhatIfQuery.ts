@@ -2,26 +2,26 @@
 import type { RuleAsked } from "./RuleAsked";
 
 /**
- * Which rule to try, on which adds of the log.
+ * Simulates a rule on the add log.
  */
 export type WhatIfQuery = { 
 /**
- * Name of the queue; absent for the one with the most adds that a rule would be for.
+ * Defaults to the queue with the most adds that a rule would apply to.
  */
 queue: string | null, 
 /**
- * Absent for the one that is proposed.
+ * Defaults to the suggested rule.
  */
 rule: RuleAsked | null, 
 /**
- * Whether adds with a key or job id of their own count, too. A rule leaves those alone.
+ * Includes adds that have their own key or job ID, although a rule never applies to them.
  */
 withOwn: boolean, 
 /**
- * Groups to leave out, from the first on.
+ * The number of groups to skip.
  */
 after: number, 
 /**
- * Groups wanted, 0 to 200.
+ * The number of groups to return, at most 200.
  */
 limit: number, };

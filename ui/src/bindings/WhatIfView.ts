@@ -4,80 +4,68 @@ import type { WhatIfGroup } from "./WhatIfGroup";
 import type { WhatIfPart } from "./WhatIfPart";
 import type { WhatIfQueue } from "./WhatIfQueue";
 
-export type WhatIfView = { 
+export type WhatIfView = { now: number, 
 /**
- * The broker's clock, in ms.
- */
-now: number, 
-/**
- * The queue whose adds were judged; empty when the log has none.
+ * The simulated queue. Empty if the log has no adds.
  */
 queue: string, 
 /**
- * All queues with adds in the log, those first that a rule has the most adds of.
+ * All queues in the log, sorted by the number of adds that a rule would apply to.
  */
-queues: Array<WhatIfQueue>, 
+queues: Array<WhatIfQueue>, rule: RuleAsked, ruleText: string, 
 /**
- * The rule that was tried.
- */
-rule: RuleAsked, 
-/**
- * The same in words.
- */
-ruleText: string, 
-/**
- * Parts of the data, in the order in which they come.
+ * The payload fields, in order of appearance.
  */
 parts: Array<WhatIfPart>, 
 /**
- * Adds that were judged.
+ * The number of simulated adds.
  */
 adds: number, 
 /**
- * Jobs that the rule would have made of them.
+ * The number of jobs that they would have created.
  */
 jobs: number, 
 /**
- * Adds that it would have absorbed.
+ * The number of duplicates.
  */
 absorbed: number, 
 /**
- * Of these, how many carried other data than what ran.
+ * The number of duplicates whose payload differs from the one that ran.
  */
 otherData: number, 
 /**
- * The answer in a sentence.
+ * A summary of the result.
  */
 answer: string, 
 /**
- * What would have become of the data; empty when nothing was absorbed.
+ * What would have happened to the duplicates' payloads. Empty if there are no duplicates.
  */
 data: string, 
 /**
- * Chosen parts that are another one in every add: without them the rule may find repeats.
+ * Selected fields that differ in every add, and so prevent the rule from matching.
  */
 spoiledBy: Array<string>, 
 /**
- * What else to know: adds that were left out, ends of jobs that are guessed.
+ * Caveats, such as excluded adds or estimated finish times.
  */
 notes: Array<string>, 
 /**
- * Adds with a key or job id of their own.
+ * The number of adds that have their own key or job ID.
  */
 withOwn: number, 
 /**
- * Programs whose adds a rule would be for.
+ * The clients whose adds a rule would apply to.
  */
 programs: Array<string>, 
 /**
- * The parts whose values are the titles of the groups; none where that is all data.
+ * The fields whose values form the group titles. Empty if the entire payload is compared.
  */
 titledBy: Array<string>, 
 /**
- * Those first that lose data.
+ * Groups that lose data come first.
  */
 groups: Array<WhatIfGroup>, 
 /**
- * How many groups there are.
+ * The number of groups.
  */
 total: number, };

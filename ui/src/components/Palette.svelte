@@ -3,6 +3,7 @@
   import { Command, Dialog } from 'bits-ui';
   import { openWith } from '../keys/keyActions.svelte';
   import { copyText } from '../lib/actions';
+  import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
   import { attention } from '../lib/attention.svelte';
   import { count, visible, type TimesMode } from '../lib/format';
@@ -77,10 +78,12 @@
     { id: 'shortcuts', label: 'Keyboard shortcuts', hint: '?', run: () => onshortcuts() },
   ];
   /** What only the own broker has. */
-  const AT_HOME = ['clients', 'start', 'attention', 'add', 'copy'];
+  const AT_HOME = ['clients', 'start', 'copy'];
   const offered = $derived(
     entries.filter(({ id }) => {
       if (id === 'elsewhere') return places.allowed;
+      if (id === 'add') return supports('addJobs');
+      if (id === 'attention') return supports('keyAlerts');
       return id === 'home' ? route.place.at !== undefined : !route.place.at || !AT_HOME.includes(id);
     }),
   );

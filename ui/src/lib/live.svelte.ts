@@ -258,7 +258,7 @@ export async function ask<R extends Request>(request: R, target?: Target): Promi
   const given = UNTARGETED.has(request.type) ? LOCAL : target;
   const at = given ?? currentTarget();
   try {
-    const envelope: R & Envelope = at === LOCAL ? request : { ...request, at };
+    const envelope = (at === LOCAL ? request : { ...request, at }) as R & Envelope;
     const [answer, others] = [theHost().rpc(envelope), together ?? []];
     others.push(answer);
     const reply = await answer;

@@ -12,6 +12,7 @@
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import ReplayJob from '../jobs/ReplayJob.svelte';
+  import { supports } from '../lib/capabilities';
   import { capitalized, clock, count, span, visible } from '../lib/format';
   import { brokerNow } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -33,8 +34,7 @@
   const fetchAdd = () => ask({ type: 'add', seq });
   const add = $derived(detail.value);
   const row = $derived(add?.row ?? null);
-  /** A place elsewhere keeps less of an add than the own broker. */
-  const elsewhere = $derived(live.overview?.place);
+  const hasLog = $derived(supports('addLog'));
 
   $effect(() => {
     void seq;
@@ -78,7 +78,7 @@
       {:else}Add #{seq}{/if}
     </h2>
     {#if row}
-      {@const source = [elsewhere ? '' : `#${seq}`, visible(row.client), row.queue, visible(row.name)]
+      {@const source = [hasLog ? `#${seq}` : '', visible(row.client), row.queue, visible(row.name)]
         .filter(Boolean)
         .join(' · ')}
       <div class="t2 cut num" title={source}>{source}</div>
@@ -92,7 +92,7 @@
   {/if}
   {#if add && row}
     <p class="why" data-testid="adds.why"><Sentence text={row.why} /></p>
-    {#if elsewhere && add.data && add.ownerData && !(add.data.complete && add.ownerData.complete)}
+    {#if !hasLog && add.data && add.ownerData && !(add.data.complete && add.ownerData.complete)}
       <p class="t2" data-testid="adds.notCompared">The payloads are too large to compare.</p>
     {:else if add.data && add.ownerData}
       <h3>Discarded payload</h3>
@@ -122,7 +122,7 @@
     {/if}
     <div class="row-buttons">
       <ActionButtons testid="adds" {actions} {row} can={add.can} />
-      {#if elsewhere && row.jobId && add.data?.complete}
+      {#if !hasLog && supports('replay') && row.jobId && add.data?.complete}
         {@const data = add.data}
         <ReplayJob id={row.jobId} own={row.decision === 'created'} read={() => Promise.resolve(data.text)} />
       {/if}
@@ -146,7 +146,7 @@
           >
         {:else}Not in use at the time of the add.{/if}
       </p>
-    {:else if row.idKind !== 'none' && !elsewhere}
+    {:else if row.idKind !== 'none' && hasLog}
       <h3>Key <code class="t2">{visible(row.idText)}</code></h3>
       <div class="faces">
         {@render face('before', add.keyBefore, 'adds.keyBefore')}
@@ -164,12 +164,12 @@
           file="add-{seq}.json"
           whole={add.can.some((can) => can.action === 'replay' && can.allowed)
             ? (plain) => ask({ type: 'addData', seq, plain })
-            : elsewhere && !add.data.complete && ['created', 'replaced'].includes(row.decision)
+            : !hasLog && !add.data.complete && ['created', 'replaced'].includes(row.decision)
               ? jobData(row.jobId)
               : undefined}
         />
-      {:else if elsewhere}
-        <p class="t2">{elsewhere.unknown ?? 'The payload was not stored.'}</p>
+      {:else if !hasLog}
+        <p class="t2">{live.overview?.place?.unknown ?? 'The payload was not stored.'}</p>
         {#if add.ownerData}
           <p class="t2 gap">Payload of the existing job:</p>
           <Payload
@@ -186,7 +186,7 @@
       {/if}
     {/key}
 
-    {#if !elsewhere}
+    {#if hasLog}
       <h3>Request</h3>
       <dl class="facts-list" data-testid="adds.asked">
         {#each add.asked as option (option.name)}<dt><code>{option.name}</code></dt>

@@ -14,6 +14,7 @@
   import OnlyThis from '../components/OnlyThis.svelte';
   import WordMark from '../components/WordMark.svelte';
   import { copyAsCode, replay, replayMany } from '../lib/actions';
+  import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
   import { address } from '../lib/broker';
   import { exportAdds } from '../lib/export';
@@ -112,8 +113,7 @@
   const took = (us: number) => (us < 1000 ? `${us}µs` : `${(us / 1000).toFixed(1)}ms`);
   const hasKey = (row: AddRow) => row.idKind === 'key' || row.idKind === 'hash';
   let clearing = $state(false);
-  /** A place elsewhere, which keeps less of an add than the own broker. */
-  const elsewhere = $derived(live.overview?.place);
+  const hasLog = $derived(supports('addLog'));
   const compact = $derived(settings.density === 'compact');
   const params = $derived(route.place.params);
   const within = $derived(params.within ?? '');
@@ -174,7 +174,7 @@
   chips={[
     { id: '', label: 'All', n: counts?.all },
     { id: 'collapsed', label: `Deduplicated ${share}%` },
-    ...(elsewhere
+    ...(!hasLog
       ? []
       : [
           { id: 'rejected', label: 'Rejected', n: counts?.rejected },
@@ -203,7 +203,7 @@
     return [idText || jobId || String(seq), 'the ID'];
   }}
   actions={ACTIONS}
-  entries={elsewhere
+  entries={!hasLog
     ? []
     : [
         {
@@ -218,7 +218,7 @@
           ? []
           : [{ id: 'clear', label: 'Clear log…', icon: 'cross' as const, danger: true, run: () => (clearing = true) }]),
       ]}
-  toggle={elsewhere
+  toggle={!hasLog
     ? undefined
     : {
         id: 'group',
@@ -278,7 +278,7 @@
   {#snippet notes()}<ElsewhereNote />{/snippet}
   {#snippet nothing()}
     {@const overview = live.overview}
-    {#if elsewhere}
+    {#if !hasLog}
       <p>No adds yet. New adds appear here as they happen.</p>
     {:else if overview && overview.counts.adds > 0}
       <p>The add log was cleared. Jobs and keys were not changed. New adds will appear here.</p>
@@ -290,7 +290,7 @@
     {:else}
       <p>No adds yet. Connect a client to <code>{address(overview)}</code> and add a job to see it here.</p>
     {/if}
-    {#if !elsewhere}
+    {#if supports('addJobs')}
       <div class="gap row-buttons center">
         <button class="btn primary" type="button" onclick={() => go('start')}>Get started</button>
         <button

@@ -13,6 +13,7 @@
   import Chart from '../history/Chart.svelte';
   import { CHARTS, during, toMinute, type TimeSpan } from '../history/charts';
   import Hotspots from '../history/Hotspots.svelte';
+  import { supports } from '../lib/capabilities';
   import { minute } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { visible } from '../lib/format';
@@ -27,7 +28,7 @@
   /** Other places do not tell of rejected adds, and 0 would be a claim. */
   const charts = CHARTS.map((spec) => ({
     ...spec,
-    series: spec.series.filter(({ of }) => !route.place.at || of !== 'rejected'),
+    series: spec.series.filter(({ of }) => supports('addLog') || of !== 'rejected'),
   }));
   const curves = new Detail<HistoryView>();
   const hotspots = new Detail<HotspotsView>();

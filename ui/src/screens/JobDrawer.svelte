@@ -16,6 +16,7 @@
   import JobOverview from '../jobs/JobOverview.svelte';
   import JobQuestions from '../jobs/JobQuestions.svelte';
   import ReplayJob from '../jobs/ReplayJob.svelte';
+  import { supports } from '../lib/capabilities';
   import { Detail } from '../lib/detail.svelte';
   import { visible, visibleLines } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
@@ -108,7 +109,7 @@
       <div class="row-buttons actions">
         <JobQuestions {job} changing />
         <ActionButtons testid="jobs" actions={BUTTONS} {row} can={job.can} />
-        {#if live.overview?.place}
+        {#if !supports('addLog') && supports('replay')}
           <ReplayJob {id} reason={job.can.find((one) => one.action === 'replay')?.reason ?? null} read={dataToEdit} />
         {/if}
         <JobQuestions {job} changing={false} />

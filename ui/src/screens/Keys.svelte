@@ -16,6 +16,7 @@
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import KeyBulkDialog from '../keys/KeyBulkDialog.svelte';
   import { actionsFor, byOwnerState, idOf, isStuck } from '../keys/keyActions.svelte';
+  import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
   import { count, visible } from '../lib/format';
   import { KEYS_FIELDS } from '../lib/filter';
@@ -55,9 +56,11 @@
   const HOLDER: Column = { id: 'holder', label: 'STATUS', width: 248, grow: 1.6, sort: 'owner' };
   /** Wider than on the local broker, to fit "never expires". */
   const REMOTE_LEFT: Column = { id: 'left', label: 'TIME LEFT', width: 140, sort: 'timeLeft' };
-  const elsewhere = $derived(route.place.at !== undefined);
+  const hasAlerts = $derived(supports('keyAlerts'));
   const columns = $derived(
-    elsewhere ? ELSEWHERE.map((id) => [REMOTE_LEFT, ...COLUMNS].find((column) => column.id === id) ?? HOLDER) : COLUMNS,
+    !hasAlerts
+      ? ELSEWHERE.map((id) => [REMOTE_LEFT, ...COLUMNS].find((column) => column.id === id) ?? HOLDER)
+      : COLUMNS,
   );
   const params = $derived(route.place.params);
   const chip = $derived((params.chip || 'all') as KeysChip);
@@ -95,10 +98,10 @@
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
-    { id: 'attention', label: elsewhere ? 'Stuck' : 'Alerts', n: counts?.attention, icon: 'warn', warn: true },
+    { id: 'attention', label: !hasAlerts ? 'Stuck' : 'Alerts', n: counts?.attention, icon: 'warn', warn: true },
     { id: 'expiring', label: 'Expiring soon', n: counts?.expiring },
     { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
-    ...(elsewhere
+    ...(!hasAlerts
       ? []
       : [
           { id: 'hot', label: 'Many duplicates', n: counts?.hot },
@@ -176,7 +179,7 @@
         No custom job IDs are in use. An ID appears here when a job is added with <code>jobId</code> and remains until the
         job finishes.
       </p>
-    {:else if elsewhere}
+    {:else if route.place.at}
       <p>{live.overview?.place?.pass.text ?? 'Scanning for keys…'}</p>
     {:else}
       <p>

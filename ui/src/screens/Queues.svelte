@@ -11,6 +11,7 @@
   import MoreMenu from '../components/MoreMenu.svelte';
   import Sparkline from '../components/Sparkline.svelte';
   import { copyText } from '../lib/actions';
+  import { supports } from '../lib/capabilities';
   import { secondsSince, timeSince } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -58,7 +59,7 @@
   ];
   /** What a place elsewhere does not tell. */
   const AT_HOME = ['collapsed', 'spark', 'oldest', 'actions'];
-  const columns = $derived(route.place.at ? COLUMNS.filter(({ id }) => !AT_HOME.includes(id)) : COLUMNS);
+  const columns = $derived(supports('queueDetails') ? COLUMNS : COLUMNS.filter(({ id }) => !AT_HOME.includes(id)));
   type SortBy = 'waiting' | 'active' | 'delayed' | 'failed' | 'keys' | 'workers';
 
   const queues = new Detail<Awaited<ReturnType<typeof fetchQueues>>>();

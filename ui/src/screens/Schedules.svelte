@@ -14,6 +14,7 @@
   import Moment from '../components/Moment.svelte';
   import MoreMenu from '../components/MoreMenu.svelte';
   import { copyText } from '../lib/actions';
+  import { supports } from '../lib/capabilities';
   import { timeUntil } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { count, momentTitle, timeLeft, visible } from '../lib/format';
@@ -37,7 +38,7 @@
   ];
   /** What a place elsewhere does not tell. */
   const AT_HOME = ['executions', 'last'];
-  const columns = $derived(route.place.at ? COLUMNS.filter(({ id }) => !AT_HOME.includes(id)) : COLUMNS);
+  const columns = $derived(supports('scheduleRuns') ? COLUMNS : COLUMNS.filter(({ id }) => !AT_HOME.includes(id)));
   const ACTIONS: RowAction<ScheduleRow>[] = [
     {
       id: 'job',

@@ -55,12 +55,33 @@ export function overview(over: Partial<Overview> = {}): Overview {
 }
 
 /** What an overview says of a place elsewhere. */
+const YES = { supported: true, reason: null };
+const NO = { supported: false, reason: 'Not supported.' };
+
 export function placeView(over: Partial<ConnectionView> = {}): ConnectionView {
   return {
     address: 'redis://shop:6380',
     title: 'Redis 7.0.15 at shop:6380',
     mayChange: false,
     changeMsLeft: null,
+    capabilities: {
+      keys: YES,
+      pastAdds: YES,
+      liveAdds: YES,
+      liveCapture: YES,
+      addClient: YES,
+      duplicatePayloads: YES,
+      schedules: YES,
+      release: YES,
+      restore: YES,
+      changeJobs: YES,
+      replay: YES,
+      addJobs: NO,
+      addLog: NO,
+      keyAlerts: NO,
+      queueDetails: NO,
+      scheduleRuns: NO,
+    },
     can: [{ action: 'release', allowed: true, reason: null }],
     lists: ['keys', 'adds'],
     unknown: null,

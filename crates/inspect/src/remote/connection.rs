@@ -206,6 +206,7 @@ impl Connection {
             title: self.backend.title().to_owned(),
             may_change: self.backend.allowed() != WriteAccess::Denied,
             change_ms_left,
+            capabilities: self.backend.capabilities().into(),
             can: self.can(),
             lists: self.lists(),
             unknown: self.unknown(),

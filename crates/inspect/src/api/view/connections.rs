@@ -1,6 +1,6 @@
 //! Views of connections to remote servers.
 
-use super::ActionStatus;
+use super::{ActionStatus, CapabilitiesView};
 use serde::{Deserialize, Serialize};
 
 /// The state of a remote connection, as part of its `Overview`.
@@ -15,6 +15,7 @@ pub struct ConnectionView {
     pub may_change: bool,
     /// The time until write permission expires, if it does.
     pub change_ms_left: Option<u64>,
+    pub capabilities: CapabilitiesView,
     /// The actions that remote connections offer. The UI hides all others.
     pub can: Vec<ActionStatus>,
     /// The lists that this server can provide.

@@ -6,6 +6,7 @@
 
 pub(crate) mod adds;
 pub(crate) mod alerts;
+mod capabilities;
 pub(crate) mod compose;
 pub(crate) mod connections;
 pub(crate) mod flow;
@@ -26,6 +27,7 @@ use serde::{Deserialize, Serialize};
 
 pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPlace, IdKind, KeyFace};
 pub use alerts::{Alert, AlertCause, AlertedQueue};
+pub use capabilities::{CapabilitiesView, Support};
 pub use compose::{AddRead, DraftView, DryRun, ExportPart, RunProgress, RunView};
 pub use connections::{
     CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView, KeyScan,
