@@ -30,12 +30,13 @@ OURS = {
     "onceover-http": {"onceover-engine", "onceover-wire", "onceover-inspect", "onceover-broker"},
     "onceover-maintenance": {"onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-version": {"onceover-broker"},
-    "onceover-cli": {"onceover-inspect", "onceover-connect", "onceover-broker", "onceover-backend"},
-    "onceover-headless": {"onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
+    "onceover-args": {"onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
+    "onceover-cli": {"onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
+    "onceover-headless": {"onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
+    "onceover": {"onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {

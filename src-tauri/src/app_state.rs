@@ -1,8 +1,8 @@
 //! What the shell holds while it runs: the broker, who answers the window, and the app's stream of hints.
 
-use crate::args::Start;
 use crate::log_tail::LogTail;
 use crate::{kept, notification};
+use onceover_args::desktop::Launch;
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, StartError};
 use onceover_http::{Cors, Interface, Opening, Rules, Sockets};
 use onceover_inspect::{Closed, Connections, Inspector, Settings};
@@ -15,7 +15,7 @@ use tokio::sync::watch;
 /// Managed by Tauri, shared by all commands.
 pub struct AppState {
     /// As the program was started.
-    start: Start,
+    start: Launch,
     running: Mutex<Running>,
     /// Who answers now, for the page and for its stream of hints.
     seen: watch::Sender<Seen>,
@@ -69,8 +69,8 @@ impl AppState {
     ///
     /// # Errors
     /// The data belongs to a running broker.
-    pub fn open(start: Start, log: LogTail) -> Result<AppState, OpenError> {
-        let places = Connections::new(start.place.clone());
+    pub fn open(start: Launch, log: LogTail) -> Result<AppState, OpenError> {
+        let places = Connections::new(start.address.clone());
         let (running, seen) = begin(&start, &places)?;
         Ok(AppState {
             places,
@@ -155,7 +155,7 @@ fn runs(broker: &Broker) -> bool {
     }
 }
 
-fn begin(start: &Start, places: &Connections) -> Result<(Running, Seen), OpenError> {
+fn begin(start: &Launch, places: &Connections) -> Result<(Running, Seen), OpenError> {
     let place = kept::place(&start.config);
     let kept = match kept::load(&place) {
         Ok(kept) => kept,
@@ -191,18 +191,18 @@ fn begin(start: &Start, places: &Connections) -> Result<(Running, Seen), OpenErr
 }
 
 /// The HTTP interface, open unless it was switched off. Without it the app works all the same.
-fn serve_http(start: &Start, broker: &BrokerHandle, page: (Inspector, &Settings)) -> Option<Arc<Interface>> {
-    let is_on = start.http.on.or(page.1.kept().http).unwrap_or(true);
+fn serve_http(start: &Launch, broker: &BrokerHandle, page: (Inspector, &Settings)) -> Option<Arc<Interface>> {
+    let is_on = start.http_enabled.or(page.1.kept().http).unwrap_or(true);
     let cors = Cors::read(|name| std::env::var(name).ok(), broker.auth_tokens().is_empty()).unwrap_or_else(|error| {
         tracing::warn!("cross-origin requests are disabled: {error}");
         Cors::default()
     });
     let rules = Rules { opening: Opening::default(), cors, read_only: false };
     let runtime = tauri::async_runtime::handle().inner().clone();
-    let interface = Interface::new(broker, page, rules, start.http.port, runtime);
+    let interface = Interface::new(broker, page, rules, start.http_port, runtime);
     let opened = interface.and_then(|interface| {
         if is_on {
-            interface.open(Sockets::bind_or_other(Opening::default().host, start.http.port)?)?;
+            interface.open(Sockets::bind_or_other(Opening::default().host, start.http_port)?)?;
         }
         Ok(interface)
     });

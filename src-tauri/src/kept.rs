@@ -1,7 +1,7 @@
 //! Settings that were changed in the window, in the file `settings.json` beside the data the program was started with. What
 //! the start itself was given, by flag or environment, wins over them.
 
-use crate::args::Start;
+use onceover_args::desktop::Launch;
 use onceover_broker::common::config::DedupWindow;
 use onceover_broker::{BrokerConfig, DataPlace};
 use onceover_inspect::api::view::DedupWindow as KeptWindow;
@@ -51,7 +51,7 @@ fn save(place: &Path, kept: &Kept) -> io::Result<()> {
 }
 
 /// How the broker is to run: as started, with what was changed since.
-pub fn merged(start: &Start, kept: &Kept) -> BrokerConfig {
+pub fn merged(start: &Launch, kept: &Kept) -> BrokerConfig {
     let free = |name: &str| !start.pinned.contains(&name);
     let mut config = start.config.clone();
     if let Some(host) = kept.host.filter(|_| free("host")) {

@@ -1,11 +1,15 @@
 //! What is kept, and what a start makes of it.
 
 use super::*;
-use crate::args::Http;
 
-fn start(pinned: Vec<&'static str>) -> Start {
-    let http = Http { port: 0, on: None };
-    Start { config: BrokerConfig::new(DataPlace::Folder(PathBuf::from("/d"))), http, pinned, place: None }
+fn start(pinned: Vec<&'static str>) -> Launch {
+    Launch {
+        config: BrokerConfig::new(DataPlace::Folder(PathBuf::from("/d"))),
+        http_port: 0,
+        http_enabled: None,
+        pinned,
+        address: None,
+    }
 }
 
 #[test]

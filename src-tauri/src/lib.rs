@@ -4,7 +4,6 @@
 //! commands of [`rpc`]. The window opens also when the broker cannot be opened or its port is taken, and says so.
 
 mod app_state;
-mod args;
 mod display;
 mod instance;
 mod kept;
@@ -17,10 +16,11 @@ mod shell;
 mod visit;
 
 use crate::app_state::{AppState, OpenError};
-use crate::args::{Action, HELP, Start};
 use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use crate::page::Page;
+use onceover_args::USAGE;
+use onceover_args::desktop::{self, Action, Launch};
 use onceover_broker::signals::Signals;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use std::process::ExitCode;
@@ -30,7 +30,6 @@ use tauri_plugin_window_state::StateFlags;
 use tracing_subscriber::EnvFilter;
 
 const FAILURE: u8 = 1;
-const USAGE: u8 = 2;
 const DATA_IN_USE: u8 = 4;
 const INTERRUPTED: u8 = 130;
 
@@ -42,20 +41,18 @@ const PLACE: &str = "dispatchEvent(new Event('onceover-backend'))";
 
 /// Runs the program until its window is closed.
 pub fn run() -> ExitCode {
-    match args::parse(std::env::args().skip(1), |name| std::env::var(name).ok()) {
-        Ok(Action::Help) => print(HELP.trim_end()),
-        Ok(Action::Version) => print(&onceover_version::text("onceover")),
+    match desktop::parse(std::env::args().skip(1).collect(), &|name| std::env::var(name).ok()) {
         Ok(Action::Run(start)) => {
             display::prepare();
             open(*start, start_log()).err().unwrap_or(ExitCode::SUCCESS)
         }
         Ok(Action::Maintain(command, target, start)) => maintain(command, target, &start),
-        Err(error) => fail(&format!("{error} See --help."), USAGE),
+        Err(exit) => exit.print(|| onceover_version::text("onceover")),
     }
 }
 
 /// Runs a maintenance command, by default on the database that the app would open.
-fn maintain(command: Maintenance, target: TargetFlags, start: &Start) -> ExitCode {
+fn maintain(command: Maintenance, target: TargetFlags, start: &Launch) -> ExitCode {
     let config = match kept::load(&kept::place(&start.config)) {
         Ok(kept) => kept::merged(start, &kept),
         Err(text) => return fail(&text, FAILURE),
@@ -68,7 +65,7 @@ fn maintain(command: Maintenance, target: TargetFlags, start: &Start) -> ExitCod
     }
 }
 
-fn open(start: Start, log: LogTail) -> Result<(), ExitCode> {
+fn open(start: Launch, log: LogTail) -> Result<(), ExitCode> {
     let Some(instance) = Instance::claim(&start.config.data) else { return Ok(()) };
     display::connect().map_err(|text| fail(text, FAILURE))?;
     // Before the data is opened, so that a signal that comes early is not missed.
@@ -98,7 +95,7 @@ fn open(start: Start, log: LogTail) -> Result<(), ExitCode> {
     Ok(())
 }
 
-fn open_desk(start: Start, log: LogTail) -> Result<AppState, ExitCode> {
+fn open_desk(start: Launch, log: LogTail) -> Result<AppState, ExitCode> {
     AppState::open(start, log).map_err(|OpenError::InUse(error)| {
         tracing::error!("{error}");
         fail("Onceover is already running with this data folder", DATA_IN_USE)
@@ -150,7 +147,7 @@ fn is_ours(url: &Url, dev_url: Option<&Url>) -> bool {
 /// A second start shows this window, at the address that it was given.
 fn on_second_start(app: &AppHandle, args: Vec<String>) {
     show(app);
-    if let Some(address) = args.into_iter().skip(1).find(|arg| args::is_address(arg)) {
+    if let Some(address) = args.into_iter().skip(1).find(|arg| desktop::is_address(arg)) {
         look_at(app, &address);
     }
 }

@@ -1,8 +1,8 @@
 //! Both commands through Tauri's own dispatch, without a display.
 
 use super::*;
-use crate::args::{Http, Start};
 use crate::log_tail::LogTail;
+use onceover_args::desktop::Launch;
 use onceover_broker::{BrokerConfig, DataPlace};
 use serde_json::json;
 use std::path::PathBuf;
@@ -28,8 +28,8 @@ impl Drop for Folder {
     }
 }
 
-fn started(config: BrokerConfig) -> Start {
-    Start { config, http: Http { port: 0, on: None }, pinned: vec!["port", "dataFile"], place: None }
+fn started(config: BrokerConfig) -> Launch {
+    Launch { config, http_port: 0, http_enabled: None, pinned: vec!["port", "dataFile"], address: None }
 }
 
 fn app(place: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {

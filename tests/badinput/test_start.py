@@ -50,7 +50,7 @@ def refused(code, text, *parts):
     assert code not in (0, 2) and code > 0, f"exit code {code}: {text}"
     contains(text, *parts)
     assert "panicked" not in text and "RUST_BACKTRACE" not in text, text
-    code_of_help, help_text = run("--help")
+    code_of_help, help_text = run("serve", "--help")
     same(code_of_help, 0)
     contains(help_text, str(code))
 
@@ -86,10 +86,10 @@ def used_folder(path):
 
 @checks
 def help_and_version():
-    """--help names every flag, environment name and exit code; --version tells what a report needs"""
-    code, text = run("--help")
+    """serve --help names every flag, environment name and exit code; --version tells what a report needs"""
+    code, text = run("serve", "--help")
     same(code, 0)
-    contains(text, "--host", "--port", "--ui-port", "--data", "--help", "TCP_PORT", "HTTP_PORT", "HOST", "BUNQUEUE_DATA_PATH", "AUTH_TOKENS", "exit code")
+    contains(text, "--host", "--port", "--ui-port", "--data", "--help", "TCP_PORT", "HTTP_PORT", "HOST", "BUNQUEUE_DATA_PATH", "AUTH_TOKENS", "Exit codes")
     code, text = run("--version")
     assert re.fullmatch(r"onceoverd 0\.1\.0\ncommit [0-9a-f]{7,}\ndata format \d+\ntime zones \d{4}[a-z].*\n", text), text
     same(code, 0)

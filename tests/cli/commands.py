@@ -138,12 +138,9 @@ keys --limit 1
 keys --data folder
 keys --version
 keys -V
---json keys
---port {port} keys
 keys --help
 keys -h
 keys --queue mail --help
-keys --help --unknown
 keys --help=yes
 adds --help
 jobs -h
@@ -255,7 +252,6 @@ HTTP_PORT={http} health
 HTTP_PORT={http} health --unknown extra
 HTTP_PORT={http} --no-ui health
 HTTP_PORT={closed} health --ui-port {http}
-HTTP_PORT={closed} health --help
 HTTP_PORT={closed} health
 HTTP_PORT=many health
 """
@@ -279,11 +275,8 @@ BROKER = """
 --help=yes
 --version=1
 -v
--hV
-help
 start
 ''
---
 --no-ui
 --port {free} --data data
 --port={free} --data=a=b --host=127.0.0.1 --ui-port=0 --ui-host=localhost --read-only
@@ -369,7 +362,6 @@ backup {here}/copy.db --data data --json
 backup {here}/copy.db --data data --port many
 backup {here}/copy.db --help
 backup {here}/copy.db --version
-backup -- copy.db
 backup
 restore {here}/../old.db --data new
 --data=data restore {here}/../old.db
@@ -400,8 +392,6 @@ move {address} --data data --yes=true
 move {address} --data data --json
 move {address} --data data --no-ui
 move {address} --data data --queue
-move -- {address}
---data data move {address}
 move --help
 move -h
 move --version
@@ -478,5 +468,24 @@ backup copy.db --data data --rename-queue a=b
 """),
     ("maintenance", "A second --queue is rejected. The first used to be ignored.", """
 move {address} --data data --queue first --queue second
+"""),
+    ("local", "Every command has --help, flags can come before the command, and --remove is the new name of --stop.", """
+keys --help --unknown
+HTTP_PORT={closed} health --help
+--json keys --queue other
+--port {port} keys
+rule {q} --remove
+"""),
+    ("broker", "serve and help are new, and short flags and -- follow the usual conventions.", """
+serve --port {free} --no-ui
+help
+help keys
+-hV
+--
+"""),
+    ("maintenance", "Flags can come before move, and -- ends the flags.", """
+--data data move {address}
+move --data data -- {address}
+backup --data data -- copy.db
 """),
 ]

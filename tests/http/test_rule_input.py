@@ -79,10 +79,10 @@ def repeated_flags(broker):
         Client(broker).good("POST", "/queues/flags/jobs", {"jobId": job, "delay": delay})
     for flags, jobs in ((("--state", "waiting", "--state", "delayed"), 2), (("--find", "grey", "--find", "fox"), 1)):
         same(len(terminal(broker, "jobs", "--queue", "flags", "--json", *flags).stdout.splitlines()), jobs)
-    for args in (("jobs", "--queue", "a", "--queue", "b"), ("rule", "flags", "--all", "--within", "1s", "--within=1h")):
+    for flag, *args in (("--queue", "jobs", "--queue", "a", "--queue", "b"), ("--within", "rule", "flags", "--all", "--within", "1s", "--within=1h")):
         done = terminal(broker, *args)
         same(done.returncode, 2)
-        contains(done.stderr, "more than once")
+        contains(done.stderr, flag, "cannot be used multiple times")
 
 
 def main():

@@ -86,9 +86,9 @@ def from_package(display, folder):
     shown_in_window(os.path.join(programs, "onceover"), display, folder)
     for name in ("onceover", "onceoverd"):
         with gzip.open(os.path.join(folder, "usr", "share", "man", "man1", f"{name}.1.gz"), "rt") as manual:
-            contains(manual.read(), f".SH NAME\n{name} ", r".B \-\-data FOLDER")
-        complete = f"source usr/share/bash-completion/completions/{name}; COMP_WORDS=({name} re); COMP_CWORD=1; _onceover usr/bin/{name} 2>&-; echo ${{COMPREPLY[@]}}"
-        contains(call("bash", "-c", f"cd {folder}; {complete}"), "reset restore")
+            contains(manual.read(), f".SH NAME\n{name} ", r"\fB\-\-data\fR \fI<FOLDER>\fR")
+        complete = f"source usr/share/bash-completion/completions/{name}; COMP_WORDS=({name} re); COMP_CWORD=1; _{name} {name} re {name} 2>&-; echo ${{COMPREPLY[@]}}"
+        contains(call("bash", "-c", f"cd {folder}; {complete}"), "restore reset")
 
 
 def main():

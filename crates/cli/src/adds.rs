@@ -1,6 +1,5 @@
 //! `onceoverd adds`: what became of each add, oldest first, one sentence an add.
 
-use crate::asked::AddsWanted;
 use crate::{note, progress, write_json};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -43,19 +42,19 @@ struct Line<'a> {
     not_loaded: BTreeMap<&'static str, Option<u64>>,
 }
 
-/// Prints the adds that are wanted.
-pub async fn list(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
-    if !wanted.json {
+/// Prints the adds that are
+pub async fn list(place: &dyn Backend, queue: Option<&str>, follow: bool, json: bool) -> Result<u8, Error> {
+    if !json {
         let unknown = [Capability::AddClient, Capability::DuplicatePayloads]
             .into_iter()
             .filter_map(|what| place.capabilities().reason(what).map(str::to_owned));
         unknown.for_each(|text| note(&text));
     }
-    if wanted.follow {
-        return follow(place, wanted).await;
+    if follow {
+        return print_live(place, queue, json).await;
     }
-    let (mut adds, mut parts) = (Vec::new(), place.adds(wanted.queue.as_deref(), AddsMode::Past));
-    let mut bytes_left = if wanted.json { DATA_BYTES_MAX } else { 0 };
+    let (mut adds, mut parts) = (Vec::new(), place.adds(queue, AddsMode::Past));
+    let mut bytes_left = if json { DATA_BYTES_MAX } else { 0 };
     while let Some(mut part) = parts.next().await? {
         for data in part.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
             match bytes_left.checked_sub(data.known_text().len()) {
@@ -74,13 +73,13 @@ pub async fn list(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error>
     adds.reverse();
     adds.sort_by_key(|add: &Add| add.at);
     // An error means that the reader, such as `head`, has closed the pipe.
-    let _ = print(&adds, wanted.json);
+    let _ = print(&adds, json);
     Ok(0)
 }
 
 /// Prints adds as they come. While the place cannot be reached, it keeps trying.
-async fn follow(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
-    let mut parts = place.adds(wanted.queue.as_deref(), AddsMode::Live);
+async fn print_live(place: &dyn Backend, queue: Option<&str>, json: bool) -> Result<u8, Error> {
+    let mut parts = place.adds(queue, AddsMode::Live);
     let mut was_away = false;
     loop {
         match parts.next().await {
@@ -89,7 +88,7 @@ async fn follow(place: &dyn Backend, wanted: &AddsWanted) -> Result<u8, Error> {
                     note("Reconnected.");
                 }
                 was_away = false;
-                if print(&part.map(|part| part.rows).unwrap_or_default(), wanted.json).is_err() {
+                if print(&part.map(|part| part.rows).unwrap_or_default(), json).is_err() {
                     return Ok(0);
                 }
             }

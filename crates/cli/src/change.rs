@@ -1,8 +1,8 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
-use crate::asked::ChangeWanted;
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
 use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
+use onceover_args::client::ChangeOptions;
 use onceover_backend::{Backend, Error, Job, JobChange, JobState, JobsQuery, Outcome};
 use onceover_inspect::actions::ActionError;
 use onceover_inspect::actions::jobs::{self as actions, ActiveJobs};
@@ -11,7 +11,7 @@ use onceover_inspect::text::visible;
 use serde_json::json;
 
 /// Applies a change to one job, or to every job of a queue that is in the required state.
-pub async fn change(backend: &dyn Backend, args: &ChangeWanted) -> Result<u8, Error> {
+pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, Error> {
     let state = actions::required_state(args.change);
     let jobs = find(backend, args, state).await?;
     let queue = visible(&args.queue);
@@ -72,7 +72,7 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     Ok(code)
 }
 
-async fn find(backend: &dyn Backend, args: &ChangeWanted, state: Option<JobState>) -> Result<Vec<Job>, Error> {
+async fn find(backend: &dyn Backend, args: &ChangeOptions, state: Option<JobState>) -> Result<Vec<Job>, Error> {
     if let Some(id) = &args.id {
         let found = backend.job(&args.queue, id).await?.map(|found| found.job);
         return Ok(found.into_iter().filter(|job| state.is_none_or(|state| state == job.state)).collect());

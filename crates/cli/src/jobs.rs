@@ -1,9 +1,8 @@
 //! `onceoverd jobs`: jobs as a list, or one with all that is known of it.
 
 use crate::adds::time;
-use crate::asked::{JobWanted, JobsWanted};
 use crate::{CHANGED, note, table, write_json};
-use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField};
+use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobsQuery};
 use onceover_inspect::text::content::{omission_note, text_or_size};
 use onceover_inspect::text::visible as shown;
 use serde::Serialize;
@@ -56,17 +55,17 @@ struct More<'a> {
 }
 
 /// Prints the jobs that are wanted.
-pub async fn list(place: &dyn Backend, wanted: &JobsWanted) -> Result<u8, Error> {
-    let (mut parts, mut rows, mut found) = (place.jobs(wanted.query.clone()), Vec::new(), 0);
+pub async fn list(place: &dyn Backend, query: JobsQuery, limit: usize, json: bool) -> Result<u8, Error> {
+    let (mut parts, mut rows, mut found) = (place.jobs(query), Vec::new(), 0);
     let mut too_large = None;
-    while found <= wanted.limit
+    while found <= limit
         && let Some(part) = parts.next().await?
     {
         // Jobs are not collected, because their data adds up.
-        let room = wanted.limit - found;
+        let room = limit - found;
         found += part.rows.len();
         for mut job in part.rows.into_iter().take(room) {
-            if !wanted.json {
+            if !json {
                 rows.push(cells(&job));
                 continue;
             }
@@ -86,11 +85,8 @@ pub async fn list(place: &dyn Backend, wanted: &JobsWanted) -> Result<u8, Error>
     let omissions = parts.omissions();
     if found == 0 && omissions.is_empty() {
         note("No jobs found.");
-    } else if found > wanted.limit {
-        note(&format!(
-            "More than {} jobs match. Raise --limit to see more, or narrow the search with --find.",
-            wanted.limit
-        ));
+    } else if found > limit {
+        note(&format!("More than {} jobs match. Raise --limit to see more, or narrow the search with --find.", limit));
     }
     omissions.iter().for_each(|omission| note(&omission_note(omission, "job")));
     Ok(0)
@@ -118,13 +114,13 @@ async fn load_row(place: &dyn Backend, job: &mut Job) -> Result<Option<String>, 
 }
 
 /// Prints one job, including those of its large values that the server has room to send.
-pub async fn show(place: &dyn Backend, wanted: &JobWanted) -> Result<u8, Error> {
-    let Some(found) = load(place, wanted).await? else {
-        note(&format!("Job {} was not found in {}.", shown(&wanted.id), shown(&wanted.queue)));
+pub async fn show(place: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+    let Some(found) = load(place, queue, id).await? else {
+        note(&format!("Job {} was not found in {}.", shown(id), shown(queue)));
         return Ok(CHANGED);
     };
     let mut out = BufWriter::new(io::stdout().lock());
-    let written = match wanted.json {
+    let written = match json {
         true => write_json(&mut out, &line(&found.job, Some(&found))),
         false => as_text(&mut out, &found),
     };
@@ -133,10 +129,10 @@ pub async fn show(place: &dyn Backend, wanted: &JobWanted) -> Result<u8, Error> 
 }
 
 /// Reads a job and then its large values. One that the server has no room to send stays unloaded, with a note that says why.
-async fn load(place: &dyn Backend, wanted: &JobWanted) -> Result<Option<JobDetail>, Error> {
-    let Some(mut job) = place.job(&wanted.queue, &wanted.id).await? else { return Ok(None) };
+async fn load(place: &dyn Backend, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+    let Some(mut job) = place.job(queue, id).await? else { return Ok(None) };
     for (field, _) in job.not_loaded() {
-        let loaded = match place.load_job(&wanted.queue, &wanted.id, &[field]).await {
+        let loaded = match place.load_job(queue, id, &[field]).await {
             Err(failure) if failure.kind == ErrorKind::TooLarge => {
                 note(&failure.message);
                 continue;

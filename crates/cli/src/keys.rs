@@ -1,6 +1,5 @@
 //! `onceoverd keys`: every held key, the stuck ones first.
 
-use crate::asked::KeysWanted;
 use crate::{note, progress, table, write_json};
 use onceover_backend::{Backend, Error, Key, Verdict};
 use onceover_inspect::text::key::{holder, summary, time_left};
@@ -22,11 +21,11 @@ struct Line<'a> {
 }
 
 /// Prints the keys that are wanted.
-pub async fn list(place: &dyn Backend, wanted: &KeysWanted) -> Result<u8, Error> {
+pub async fn list(place: &dyn Backend, queue: Option<&str>, stuck_only: bool, json: bool) -> Result<u8, Error> {
     let mut keys = Vec::new();
-    let mut parts = place.keys(wanted.queue.as_deref());
+    let mut parts = place.keys(queue);
     while let Some(part) = parts.next().await? {
-        if wanted.json && wanted.stray {
+        if json && stuck_only {
             // Stuck keys need no order among themselves, and whoever waits for them has them at once.
             let stuck: Vec<Key> = part.rows.iter().filter(|key| key.verdict() == Verdict::Stuck).cloned().collect();
             if as_json(&mut io::stdout().lock(), &stuck).is_err() {
@@ -40,25 +39,25 @@ pub async fn list(place: &dyn Backend, wanted: &KeysWanted) -> Result<u8, Error>
     }
     progress("");
     if keys.is_empty() {
-        note(&place.explain_empty(wanted.queue.as_deref()).await?);
+        note(&place.explain_empty(queue).await?);
         return Ok(0);
     }
-    if wanted.json && wanted.stray {
+    if json && stuck_only {
         return Ok(0);
     }
     keys.sort_by(|a, b| (a.verdict(), &a.queue, &a.key).cmp(&(b.verdict(), &b.queue, &b.key)));
     let all = summary(&keys);
-    if wanted.stray {
+    if stuck_only {
         keys.retain(|key| key.verdict() == Verdict::Stuck);
     }
     let mut out = BufWriter::new(io::stdout().lock());
-    let written = match wanted.json {
+    let written = match json {
         true => as_json(&mut out, &keys),
         false if keys.is_empty() => Ok(()),
         false => as_table(&mut out, &keys),
     };
     // Whoever reads may have seen enough.
-    if written.and_then(|()| out.flush()).is_ok() && !wanted.json {
+    if written.and_then(|()| out.flush()).is_ok() && !json {
         note(&format!("{}: {all}", place.title()));
     }
     Ok(0)

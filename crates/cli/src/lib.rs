@@ -1,10 +1,10 @@
-//! Commands that ask one place where queues are, then end: a running broker, or BullMQ's queues in Redis.
+//! The client commands of `onceoverd`, including the MCP server. Each connects to one server.
 //!
-//! What was asked for goes to stdout, everything else to stderr. `--json` is for scripts: one object a line.
+//! Results go to stdout, and everything else to stderr. With `--json`, each result is one object on its own line.
 
 mod adds;
-mod asked;
 mod change;
+mod generate;
 mod jobs;
 mod keys;
 mod mcp;
@@ -12,77 +12,56 @@ mod release;
 mod replay;
 mod rule;
 mod table;
-mod words;
 
-use crate::asked::{Asked, Do, HELP, UsageError};
+pub use generate::generate;
+
+use onceover_args::client::{Operation, Request};
 use onceover_backend::{Backend, Error, WriteAccess};
 use serde::Serialize;
 use std::io::{self, IsTerminal, Write};
 
-/// The place failed, or could not be reached.
+/// The exit code for an error or a declined prompt.
 const FAILURE: u8 = 1;
-/// The command line cannot be used.
-const USAGE: u8 = 2;
-/// Nothing was changed, because something is not as it was.
+/// The exit code for a key, job or rule that is missing or has changed.
 const CHANGED: u8 = 3;
 
-/// Carries out the command that the arguments begin with, and returns the exit code; none when they begin with another
-/// word.
-pub fn run(args: &[String], lookup: impl Fn(&str) -> Option<String>) -> Option<u8> {
-    let command = args.first()?;
-    match command.as_str() {
-        "rule" => Some(end(command, rule::parse(&args[1..], lookup), rule::carry_out)),
-        _ => Some(end(command, Asked::parse(args, lookup)?, carry_out)),
-    }
-}
-
-/// Does what was asked for; nothing = help.
-fn end<T, F: Future<Output = Result<u8, Error>>>(
-    command: &str,
-    asked: Result<Option<T>, UsageError>,
-    carry_out: impl FnOnce(T) -> F,
-) -> u8 {
-    let asked = match asked {
-        Ok(Some(asked)) => asked,
-        Ok(None) => {
-            let _ = io::stdout().write_all(HELP.as_bytes());
-            return 0;
-        }
-        Err(error) => {
-            note(&format!("onceoverd {command}: {error} See onceoverd {command} --help."));
-            return USAGE;
-        }
+/// Runs a command and returns its exit code.
+#[must_use]
+pub fn run(request: Request) -> u8 {
+    let result = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+        Ok(runtime) => runtime.block_on(execute(request)).map_err(|error| error.to_string()),
+        Err(error) => Err(format!("operating system error: {error}")),
     };
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            note(&format!("onceoverd: operating system error: {error}"));
-            return FAILURE;
-        }
-    };
-    runtime.block_on(carry_out(asked)).unwrap_or_else(|failure| {
-        note(&format!("onceoverd: {failure}"));
+    result.unwrap_or_else(|message| {
+        note(&format!("onceoverd: {message}"));
         FAILURE
     })
 }
 
-async fn carry_out(asked: Asked) -> Result<u8, Error> {
-    let place = onceover_connect::open(&asked.at).await?;
-    if matches!(asked.what, Do::Release(_) | Do::Change(_) | Do::Replay(_)) {
-        place.allow(WriteAccess::Always);
-    }
-    for warning in place.warnings() {
-        note(&warning);
-    }
-    match asked.what {
-        Do::Keys(wanted) => keys::list(&place, &wanted).await,
-        Do::Adds(wanted) => adds::list(&place, &wanted).await,
-        Do::Jobs(wanted) => jobs::list(&place, &wanted).await,
-        Do::Job(wanted) => jobs::show(&place, &wanted).await,
-        Do::Release(wanted) => release::release(&place, &wanted).await,
-        Do::Change(wanted) => change::change(&place, &wanted).await,
-        Do::Replay(wanted) => replay::replay(&place, &wanted).await,
-        Do::Mcp { allow_changes } => mcp::serve(place, allow_changes).await,
+async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
+    let is_change = matches!(operation, Operation::Release(_) | Operation::Change(_) | Operation::Replay(_));
+    let connect = async || {
+        let backend = onceover_connect::open(&address).await?;
+        if is_change {
+            backend.allow(WriteAccess::Always);
+        }
+        for warning in backend.warnings() {
+            note(&warning);
+        }
+        Ok::<_, Error>(backend)
+    };
+    match operation {
+        Operation::Keys { queue, stuck_only, json } => {
+            keys::list(&connect().await?, queue.as_deref(), stuck_only, json).await
+        }
+        Operation::Adds { queue, follow, json } => adds::list(&connect().await?, queue.as_deref(), follow, json).await,
+        Operation::Jobs { query, limit, json } => jobs::list(&connect().await?, query, limit, json).await,
+        Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
+        Operation::Release(options) => release::release(&connect().await?, &options).await,
+        Operation::Change(options) => change::change(&connect().await?, &options).await,
+        Operation::Replay(options) => replay::replay(&connect().await?, &options).await,
+        Operation::Rule { action, json } => rule::run(&address, action, json).await,
+        Operation::Mcp { allow_changes } => mcp::serve(connect().await?, allow_changes).await,
     }
 }
 

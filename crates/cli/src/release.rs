@@ -1,8 +1,8 @@
 //! `onceoverd release`: previews the release of a key, asks for confirmation, and applies it.
 
-use crate::asked::ReleaseWanted;
 use crate::change::exit_code;
 use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
+use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error};
 use onceover_inspect::actions::ActionError;
 use onceover_inspect::actions::keys::{self as actions, DeferredAdd};
@@ -10,12 +10,12 @@ use onceover_inspect::text::key::holder;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-pub async fn release(backend: &dyn Backend, args: &ReleaseWanted) -> Result<u8, Error> {
+pub async fn release(backend: &dyn Backend, args: &ReleaseOptions) -> Result<u8, Error> {
     let key = match actions::find(backend, &args.queue, &args.key, args.owner.as_deref()).await {
         Ok(key) => key,
         Err(error) => return exit_code(error),
     };
-    let deferred = if args.drop_kept { DeferredAdd::Discard } else { DeferredAdd::Keep };
+    let deferred = if args.drop_deferred { DeferredAdd::Discard } else { DeferredAdd::Keep };
     if key.owner.is_none() && deferred == DeferredAdd::Keep {
         note(&format!("There is no key to release. {} Use --drop-deferred to remove the deferred add.", holder(&key)));
         return Ok(CHANGED);

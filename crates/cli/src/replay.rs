@@ -1,15 +1,15 @@
 //! `onceoverd replay`: sends the add of a job again.
 
-use crate::asked::ReplayWanted;
 use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
+use onceover_args::client::ReplayOptions;
 use onceover_backend::{Backend, Content, Error};
 use onceover_inspect::actions::jobs as actions;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-pub async fn replay(backend: &dyn Backend, args: &ReplayWanted) -> Result<u8, Error> {
+pub async fn replay(backend: &dyn Backend, args: &ReplayOptions) -> Result<u8, Error> {
     let job = match actions::find(backend, &args.queue, &args.id).await {
         Ok(detail) => detail.job,
         Err(error) => return exit_code(error),

@@ -5,10 +5,10 @@
 //! With `backup`, `restore`, `reset`, `import` or `move` it works on the data file instead. With `keys`, `adds` and the like it asks a
 //! place where queues are (`onceover-cli`).
 
-mod args;
 mod health;
 
-use crate::args::{Action, HELP, Settings, Ui};
+use onceover_args::USAGE;
+use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Interface, Outside, Right, Rules, Sockets};
@@ -23,26 +23,25 @@ use tokio::runtime::Handle;
 use tracing_subscriber::EnvFilter;
 
 const FAILURE: u8 = 1;
-const USAGE: u8 = 2;
 const PORT_IN_USE: u8 = 3;
 const DATA_IN_USE: u8 = 4;
 const DATA_NOT_USABLE: u8 = 5;
 const INTERRUPTED: u8 = 130;
 
 fn main() -> ExitCode {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    let lookup = |name: &str| std::env::var(name).ok();
-    if let Some(code) = onceover_cli::run(&args, lookup) {
-        return ExitCode::from(code);
-    }
-    match args::parse(args, lookup) {
-        Ok(Action::Health) => match health::ask(lookup) {
+    let env = |name: &str| std::env::var(name).ok();
+    match daemon::parse(std::env::args().skip(1).collect(), &env) {
+        Ok(Action::Client(request)) => return ExitCode::from(onceover_cli::run(*request)),
+        Ok(Action::Health) => match health::ask(env) {
             Ok(health) => say(&health),
             Err(error) => return fail(&error.to_string(), FAILURE),
         },
-        Ok(Action::Help) => say(HELP.trim_end()),
-        Ok(Action::Version) => say(&onceover_version::text("onceoverd")),
-        Ok(Action::Run(settings)) => {
+        Ok(Action::Generate(folder)) => {
+            if let Err(error) = onceover_cli::generate(&folder) {
+                return fail(&format!("cannot write to {}: {error}", folder.display()), FAILURE);
+            }
+        }
+        Ok(Action::Serve(settings)) => {
             start_log("info");
             if let Err(failure) = run(*settings) {
                 return fail(&failure.to_string(), failure.exit_code());
@@ -52,7 +51,7 @@ fn main() -> ExitCode {
             start_log("warn");
             return maintain(command, yes, target, &config);
         }
-        Err(error) => return fail(&format!("{error} See --help."), USAGE),
+        Err(exit) => return exit.print(|| onceover_version::text("onceoverd")),
     }
     ExitCode::SUCCESS
 }
@@ -166,11 +165,11 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
     ended
 }
 
-fn bind_ui(ui: Ui, host: IpAddr) -> Result<Option<Sockets>, Failure> {
+fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Failure> {
     let sockets = match ui {
-        Ui::Off => return Ok(None),
-        Ui::Prefer(port) => Sockets::bind_or_other(host, port),
-        Ui::Exactly(port) => match Sockets::bind(host, port) {
+        UiPort::Off => return Ok(None),
+        UiPort::Prefer(port) => Sockets::bind_or_other(host, port),
+        UiPort::Exactly(port) => match Sockets::bind(host, port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(Failure::UiPort { port }),
             bound => bound,
         },

@@ -1,6 +1,5 @@
 //! The maintenance commands, and how a broker executes them.
 
-use onceover_broker::common::config::{ConfigError, parse_path};
 use onceover_broker::{BrokerHandle, Progress};
 use onceover_migrate::{Import, Move};
 use serde::{Deserialize, Serialize};
@@ -24,44 +23,6 @@ pub enum Maintenance {
 }
 
 impl Maintenance {
-    /// The commands that both programs have.
-    pub const NAMES: [&str; 4] = ["backup", "restore", "reset", "import"];
-
-    /// Builds one of [`Maintenance::NAMES`] from its FILE argument and the values of `--rename-queue`. Expands `~` with the
-    /// environment in `lookup`, and resolves a relative path against the working directory.
-    ///
-    /// # Errors
-    /// A usage message if an argument is missing, unexpected or malformed.
-    pub fn parse(
-        name: &str,
-        file: Option<&str>,
-        renames: &[String],
-        lookup: &impl Fn(&str) -> Option<String>,
-    ) -> Result<Maintenance, String> {
-        if name != "import" && !renames.is_empty() {
-            return Err("--rename-queue applies only to import.".to_owned());
-        }
-        let path = || {
-            let file =
-                file.filter(|file| !file.is_empty()).ok_or_else(|| format!("{name} needs the name of a file."))?;
-            let path = parse_path("FILE", file, lookup).map_err(|error: ConfigError| error.to_string())?;
-            std::path::absolute(path).map_err(|cause| format!("cannot resolve {file}: {cause}."))
-        };
-        Ok(match name {
-            "backup" => Maintenance::Backup(path()?),
-            "restore" => Maintenance::Restore(path()?),
-            "import" => {
-                let rename_queues = renames.iter().map(|rename| parse_rename(rename)).collect::<Result<_, _>>()?;
-                Maintenance::Import(Import { file: path()?, rename_queues })
-            }
-            // Not echoed: it may be an address with a password.
-            _ if file.is_some() => {
-                return Err("reset takes no argument. Select a broker with --data or --port.".to_owned());
-            }
-            _ => Maintenance::Reset,
-        })
-    }
-
     /// Returns the command's name on the command line.
     pub(crate) fn name(&self) -> &'static str {
         match self {
@@ -110,14 +71,6 @@ impl Maintenance {
             Maintenance::Import(import) => onceover_migrate::import(broker, import, progress).await?.to_string(),
             Maintenance::Move(request) => onceover_migrate::move_out(broker, request, progress).await?,
         })
-    }
-}
-
-/// Splits at the last `=`: a name in a bunqueue database may contain one, a valid new name cannot.
-fn parse_rename(text: &str) -> Result<(String, String), String> {
-    match text.rsplit_once('=') {
-        Some((old, new)) if !new.is_empty() => Ok((old.to_owned(), new.to_owned())),
-        _ => Err(format!("--rename-queue must have the form OLD=NEW, not {text:?}.")),
     }
 }
 

@@ -199,13 +199,6 @@ pub enum ConfigError {
         name: &'static str,
         value: String,
     },
-    /// Neither of the two.
-    #[error("{name} must be ttl or until-done, not {value:?}.")]
-    DedupWindow {
-        /// The setting.
-        name: &'static str,
-        value: String,
-    },
     /// A home folder that is not known.
     #[error(
         "{name} cannot be {value:?}: only a leading ~/ is expanded, to the current user's home folder. Use the full path."
@@ -335,7 +328,7 @@ pub fn parse_flag(name: &'static str, value: &str) -> Result<bool, ConfigError> 
 /// Hides an argument that may contain a password, so that an error message can quote it.
 #[must_use]
 pub fn redact(arg: &str) -> &str {
-    if arg.contains("://") || arg.contains('@') { "<redacted>" } else { arg }
+    if arg.contains("://") || arg.contains(['@', '=']) { "<redacted>" } else { arg }
 }
 
 fn parse_number(name: &'static str, value: &str, (min, max): (u32, u32)) -> Result<u32, ConfigError> {
@@ -376,18 +369,6 @@ pub fn parse_host(name: &'static str, value: &str) -> Result<IpAddr, ConfigError
         return Ok(IpAddr::V4(Ipv4Addr::LOCALHOST));
     }
     value.parse().map_err(|_| ConfigError::Host { name, value: redact(value).to_owned() })
-}
-
-/// `ttl` or `until-done`.
-///
-/// # Errors
-/// Anything else.
-pub fn parse_dedup_window(name: &'static str, value: &str) -> Result<DedupWindow, ConfigError> {
-    match value {
-        "ttl" => Ok(DedupWindow::Ttl),
-        "until-done" => Ok(DedupWindow::UntilDone),
-        _ => Err(ConfigError::DedupWindow { name, value: redact(value).to_owned() }),
-    }
 }
 
 /// Both files, or neither. A flag has won over its environment name before.

@@ -98,8 +98,6 @@ fn tls_takes_both_files_or_none() {
 fn hosts_and_windows() {
     assert_eq!(parse_host("HOST", "localhost"), Ok("127.0.0.1".parse().unwrap()));
     assert_eq!(parse_host("HOST", "::1"), Ok("::1".parse().unwrap()));
-    assert_eq!(parse_dedup_window("--dedup-window", "until-done"), Ok(DedupWindow::UntilDone));
-    assert!(parse_dedup_window("--dedup-window", "TTL").is_err());
 }
 
 #[cfg(target_os = "linux")]

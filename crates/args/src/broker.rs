@@ -1,0 +1,146 @@
+//! The broker flags that both programs accept, and how they combine with the environment.
+
+use crate::{Env, Result};
+use clap::{Arg, Args, ValueHint};
+use onceover_broker::common::config::{
+    BrokerConfig, DataPlace, DedupWindow, Environment, NamedFile, data_file, default_data_folder, parse_completed_max,
+    parse_connections_max, parse_host, parse_path, parse_port, redact, tls_files,
+};
+use onceover_maintenance::TargetFlags;
+use std::net::IpAddr;
+
+/// The environment variables that both programs read, for their help pages.
+pub const ENVIRONMENT_HELP: &str = "\
+Environment variables (flags take precedence):
+  HOST                     Same as --host
+  TCP_PORT                 Same as --port
+  HTTP_PORT                Same as --ui-port
+  TLS_CERT_FILE            Same as --tls-cert
+  TLS_KEY_FILE             Same as --tls-key
+  MAX_CONNECTIONS          Same as --max-connections
+  MAX_COMPLETED_JOBS       Same as --max-completed-jobs
+  BUNQUEUE_DATA_PATH       Path of the database file
+  DATA_PATH                Used if BUNQUEUE_DATA_PATH is not set
+  AUTH_TOKENS              Comma-separated tokens. Clients must authenticate with one of them
+  TCP_IDLE_TIMEOUT_MS      Timeout for an incomplete frame, or 0 for none [default: 60000]
+  RATE_LIMIT_MAX_REQUESTS  Maximum requests per connection in each window [default: unlimited]
+  RATE_LIMIT_WINDOW_MS     Length of the rate limit window [default: 60000]
+  WEBHOOK_MAX_RETRIES      Maximum number of webhook delivery attempts [default: 3]
+  WEBHOOK_RETRY_DELAY_MS   Delay before the first webhook retry [default: 1000]
+  WEBHOOK_STRICT           If true, reject webhook URLs on this machine or a private network
+  CORS_ALLOW_ORIGIN        Comma-separated origins that can use the HTTP API, or * for all
+  RUST_LOG                 Log level: error, warn, info or debug. Logs go to stderr [default: info]";
+
+pub trait ArgExt {
+    /// Defines a broker setting. Its value can be any text, even another flag, and the last occurrence wins.
+    fn setting(self, value_name: &'static str) -> Arg;
+}
+
+impl ArgExt for Arg {
+    fn setting(self, value_name: &'static str) -> Arg {
+        let id = self.get_id().clone();
+        self.value_name(value_name).allow_hyphen_values(true).overrides_with(id)
+    }
+}
+
+/// The flags that identify a broker.
+#[derive(Args)]
+pub struct Location {
+    /// IP address to listen on. A non-loopback address requires
+    /// AUTH_TOKENS [default: 127.0.0.1]
+    #[arg(long, setting("ADDR"), verbatim_doc_comment, value_parser = |text: &str| parse_host("--host", text))]
+    pub host: Option<IpAddr>,
+    /// Port for clients, or 0 for any free port [default: 6789]
+    #[arg(long, setting("PORT"), value_parser = |text: &str| parse_port("--port", text))]
+    pub port: Option<u16>,
+    /// Folder that contains onceover.db
+    /// [default on Linux: ~/.local/share/onceover]
+    #[arg(long, setting("FOLDER"), verbatim_doc_comment, value_hint = ValueHint::DirPath)]
+    pub data: Option<String>,
+}
+
+impl Location {
+    pub fn data_place(&self, env: Env) -> Result<DataPlace> {
+        const NO_HOME: &str =
+            "cannot choose a data folder because the current user has no home folder. Specify one with --data FOLDER.";
+        Ok(match (&self.data, data_file(&env)?) {
+            (Some(folder), _) => DataPlace::Folder(parse_path("--data", folder, &env)?),
+            (None, Some(file)) => DataPlace::File(file),
+            (None, None) => DataPlace::Folder(default_data_folder(env).ok_or(NO_HOME)?),
+        })
+    }
+
+    pub fn target(&self, has_ui_address: bool) -> TargetFlags {
+        TargetFlags { has_data: self.data.is_some(), host: self.host, port: self.port, has_ui_address }
+    }
+}
+
+/// The flags that configure a broker.
+#[derive(Args)]
+pub struct BrokerFlags {
+    #[command(flatten)]
+    pub location: Location,
+    /// Require TLS from clients, using this PEM certificate chain
+    #[arg(long, setting("FILE"), value_hint = ValueHint::FilePath)]
+    tls_cert: Option<String>,
+    /// Private key for the certificate, in PEM format
+    #[arg(long, setting("FILE"), value_hint = ValueHint::FilePath)]
+    tls_key: Option<String>,
+    /// Maximum number of client connections. A low open-file limit
+    /// reduces it [default: 10000]
+    #[arg(long, setting("N"), verbatim_doc_comment)]
+    #[arg(value_parser = |text: &str| parse_connections_max("--max-connections", text))]
+    max_connections: Option<usize>,
+    /// Number of completed jobs to keep across all queues. The oldest
+    /// are removed first [default: 100000]
+    #[arg(long, setting("N"), verbatim_doc_comment)]
+    #[arg(value_parser = |text: &str| parse_completed_max("--max-completed-jobs", text))]
+    max_completed_jobs: Option<usize>,
+    /// When to release a key that has a TTL:
+    ///   'ttl'         when the TTL expires (default)
+    ///   'until-done'  when the TTL expires or the job finishes
+    #[arg(long, setting("WHEN"), verbatim_doc_comment, value_parser = parse_dedup_window)]
+    pub dedup_window: Option<DedupWindow>,
+    /// Port for the web UI and the HTTP API, or 0 for any free port
+    /// [default: 6790, or a free port if 6790 is in use]
+    #[arg(long, setting("PORT"), verbatim_doc_comment, value_parser = |text: &str| parse_port("--ui-port", text))]
+    pub ui_port: Option<u16>,
+    /// Do not serve the web UI or the HTTP API
+    #[arg(long)]
+    pub no_ui: bool,
+}
+
+impl BrokerFlags {
+    /// Combines the flags, the environment and the defaults, in that order of precedence.
+    pub fn config(&self, env: Env) -> Result<BrokerConfig> {
+        let vars = Environment::read(env)?;
+        let file = |setting, flag: &Option<String>| {
+            flag.as_ref()
+                .map(|text| parse_path(setting, text, &env).map(|path| NamedFile { setting, path }))
+                .transpose()
+        };
+        let cert = file("--tls-cert", &self.tls_cert)?.or(vars.tls_cert);
+        let key = file("--tls-key", &self.tls_key)?.or(vars.tls_key);
+        let defaults = BrokerConfig::new(self.location.data_place(env)?);
+        Ok(BrokerConfig {
+            host: self.location.host.or(vars.host).unwrap_or(defaults.host),
+            port: self.location.port.or(vars.tcp_port).unwrap_or(defaults.port),
+            auth_tokens: vars.auth_tokens,
+            tls: tls_files(cert, key)?,
+            connections_max: self.max_connections.or(vars.connections_max).unwrap_or(defaults.connections_max),
+            completed_max: self.max_completed_jobs.or(vars.completed_max).unwrap_or(defaults.completed_max),
+            connection: vars.connection,
+            webhooks: vars.webhooks,
+            dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
+            ..defaults
+        })
+    }
+}
+
+fn parse_dedup_window(text: &str) -> Result<DedupWindow, String> {
+    match text {
+        "ttl" => Ok(DedupWindow::Ttl),
+        "until-done" => Ok(DedupWindow::UntilDone),
+        _ => Err(format!("--dedup-window must be ttl or until-done, not {:?}.", redact(text))),
+    }
+}

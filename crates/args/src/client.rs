@@ -1,0 +1,356 @@
+//! The commands of `onceoverd` that connect to a server: from `keys` to `mcp`.
+
+use crate::server::ServerArgs;
+use crate::{Env, Result};
+use clap::{Args, Subcommand};
+use onceover_backend::{JobChange, JobState, JobsQuery};
+
+use onceover_connect::ServerUrl;
+use onceover_inspect::duration::parse_duration;
+use serde_json::{Value, json};
+
+const LIMIT_DEFAULT: usize = 100;
+
+const ADDRESS_HELP: &str = "\
+Addresses:
+  BullMQ    HOST[:PORT] or redis://USER:PASSWORD@HOST:PORT/DATABASE. Use rediss:// for TLS
+            Can be a cluster node or a Sentinel. For a Sentinel, append #NAME to select the master
+  bunqueue  bunqueue://TOKEN@HOST:PORT
+  Onceover  The URL that the remote onceoverd prints at startup
+
+Environment variables:
+  REDISCLI_AUTH  Redis password, if ADDRESS has none
+  AUTH_TOKENS    Broker token, if ADDRESS has none
+  SSL_CERT_FILE  CA certificate to trust
+  HOST           Same as --host
+  TCP_PORT       Same as --port";
+
+/// Builds the end of a help page. `code_3` describes exit code 3, if the command has it.
+fn footer(examples: &[&str], code_3: Option<&str>) -> String {
+    let examples: String = examples.iter().map(|example| format!("  onceoverd {example}\n")).collect();
+    let code_3 = code_3.map(|text| format!("\n  3  {text}")).unwrap_or_default();
+    format!(
+        "Examples:\n{examples}\n{ADDRESS_HELP}\n\nExit codes:\n  0  Success\n  1  Error, or a declined prompt\n  2  Invalid usage{code_3}"
+    )
+}
+
+/// A command and the server to run it on.
+#[derive(Debug)]
+pub struct Request {
+    pub address: ServerUrl,
+    pub operation: Operation,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Operation {
+    Keys { queue: Option<String>, stuck_only: bool, json: bool },
+    Adds { queue: Option<String>, follow: bool, json: bool },
+    Jobs { query: JobsQuery, limit: usize, json: bool },
+    Job { queue: String, id: String, json: bool },
+    Release(ReleaseOptions),
+    Change(ChangeOptions),
+    Replay(ReplayOptions),
+    Rule { action: RuleAction, json: bool },
+    Mcp { allow_changes: bool },
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct ReleaseOptions {
+    pub queue: String,
+    pub key: String,
+    /// The ID of the job that must hold the key.
+    pub owner: Option<String>,
+    pub drop_deferred: bool,
+    pub yes: bool,
+    pub json: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct ChangeOptions {
+    pub change: JobChange,
+    pub queue: String,
+    /// `None` selects all eligible jobs in the queue.
+    pub id: Option<String>,
+    pub yes: bool,
+    pub json: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct ReplayOptions {
+    pub queue: String,
+    pub id: String,
+    /// JSON that replaces the original payload.
+    pub data: Option<String>,
+    pub yes: bool,
+    pub json: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum RuleAction {
+    /// Shows one queue's rule, or all rules.
+    Show(Option<String>),
+    /// Sets a rule, which is given in the protocol's format.
+    Set(Value),
+    Remove(String),
+}
+
+// clap cannot parse `[ADDRESS] <KEY>` if flags come between the two. So both are optional, and `ServerArgs::take_operand` sorts them.
+#[derive(Subcommand)]
+pub(crate) enum ClientCommand {
+    /// List held deduplication keys, stuck keys first
+    #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]
+    Keys {
+        /// List only this queue's keys. For a custom BullMQ prefix, use PREFIX:QUEUE
+        #[arg(long)]
+        queue: Option<String>,
+        /// List only stuck keys, which never expire and block new jobs
+        #[arg(long, visible_alias = "stray")]
+        stuck: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// List recent adds and explain each decision
+    #[command(after_help = footer(&["adds --queue emails", "adds redis://localhost:6379 --follow"], None))]
+    Adds {
+        /// List only this queue's adds. For a custom BullMQ prefix, use PREFIX:QUEUE
+        #[arg(long)]
+        queue: Option<String>,
+        /// Print new adds as they arrive, until interrupted
+        #[arg(long)]
+        follow: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+    /// List jobs, or show one job
+    #[command(after_help = footer(
+        &["jobs --state failed --find timeout", "jobs redis://localhost:6379 --queue orders --id 90377"],
+        Some("The job was not found"),
+    ))]
+    Jobs(JobsArgs),
+    /// Release a key so that the next add with that key creates a job
+    #[command(override_usage = "onceoverd release [OPTIONS] --queue <QUEUE> [ADDRESS] <KEY>", after_help = footer(
+        &["release --queue orders order-42", "release redis://localhost:6379 --queue orders order-42 --owner 90378 --yes"],
+        Some("The key was not released because it is missing or has changed"),
+    ))]
+    Release {
+        #[command(flatten)]
+        common: ChangeArgs,
+        /// Key to release. If it starts with -, put -- before it
+        key: Option<String>,
+        /// Release the key only if this job holds it
+        #[arg(long, value_name = "ID")]
+        owner: Option<String>,
+        /// Also remove the key's deferred add in BullMQ
+        #[arg(long, visible_alias = "drop-kept")]
+        drop_deferred: bool,
+    },
+    /// Retry a failed job, or all failed jobs in a queue
+    #[command(override_usage = "onceoverd retry [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
+        &["retry --queue orders 90377", "retry redis://localhost:6379 --queue orders --all"],
+        Some("No job matched, or a job was skipped"),
+    ))]
+    Retry(BulkArgs),
+    /// Run a delayed job now, or all delayed jobs in a queue
+    #[command(override_usage = "onceoverd promote [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
+        &["promote --queue reports 512", "promote redis://localhost:6379 --queue reports --all --yes"],
+        Some("No job matched, or a job was skipped"),
+    ))]
+    Promote(BulkArgs),
+    /// Remove a job and release its key
+    #[command(override_usage = "onceoverd remove [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
+        &["remove --queue orders 90377", "remove redis://localhost:6379 --queue orders 90377 --yes"],
+        Some("The job is missing, has changed or cannot be removed"),
+    ))]
+    Remove {
+        #[command(flatten)]
+        common: ChangeArgs,
+        /// ID of the job
+        id: Option<String>,
+    },
+    /// Replay the add that created a job
+    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
+        &["replay --queue emails 90377", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
+        Some("The job was not found, or the replay created no job"),
+    ))]
+    Replay {
+        #[command(flatten)]
+        common: ChangeArgs,
+        /// ID of the job
+        id: Option<String>,
+        /// Send this payload instead of the original
+        #[arg(long, value_name = "JSON")]
+        data: Option<String>,
+    },
+    /// Show, set or remove a queue's deduplication rule
+    #[command(after_help = format!(
+        "A rule deduplicates adds that have no key or job ID. Only Onceover brokers support rules.\n\n{}",
+        footer(
+            &["rule", "rule invoices --same invoice,event --within 10m --dry-run", "rule invoices --remove"],
+            Some("The queue has no rule to remove"),
+        ),
+    ))]
+    Rule(RuleArgs),
+    /// Run a Model Context Protocol server for AI assistants on stdin and stdout
+    #[command(after_help = footer(&["mcp", "mcp redis://localhost:6379 --allow-changes"], None))]
+    #[command(mut_arg("json", |arg| arg.hide(true)))]
+    Mcp {
+        /// Enable the tools that release keys, replay adds and change jobs
+        #[arg(long)]
+        allow_changes: bool,
+        #[command(flatten)]
+        server: ServerArgs,
+    },
+}
+
+#[derive(Args)]
+pub(crate) struct JobsArgs {
+    /// List only this queue's jobs. For a custom BullMQ prefix, use PREFIX:QUEUE
+    #[arg(long)]
+    queue: Option<String>,
+    /// List only jobs in this state: waiting, prioritized, delayed, active,
+    /// waiting-children, failed or completed. Can be repeated
+    #[arg(long, verbatim_doc_comment)]
+    state: Vec<String>,
+    /// List only jobs that match every word. Searches the ID, name, key, error
+    /// and payload. Can be repeated
+    #[arg(long, value_name = "WORDS", verbatim_doc_comment)]
+    find: Vec<String>,
+    /// Maximum number of jobs to list [default: 100]
+    #[arg(long, value_name = "N")]
+    limit: Option<String>,
+    /// Show one job with its payload, errors and logs. Requires --queue
+    #[arg(long, requires = "queue")]
+    id: Option<String>,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+#[derive(Args)]
+pub(crate) struct ChangeArgs {
+    /// Name of the queue. For a custom BullMQ prefix, use PREFIX:QUEUE
+    #[arg(long)]
+    queue: String,
+    /// Do not prompt for confirmation
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    server: ServerArgs,
+}
+
+#[derive(Args)]
+pub(crate) struct BulkArgs {
+    #[command(flatten)]
+    common: ChangeArgs,
+    /// ID of the job
+    #[arg(conflicts_with = "all")]
+    id: Option<String>,
+    /// Select all eligible jobs in the queue
+    #[arg(long)]
+    all: bool,
+}
+
+#[derive(Args)]
+pub(crate) struct RuleArgs {
+    #[command(flatten)]
+    server: ServerArgs,
+    /// Name of the queue. Omit it to show all rules
+    queue: Option<String>,
+    /// Treat adds as duplicates if these payload fields match, such as
+    /// invoice,data.object.id. Can be repeated
+    #[arg(long, value_name = "FIELDS", verbatim_doc_comment)]
+    same: Vec<String>,
+    /// Treat adds as duplicates if their entire payloads match
+    #[arg(long, conflicts_with = "same")]
+    all: bool,
+    /// TTL of the rule's keys, such as 30s, 10m or 1h30m. By default, a key is
+    /// held until its job finishes
+    #[arg(long, value_name = "DURATION", verbatim_doc_comment)]
+    within: Option<String>,
+    /// Reset the TTL on each duplicate
+    #[arg(long)]
+    extend: bool,
+    /// Let a duplicate replace the waiting job instead of discarding its payload
+    #[arg(long)]
+    replace: bool,
+    /// Only mark duplicates in the add log; create every job
+    #[arg(long, visible_alias = "mark")]
+    dry_run: bool,
+    /// Remove the rule and release its keys. Jobs are kept
+    #[arg(long, visible_alias = "stop", conflicts_with_all = ["same", "all", "within", "extend", "replace", "dry_run"])]
+    remove: bool,
+}
+
+pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
+    const NO_ID: &str = "missing the job ID.";
+    let change_jobs = |change, BulkArgs { common: ChangeArgs { queue, yes, mut server }, id, all }| -> Result<_> {
+        let id = if all { None } else { Some(server.take_operand(id).ok_or(NO_ID)?) };
+        Ok((Operation::Change(ChangeOptions { change, queue, id, yes, json: server.json }), server))
+    };
+    let (operation, server) = match command {
+        ClientCommand::Keys { queue, stuck, server } => {
+            (Operation::Keys { queue, stuck_only: stuck, json: server.json }, server)
+        }
+        ClientCommand::Adds { queue, follow, server } => (Operation::Adds { queue, follow, json: server.json }, server),
+        ClientCommand::Jobs(args) => (args.operation()?, args.server),
+        ClientCommand::Release { common: ChangeArgs { queue, yes, mut server }, key, owner, drop_deferred } => {
+            let key = server.take_operand(key).ok_or("missing the KEY to release.")?;
+            (Operation::Release(ReleaseOptions { queue, key, owner, drop_deferred, yes, json: server.json }), server)
+        }
+        ClientCommand::Retry(args) => change_jobs(JobChange::Retry, args)?,
+        ClientCommand::Promote(args) => change_jobs(JobChange::Promote, args)?,
+        ClientCommand::Remove { common, id } => change_jobs(JobChange::Remove, BulkArgs { common, id, all: false })?,
+        ClientCommand::Replay { common: ChangeArgs { queue, yes, mut server }, id, data } => {
+            let id = server.take_operand(id).ok_or(NO_ID)?;
+            (Operation::Replay(ReplayOptions { queue, id, data, yes, json: server.json }), server)
+        }
+        ClientCommand::Rule(mut args) => {
+            (Operation::Rule { action: args.action()?, json: args.server.json }, args.server)
+        }
+        ClientCommand::Mcp { allow_changes, server } => (Operation::Mcp { allow_changes }, server),
+    };
+    Ok(Request { address: server.resolve(env)?, operation })
+}
+
+impl JobsArgs {
+    /// Validates the filters only if they apply, which they do not with `--id`.
+    fn operation(&self) -> Result<Operation> {
+        let json = self.server.json;
+        if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
+            return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), json });
+        }
+        let mut states = Vec::new();
+        for state in &self.state {
+            let state = JobState::parse(state).ok_or("--state must be a job state, such as failed.")?;
+            if !states.contains(&state) {
+                states.push(state);
+            }
+        }
+        let limit = self.limit.as_deref().map_or(Ok(LIMIT_DEFAULT), str::parse).or(Err("--limit must be a number."))?;
+        let query = JobsQuery { queue: self.queue.clone(), states, words: self.find.join(" "), skip_data: false };
+        Ok(Operation::Jobs { query, limit, json })
+    }
+}
+
+impl RuleArgs {
+    fn action(&mut self) -> Result<RuleAction> {
+        let queue = self.server.take_operand(self.queue.take());
+        let has_fields = self.all || !self.same.is_empty();
+        if !(has_fields || self.within.is_some() || self.extend || self.replace || self.dry_run || self.remove) {
+            return Ok(RuleAction::Show(queue));
+        }
+        let queue = queue.ok_or("missing the QUEUE.")?;
+        if self.remove {
+            return Ok(RuleAction::Remove(queue));
+        }
+        if !has_fields {
+            return Err("missing --same FIELDS or --all.".into());
+        }
+        let fields: Vec<&str> = self.same.iter().flat_map(|fields| fields.split(',')).map(str::trim).collect();
+        let ttl = self.within.as_deref().map(parse_duration).transpose();
+        let ttl = ttl.map_err(|error| format!("--within must be {}.", error.expected()))?;
+        Ok(RuleAction::Set(json!({
+            "queue": queue, "same": (!self.all).then_some(fields), "ttl": ttl,
+            "extend": self.extend, "replace": self.replace, "mark": self.dry_run,
+        })))
+    }
+}

@@ -1,0 +1,199 @@
+//! The command line of `onceoverd`.
+
+use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location};
+use crate::client::{self, ClientCommand, Request};
+use crate::maintenance::{self, EXIT_CODES_HELP, MaintenanceCommand, SELECTION_HELP};
+use crate::{Env, Exit, Result, parser};
+use clap::{Args, CommandFactory, Parser, Subcommand};
+use onceover_broker::common::config::{BrokerConfig, Environment, parse_flag, parse_host};
+use onceover_http::{Cors, Opening, PORT_DEFAULT, Wanted};
+use onceover_maintenance::{Maintenance, Move, TargetFlags};
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+const HELP: &str = "\
+Without a command, onceoverd runs the broker. 'onceoverd serve --help' lists its environment
+variables and exit codes.
+
+Examples:
+  onceoverd                                Run the broker and its web UI
+  onceoverd keys --stuck                   Find stuck keys on the local broker
+  onceoverd jobs redis://localhost:6379    List BullMQ jobs
+
+See 'onceoverd <COMMAND> --help' for more information on a specific command.";
+
+const SERVE_EXAMPLES: &str = "\
+Examples:
+  onceoverd serve --data ./queues --port 7000
+  AUTH_TOKENS=secret onceoverd serve --host 0.0.0.0";
+
+const HEALTH_HELP: &str = "\
+Requests /health from the HTTP API on the port in HTTP_PORT [default: 6790].
+Other arguments are ignored.
+
+Examples:
+  onceoverd health
+  HTTP_PORT=7001 onceoverd health
+
+Exit codes:
+  0  The broker is healthy
+  1  The broker is unhealthy or did not respond";
+
+const MOVE_EXAMPLES: &str = "\
+Examples:
+  onceoverd move bunqueue://TOKEN@queue.example:6789
+  onceoverd move bunqueue://queue.example --queue emails --yes";
+
+/// What `onceoverd` should do.
+#[derive(Debug)]
+pub enum Action {
+    Serve(Box<Settings>),
+    Health,
+    /// `yes` skips the confirmation of a move.
+    Maintain {
+        command: Maintenance,
+        yes: bool,
+        target: TargetFlags,
+        config: Box<BrokerConfig>,
+    },
+    Client(Box<Request>),
+    /// Writes the man pages and shell completions into a folder.
+    Generate(PathBuf),
+}
+
+/// The configuration of a broker and its HTTP server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Settings {
+    pub broker: BrokerConfig,
+    pub ui: UiPort,
+    pub ui_opening: Opening,
+    /// Applies to the web UI and the HTTP API, but not to clients.
+    pub read_only: bool,
+    pub cors: Cors,
+}
+
+/// The port for the web UI and the HTTP API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UiPort {
+    Off,
+    /// Falls back to any free port.
+    Prefer(u16),
+    /// 0 selects any free port.
+    Exactly(u16),
+}
+
+/// A job queue broker that explains its deduplication decisions
+#[derive(Parser)]
+#[command(name = "onceoverd", version, after_help = HELP, args_conflicts_with_subcommands = true)]
+#[command(override_usage = "onceoverd [OPTIONS]\n       onceoverd <COMMAND> [ARGS]")]
+struct Cli {
+    #[command(subcommand)]
+    command: Option<Command>,
+    #[command(flatten)]
+    flags: ServeFlags,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    /// Run the broker (the default command)
+    #[command(after_help = format!(
+        "{SERVE_EXAMPLES}\n\n{ENVIRONMENT_HELP}\n  BEHIND_PROXY             If true, same as --behind-proxy\n\n{EXIT_CODES_HELP}"
+    ))]
+    Serve(ServeFlags),
+    /// Check the health of the local broker
+    #[command(after_help = HEALTH_HELP)]
+    Health,
+    #[command(flatten)]
+    Client(ClientCommand),
+    #[command(flatten)]
+    Maintenance(MaintenanceCommand<ServeFlags>),
+    /// Move waiting jobs, keys, schedules and limits to a bunqueue server
+    #[command(after_help = format!("{SELECTION_HELP}\n\n{MOVE_EXAMPLES}\n\n{EXIT_CODES_HELP}"))]
+    Move {
+        /// Destination, as bunqueue://TOKEN@HOST:PORT. The token can also be set in AUTH_TOKENS
+        address: String,
+        /// Move only this queue
+        #[arg(long, allow_hyphen_values = true)]
+        queue: Option<String>,
+        /// Do not prompt for confirmation after the preview
+        #[arg(long)]
+        yes: bool,
+        #[command(flatten)]
+        location: Location,
+    },
+}
+
+#[derive(Args)]
+struct ServeFlags {
+    #[command(flatten)]
+    broker: BrokerFlags,
+    /// IP address for the web UI and the HTTP API. A non-loopback address
+    /// requires AUTH_TOKENS and TLS. Defaults to --host if AUTH_TOKENS
+    /// and TLS are configured, otherwise to 127.0.0.1
+    #[arg(long, setting("ADDR"), verbatim_doc_comment, value_parser = |text: &str| parse_host("--ui-host", text))]
+    ui_host: Option<IpAddr>,
+    /// Serve plain HTTP to a reverse proxy that terminates TLS.
+    /// Requires AUTH_TOKENS
+    #[arg(long, verbatim_doc_comment)]
+    behind_proxy: bool,
+    /// Make the web UI and the HTTP API read-only
+    #[arg(long)]
+    read_only: bool,
+}
+
+/// Returns the definition of the command line.
+#[must_use]
+pub fn command() -> clap::Command {
+    let root = maintenance::document(Cli::command(), EXIT_CODES_HELP);
+    root.mut_subcommands(|command| match command.get_name() {
+        "move" => command.mut_args(maintenance::describe_selector),
+        _ => command,
+    })
+}
+
+/// Parses the arguments after the program name. Reads only the environment variables that the command needs.
+pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
+    // `generate FOLDER` is only for packaging. It is not in the definition, because completions would offer even a hidden command.
+    if let [name, folder] = &args[..]
+        && name == "generate"
+    {
+        return Ok(Action::Generate(folder.into()));
+    }
+    parser::parse(command(), args, |cli: Cli| {
+        let maintain = |command, yes, location: &Location, has_ui_address| -> Result<Action> {
+            let config = Box::new(BrokerConfig::new(location.data_place(env)?));
+            Ok(Action::Maintain { command, yes, target: location.target(has_ui_address), config })
+        };
+        match cli.command.unwrap_or(Command::Serve(cli.flags)) {
+            Command::Serve(flags) => Ok(Action::Serve(Box::new(flags.settings(env)?))),
+            Command::Health => Ok(Action::Health),
+            Command::Client(command) => Ok(Action::Client(Box::new(client::resolve(command, env)?))),
+            Command::Maintenance(command) => {
+                let (command, ServeFlags { broker, ui_host, .. }) = command.resolve(env)?;
+                maintain(command, false, &broker.location, broker.ui_port.is_some() || ui_host.is_some())
+            }
+            Command::Move { address, queue, yes, location } => {
+                let token = Environment::read(env)?.auth_tokens.into_iter().next();
+                maintain(Maintenance::Move(Move { address, token, queue, dry_run: false }), yes, &location, false)
+            }
+        }
+    })
+}
+
+impl ServeFlags {
+    fn settings(self, env: Env) -> Result<Settings> {
+        let broker = self.broker.config(env)?;
+        let ui = match self.broker.ui_port.or(Environment::read(env)?.http_port) {
+            _ if self.broker.no_ui => UiPort::Off,
+            Some(port) => UiPort::Exactly(port),
+            None => UiPort::Prefer(PORT_DEFAULT),
+        };
+        let cors = Cors::read(env, broker.auth_tokens.is_empty())?;
+        let behind_proxy = env("BEHIND_PROXY").filter(|value| !value.is_empty());
+        let behind_proxy = behind_proxy.map(|value| parse_flag("BEHIND_PROXY", &value)).transpose()?;
+        let options = Wanted { host: self.ui_host, behind_proxy: self.behind_proxy || behind_proxy == Some(true) };
+        // Without an HTTP server, its requirements for tokens and TLS do not apply.
+        let ui_opening = if ui == UiPort::Off { Opening::default() } else { options.opening(&broker)? };
+        Ok(Settings { broker, ui, ui_opening, read_only: self.read_only, cors })
+    }
+}

@@ -1,0 +1,56 @@
+//! Selects the server for a client command, from ADDRESS, `--host`, `--port` and the environment.
+
+use crate::{Env, Result};
+use clap::Args;
+use onceover_broker::common::config::{Environment, PORT_DEFAULT, parse_host, parse_port};
+use onceover_connect::{ServerUrl, broker_address};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+/// The arguments that every client command has.
+#[derive(Args)]
+pub(crate) struct ServerArgs {
+    /// Server to connect to [default: the local broker]
+    address: Option<String>,
+    /// Print one JSON object per line
+    #[arg(long, display_order = 100)]
+    pub json: bool,
+    /// IP address of the local broker [default: 127.0.0.1]
+    #[arg(long, value_name = "ADDR", display_order = 101)]
+    host: Option<String>,
+    /// Port of the local broker [default: 6789]
+    #[arg(long, display_order = 102)]
+    port: Option<String>,
+}
+
+impl ServerArgs {
+    /// Returns the operand of `[ADDRESS] OPERAND`. A single positional argument is the operand, unless it is a URL with a password,
+    /// because messages repeat keys, IDs and queue names.
+    pub fn take_operand(&mut self, second: Option<String>) -> Option<String> {
+        let has_secret = |word: &str| word.contains("://") && ServerUrl::parse(word).is_ok_and(|url| url.has_secret());
+        second.or_else(|| self.address.take_if(|word| !has_secret(word)))
+    }
+
+    pub fn resolve(&self, env: Env) -> Result<ServerUrl> {
+        let port = self.port.as_ref().map(|port| parse_port("--port", port)).transpose()?;
+        let Some(typed) = &self.address else {
+            let vars = Environment::read(env)?;
+            let host = self.host.as_ref().map(|host| parse_host("--host", host)).transpose()?;
+            let host = host.or(vars.host).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
+            let address = SocketAddr::new(host, port.or(vars.tcp_port).unwrap_or(PORT_DEFAULT));
+            return Ok(ServerUrl::broker(address).or_password(vars.auth_tokens.into_iter().next()));
+        };
+        let mut url = ServerUrl::parse(typed)?;
+        let conflict = |flag| format!("{flag} and ADDRESS refer to different servers. Pass only one of them.").into();
+        if self.host.as_ref().is_some_and(|host| !url.has_host(host)) {
+            return Err(conflict("--host"));
+        }
+        if port.is_some_and(|port| !url.default_port(port)) {
+            return Err(conflict("--port"));
+        }
+        let password = match broker_address(&url)? {
+            Some(_) => Environment::read(env)?.auth_tokens.into_iter().next(),
+            None => env("REDISCLI_AUTH").filter(|password| !password.is_empty()),
+        };
+        Ok(url.or_password(password))
+    }
+}

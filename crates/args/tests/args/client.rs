@@ -1,0 +1,134 @@
+//! The commands that connect to a server.
+
+use crate::{Vars, env, split, usage_error};
+use onceover_args::client::{ChangeOptions, Operation, ReleaseOptions, ReplayOptions, Request, RuleAction};
+use onceover_args::daemon::{Action, parse};
+use onceover_backend::{JobChange, JobState, JobsQuery};
+use serde_json::json;
+
+fn request(line: &str, vars: Vars) -> Request {
+    match parse(split(line), &env(vars)) {
+        Ok(Action::Client(request)) => *request,
+        other => panic!("{line}: {other:?}"),
+    }
+}
+
+fn operation(line: &str) -> Operation {
+    request(line, &[]).operation
+}
+
+fn server(line: &str) -> String {
+    request(line, &[]).address.to_string()
+}
+
+#[test]
+fn the_default_server_is_the_local_broker() {
+    let local = |line, vars| {
+        let url = request(line, vars).address;
+        (url.to_string().replace("bunqueue://", ""), url.password().map(str::to_owned))
+    };
+    assert_eq!(local("keys", &[]), ("127.0.0.1:6789".to_owned(), None));
+    let vars = &[("TCP_PORT", "1"), ("AUTH_TOKENS", "a,b")];
+    assert_eq!(local("keys", vars), ("127.0.0.1:1".to_owned(), Some("a".to_owned())));
+    assert_eq!(local("keys --port=7", vars).0, "127.0.0.1:7");
+}
+
+#[test]
+fn the_redis_password_from_the_environment_is_not_printed() {
+    let url = request("keys localhost", &[("REDISCLI_AUTH", "secret")]).address;
+    assert_eq!(url.password(), Some("secret"));
+    assert!(!format!("{url} {url:?}").contains("secret"));
+}
+
+#[test]
+fn port_and_host_flags_complete_an_address_or_agree_with_it() {
+    assert_eq!(server("keys redis.example --port 6380"), "redis.example:6380");
+    assert_eq!(server("keys localhost:6380/2 --port 6380 --host 127.0.0.1"), "localhost:6380/2");
+    assert_eq!(server("keys bunqueue://secret@db --port 7000"), server("keys bunqueue://secret@db:7000"));
+    for address in ["redis://db:6379", "bunqueue://db:6789", "https://db/#token=a", "unix:///run/redis.sock"] {
+        for (flag, value) in [("--port", "7000"), ("--host", "127.0.0.1")] {
+            let error = usage_error(parse(split(&format!("keys {address} {flag} {value}")), &env(&[])));
+            assert!(error.contains(&format!("{flag} and ADDRESS")), "{address}: {error}");
+        }
+    }
+}
+
+#[test]
+fn the_last_positional_argument_of_release_is_the_key() {
+    let release = |key: &str, owner: Option<&str>, yes| {
+        let (queue, key, owner) = ("q".to_owned(), key.to_owned(), owner.map(str::to_owned));
+        Operation::Release(ReleaseOptions { queue, key, owner, drop_deferred: false, yes, json: false })
+    };
+    for (line, expected, address) in [
+        ("release --queue q a+b", release("a b", None, false), ""),
+        ("release localhost k --yes --queue=q --owner 7", release("k", Some("7"), true), "localhost"),
+        ("release localhost --queue q k", release("k", None, false), "localhost"),
+        ("release --queue q -- --yes", release("--yes", None, false), ""),
+        ("release --queue q -- localhost -", release("-", None, false), "localhost"),
+    ] {
+        assert_eq!((operation(line), server(line)), (expected, server(&format!("keys {address}"))), "{line}");
+    }
+}
+
+#[test]
+fn aliases_and_repeated_flags_are_accepted() {
+    for flags in ["--stuck", "--stray", "--stuck --stray --stuck"] {
+        assert_eq!(operation(&format!("keys {flags}")), Operation::Keys { queue: None, stuck_only: true, json: false });
+    }
+    for flag in ["--drop-deferred", "--drop-kept"] {
+        let release = operation(&format!("release --queue=q k {flag}"));
+        assert!(matches!(release, Operation::Release(ReleaseOptions { drop_deferred: true, .. })), "{flag}");
+    }
+    assert_eq!(operation("keys --queue a --queue=a"), operation("keys --queue a"));
+}
+
+#[test]
+fn a_value_can_start_with_a_dash() {
+    for (flags, queue) in
+        [("--queue -x", "-x"), ("--queue --yes", "--yes"), ("--queue=--json", "--json"), ("--queue --", "--")]
+    {
+        let expected = Operation::Keys { queue: Some(queue.to_owned()), stuck_only: false, json: false };
+        assert_eq!(operation(&format!("keys {flags}")), expected);
+    }
+}
+
+#[test]
+fn each_command_reads_its_own_flags() {
+    let (queue, id) = (|| "q".to_owned(), || "42".to_owned());
+    let change = |change, id| Operation::Change(ChangeOptions { change, queue: queue(), id, yes: true, json: false });
+    let query =
+        JobsQuery { queue: None, states: vec![JobState::Failed], words: "no stock".to_owned(), skip_data: false };
+    let replay = ReplayOptions { queue: queue(), id: id(), data: Some("{}".to_owned()), yes: false, json: true };
+    for (line, expected) in [
+        (
+            "adds localhost --queue q --follow --json",
+            Operation::Adds { queue: Some(queue()), follow: true, json: true },
+        ),
+        ("jobs --state=failed --find no+stock --limit=7", Operation::Jobs { query, limit: 7, json: false }),
+        ("jobs --queue=q --id=42", Operation::Job { queue: queue(), id: id(), json: false }),
+        ("retry --queue=q 42 --yes", change(JobChange::Retry, Some(id()))),
+        ("promote localhost --queue=q --all --yes", change(JobChange::Promote, None)),
+        ("remove --queue=q 42 --yes", change(JobChange::Remove, Some(id()))),
+        ("replay --queue=q 42 --data {} --json", Operation::Replay(replay)),
+        ("mcp --allow-changes --json", Operation::Mcp { allow_changes: true }),
+    ] {
+        assert_eq!(operation(line), expected, "{line}");
+    }
+}
+
+#[test]
+fn a_rule_is_shown_set_or_removed() {
+    let fields = json!({"queue": "mails", "same": ["user", "mail.kind"], "ttl": 600_000, "extend": true, "replace": false, "mark": true});
+    let all = json!({"queue": "mails", "same": null, "ttl": null, "extend": false, "replace": true, "mark": false});
+    for (args, action) in [
+        ("", RuleAction::Show(None)),
+        ("mails", RuleAction::Show(Some("mails".to_owned()))),
+        ("mails --remove", RuleAction::Remove("mails".to_owned())),
+        ("mails --stop", RuleAction::Remove("mails".to_owned())),
+        ("mails --same user,mail.kind --within 10m --extend --mark", RuleAction::Set(fields.clone())),
+        ("mails --same user --same=mail.kind --within 10m --extend --dry-run", RuleAction::Set(fields)),
+        ("--all --replace mails", RuleAction::Set(all)),
+    ] {
+        assert_eq!(operation(&format!("rule {args}")), Operation::Rule { action, json: false }, "{args}");
+    }
+}
