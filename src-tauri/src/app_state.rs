@@ -1,7 +1,7 @@
-//! What the shell holds while it runs: the broker, who answers the window, and the app's stream of hints.
+//! The app's state while it runs: the broker, its inspector, and the UI's subscription to changes.
 
 use crate::log_tail::LogTail;
-use crate::{kept, notification};
+use crate::{notification, settings_file};
 use onceover_args::desktop::Launch;
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, StartError};
 use onceover_http::{Cors, Interface, Opening, Rules, Sockets};
@@ -12,34 +12,33 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tauri::async_runtime::JoinHandle;
 use tokio::sync::watch;
 
-/// Managed by Tauri, shared by all commands.
+/// Managed by Tauri and shared by all commands.
 pub struct AppState {
-    /// As the program was started.
-    start: Launch,
+    launch: Launch,
     running: Mutex<Running>,
-    /// Who answers now, for the page and for its stream of hints.
-    seen: watch::Sender<Seen>,
-    hints: Mutex<Option<JoinHandle<()>>>,
+    /// Replaced when the broker restarts.
+    current: watch::Sender<BrokerView>,
+    subscription: Mutex<Option<JoinHandle<()>>>,
     log: LogTail,
-    places: Connections,
-    /// Whether the page was told that the window is to close, and has not answered.
-    closing: AtomicBool,
+    connections: Connections,
+    /// Set while the UI has not acknowledged a request to close the window.
+    close_pending: AtomicBool,
 }
 
-/// What a restart replaces.
+/// The services that a restart replaces.
 #[derive(Default)]
 struct Running {
-    /// None when it could not be opened.
+    /// `None` if the broker failed to start.
     broker: Option<Broker>,
-    /// Closes when it is dropped.
+    /// Stops serving when dropped.
     http: Option<Arc<Interface>>,
     maintenance: Option<onceover_maintenance::Server>,
 }
 
 impl Running {
-    /// What was acknowledged is in the file, replies on their way are sent.
+    /// Stops all services. Acknowledged changes are in the database, and pending responses are sent.
     fn stop(&mut self) {
-        // First, since WebSockets are clients of the broker.
+        // The HTTP server stops first, because its WebSockets are clients of the broker.
         self.http = None;
         self.maintenance = None;
         if let Some(broker) = self.broker.take() {
@@ -48,120 +47,112 @@ impl Running {
     }
 }
 
-/// The broker as the page sees it; another one after a restart.
+/// The UI's access to one run of the broker.
 #[derive(Clone)]
-pub struct Seen {
-    /// Who answers.
+pub struct BrokerView {
     pub inspector: Inspector,
-    /// Its hints; none when it could not be opened.
+    /// The broker's revision number, or `None` if it failed to start.
     pub changes: Option<watch::Receiver<u64>>,
 }
 
-/// Why no window is opened.
+/// An error that prevents the window from opening.
 #[derive(Debug)]
 pub enum OpenError {
-    /// Another broker runs with the same data.
+    /// Another broker is using the database.
     InUse(StartError),
 }
 
 impl AppState {
-    /// Opens the data and lets clients in. Data that cannot be used, or a taken port, is told by the window.
-    ///
-    /// # Errors
-    /// The data belongs to a running broker.
-    pub fn open(start: Launch, log: LogTail) -> Result<AppState, OpenError> {
-        let places = Connections::new(start.address.clone());
-        let (running, seen) = begin(&start, &places)?;
+    /// Starts the broker. An unusable database or a port that is in use is not an error here, because the UI reports it.
+    pub fn open(launch: Launch, log: LogTail) -> Result<AppState, OpenError> {
+        let connections = Connections::new(launch.address.clone());
+        let (running, current) = start_broker(&launch, &connections)?;
         Ok(AppState {
-            places,
-            start,
+            connections,
+            launch,
             running: Mutex::new(running),
-            seen: watch::Sender::new(seen),
-            hints: Mutex::new(None),
+            current: watch::Sender::new(current),
+            subscription: Mutex::new(None),
             log,
-            closing: AtomicBool::new(false),
+            close_pending: AtomicBool::new(false),
         })
     }
 
-    /// Who answers.
     pub fn inspector(&self) -> Inspector {
-        self.seen.borrow().inspector.clone()
+        self.current.borrow().inspector.clone()
     }
 
-    /// The present broker and those that follow it.
-    pub fn brokers(&self) -> watch::Receiver<Seen> {
-        self.seen.subscribe()
+    /// Returns a receiver that yields the current broker, and the new one after each restart.
+    pub fn brokers(&self) -> watch::Receiver<BrokerView> {
+        self.current.subscribe()
     }
 
-    /// Starts a broker in the place of the present one, with the settings that are kept.
-    ///
-    /// # Errors
-    /// The text says why there is none.
+    /// Replaces the broker with a new one that uses the saved settings. Fails if another broker has taken the database.
     pub fn restart(&self) -> Result<(), String> {
         let mut running = locked(&self.running);
-        // The file must be free before it is opened again.
+        // The database must be closed before it is opened again.
         running.stop();
-        let (started, seen) = begin(&self.start, &self.places).map_err(|OpenError::InUse(error)| error.to_string())?;
+        let (started, current) =
+            start_broker(&self.launch, &self.connections).map_err(|OpenError::InUse(error)| error.to_string())?;
         *running = started;
-        self.seen.send_replace(seen);
+        self.current.send_replace(current);
         Ok(())
     }
 
-    /// Whether closing the window is worth a question. The second time in a row it is not: the page does not answer.
-    pub fn asks_before_closing(&self) -> bool {
-        let running = locked(&self.running).broker.as_ref().is_some_and(runs);
-        running && !self.closing.swap(true, Ordering::Relaxed)
+    /// Returns whether the UI should confirm closing the window. Returns false if no broker runs, or if the UI has not
+    /// acknowledged the previous request, so that a frozen UI cannot keep the window open.
+    pub fn should_confirm_close(&self) -> bool {
+        let running = locked(&self.running).broker.as_ref().is_some_and(is_running);
+        running && !self.close_pending.swap(true, Ordering::Relaxed)
     }
 
-    /// The page has the question on the screen.
-    pub fn page_decides(&self) {
-        self.closing.store(false, Ordering::Relaxed);
+    /// Records that the UI is showing the confirmation.
+    pub fn acknowledge_close(&self) {
+        self.close_pending.store(false, Ordering::Relaxed);
     }
 
-    /// The folder of the data file.
     pub fn data_folder(&self) -> PathBuf {
         let open = locked(&self.running).broker.as_ref().map(|broker| broker.handle().data_file());
-        let file = open.unwrap_or_else(|| self.start.config.data.file());
+        let file = open.unwrap_or_else(|| self.launch.config.data.file());
         file.parent().map_or_else(|| PathBuf::from("."), Path::to_path_buf)
     }
 
-    /// Places elsewhere that the page can look at.
-    pub fn places(&self) -> &Connections {
-        &self.places
+    pub fn connections(&self) -> &Connections {
+        &self.connections
     }
 
-    /// The last lines of the log, oldest first.
+    /// Returns the most recent log lines, oldest first.
     pub fn log_lines(&self) -> Vec<String> {
         self.log.lines()
     }
 
-    /// The app's stream of hints from now on. The one before ends: the page was loaded again.
-    pub fn stream(&self, hints: JoinHandle<()>) {
-        if let Some(before) = locked(&self.hints).replace(hints) {
-            before.abort();
+    /// Stores the task that sends change notifications, and aborts the previous one, which belongs to a UI that was reloaded.
+    pub fn set_subscription(&self, subscription: JoinHandle<()>) {
+        if let Some(previous) = locked(&self.subscription).replace(subscription) {
+            previous.abort();
         }
     }
 
-    /// Stops the broker: what was acknowledged is in the file, replies on their way are sent.
+    /// Stops the broker. Acknowledged changes are in the database, and pending responses are sent.
     pub fn stop(&self) {
         locked(&self.running).stop();
     }
 }
 
-fn runs(broker: &Broker) -> bool {
+fn is_running(broker: &Broker) -> bool {
     match broker.handle().status() {
         BrokerStatus::Listening { .. } | BrokerStatus::NotListening { .. } => true,
         BrokerStatus::Failed { .. } | BrokerStatus::Stopped => false,
     }
 }
 
-fn begin(start: &Launch, places: &Connections) -> Result<(Running, Seen), OpenError> {
-    let place = kept::place(&start.config);
-    let kept = match kept::load(&place) {
-        Ok(kept) => kept,
-        Err(message) => return Ok(closed(message, &start.config, places)),
+fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, BrokerView), OpenError> {
+    let path = settings_file::path(&launch.config);
+    let saved = match settings_file::load(&path) {
+        Ok(saved) => saved,
+        Err(message) => return Ok(failed_to_start(message, &launch.config, connections)),
     };
-    let config = kept::merged(start, &kept);
+    let config = settings_file::merge(launch, &saved);
     let addr = config.addr();
     match Broker::open(config.clone()) {
         Ok(broker) => {
@@ -169,15 +160,15 @@ fn begin(start: &Launch, places: &Connections) -> Result<(Running, Seen), OpenEr
                 tracing::warn!("{error}");
             }
             let handle = broker.handle();
-            let pinned = start.pinned.iter().map(|name| (*name).to_owned()).collect();
-            let settings = Settings::keeping(kept, pinned, kept::keeper(place));
+            let pinned = launch.pinned.iter().map(|name| (*name).to_owned()).collect();
+            let settings = Settings::keeping(saved, pinned, settings_file::saver(path));
             let inspector =
-                Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(places.clone());
+                Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(connections.clone());
             let inspector = inspector.with_alerts(notification::show);
-            let http = serve_http(start, &handle, (inspector.clone(), &settings));
+            let http = serve_http(launch, &handle, inspector.clone(), &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
             let running = Running { broker: Some(broker), http, maintenance };
-            Ok((running, Seen { inspector, changes: Some(handle.changes()) }))
+            Ok((running, BrokerView { inspector, changes: Some(handle.changes()) }))
         }
         Err(error @ StartError::DataInUse(_)) => Err(OpenError::InUse(error)),
         Err(
@@ -186,44 +177,49 @@ fn begin(start: &Launch, places: &Connections) -> Result<(Running, Seen), OpenEr
             | StartError::Tls(_)
             | StartError::Listen(_)
             | StartError::System(_)),
-        ) => Ok(closed(error.to_string(), &config, places)),
+        ) => Ok(failed_to_start(error.to_string(), &config, connections)),
     }
 }
 
-/// The HTTP interface, open unless it was switched off. Without it the app works all the same.
-fn serve_http(start: &Launch, broker: &BrokerHandle, page: (Inspector, &Settings)) -> Option<Arc<Interface>> {
-    let is_on = start.http_enabled.or(page.1.kept().http).unwrap_or(true);
+/// Creates the HTTP API, and starts listening unless it is disabled. A failure is only logged, because the app works without it.
+fn serve_http(
+    launch: &Launch,
+    broker: &BrokerHandle,
+    inspector: Inspector,
+    settings: &Settings,
+) -> Option<Arc<Interface>> {
+    let is_enabled = launch.http_enabled.or(settings.kept().http).unwrap_or(true);
     let cors = Cors::read(|name| std::env::var(name).ok(), broker.auth_tokens().is_empty()).unwrap_or_else(|error| {
         tracing::warn!("cross-origin requests are disabled: {error}");
         Cors::default()
     });
     let rules = Rules { opening: Opening::default(), cors, read_only: false };
     let runtime = tauri::async_runtime::handle().inner().clone();
-    let interface = Interface::new(broker, page, rules, start.http_port, runtime);
+    let interface = Interface::new(broker, (inspector, settings), rules, launch.http_port, runtime);
     let opened = interface.and_then(|interface| {
-        if is_on {
-            interface.open(Sockets::bind_or_other(Opening::default().host, start.http_port)?)?;
+        if is_enabled {
+            interface.open(Sockets::bind_or_other(Opening::default().host, launch.http_port)?)?;
         }
         Ok(interface)
     });
     opened.inspect_err(|error| tracing::error!("cannot start the HTTP API: {error}")).ok()
 }
 
-/// No broker, and why. Places elsewhere can be looked at all the same.
-fn closed(message: String, config: &BrokerConfig, places: &Connections) -> (Running, Seen) {
+/// Returns the state for a broker that failed to start. Connections to other servers still work.
+fn failed_to_start(message: String, config: &BrokerConfig, connections: &Connections) -> (Running, BrokerView) {
     tracing::error!("{message}");
     let data_file = config.data.file().display().to_string();
     let closed = Closed { message, addr: config.addr(), data_file, at: now_ms() };
-    let inspector = Inspector::closed(closed).with_connections(places.clone());
-    (Running::default(), Seen { inspector, changes: None })
+    let inspector = Inspector::closed(closed).with_connections(connections.clone());
+    (Running::default(), BrokerView { inspector, changes: None })
 }
 
-/// Both locks guard a value that is only replaced as a whole.
+/// Ignores poisoning: both mutexes guard values that are only replaced as a whole.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn now_ms() -> i64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+    let elapsed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
 }

@@ -1,15 +1,15 @@
-//! With which systems WebKit may share buffers.
+//! Tests the detection of DMA-BUF support.
 
 use super::*;
 
 #[test]
-fn buffers_are_shared_with_a_device_whose_driver_can() {
+fn dma_buf_needs_a_device_without_the_nvidia_driver() {
     let root = std::env::temp_dir().join(format!("onceover-display-{}", std::process::id()));
-    let mut shared = vec![shares_buffers(&root)];
-    for sign in ["dev/dri", "sys/module/nvidia"] {
-        std::fs::create_dir_all(root.join(sign)).unwrap();
-        shared.push(shares_buffers(&root));
+    let mut results = vec![supports_dma_buf(&root)];
+    for path in ["dev/dri", "sys/module/nvidia"] {
+        std::fs::create_dir_all(root.join(path)).unwrap();
+        results.push(supports_dma_buf(&root));
     }
     std::fs::remove_dir_all(&root).unwrap();
-    assert_eq!(shared, [false, true, false], "without a device, with one, with NVIDIA's driver");
+    assert_eq!(results, [false, true, false], "without a device, with one, with NVIDIA's driver");
 }

@@ -1,24 +1,24 @@
-//! The desktop shell: it opens the broker, opens the window, carries requests between the two, and stops the broker at exit.
+//! The desktop app. It starts the broker, opens the window, passes requests between them, and stops the broker on exit.
 //!
-//! No rule of the broker and no text about a decision stands here: the window asks `onceover_inspect`, through the two
-//! commands of [`rpc`]. The window opens also when the broker cannot be opened or its port is taken, and says so.
+//! It contains no broker logic: the UI queries `onceover_inspect` through the commands in `rpc`. The window opens even if the
+//! broker cannot start or its port is in use, and shows the error.
 
 mod app_state;
+mod assets;
 mod display;
 mod instance;
-mod kept;
 mod log_tail;
 mod notification;
-mod page;
+mod remote_window;
 mod rpc;
 mod save;
+mod settings_file;
 mod shell;
-mod visit;
 
 use crate::app_state::{AppState, OpenError};
+use crate::assets::UiAssets;
 use crate::instance::Instance;
 use crate::log_tail::LogTail;
-use crate::page::Page;
 use onceover_args::USAGE;
 use onceover_args::desktop::{self, Action, Launch};
 use onceover_broker::signals::Signals;
@@ -36,25 +36,25 @@ const INTERRUPTED: u8 = 130;
 /// The main window's label, as in `tauri.conf.json` and in the capabilities.
 const MAIN: &str = "main";
 
-/// The page listens for this when it is to look elsewhere.
-const PLACE: &str = "dispatchEvent(new Event('onceover-backend'))";
+/// Notifies the UI that it should switch to another connection.
+const CONNECTION_EVENT: &str = "dispatchEvent(new Event('onceover-backend'))";
 
 /// Runs the program until its window is closed.
 pub fn run() -> ExitCode {
     match desktop::parse(std::env::args().skip(1).collect(), &|name| std::env::var(name).ok()) {
-        Ok(Action::Run(start)) => {
+        Ok(Action::Run(launch)) => {
             display::prepare();
-            open(*start, start_log()).err().unwrap_or(ExitCode::SUCCESS)
+            open(*launch, init_logging()).err().unwrap_or(ExitCode::SUCCESS)
         }
-        Ok(Action::Maintain(command, target, start)) => maintain(command, target, &start),
+        Ok(Action::Maintain(command, target, launch)) => maintain(command, target, &launch),
         Err(exit) => exit.print(|| onceover_version::text("onceover")),
     }
 }
 
 /// Runs a maintenance command, by default on the database that the app would open.
-fn maintain(command: Maintenance, target: TargetFlags, start: &Launch) -> ExitCode {
-    let config = match kept::load(&kept::place(&start.config)) {
-        Ok(kept) => kept::merged(start, &kept),
+fn maintain(command: Maintenance, target: TargetFlags, launch: &Launch) -> ExitCode {
+    let config = match settings_file::load(&settings_file::path(&launch.config)) {
+        Ok(saved) => settings_file::merge(launch, &saved),
         Err(text) => return fail(&text, FAILURE),
     };
     match maintenance::run(command, target, config) {
@@ -65,25 +65,25 @@ fn maintain(command: Maintenance, target: TargetFlags, start: &Launch) -> ExitCo
     }
 }
 
-fn open(start: Launch, log: LogTail) -> Result<(), ExitCode> {
-    let Some(instance) = Instance::claim(&start.config.data) else { return Ok(()) };
+fn open(launch: Launch, log: LogTail) -> Result<(), ExitCode> {
+    let Some(instance) = Instance::claim(&launch.config.data) else { return Ok(()) };
     display::connect().map_err(|text| fail(text, FAILURE))?;
-    // Before the data is opened, so that a signal that comes early is not missed.
+    // Listens before the database is opened, so that an early signal is not missed.
     let signals = tauri::async_runtime::block_on(async { Signals::listen() })
         .map_err(|error| fail(&format!("cannot install signal handlers: {error}"), FAILURE))?;
-    let (app, desk) = if cfg!(target_os = "linux") {
-        // Whatever may end the program comes first. Building the app starts a thread that connects to X11, and it crashes
-        // when an exit unloads Xlib meanwhile.
-        let desk = open_desk(start, log)?;
-        (build_app(instance)?, desk)
+    let (app, state) = if cfg!(target_os = "linux") {
+        // Anything that can exit comes first. Building the app starts a thread that connects to X11, and that thread crashes
+        // if an exit unloads Xlib in the meantime.
+        let state = open_state(launch, log)?;
+        (build_app(instance)?, state)
     } else {
-        // Here it is building the app that ends a second start, which must not touch the data.
-        (build_app(instance)?, open_desk(start, log)?)
+        // Here, building the app is what exits a second instance, which must not touch the database.
+        (build_app(instance)?, open_state(launch, log)?)
     };
-    end_when_asked(app.handle().clone(), signals);
-    app.manage(desk);
+    exit_on_signal(app.handle().clone(), signals);
+    app.manage(state);
     app.run(|app, event| {
-        // A click in the Dock, which starts no second program that could bring the window back.
+        // A click in the Dock does not start a second instance, so the window is shown here.
         #[cfg(target_os = "macos")]
         if let RunEvent::Reopen { .. } = event {
             show(app);
@@ -95,29 +95,29 @@ fn open(start: Launch, log: LogTail) -> Result<(), ExitCode> {
     Ok(())
 }
 
-fn open_desk(start: Launch, log: LogTail) -> Result<AppState, ExitCode> {
-    AppState::open(start, log).map_err(|OpenError::InUse(error)| {
+fn open_state(launch: Launch, log: LogTail) -> Result<AppState, ExitCode> {
+    AppState::open(launch, log).map_err(|OpenError::InUse(error)| {
         tracing::error!("{error}");
         fail("Onceover is already running with this data folder", DATA_IN_USE)
     })
 }
 
 fn build_app(instance: Instance) -> Result<App, ExitCode> {
-    let place = tauri_plugin_window_state::Builder::default()
+    let window_state = tauri_plugin_window_state::Builder::default()
         .with_state_flags(StateFlags::SIZE | StateFlags::POSITION | StateFlags::MAXIMIZED)
         .build();
     let app = rpc::with_commands(tauri::Builder::default())
-        .plugin(place)
+        .plugin(window_state)
         .on_window_event(shell::on_window_event)
-        // Runs when the event loop does, that is after the data was opened.
+        // Runs when the event loop starts, which is after the database is opened.
         .setup(|app| Ok(open_window(app.handle())?));
     instance
-        .build(app, tauri::generate_context!(assets = Page), on_second_start)
+        .build(app, tauri::generate_context!(assets = UiAssets), on_second_instance)
         .map_err(|error| fail(&format!("cannot start the desktop app: {error}"), FAILURE))
 }
 
-/// Ctrl-C, a logout, `kill` or a closed terminal end the program as its own window does.
-fn end_when_asked(app: AppHandle, mut signals: Signals) {
+/// Exits cleanly on Ctrl-C, logout, `kill` or a closed terminal.
+fn exit_on_signal(app: AppHandle, mut signals: Signals) {
     tauri::async_runtime::spawn(async move {
         signals.next().await;
         tracing::info!("stopping");
@@ -125,57 +125,57 @@ fn end_when_asked(app: AppHandle, mut signals: Signals) {
     });
 }
 
-/// The window stands in `tauri.conf.json`, but is made only when there is something that can answer it.
+/// Creates the window described in `tauri.conf.json`. Tauri does not create it, because the state must exist first.
 fn open_window(app: &AppHandle) -> tauri::Result<()> {
     let config = app.config().app.windows.iter().find(|window| window.label == MAIN);
     let config = config.expect("tauri.conf.json describes the main window");
     let dev_url = app.config().build.dev_url.clone().filter(|_| tauri::is_dev());
     let window = WebviewWindowBuilder::from_config(app, config)?;
-    // Not to be seen before the page has its colours: whichever the theme is, no other one flashes up first.
-    let window = window.visible(false).on_navigation(move |url| is_ours(url, dev_url.as_ref())).build()?;
-    shell::show_late(window);
+    // The window stays hidden until the UI has applied its theme, to avoid a flash of the wrong background.
+    let window = window.visible(false).on_navigation(move |url| is_app_url(url, dev_url.as_ref())).build()?;
+    shell::show_after_timeout(window);
     Ok(())
 }
 
-/// The page never leaves what is built in: links to other places do nothing.
-fn is_ours(url: &Url, dev_url: Option<&Url>) -> bool {
+/// Returns whether a URL belongs to the embedded UI. Navigation to any other URL is blocked.
+fn is_app_url(url: &Url, dev_url: Option<&Url>) -> bool {
     url.scheme() == "tauri"
         || url.host_str() == Some("tauri.localhost")
         || dev_url.is_some_and(|dev| dev.origin() == url.origin())
 }
 
-/// A second start shows this window, at the address that it was given.
-fn on_second_start(app: &AppHandle, args: Vec<String>) {
+/// Shows the window, and connects to the address that the second instance was given, if any.
+fn on_second_instance(app: &AppHandle, args: Vec<String>) {
     show(app);
     if let Some(address) = args.into_iter().skip(1).find(|arg| desktop::is_address(arg)) {
-        look_at(app, &address);
+        connect_to(app, &address);
     }
 }
 
-/// The page asks where to begin once more.
-fn look_at<R: Runtime>(app: &AppHandle<R>, address: &str) {
-    app.state::<AppState>().places().begin_at(address);
-    if let Some(Err(error)) = app.get_webview_window(MAIN).map(|window| window.eval(PLACE)) {
+/// Sets the initial connection and notifies the UI, which requests it again.
+fn connect_to<R: Runtime>(app: &AppHandle<R>, address: &str) {
+    app.state::<AppState>().connections().begin_at(address);
+    if let Some(Err(error)) = app.get_webview_window(MAIN).map(|window| window.eval(CONNECTION_EVENT)) {
         tracing::warn!("cannot switch the window to the requested connection: {error}");
     }
 }
 
 fn show<R: Runtime>(app: &AppHandle<R>) {
     let Some(window) = app.get_webview_window(MAIN) else { return };
-    // Whatever of it a desktop refuses, the rest still helps to find the window.
+    // Each step is tried even if the desktop rejects another.
     let results = [window.unminimize(), window.show(), window.set_focus()];
     for error in results.into_iter().filter_map(Result::err) {
         tracing::warn!("cannot show the window: {error}");
     }
 }
 
-fn start_log() -> LogTail {
+fn init_logging() -> LogTail {
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
     let tail = LogTail::default();
     let writer = tail.clone();
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(move || writer.writer()).with_ansi(false).init();
-    // A fault's place and reason belong into the report that the window offers.
-    std::panic::set_hook(Box::new(|fault| tracing::error!("{fault}")));
+    // Panics are logged so that they appear in the UI's error report.
+    std::panic::set_hook(Box::new(|panic| tracing::error!("{panic}")));
     tail
 }
 

@@ -1,25 +1,24 @@
-//! The last lines of the log, for the page that explains why the broker stopped. They go to stderr as well.
+//! Keeps the most recent log lines for the screen that explains why the broker stopped. They are also written to stderr.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Lines kept.
 const LINES_MAX: usize = 200;
-/// Bytes kept of one line.
+/// Longer lines are truncated.
 const LINE_BYTES_MAX: usize = 2_000;
 
-/// Shared by whoever logs and whoever shows.
+/// Clones share the same lines.
 #[derive(Clone, Debug, Default)]
 pub struct LogTail(Arc<Mutex<VecDeque<String>>>);
 
 impl LogTail {
-    /// The lines, oldest first.
+    /// Returns the lines, oldest first.
     pub fn lines(&self) -> Vec<String> {
         self.locked().iter().cloned().collect()
     }
 
-    /// A writer for one event of the log.
+    /// Returns a writer for one log event.
     pub fn writer(&self) -> Tee {
         Tee(self.clone())
     }
@@ -34,7 +33,7 @@ impl LogTail {
         }
     }
 
-    /// Lines are only ever added whole.
+    /// Ignores poisoning, because only complete lines are added.
     fn locked(&self) -> MutexGuard<'_, VecDeque<String>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -46,7 +45,7 @@ pub struct Tee(LogTail);
 impl Write for Tee {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.push(&String::from_utf8_lossy(bytes));
-        // A closed stderr must not end the program.
+        // A closed stderr is not an error.
         let _ = io::stderr().write_all(bytes);
         Ok(bytes.len())
     }

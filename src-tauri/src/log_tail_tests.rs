@@ -1,12 +1,12 @@
-//! The tail keeps the newest lines and no long ones.
+//! Tests the limits on the number and length of lines.
 
 use super::*;
 
 #[test]
-fn the_newest_lines_are_kept_and_long_ones_cut() {
+fn keeps_the_newest_lines_and_truncates_long_ones() {
     let tail = LogTail::default();
-    for at in 0..LINES_MAX + 5 {
-        tail.push(&format!("line {at}\n"));
+    for index in 0..LINES_MAX + 5 {
+        tail.push(&format!("line {index}\n"));
     }
     assert_eq!((tail.lines().len(), tail.lines()[0].as_str()), (LINES_MAX, "line 5"));
     tail.push(&format!("{}\nlast", "é".repeat(LINE_BYTES_MAX)));

@@ -1,4 +1,4 @@
-//! `onceover`: the broker in a desktop window. Everything is in the library, so that tests can start it without a display.
+//! The `onceover` executable. The code is in the library so that tests can run it without a display.
 
 use std::process::ExitCode;
 

@@ -1,6 +1,6 @@
-//! Tells the desktop of an alarm, which shows it also while the window is closed.
+//! Shows alerts as desktop notifications, which appear even while the window is closed.
 
-/// Returns at once: a desktop may take its time, or have nobody who shows notifications.
+/// Logs an alert and sends the notification from another thread, because the desktop's service may be slow or missing.
 pub fn show(title: &str, text: &str) {
     tracing::warn!("{title}. {text}");
     let (title, text) = (title.to_owned(), text.to_owned());
@@ -11,7 +11,7 @@ pub fn show(title: &str, text: &str) {
     });
 }
 
-/// By the call that all desktops know: GNOME drops a `gio::Notification` of a program that has no menu entry.
+/// Calls the freedesktop.org service directly, because GNOME drops a `gio::Notification` from a program without a menu entry.
 #[cfg(target_os = "linux")]
 fn notify(title: &str, text: &str) -> Result<(), gtk::glib::Error> {
     use gtk::gio::{self, BusType, Cancellable, DBusCallFlags};
@@ -44,9 +44,9 @@ fn notify(title: &str, text: &str) -> Result<(), notify_rust::error::Error> {
     notify_rust::Notification::new().appname("Onceover").icon("onceover").summary(title).body(text).show().map(drop)
 }
 
-/// By a script, which needs neither a bundle around the program nor Apple's headers to compile it.
+/// Uses AppleScript, which needs neither an app bundle nor Apple's headers at compile time.
 #[cfg(target_os = "macos")]
 fn notify(title: &str, text: &str) -> std::io::Result<()> {
-    let script = "on run told\ndisplay notification (item 2 of told) with title (item 1 of told)\nend run";
+    let script = "on run argv\ndisplay notification (item 2 of argv) with title (item 1 of argv)\nend run";
     std::process::Command::new("osascript").args(["-e", script, title, text]).status().map(drop)
 }

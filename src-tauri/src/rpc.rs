@@ -1,30 +1,30 @@
-//! The commands the page can call: a request with its answer, the stream of change hints, and those of the shell.
+//! The Tauri commands that the UI calls for requests and change notifications.
 
-use crate::app_state::{AppState, Seen};
+use crate::app_state::{AppState, BrokerView};
 use onceover_inspect::api::view::{ApiError, Changed};
 use serde_json::Value;
 use tauri::ipc::Channel;
 use tauri::{Builder, Runtime, State};
 
-/// A program with these commands.
+/// Registers all commands.
 pub fn with_commands<R: Runtime>(builder: Builder<R>) -> Builder<R> {
     builder.invoke_handler(tauri::generate_handler![rpc, subscribe, crate::shell::shell])
 }
 
-/// One request; the front end's `Host.rpc`.
+/// Handles one request. Implements `Host.rpc` in the UI.
 #[tauri::command]
-async fn rpc(desk: State<'_, AppState>, request: Value) -> Result<Value, ApiError> {
-    desk.inspector().call(request).await
+async fn rpc(state: State<'_, AppState>, request: Value) -> Result<Value, ApiError> {
+    state.inspector().call(request).await
 }
 
-/// Sends a hint whenever something the window could show has changed, ten times a second at most.
+/// Sends a notification whenever displayed data may have changed, at most ten times per second.
 #[tauri::command]
-fn subscribe(desk: State<'_, AppState>, channel: Channel<Changed>) {
-    let mut brokers = desk.brokers();
-    desk.stream(tauri::async_runtime::spawn(async move {
-        // One broker after the other: each ends its hints when it ends.
+fn subscribe(state: State<'_, AppState>, channel: Channel<Changed>) {
+    let mut brokers = state.brokers();
+    state.set_subscription(tauri::async_runtime::spawn(async move {
+        // Each iteration follows one broker until it stops.
         loop {
-            let Seen { inspector, changes } = brokers.borrow_and_update().clone();
+            let BrokerView { inspector, changes } = brokers.borrow_and_update().clone();
             if let Some(mut changes) = changes {
                 while changes.changed().await.is_ok() {
                     let revision = *changes.borrow_and_update();
@@ -32,7 +32,7 @@ fn subscribe(desk: State<'_, AppState>, channel: Channel<Changed>) {
                         return;
                     }
                 }
-                // It ended: the page asks why.
+                // The broker has stopped. This notification makes the UI request the reason.
                 if channel.send(inspector.changed(u64::MAX)).is_err() {
                     return;
                 }

@@ -1,4 +1,4 @@
-//! Both commands through Tauri's own dispatch, without a display.
+//! Tests the commands through Tauri's dispatch, without a display.
 
 use super::*;
 use crate::log_tail::LogTail;
@@ -28,14 +28,14 @@ impl Drop for Folder {
     }
 }
 
-fn started(config: BrokerConfig) -> Launch {
+fn launch(config: BrokerConfig) -> Launch {
     Launch { config, http_port: 0, http_enabled: None, pinned: vec!["port", "dataFile"], address: None }
 }
 
-fn app(place: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {
+fn app(data: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {
     let app = with_commands(mock_builder()).build(mock_context(noop_assets())).unwrap();
-    let config = BrokerConfig { port: 0, ..BrokerConfig::new(place) };
-    app.manage(AppState::open(started(config), LogTail::default()).unwrap());
+    let config = BrokerConfig { port: 0, ..BrokerConfig::new(data) };
+    app.manage(AppState::open(launch(config), LogTail::default()).unwrap());
     let window = WebviewWindowBuilder::new(&app, "main", Default::default()).build().unwrap();
     (app, window)
 }
@@ -54,22 +54,22 @@ fn invoke(window: &WebviewWindow<MockRuntime>, command: &str, body: Value) -> Re
 }
 
 #[test]
-fn requests_are_answered_and_refused() {
+fn requests_return_responses_or_errors() {
     let folder = Folder::new("answered");
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     assert_eq!(overview["broker"]["state"], "listening");
-    let sent = json!({ "type": "sendAdd", "queue": "q", "dataText": "{\"n\": 1}" });
-    assert_eq!(invoke(&window, "rpc", json!({ "request": sent })).unwrap()["ok"], true);
-    let refused = invoke(&window, "rpc", json!({ "request": { "type": "nonsense" } })).unwrap_err();
-    assert_eq!(refused["code"], "badRequest");
+    let add = json!({ "type": "sendAdd", "queue": "q", "dataText": "{\"n\": 1}" });
+    assert_eq!(invoke(&window, "rpc", json!({ "request": add })).unwrap()["ok"], true);
+    let error = invoke(&window, "rpc", json!({ "request": { "type": "nonsense" } })).unwrap_err();
+    assert_eq!(error["code"], "badRequest");
     app.state::<AppState>().stop();
     let stopped = invoke(&window, "rpc", json!({ "request": { "type": "queues" } })).unwrap_err();
     assert_eq!(stopped["code"], "notRunning");
 }
 
 #[test]
-fn data_that_cannot_be_used_is_told_by_the_window() {
+fn an_unusable_database_is_reported_in_the_ui() {
     let folder = Folder::new("unusable");
     let file = folder.0.join("notes.txt");
     std::fs::write(&file, "these are notes, not a data file").unwrap();
@@ -77,58 +77,58 @@ fn data_that_cannot_be_used_is_told_by_the_window() {
     let overview = invoke(&window, "rpc", json!({ "request": { "type": "overview" } })).unwrap();
     assert_eq!(overview["broker"]["state"], "failed");
     assert!(overview["broker"]["message"].as_str().unwrap().contains("notes.txt"));
-    let refused = invoke(&window, "rpc", json!({ "request": { "type": "queues" } })).unwrap_err();
-    assert_eq!(refused["code"], "notRunning");
+    let error = invoke(&window, "rpc", json!({ "request": { "type": "queues" } })).unwrap_err();
+    assert_eq!(error["code"], "notRunning");
 }
 
 #[test]
-fn data_of_a_running_broker_is_left_alone() {
+fn a_database_in_use_is_not_opened() {
     let folder = Folder::new("in-use");
     let config = BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.0.clone())) };
-    let first = AppState::open(started(config.clone()), LogTail::default()).unwrap();
-    assert!(AppState::open(started(config.clone()), LogTail::default()).is_err());
+    let first = AppState::open(launch(config.clone()), LogTail::default()).unwrap();
+    assert!(AppState::open(launch(config.clone()), LogTail::default()).is_err());
     first.stop();
-    AppState::open(started(config), LogTail::default()).unwrap().stop();
+    AppState::open(launch(config), LogTail::default()).unwrap().stop();
 }
 
 #[test]
-fn a_broker_that_ended_is_started_again_on_the_same_data() {
+fn a_stopped_broker_restarts_with_the_same_database() {
     let folder = Folder::new("restart");
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
-    let sent = json!({ "type": "sendAdd", "queue": "q", "jobId": "kept", "dataText": "1" });
-    assert_eq!(invoke(&window, "rpc", json!({ "request": sent })).unwrap()["ok"], true);
+    let add = json!({ "type": "sendAdd", "queue": "q", "jobId": "kept", "dataText": "1" });
+    assert_eq!(invoke(&window, "rpc", json!({ "request": add })).unwrap()["ok"], true);
     let restart = json!({ "request": { "type": "restart" } });
-    let desk = app.state::<AppState>();
-    let mut brokers = desk.brokers();
+    let state = app.state::<AppState>();
+    let mut brokers = state.brokers();
     brokers.mark_unchanged();
-    let later = json!({ "type": "changeSetting", "change": { "setting": "dedupWindow", "window": "untilDone" } });
-    assert_eq!(invoke(&window, "rpc", json!({ "request": later })).unwrap()["ok"], true);
-    desk.stop();
+    let change = json!({ "type": "changeSetting", "change": { "setting": "dedupWindow", "window": "untilDone" } });
+    assert_eq!(invoke(&window, "rpc", json!({ "request": change })).unwrap()["ok"], true);
+    state.stop();
     let reply = invoke(&window, "shell", restart).unwrap();
     assert!(reply["log"].is_array());
-    assert!(brokers.has_changed().unwrap(), "the stream of hints learns of the new broker");
+    assert!(brokers.has_changed().unwrap(), "subscribers are notified of the new broker");
     let job = invoke(&window, "rpc", json!({ "request": { "type": "job", "id": "kept" } })).unwrap();
     assert_eq!(job["row"]["state"], "waiting");
     let settings = invoke(&window, "rpc", json!({ "request": { "type": "settings" } })).unwrap();
     assert_eq!((&settings["dedupWindow"], &settings["pinned"]), (&json!("untilDone"), &json!(["port", "dataFile"])));
-    desk.stop();
+    state.stop();
 }
 
 #[test]
-fn closing_is_asked_once_and_not_at_all_without_a_broker() {
+fn closing_is_confirmed_once_and_only_while_the_broker_runs() {
     let folder = Folder::new("closing");
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));
-    let desk = app.state::<AppState>();
-    assert!(desk.asks_before_closing());
-    assert!(!desk.asks_before_closing(), "a page that does not answer does not keep its window open");
+    let state = app.state::<AppState>();
+    assert!(state.should_confirm_close());
+    assert!(!state.should_confirm_close(), "an unresponsive UI must not keep the window open");
     invoke(&window, "shell", json!({ "request": { "type": "closing" } })).unwrap();
-    assert!(desk.asks_before_closing());
-    desk.stop();
-    assert!(!desk.asks_before_closing());
+    assert!(state.should_confirm_close());
+    state.stop();
+    assert!(!state.should_confirm_close());
 }
 
 #[test]
-fn settings_that_cannot_be_used_are_named_by_the_window() {
+fn invalid_settings_are_reported_in_the_ui() {
     let folder = Folder::new("bad-settings");
     std::fs::write(folder.0.join("settings.json"), "{\"port\": \"many\"}").unwrap();
     let (app, window) = app(DataPlace::Folder(folder.0.clone()));

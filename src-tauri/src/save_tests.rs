@@ -1,9 +1,9 @@
-//! A saved file is whole or not there, and takes no other's place.
+//! Tests that a saved file appears only when complete, and never replaces another file.
 
 use super::*;
 
 #[test]
-fn parts_become_one_file_under_a_free_name() {
+fn chunks_become_one_file_with_a_free_name() {
     let folder = std::env::temp_dir().join(format!("onceover-save-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     let names = || {
@@ -11,17 +11,17 @@ fn parts_become_one_file_under_a_free_name() {
         names.sort();
         names
     };
-    assert_eq!(part(&folder, "adds.csv", "seq,at\r\n", true, false), Ok(None));
-    assert_eq!(names(), [".adds.csv.part"], "nobody takes a part for the whole");
-    assert_eq!(part(&folder, "adds.csv", "1,é\r\n", false, true), Ok(Some(folder.join("adds.csv"))));
+    assert_eq!(write_chunk(&folder, "adds.csv", "seq,at\r\n", true, false), Ok(None));
+    assert_eq!(names(), [".adds.csv.part"], "an incomplete file has a temporary name");
+    assert_eq!(write_chunk(&folder, "adds.csv", "1,é\r\n", false, true), Ok(Some(folder.join("adds.csv"))));
     assert_eq!(std::fs::read_to_string(folder.join("adds.csv")).unwrap(), "seq,at\r\n1,é\r\n");
-    assert_eq!(part(&folder, "adds.csv", "", true, true), Ok(Some(folder.join("adds (2).csv"))));
+    assert_eq!(write_chunk(&folder, "adds.csv", "", true, true), Ok(Some(folder.join("adds (2).csv"))));
     assert_eq!(names(), ["adds (2).csv", "adds.csv"]);
     for name in ["../adds.csv", "/etc/hosts", "", ".."] {
-        assert_eq!(part(&folder, name, "", true, true), Err(format!("{name:?} is not a valid file name.")));
+        assert_eq!(write_chunk(&folder, name, "", true, true), Err(format!("{name:?} is not a valid file name.")));
     }
-    let gone = folder.join("gone");
-    let error = part(&gone, "a.json", "{}", true, true).unwrap_err();
-    assert!(error.starts_with(&format!("Cannot write {}: ", gone.join("a.json").display())), "{error}");
+    let missing = folder.join("gone");
+    let error = write_chunk(&missing, "a.json", "{}", true, true).unwrap_err();
+    assert!(error.starts_with(&format!("Cannot write {}: ", missing.join("a.json").display())), "{error}");
     std::fs::remove_dir_all(&folder).unwrap();
 }

@@ -1,8 +1,8 @@
-//! What only a desktop program can do for its page: show itself in the right colour, close or stay, open a folder, start the
-//! broker again, and tell its last log lines. One command, so that the page's permissions stay a short list.
+//! Desktop features for the UI: showing and closing the window, opening a folder, saving files, restarting the broker and reading
+//! the log. They share one Tauri command to keep the UI's permission list short.
 
 use crate::app_state::AppState;
-use crate::{MAIN, save, visit};
+use crate::{MAIN, remote_window, save};
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,99 +12,93 @@ use tauri::{AppHandle, Manager, Runtime, State, WebviewWindow, Window, WindowEve
 
 const DARK: Color = Color(0x0E, 0x12, 0x16, 0xFF);
 const LIGHT: Color = Color(0xF5, 0xF7, 0xF9, 0xFF);
-/// When a page that has not said its colour is shown all the same.
+/// The window is shown after this time even if the UI has not reported its theme.
 const SHOW_AFTER: Duration = Duration::from_secs(3);
-/// The page listens for this when the window is asked to close.
-const CLOSING: &str = "dispatchEvent(new Event('onceover-closing'))";
+/// Notifies the UI that the user wants to close the window.
+const CLOSING_EVENT: &str = "dispatchEvent(new Event('onceover-closing'))";
 
-/// What the page may ask.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum ShellRequest {
-    /// The page has its colours, so that the window can be seen. Also after a change of theme.
+    /// The UI has applied its theme, so the window can be shown. Also sent when the theme changes.
     Painted {
-        /// Whether they are the light ones.
         light: bool,
     },
-    /// The page has taken over the question whether to close.
+    /// The UI is asking the user to confirm closing.
     Closing,
-    /// The window goes: the program with it, or not.
+    /// Hides the window, or exits the app.
     Leave {
         /// Whether the broker keeps running without a window.
         keep: bool,
     },
-    /// Shows the folder that holds the data.
     OpenDataFolder,
-    /// Starts a broker that ended, on the same data.
+    /// Restarts a stopped broker with the same database.
     Restart,
-    /// The last log lines alone.
+    /// Only returns the log.
     Log,
-    /// Opens the page of a distant Onceover in a window of its own.
+    /// Opens the web UI of a remote Onceover in a new window.
     Visit {
-        /// As its `onceoverd` printed it.
+        /// The URL that the remote `onceoverd` printed.
         link: String,
     },
-    /// Writes a part of a file into the folder for downloads.
+    /// Writes a chunk of a file to the downloads folder.
     Save {
-        /// Its name, without a folder.
+        /// A file name without a folder.
         name: String,
-        /// The part.
         text: String,
-        /// Whether the file begins with it.
         first: bool,
-        /// Whether it ends with it.
         last: bool,
     },
 }
 
-/// What the program can do here, and its last log lines.
+/// The response to every [`ShellRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ShellReply {
-    /// Whether a window that is gone can be brought back, by starting the program again.
+    /// Whether starting the app again can restore a hidden window.
     pub can_keep: bool,
-    /// Oldest first.
+    /// The most recent log lines, oldest first.
     pub log: Vec<String>,
-    /// Where a file was saved.
+    /// The path of the file that this request completed.
     pub saved: Option<PathBuf>,
 }
 
-/// The page's `Host.shell`.
+/// Implements `Host.shell` in the UI.
 #[tauri::command]
 pub async fn shell<R: Runtime>(
     app: AppHandle<R>,
     window: WebviewWindow<R>,
-    desk: State<'_, AppState>,
+    state: State<'_, AppState>,
     request: ShellRequest,
 ) -> Result<ShellReply, String> {
     let mut saved = None;
     match request {
-        ShellRequest::Painted { light } => paint(&window, light),
-        ShellRequest::Closing => desk.page_decides(),
+        ShellRequest::Painted { light } => apply_theme(&window, light),
+        ShellRequest::Closing => state.acknowledge_close(),
         ShellRequest::Leave { keep: true } => window.hide().map_err(|error| error.to_string())?,
         ShellRequest::Leave { keep: false } => app.exit(0),
-        ShellRequest::OpenDataFolder => open_folder(&desk.data_folder())?,
-        ShellRequest::Restart => desk.restart()?,
+        ShellRequest::OpenDataFolder => open_folder(&state.data_folder())?,
+        ShellRequest::Restart => state.restart()?,
         ShellRequest::Log => {}
-        ShellRequest::Visit { link } => visit::open(&app, &link).await?,
+        ShellRequest::Visit { link } => remote_window::open(&app, &link).await?,
         ShellRequest::Save { name, text, first, last } => {
-            saved = save::part(&save::folder(&app)?, &name, &text, first, last)?;
+            saved = save::write_chunk(&save::downloads_folder(&app)?, &name, &text, first, last)?;
         }
     }
-    Ok(ShellReply { can_keep: can_come_back(), log: desk.log_lines(), saved })
+    Ok(ShellReply { can_keep: can_restore_window(), log: state.log_lines(), saved })
 }
 
-fn paint<R: Runtime>(window: &WebviewWindow<R>, light: bool) {
-    let colour = if light { LIGHT } else { DARK };
-    // A window without the right colour is still a window.
-    let results = [window.set_background_color(Some(colour)), window.show()];
+fn apply_theme<R: Runtime>(window: &WebviewWindow<R>, light: bool) {
+    let color = if light { LIGHT } else { DARK };
+    // The window is shown even if its background cannot be set.
+    let results = [window.set_background_color(Some(color)), window.show()];
     for error in results.into_iter().filter_map(Result::err) {
         tracing::warn!("cannot set the window's background or show the window: {error}");
     }
 }
 
-/// Shows a window whose page does not come up, so that nobody waits for nothing.
-pub fn show_late<R: Runtime>(window: WebviewWindow<R>) {
+/// Shows the window after [`SHOW_AFTER`], in case the UI fails to load.
+pub fn show_after_timeout<R: Runtime>(window: WebviewWindow<R>) {
     std::thread::spawn(move || {
         std::thread::sleep(SHOW_AFTER);
         if !window.is_visible().unwrap_or(false)
@@ -115,33 +109,33 @@ pub fn show_late<R: Runtime>(window: WebviewWindow<R>) {
     });
 }
 
-/// While the broker runs, closing is the page's question. A page that does not take it over does not get it twice.
+/// Lets the UI confirm closing the main window while the broker runs.
 pub fn on_window_event<R: Runtime>(window: &Window<R>, event: &WindowEvent) {
     let WindowEvent::CloseRequested { api, .. } = event else { return };
     if window.label() != MAIN {
         return;
     }
-    let desk = window.state::<AppState>();
-    if !desk.asks_before_closing() {
+    let state = window.state::<AppState>();
+    if !state.should_confirm_close() {
         return;
     }
-    let Some(page) = window.app_handle().get_webview_window(window.label()) else { return };
-    if page.eval(CLOSING).is_ok() {
+    let Some(webview) = window.app_handle().get_webview_window(window.label()) else { return };
+    if webview.eval(CLOSING_EVENT).is_ok() {
         api.prevent_close();
     }
 }
 
-/// A second start shows the window again, if it finds the first: on Linux through the session bus.
-fn can_come_back() -> bool {
+/// Returns whether a second instance can find this one and show its window. On Linux, that requires a session bus.
+fn can_restore_window() -> bool {
     if !cfg!(target_os = "linux") {
         return true;
     }
-    let of_runtime =
+    let has_runtime_bus =
         || std::env::var_os("XDG_RUNTIME_DIR").is_some_and(|folder| Path::new(&folder).join("bus").exists());
-    std::env::var_os("DBUS_SESSION_BUS_ADDRESS").is_some() || of_runtime()
+    std::env::var_os("DBUS_SESSION_BUS_ADDRESS").is_some() || has_runtime_bus()
 }
 
-/// With the system's own program for that. Its plugin would do the same through thirty more crates.
+/// Opens a folder in the file manager. Tauri's plugin for this would add thirty crates.
 fn open_folder(folder: &Path) -> Result<(), String> {
     let program = if cfg!(windows) {
         "explorer"
@@ -152,7 +146,7 @@ fn open_folder(folder: &Path) -> Result<(), String> {
     };
     let failed = |error| format!("Cannot show {}: {program} failed to start ({error}).", folder.display());
     let mut child = Command::new(program).arg(folder).spawn().map_err(failed)?;
-    // Waited for elsewhere, so that it does not stay behind as a dead process.
+    // Reaps the child so that it does not remain as a zombie.
     std::thread::spawn(move || child.wait());
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! Windows on distant brokers. Each shows the page that its `onceoverd` serves, so that all is as at home, whatever its version. It is
-//! a page like any other: it can ask this program for nothing.
+//! Opens windows for remote brokers. Each shows the web UI that its `onceoverd` serves, so it works with any version. Like any
+//! external page, it cannot call this app's commands.
 
 use onceover_connect::{ServerUrl, open_web_ui};
 use std::sync::Mutex;
@@ -7,20 +7,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tauri::webview::WebviewWindowBuilder;
 use tauri::{AppHandle, Runtime, Url, WebviewUrl, WindowEvent};
 
-/// Windows that were opened so far.
-static OPENED: AtomicU64 = AtomicU64::new(0);
+/// Makes each window's label unique.
+static NEXT_ID: AtomicU64 = AtomicU64::new(0);
 
-/// Opens a window on the broker that a link leads to.
-///
-/// # Errors
-/// The text says why there is none.
+/// Opens a window for the broker at `link`. The error is a message for the user.
 pub async fn open<R: Runtime>(app: &AppHandle<R>, link: &str) -> Result<(), String> {
     let link = ServerUrl::parse(link).map_err(|error| format!("Invalid address: {error}"))?;
     let title = format!("Onceover at {}", link.to_string().trim_end_matches('/'));
-    let page = open_web_ui(&link).await.map_err(|failure| failure.message)?;
-    let url = Url::parse(&page.url).map_err(|error| error.to_string())?;
+    let web_ui = open_web_ui(&link).await.map_err(|error| error.message)?;
+    let url = Url::parse(&web_ui.url).map_err(|error| error.to_string())?;
     let origin = url.origin();
-    let label = format!("visit-{}", OPENED.fetch_add(1, Ordering::Relaxed));
+    let label = format!("visit-{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
     let window = WebviewWindowBuilder::new(app, label, WebviewUrl::External(url))
         .title(title)
         .inner_size(1280.0, 800.0)
@@ -28,11 +25,11 @@ pub async fn open<R: Runtime>(app: &AppHandle<R>, link: &str) -> Result<(), Stri
         .on_navigation(move |url| url.origin() == origin || url.scheme() == "blob")
         .build()
         .map_err(|error| format!("Cannot open the window: {error}."))?;
-    // The way there lasts as long as the window.
-    let page = Mutex::new(Some(page));
+    // The connection stays open until the window is destroyed.
+    let web_ui = Mutex::new(Some(web_ui));
     window.on_window_event(move |event| {
-        if let (WindowEvent::Destroyed, Ok(mut page)) = (event, page.lock()) {
-            *page = None;
+        if let (WindowEvent::Destroyed, Ok(mut web_ui)) = (event, web_ui.lock()) {
+            *web_ui = None;
         }
     });
     Ok(())

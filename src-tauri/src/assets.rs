@@ -1,14 +1,13 @@
-//! The page in the window: the same files that browsers are served, so the program carries them once.
+//! Serves the UI to the window from the same embedded files as the web UI, so that the executable contains them only once.
 
 use onceover_http::assets;
 use std::borrow::Cow;
 use tauri::utils::assets::{AssetKey, AssetsIter, CspHash};
 use tauri::{Assets, Runtime};
 
-/// Gives the window the page's files.
-pub struct Page;
+pub struct UiAssets;
 
-impl<R: Runtime> Assets<R> for Page {
+impl<R: Runtime> Assets<R> for UiAssets {
     fn get(&self, key: &AssetKey) -> Option<Cow<'_, [u8]>> {
         assets::find(key.as_ref()).map(|asset| Cow::Borrowed(asset.content))
     }
@@ -17,7 +16,7 @@ impl<R: Runtime> Assets<R> for Page {
         Box::new(assets::all().map(|(path, content)| (Cow::Borrowed(path), Cow::Borrowed(content))))
     }
 
-    /// None: the page has no script of its own between its lines.
+    /// Returns no hashes, because the UI has no inline scripts.
     fn csp_hashes(&self, _: &AssetKey) -> Box<dyn Iterator<Item = CspHash<'_>> + '_> {
         Box::new(std::iter::empty())
     }

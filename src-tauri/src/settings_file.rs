@@ -1,0 +1,76 @@
+//! Stores changes from the Settings screen in `settings.json`, next to the database that the app was started with. Flags and
+//! environment variables override the saved settings.
+
+use onceover_args::desktop::Launch;
+use onceover_broker::common::config::DedupWindow;
+use onceover_broker::{BrokerConfig, DataPlace};
+use onceover_inspect::api::view::DedupWindow as SavedWindow;
+use onceover_inspect::{Keeper, Kept};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+const FILE_NAME: &str = "settings.json";
+
+pub fn path(config: &BrokerConfig) -> PathBuf {
+    let file = config.data.file();
+    file.parent().unwrap_or_else(|| Path::new(".")).join(FILE_NAME)
+}
+
+/// Reads the saved settings. A missing file counts as empty. The error is a message for the user.
+pub fn load(path: &Path) -> Result<Kept, String> {
+    let text = match std::fs::read_to_string(path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Kept::default()),
+        Err(error) => return Err(format!("Cannot read the settings in {}: {error}.", path.display())),
+    };
+    serde_json::from_str(&text)
+        .map_err(|error| format!("The settings in {} are invalid: {error}. Fix or delete the file.", path.display()))
+}
+
+/// Returns a callback that writes the settings to `path`.
+pub fn saver(path: PathBuf) -> Keeper {
+    Arc::new(move |saved| save(&path, saved).map_err(|error| format!("{}: {error}.", path.display())))
+}
+
+/// Replaces the file atomically. Only the current user can read it, because it contains tokens.
+fn save(path: &Path, saved: &Kept) -> io::Result<()> {
+    let temporary = path.with_extension("json.new");
+    let mut options = std::fs::OpenOptions::new();
+    options.write(true).create(true).truncate(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let mut file = options.open(&temporary)?;
+    file.write_all(&serde_json::to_vec_pretty(saved)?)?;
+    file.sync_all()?;
+    std::fs::rename(&temporary, path)
+}
+
+/// Applies each saved setting that no flag or environment variable overrides.
+pub fn merge(launch: &Launch, saved: &Kept) -> BrokerConfig {
+    let is_unpinned = |name: &str| !launch.pinned.contains(&name);
+    let mut config = launch.config.clone();
+    if let Some(host) = saved.host.filter(|_| is_unpinned("host")) {
+        config.host = host;
+    }
+    if let Some(port) = saved.port.filter(|_| is_unpinned("port")) {
+        config.port = port;
+    }
+    if let Some(tokens) = saved.auth_tokens.clone().filter(|_| is_unpinned("authTokens")) {
+        config.auth_tokens = tokens;
+    }
+    if let Some(file) = saved.data_file.clone().filter(|_| is_unpinned("dataFile")) {
+        config.data = DataPlace::File(file);
+    }
+    if let Some(window) = saved.dedup_window.filter(|_| is_unpinned("dedupWindow")) {
+        config.dedup_window = match window {
+            SavedWindow::Ttl => DedupWindow::Ttl,
+            SavedWindow::UntilDone => DedupWindow::UntilDone,
+        };
+    }
+    config
+}
+
+#[cfg(test)]
+#[path = "settings_file_tests.rs"]
+mod settings_file_tests;

@@ -1,0 +1,60 @@
+//! Tests saving settings and merging them with the command line.
+
+use super::*;
+
+fn launch(pinned: Vec<&'static str>) -> Launch {
+    Launch {
+        config: BrokerConfig::new(DataPlace::Folder(PathBuf::from("/d"))),
+        http_port: 0,
+        http_enabled: None,
+        pinned,
+        address: None,
+    }
+}
+
+#[test]
+fn saved_settings_override_defaults_but_not_flags() {
+    let saved = Kept {
+        host: "::1".parse().ok(),
+        port: Some(7001),
+        auth_tokens: Some(vec!["t".to_owned()]),
+        data_file: Some(PathBuf::from("/other.db")),
+        http: None,
+        dedup_window: Some(SavedWindow::UntilDone),
+        read_only: None,
+    };
+    let merged = merge(&launch(vec![]), &saved);
+    assert_eq!(
+        (merged.addr().to_string().as_str(), merged.auth_tokens.as_slice()),
+        ("[::1]:7001", ["t".to_owned()].as_slice())
+    );
+    assert_eq!(
+        (merged.data, merged.dedup_window),
+        (DataPlace::File(PathBuf::from("/other.db")), DedupWindow::UntilDone)
+    );
+    let all_pinned = launch(vec!["host", "port", "authTokens", "dataFile", "dedupWindow"]);
+    assert_eq!(merge(&all_pinned, &saved), all_pinned.config);
+}
+
+#[test]
+fn settings_round_trip_and_errors_name_the_file() {
+    let folder = std::env::temp_dir().join(format!("onceover-kept-{}", std::process::id()));
+    std::fs::create_dir_all(&folder).unwrap();
+    let path = folder.join(FILE_NAME);
+    assert_eq!(load(&path), Ok(Kept::default()));
+    let saved = Kept { port: Some(7001), ..Kept::default() };
+    saver(path.clone())(&saved).unwrap();
+    assert_eq!(load(&path), Ok(saved));
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::PermissionsExt;
+        assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+    }
+    for (text, cause) in [("{\"port\": 70000}", "70000"), ("{\"prot\": 1}", "prot"), ("{", "EOF")] {
+        std::fs::write(&path, text).unwrap();
+        let error = load(&path).unwrap_err();
+        assert!(error.contains(cause) && error.contains(FILE_NAME), "{error}");
+    }
+    std::fs::remove_dir_all(&folder).unwrap();
+    assert!(saver(path)(&Kept::default()).unwrap_err().contains(FILE_NAME));
+}
