@@ -1,36 +1,35 @@
-//! `onceoverd adds`: what became of each add, oldest first, one sentence an add.
+//! `onceoverd adds`: lists adds, oldest first, with one sentence about each decision.
 
 use crate::{note, progress, write_json};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
 use onceover_inspect::text::decision::remote_sentence;
-use onceover_inspect::text::visible as shown;
+use onceover_inspect::text::visible;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 use std::time::Duration;
 
-/// Time between two questions for news.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Bytes of data that are kept while adds are collected and sorted. Older adds are printed with the size of their data only.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The total payload size to keep while adds are collected and sorted. Older adds are printed with only the size of their payload.
 const DATA_BYTES_MAX: usize = 256 * 1024 * 1024;
 
-/// An add as a line of JSON. Scripts rely on these names.
+/// An add in `--json` output. Scripts rely on these field names.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
-    /// Milliseconds since 1970.
+    /// Unix time in milliseconds.
     at: i64,
     prefix: Option<&'a str>,
     queue: &'a str,
     decision: &'a str,
-    /// How many adds the line stands for.
+    /// The number of adds that this line represents.
     count: u64,
     job: Option<&'a str>,
     key: Option<&'a str>,
-    /// The job that was removed to make room for the new one.
+    /// The job that the new one replaced.
     removed: Option<&'a str>,
     schedule: Option<&'a str>,
     name: Option<&'a str>,
@@ -42,34 +41,33 @@ struct Line<'a> {
     not_loaded: BTreeMap<&'static str, Option<u64>>,
 }
 
-/// Prints the adds that are
-pub async fn list(place: &dyn Backend, queue: Option<&str>, follow: bool, json: bool) -> Result<u8, Error> {
+pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json: bool) -> Result<u8, Error> {
     if !json {
-        let unknown = [Capability::AddClient, Capability::DuplicatePayloads]
+        let limitations = [Capability::AddClient, Capability::DuplicatePayloads]
             .into_iter()
-            .filter_map(|what| place.capabilities().reason(what).map(str::to_owned));
-        unknown.for_each(|text| note(&text));
+            .filter_map(|capability| backend.capabilities().reason(capability).map(str::to_owned));
+        limitations.for_each(|text| note(&text));
     }
     if follow {
-        return print_live(place, queue, json).await;
+        return print_live(backend, queue, json).await;
     }
-    let (mut adds, mut parts) = (Vec::new(), place.adds(queue, AddsMode::Past));
+    let (mut adds, mut pages) = (Vec::new(), backend.adds(queue, AddsMode::Past));
     let mut bytes_left = if json { DATA_BYTES_MAX } else { 0 };
-    while let Some(mut part) = parts.next().await? {
-        for data in part.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
+    while let Some(mut page) = pages.next().await? {
+        for data in page.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
             match bytes_left.checked_sub(data.known_text().len()) {
                 Some(left) => bytes_left = left,
                 None => data.truncate(0),
             }
         }
-        adds.extend(part.rows);
+        adds.extend(page.rows);
         progress(&format!("{} adds found", adds.len()));
     }
     progress("");
     if adds.is_empty() {
         note("No adds found.");
     }
-    // Each queue comes newest first. Reversed, adds of one millisecond keep their order, since the sort is stable.
+    // Each queue's adds arrive newest first. Reversing them before the stable sort keeps adds with equal timestamps in order.
     adds.reverse();
     adds.sort_by_key(|add: &Add| add.at);
     // An error means that the reader, such as `head`, has closed the pipe.
@@ -77,30 +75,30 @@ pub async fn list(place: &dyn Backend, queue: Option<&str>, follow: bool, json: 
     Ok(0)
 }
 
-/// Prints adds as they come. While the place cannot be reached, it keeps trying.
-async fn print_live(place: &dyn Backend, queue: Option<&str>, json: bool) -> Result<u8, Error> {
-    let mut parts = place.adds(queue, AddsMode::Live);
-    let mut was_away = false;
+/// Prints new adds until stdout is closed, and keeps retrying while the server is unreachable.
+async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> Result<u8, Error> {
+    let mut pages = backend.adds(queue, AddsMode::Live);
+    let mut was_disconnected = false;
     loop {
-        match parts.next().await {
-            Ok(part) => {
-                if was_away {
+        match pages.next().await {
+            Ok(page) => {
+                if was_disconnected {
                     note("Reconnected.");
                 }
-                was_away = false;
-                if print(&part.map(|part| part.rows).unwrap_or_default(), json).is_err() {
+                was_disconnected = false;
+                if print(&page.map(|page| page.rows).unwrap_or_default(), json).is_err() {
                     return Ok(0);
                 }
             }
-            Err(failure) if failure.kind == ErrorKind::Unreachable => {
-                if !was_away {
-                    note(&failure.message);
+            Err(error) if error.kind == ErrorKind::Unreachable => {
+                if !was_disconnected {
+                    note(&error.message);
                 }
-                was_away = true;
+                was_disconnected = true;
             }
-            Err(failure) => return Err(failure),
+            Err(error) => return Err(error),
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -109,16 +107,16 @@ fn print(adds: &[Add], json: bool) -> io::Result<()> {
     for add in adds {
         let why = remote_sentence(add);
         if json {
-            as_json(&mut out, add, &why)?;
+            write_add(&mut out, add, &why)?;
         } else {
-            let key = add.key.as_deref().map(|key| format!("  {}", shown(key))).unwrap_or_default();
-            writeln!(out, "{}  {}{key}  {why}", time(add.at), shown(&add.queue.to_string()))?;
+            let key = add.key.as_deref().map(|key| format!("  {}", visible(key))).unwrap_or_default();
+            writeln!(out, "{}  {}{key}  {why}", time(add.at), visible(&add.queue.to_string()))?;
         }
     }
     out.flush()
 }
 
-fn as_json(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
+fn write_add(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
     let line = Line {
         at: add.at,
         prefix: add.queue.prefix.as_deref(),
@@ -138,8 +136,8 @@ fn as_json(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
     write_json(out, &line)
 }
 
-/// A moment, in milliseconds since 1970, as local time.
+/// Formats a Unix timestamp in milliseconds as local time.
 pub fn time(at: i64) -> String {
-    let moment = Timestamp::from_millisecond(at).unwrap_or_default().to_zoned_datetime(TimeZone::system());
-    moment.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
+    let local = Timestamp::from_millisecond(at).unwrap_or_default().to_zoned_datetime(TimeZone::system());
+    local.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
 }

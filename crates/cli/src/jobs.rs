@@ -1,21 +1,21 @@
-//! `onceoverd jobs`: jobs as a list, or one with all that is known of it.
+//! `onceoverd jobs`: lists jobs, or shows one job in detail.
 
 use crate::adds::time;
 use crate::{CHANGED, note, table, write_json};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobsQuery};
 use onceover_inspect::text::content::{omission_note, text_or_size};
-use onceover_inspect::text::visible as shown;
+use onceover_inspect::text::visible;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::io::{self, BufWriter, Write};
 
-/// Characters of data or an error in a row.
-const SHORT: usize = 80;
+/// The number of characters of a payload or error in a table row.
+const SUMMARY_CHARS_MAX: usize = 80;
 /// Bytes of data or an error that are shown before a confirmation prompt.
 pub const PROMPT_BYTES_MAX: usize = 1_000;
 
-/// A job for programs. Scripts rely on these names.
+/// A job in `--json` output. Scripts rely on these field names.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
@@ -33,16 +33,16 @@ struct Line<'a> {
     error: Option<&'a str>,
     data: Option<&'a RawValue>,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
-    more: Option<More<'a>>,
+    details: Option<Details<'a>>,
     /// The fields that are null or incomplete because they are too large, each with its size in bytes if that is known.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     not_loaded: BTreeMap<&'static str, Option<u64>>,
 }
 
-/// What only a single job has.
+/// The additional fields for `--id`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct More<'a> {
+struct Details<'a> {
     options: Option<&'a RawValue>,
     result: Option<&'a RawValue>,
     progress: Option<&'a RawValue>,
@@ -54,22 +54,21 @@ struct More<'a> {
     children: &'a [String],
 }
 
-/// Prints the jobs that are wanted.
-pub async fn list(place: &dyn Backend, query: JobsQuery, limit: usize, json: bool) -> Result<u8, Error> {
-    let (mut parts, mut rows, mut found) = (place.jobs(query), Vec::new(), 0);
+pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: bool) -> Result<u8, Error> {
+    let (mut pages, mut rows, mut found) = (backend.jobs(query), Vec::new(), 0);
     let mut too_large = None;
     while found <= limit
-        && let Some(part) = parts.next().await?
+        && let Some(page) = pages.next().await?
     {
-        // Jobs are not collected, because their data adds up.
-        let room = limit - found;
-        found += part.rows.len();
-        for mut job in part.rows.into_iter().take(room) {
+        // Jobs are not collected, because their payloads could exhaust memory.
+        let remaining = limit - found;
+        found += page.rows.len();
+        for mut job in page.rows.into_iter().take(remaining) {
             if !json {
                 rows.push(cells(&job));
                 continue;
             }
-            too_large = load_row(place, &mut job).await?.or(too_large);
+            too_large = load_row(backend, &mut job).await?.or(too_large);
             if write_json(&mut io::stdout().lock(), &line(&job, None)).is_err() {
                 // The reader, such as `head`, has closed the pipe.
                 return Ok(0);
@@ -82,9 +81,9 @@ pub async fn list(place: &dyn Backend, query: JobsQuery, limit: usize, json: boo
         let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"];
         let _ = table::print(&mut out, heading, rows).and_then(|()| out.flush());
     }
-    let omissions = parts.omissions();
+    let omissions = pages.omissions();
     if found == 0 && omissions.is_empty() {
-        note("No jobs found.");
+        note("No jobs detail.");
     } else if found > limit {
         note(&format!("More than {} jobs match. Raise --limit to see more, or narrow the search with --find.", limit));
     }
@@ -94,47 +93,47 @@ pub async fn list(place: &dyn Backend, query: JobsQuery, limit: usize, json: boo
 
 /// Loads a row's large payload and error, one per round trip, because scripts export jobs with `--json`. Returns the reason if
 /// the server has no room to send one of them.
-async fn load_row(place: &dyn Backend, job: &mut Job) -> Result<Option<String>, Error> {
+async fn load_row(backend: &dyn Backend, job: &mut Job) -> Result<Option<String>, Error> {
     let large = [(JobField::Data, Some(&job.data)), (JobField::Errors, job.error.as_ref())];
     let fields = large.map(|(field, value)| value.is_some_and(|value| !value.is_loaded()).then_some(field));
     let mut too_large = None;
     for field in fields.into_iter().flatten() {
-        match place.load_job(&job.queue.to_string(), &job.id, &[field]).await {
+        match backend.load_job(&job.queue.to_string(), &job.id, &[field]).await {
             Ok(Some(loaded)) if loaded.job.added_at == job.added_at => match field {
                 JobField::Data => job.data = loaded.job.data,
                 _ => job.error = loaded.job.error,
             },
             // The job was removed meanwhile, or its ID was reused.
             Ok(_) => break,
-            Err(failure) if failure.kind == ErrorKind::TooLarge => too_large = Some(failure.message),
-            Err(failure) => return Err(failure),
+            Err(error) if error.kind == ErrorKind::TooLarge => too_large = Some(error.message),
+            Err(error) => return Err(error),
         }
     }
     Ok(too_large)
 }
 
 /// Prints one job, including those of its large values that the server has room to send.
-pub async fn show(place: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
-    let Some(found) = load(place, queue, id).await? else {
-        note(&format!("Job {} was not found in {}.", shown(id), shown(queue)));
+pub async fn show(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+    let Some(detail) = load(backend, queue, id).await? else {
+        note(&format!("Job {} was not found in {}.", visible(id), visible(queue)));
         return Ok(CHANGED);
     };
     let mut out = BufWriter::new(io::stdout().lock());
     let written = match json {
-        true => write_json(&mut out, &line(&found.job, Some(&found))),
-        false => as_text(&mut out, &found),
+        true => write_json(&mut out, &line(&detail.job, Some(&detail))),
+        false => as_text(&mut out, &detail),
     };
     let _ = written.and_then(|()| out.flush());
     Ok(0)
 }
 
 /// Reads a job and then its large values. One that the server has no room to send stays unloaded, with a note that says why.
-async fn load(place: &dyn Backend, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
-    let Some(mut job) = place.job(queue, id).await? else { return Ok(None) };
+async fn load(backend: &dyn Backend, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
+    let Some(mut job) = backend.job(queue, id).await? else { return Ok(None) };
     for (field, _) in job.not_loaded() {
-        let loaded = match place.load_job(queue, id, &[field]).await {
-            Err(failure) if failure.kind == ErrorKind::TooLarge => {
-                note(&failure.message);
+        let loaded = match backend.load_job(queue, id, &[field]).await {
+            Err(error) if error.kind == ErrorKind::TooLarge => {
+                note(&error.message);
                 continue;
             }
             loaded => loaded?,
@@ -169,9 +168,9 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         error: job.error.as_ref().and_then(Content::text),
         data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
         not_loaded: not_loaded(job, detail),
-        more: detail.map(|detail| {
+        details: detail.map(|detail| {
             let json = |value: &'a Content| serde_json::from_str(value.text()?).ok();
-            More {
+            Details {
                 options: json(&detail.options),
                 result: detail.result.as_ref().and_then(json),
                 progress: detail.progress.as_ref().and_then(json),
@@ -206,12 +205,12 @@ fn not_loaded(job: &Job, detail: Option<&JobDetail>) -> BTreeMap<&'static str, O
 
 fn cells(job: &Job) -> [String; 6] {
     let summary = text_or_size(error_or_data(job));
-    let summary = match summary.char_indices().nth(SHORT) {
+    let summary = match summary.char_indices().nth(SUMMARY_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &summary[..end]),
         None => summary.into_owned(),
     };
     let (queue, added) = (job.queue.to_string(), job.added_at.map(time).unwrap_or_default());
-    [shown(&job.id), shown(&queue), shown(&job.name), job.state.as_str().to_owned(), added, shown(&summary)]
+    [visible(&job.id), visible(&queue), visible(&job.name), job.state.as_str().to_owned(), added, visible(&summary)]
 }
 
 /// Returns a job's error if it has one, otherwise its data.
@@ -223,46 +222,46 @@ pub fn error_or_data(job: &Job) -> &Content {
 pub fn excerpt(value: &Content, max_bytes: usize) -> String {
     let mut value = value.clone();
     value.truncate(max_bytes);
-    shown(&text_or_size(&value))
+    visible(&text_or_size(&value))
 }
 
-/// A job, one fact a line.
-pub fn as_text(out: &mut impl Write, found: &JobDetail) -> io::Result<()> {
-    let job = &found.job;
-    let moment = |at: Option<i64>| at.map(time);
+/// Writes a job with one field per line.
+pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
+    let job = &detail.job;
+    let format_time = |at: Option<i64>| at.map(time);
     let text = |value: &Content| text_or_size(value).into_owned();
-    let facts = [
+    let fields = [
         ("job", Some(job.id.clone())),
         ("queue", Some(job.queue.to_string())),
         ("name", Some(job.name.clone())),
         ("state", Some(job.state.as_str().to_owned())),
         ("key", job.key.clone()),
-        ("added", moment(job.added_at)),
-        ("run at", moment(job.runs_at)),
-        ("started", moment(job.started_at)),
-        ("finished", moment(job.finished_at)),
+        ("added", format_time(job.added_at)),
+        ("run at", format_time(job.runs_at)),
+        ("started", format_time(job.started_at)),
+        ("finished", format_time(job.finished_at)),
         ("attempts", job.attempts.map(|attempts| attempts.to_string())),
-        ("worker", found.worker.clone()),
-        ("parent", found.parent.clone()),
+        ("worker", detail.worker.clone()),
+        ("parent", detail.parent.clone()),
         ("payload", Some(text(&job.data))),
-        ("options", Some(text(&found.options))),
-        ("progress", found.progress.as_ref().map(text)),
-        ("result", found.result.as_ref().map(text)),
+        ("options", Some(text(&detail.options))),
+        ("progress", detail.progress.as_ref().map(text)),
+        ("result", detail.result.as_ref().map(text)),
         ("error", job.error.as_ref().map(text)),
     ];
-    for (name, value) in facts {
+    for (name, value) in fields {
         if let Some(value) = value.filter(|value| !value.is_empty()) {
-            writeln!(out, "{name:<10}{}", shown(&value))?;
+            writeln!(out, "{name:<10}{}", visible(&value))?;
         }
     }
-    let [errors, logs] = [&found.errors, &found.logs].map(|lines| lines.iter().map(text).collect::<Vec<_>>());
-    for (heading, lines) in [("children", &found.children), ("errors", &errors), ("log", &logs)] {
+    let [errors, logs] = [&detail.errors, &detail.logs].map(|lines| lines.iter().map(text).collect::<Vec<_>>());
+    for (heading, lines) in [("children", &detail.children), ("errors", &errors), ("log", &logs)] {
         if !lines.is_empty() {
             writeln!(out, "{heading}:")?;
         }
-        // A stack has lines of its own.
+        // A stack trace spans several lines.
         for line in lines.iter().flat_map(|text| text.lines()) {
-            writeln!(out, "  {}", shown(line))?;
+            writeln!(out, "  {}", visible(line))?;
         }
     }
     Ok(())

@@ -1,13 +1,13 @@
-//! `onceoverd keys`: every held key, the stuck ones first.
+//! `onceoverd keys`: lists held keys, stuck keys first.
 
 use crate::{note, progress, table, write_json};
 use onceover_backend::{Backend, Error, Key, Verdict};
 use onceover_inspect::text::key::{holder, summary, time_left};
-use onceover_inspect::text::visible as shown;
+use onceover_inspect::text::visible;
 use serde::Serialize;
 use std::io::{self, BufWriter, Write};
 
-/// A key for programs. Scripts rely on these names.
+/// A key in `--json` output. Scripts rely on these field names.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
@@ -20,50 +20,49 @@ struct Line<'a> {
     verdict: &'a str,
 }
 
-/// Prints the keys that are wanted.
-pub async fn list(place: &dyn Backend, queue: Option<&str>, stuck_only: bool, json: bool) -> Result<u8, Error> {
+pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, json: bool) -> Result<u8, Error> {
     let mut keys = Vec::new();
-    let mut parts = place.keys(queue);
-    while let Some(part) = parts.next().await? {
+    let mut pages = backend.keys(queue);
+    while let Some(page) = pages.next().await? {
         if json && stuck_only {
-            // Stuck keys need no order among themselves, and whoever waits for them has them at once.
-            let stuck: Vec<Key> = part.rows.iter().filter(|key| key.verdict() == Verdict::Stuck).cloned().collect();
-            if as_json(&mut io::stdout().lock(), &stuck).is_err() {
+            // Stuck keys need no sorting, so scripts get them without waiting for the scan to finish.
+            let stuck: Vec<Key> = page.rows.iter().filter(|key| key.verdict() == Verdict::Stuck).cloned().collect();
+            if write_keys(&mut io::stdout().lock(), &stuck).is_err() {
                 return Ok(0);
             }
         }
-        keys.extend(part.rows);
-        if let Some(of) = part.total {
-            progress(&format!("Checked {} of {of}. {}", part.scanned.min(of), summary(&keys)));
+        keys.extend(page.rows);
+        if let Some(total) = page.total {
+            progress(&format!("Checked {} of {total}. {}", page.scanned.min(total), summary(&keys)));
         }
     }
     progress("");
     if keys.is_empty() {
-        note(&place.explain_empty(queue).await?);
+        note(&backend.explain_empty(queue).await?);
         return Ok(0);
     }
     if json && stuck_only {
         return Ok(0);
     }
     keys.sort_by(|a, b| (a.verdict(), &a.queue, &a.key).cmp(&(b.verdict(), &b.queue, &b.key)));
-    let all = summary(&keys);
+    let totals = summary(&keys);
     if stuck_only {
         keys.retain(|key| key.verdict() == Verdict::Stuck);
     }
     let mut out = BufWriter::new(io::stdout().lock());
     let written = match json {
-        true => as_json(&mut out, &keys),
+        true => write_keys(&mut out, &keys),
         false if keys.is_empty() => Ok(()),
-        false => as_table(&mut out, &keys),
+        false => write_table(&mut out, &keys),
     };
-    // Whoever reads may have seen enough.
+    // A write error means that the reader, such as `head`, has closed the pipe.
     if written.and_then(|()| out.flush()).is_ok() && !json {
-        note(&format!("{}: {all}", place.title()));
+        note(&format!("{}: {totals}", backend.title()));
     }
     Ok(0)
 }
 
-fn as_json(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
+fn write_keys(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
     for key in keys {
         let line = Line {
             prefix: key.queue.prefix.as_deref(),
@@ -79,7 +78,7 @@ fn as_json(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
     Ok(())
 }
 
-fn as_table(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
-    let cells = |key: &Key| [shown(&key.key), shown(&key.queue.to_string()), time_left(key), holder(key)];
+fn write_table(out: &mut impl Write, keys: &[Key]) -> io::Result<()> {
+    let cells = |key: &Key| [visible(&key.key), visible(&key.queue.to_string()), time_left(key), holder(key)];
     table::print(out, ["KEY", "QUEUE", "TIME LEFT", "STATUS"], keys.iter().map(cells).collect())
 }

@@ -65,32 +65,31 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
     }
 }
 
-/// Writes a line to stderr, and goes on if that is closed.
+/// Writes a line to stderr, and ignores a closed stream.
 fn note(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
 }
 
-/// Shows progress in a line that the next call replaces; only in a terminal.
+/// Replaces the progress line, if stderr is a terminal.
 fn progress(line: &str) {
     if io::stderr().is_terminal() {
         let _ = write!(io::stderr(), "\r\x1b[K{line}");
     }
 }
 
-/// An object on a line of its own.
 fn write_json(out: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer(&mut *out, line)?;
     writeln!(out)
 }
 
-/// Writes what was done to stdout, if `--json` was given.
+/// Writes the result of a change to stdout, if `--json` was given.
 fn tell(json: bool, line: &impl Serialize) {
     if json {
         let _ = write_json(&mut io::stdout().lock(), line);
     }
 }
 
-/// Asks, and reads the answer from stdin. Anything but yes is a no, and so is the end of stdin.
+/// Prompts on stderr and reads a line from stdin. Only `y` and `yes` confirm, in upper or lower case.
 pub fn is_confirmed(question: &str) -> bool {
     let _ = write!(io::stderr(), "{question} [y/N] ");
     let mut answer = String::new();

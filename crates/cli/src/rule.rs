@@ -5,7 +5,7 @@ use onceover_args::client::RuleAction;
 use onceover_backend::Error;
 use onceover_connect::{ServerUrl, open_rules};
 use onceover_inspect::rule::{DeduplicationRule, sentence};
-use onceover_inspect::text::visible as shown;
+use onceover_inspect::text::visible;
 use serde_json::Value;
 use std::io::{self, Write};
 
@@ -26,14 +26,14 @@ pub async fn run(address: &ServerUrl, action: RuleAction, json: bool) -> Result<
                 note(&no_rule(&queue));
                 return Ok(CHANGED);
             }
-            note(&format!("Removed the rule for {} and released its keys. Jobs were kept.", shown(&queue)));
+            note(&format!("Removed the rule for {} and released its keys. Jobs were kept.", visible(&queue)));
         }
     }
     Ok(0)
 }
 
 fn no_rule(queue: &str) -> String {
-    format!("{} has no rule.", shown(queue))
+    format!("{} has no rule.", visible(queue))
 }
 
 fn print(rule: &Value, json: bool) {

@@ -1,13 +1,12 @@
-//! A table as plain text. Its last column is not padded.
+//! Prints plain-text tables. The last column is not padded.
 
 use std::io::{self, Write};
 
-/// Spaces between two columns.
+/// The number of spaces between columns.
 const GAP: usize = 2;
-/// Characters up to which a column grows with its cells; a longer cell moves the rest of its row to the right.
+/// The maximum column width in characters. A longer cell shifts the rest of its row to the right.
 const WIDTH_MAX: usize = 40;
 
-/// Prints rows under a heading.
 pub fn print<const N: usize>(out: &mut impl Write, heading: [&str; N], rows: Vec<[String; N]>) -> io::Result<()> {
     let rows: Vec<[String; N]> = std::iter::once(heading.map(str::to_owned)).chain(rows).collect();
     let width = |column: usize| {

@@ -1,9 +1,9 @@
-//! What becomes of the answer.
+//! Tests how the response status is interpreted.
 
 use super::*;
 use std::net::TcpListener;
 
-fn asked(status: &'static str) -> Result<String, Unhealthy> {
+fn check_with_status(status: &'static str) -> Result<String, HealthError> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
     let server = std::thread::spawn(move || {
@@ -13,13 +13,13 @@ fn asked(status: &'static str) -> Result<String, Unhealthy> {
         write!(stream, "HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{{}}").unwrap();
         String::from_utf8(request[..length].to_vec()).unwrap()
     });
-    let health = ask(|name| (name == "HTTP_PORT").then(|| port.clone()));
+    let health = check(|name| (name == "HTTP_PORT").then(|| port.clone()));
     assert!(server.join().unwrap().starts_with("GET /health HTTP/1.1\r\n"));
     health
 }
 
 #[test]
-fn only_a_good_answer_is_health() {
-    assert_eq!(asked("200 OK").unwrap(), "{}");
-    assert_eq!(asked("503 Service Unavailable").unwrap_err().to_string(), "the broker is unhealthy: {}");
+fn only_status_200_is_healthy() {
+    assert_eq!(check_with_status("200 OK").unwrap(), "{}");
+    assert_eq!(check_with_status("503 Service Unavailable").unwrap_err().to_string(), "the broker is unhealthy: {}");
 }

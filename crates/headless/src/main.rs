@@ -1,9 +1,7 @@
-//! `onceoverd`: the broker without a desktop window, for servers, containers and tests.
+//! `onceoverd`: the broker without the desktop app, for servers, containers and tests. It also runs the maintenance and client commands.
 //!
-//! Prints when it is ready where clients connect, and the links to the app in a browser. Everything else goes to stderr. A signal such as SIGTERM makes it stop in order.
-//!
-//! With `backup`, `restore`, `reset`, `import` or `move` it works on the data file instead. With `keys`, `adds` and the like it asks a
-//! place where queues are (`onceover-cli`).
+//! Once the broker is ready, it prints its address and the web UI's links to stdout, where scripts read them. Logs go to stderr. A
+//! signal such as SIGTERM shuts it down cleanly.
 
 mod health;
 
@@ -12,7 +10,7 @@ use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Interface, Outside, Right, Rules, Sockets};
-use onceover_inspect::{Connections, HttpHost, Inspector, Settings as WindowSettings};
+use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
 use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use std::io::{self, IsTerminal, Write};
@@ -32,8 +30,8 @@ fn main() -> ExitCode {
     let env = |name: &str| std::env::var(name).ok();
     match daemon::parse(std::env::args().skip(1).collect(), &env) {
         Ok(Action::Client(request)) => return ExitCode::from(onceover_cli::run(*request)),
-        Ok(Action::Health) => match health::ask(env) {
-            Ok(health) => say(&health),
+        Ok(Action::Health) => match health::check(env) {
+            Ok(health) => print_line(&health),
             Err(error) => return fail(&error.to_string(), FAILURE),
         },
         Ok(Action::Generate(folder)) => {
@@ -42,13 +40,13 @@ fn main() -> ExitCode {
             }
         }
         Ok(Action::Serve(settings)) => {
-            start_log("info");
-            if let Err(failure) = run(*settings) {
-                return fail(&failure.to_string(), failure.exit_code());
+            init_logging("info");
+            if let Err(error) = run(*settings) {
+                return fail(&error.to_string(), error.exit_code());
             }
         }
         Ok(Action::Maintain { command, yes, target, config }) => {
-            start_log("warn");
+            init_logging("warn");
             return maintain(command, yes, target, &config);
         }
         Err(exit) => return exit.print(|| onceover_version::text("onceoverd")),
@@ -58,12 +56,12 @@ fn main() -> ExitCode {
 
 /// Runs a maintenance command. A move is previewed first, and has to be confirmed unless `yes` is set.
 fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &BrokerConfig) -> ExitCode {
-    let run = |command| match maintenance::run(command, target, config.clone()).map_err(Failure::from) {
+    let run = |command| match maintenance::run(command, target, config.clone()).map_err(Error::from) {
         Ok(report) => {
-            say(&report);
+            print_line(&report);
             ExitCode::SUCCESS
         }
-        Err(failure) => fail(&failure.to_string(), failure.exit_code()),
+        Err(error) => fail(&error.to_string(), error.exit_code()),
     };
     let Maintenance::Move(request) = &command else { return run(command) };
     match run(Maintenance::Move(Move { dry_run: true, ..request.clone() })) {
@@ -73,9 +71,8 @@ fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &Broke
     }
 }
 
-/// Why the program ends with an error.
 #[derive(Debug, thiserror::Error)]
-enum Failure {
+enum Error {
     #[error(transparent)]
     Start(StartError),
     #[error("{0} Set the port with --port.")]
@@ -94,83 +91,83 @@ enum Failure {
     System(#[from] io::Error),
 }
 
-impl From<StartError> for Failure {
-    fn from(error: StartError) -> Failure {
+impl From<StartError> for Error {
+    fn from(error: StartError) -> Error {
         match error {
-            StartError::Listen(error @ ListenError::InUse { .. }) => Failure::Port(error),
-            StartError::DataInUse(_) => Failure::DataInUse(error),
+            StartError::Listen(error @ ListenError::InUse { .. }) => Error::Port(error),
+            StartError::DataInUse(_) => Error::DataInUse(error),
             StartError::Listen(_)
             | StartError::Data(_)
             | StartError::Rows(_)
             | StartError::Tls(_)
-            | StartError::System(_) => Failure::Start(error),
+            | StartError::System(_) => Error::Start(error),
         }
     }
 }
 
-impl Failure {
+impl Error {
     fn exit_code(&self) -> u8 {
         match self {
-            Failure::Port(_) | Failure::UiPort { .. } => PORT_IN_USE,
-            Failure::DataInUse(_) => DATA_IN_USE,
-            Failure::Start(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
-            Failure::Maintenance(error) => match error {
+            Error::Port(_) | Error::UiPort { .. } => PORT_IN_USE,
+            Error::DataInUse(_) => DATA_IN_USE,
+            Error::Start(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
+            Error::Maintenance(error) => match error {
                 maintenance::Error::Target(_) => USAGE,
                 maintenance::Error::Data(StartError::DataInUse(_)) | maintenance::Error::Unresponsive(_) => DATA_IN_USE,
                 maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
                 maintenance::Error::Interrupted(_) => INTERRUPTED,
                 _ => FAILURE,
             },
-            Failure::Start(_) | Failure::Broker { .. } | Failure::System(_) => FAILURE,
+            Error::Start(_) | Error::Broker { .. } | Error::System(_) => FAILURE,
         }
     }
 }
 
-/// The app's HTTP server and the signals run here; the broker brings its own threads.
-fn run(settings: Settings) -> Result<(), Failure> {
+/// Runs the HTTP server and the signal handler on this thread. The broker has its own threads.
+fn run(settings: Settings) -> Result<(), Error> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(serve(settings))
 }
 
-async fn serve(settings: Settings) -> Result<(), Failure> {
-    // First of all, so that a signal that comes early is not missed.
+async fn serve(settings: Settings) -> Result<(), Error> {
+    // Listens first, so that an early signal is not missed.
     let signals = Signals::listen()?;
     if !settings.broker.host.is_loopback() && settings.broker.auth_tokens.is_empty() {
-        // Said before the data is touched; the broker itself would refuse as well.
+        // The broker would also reject this, but only after opening the database.
         return Err(StartError::Listen(ListenError::NeedsToken { addr: settings.broker.addr() }).into());
     }
-    // Before the broker: a port that is not to be had must not cost a start of the broker.
+    // Binds before starting the broker, so that a port in use fails without opening the database.
     let opening = settings.ui_opening;
     let ui = bind_ui(settings.ui, opening.host)?;
     let broker = Broker::start(settings.broker)?;
     let handle = broker.handle();
     let maintenance = maintenance::Server::start(handle.clone());
     if let BrokerStatus::Listening { addr } = handle.status() {
-        say(&format!("onceoverd listening on {addr}"));
+        print_line(&format!("onceoverd listening on {addr}"));
     }
     if let Some(missing) = opening.closed_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
     let rules = Rules { opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone()).with_alerts(|title, text| tracing::warn!("{title}. {text}"));
-    let interface = ui.map(|sockets| open_ui(sockets, &handle, inspector, rules)).transpose()?;
-    let ended = tokio::select! {
-        () = asked_to_end(signals, handle.clone()) => Ok(()),
-        failure = failed(handle) => Err(failure),
+    let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
+    let result = tokio::select! {
+        () = wait_for_shutdown(signals, handle.clone()) => Ok(()),
+        error = wait_for_error(handle) => Err(error),
     };
     tracing::info!("stopping");
     drop((interface, maintenance));
-    // On another thread, because WebSockets end on this one meanwhile. The broker catches its own panics.
+    // Stops on another thread, because this one must keep running to close the WebSockets. The broker catches its own panics.
     let _ = tokio::task::spawn_blocking(move || broker.stop()).await;
-    ended
+    result
 }
 
-fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Failure> {
+fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Error> {
     let sockets = match ui {
         UiPort::Off => return Ok(None),
         UiPort::Prefer(port) => Sockets::bind_or_other(host, port),
         UiPort::Exactly(port) => match Sockets::bind(host, port) {
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(Failure::UiPort { port }),
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(Error::UiPort { port }),
             bound => bound,
         },
     };
@@ -178,37 +175,37 @@ fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Failure> {
 }
 
 /// Serves until the returned interface is dropped.
-fn open_ui(
+fn serve_ui(
     sockets: Sockets,
     broker: &BrokerHandle,
     inspector: Inspector,
     rules: Rules,
-) -> Result<Arc<Interface>, Failure> {
-    let (settings, outside) = (WindowSettings::fixed(rules.read_only), rules.opening.outside);
-    let places = Connections::new(None);
-    let inspector = inspector.with_settings(settings.clone()).with_connections(places);
+) -> Result<Arc<Interface>, Error> {
+    let (settings, outside) = (UiSettings::fixed(rules.read_only), rules.opening.outside);
+    let connections = Connections::new(None);
+    let inspector = inspector.with_settings(settings.clone()).with_connections(connections);
     let port = sockets.addr().port();
     let interface = Interface::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;
     if let Some(link) = interface.page_link() {
-        say(&format!("window at {link}"));
+        print_line(&format!("window at {link}"));
     }
     let link = |right| interface.link_for_others(right);
     if let Some(link) = link(Right::Change).filter(|_| outside == Outside::Tls) {
-        say(&format!("from elsewhere at {link}"));
+        print_line(&format!("from elsewhere at {link}"));
     }
     if let Some(link) = link(Right::Look) {
-        say(&format!("only to look at {link}"));
+        print_line(&format!("only to look at {link}"));
     }
     Ok(interface)
 }
 
-/// Waits until the broker has ended by a fault.
-async fn failed(broker: BrokerHandle) -> Failure {
+/// Waits until the broker stops with an error.
+async fn wait_for_error(broker: BrokerHandle) -> Error {
     let mut changes = broker.changes();
     loop {
         if let BrokerStatus::Failed { message, remedy } = broker.status() {
-            return Failure::Broker { message, remedy };
+            return Error::Broker { message, remedy };
         }
         if changes.changed().await.is_err() {
             std::future::pending::<()>().await;
@@ -216,30 +213,29 @@ async fn failed(broker: BrokerHandle) -> Failure {
     }
 }
 
-/// Waits until a signal asks the program to end. Without a terminal, SIGHUP asks a broker with TLS to read its renewed
-/// certificate instead.
-async fn asked_to_end(mut signals: Signals, broker: BrokerHandle) {
+/// Waits for a shutdown signal. Without a terminal, SIGHUP instead makes a broker with TLS reload its certificate.
+async fn wait_for_shutdown(mut signals: Signals, broker: BrokerHandle) {
     while signals.next().await == Asked::ReadAgain && broker.uses_tls() {
         // Success and failure are both logged by the broker.
         let _ = broker.renew_certificate();
     }
 }
 
-/// Logs to stderr, at the level `usual` unless RUST_LOG sets another.
-fn start_log(usual: &str) {
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(usual));
+/// Logs to stderr at `default_level`, unless `RUST_LOG` is set.
+fn init_logging(default_level: &str) {
+    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default_level));
     tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(io::stderr)
         .with_ansi(io::stderr().is_terminal())
         .with_target(false)
-        // The terminal may have been closed: then reporting there that the log cannot be written would panic.
+        // If the terminal is closed, reporting the failed write would panic.
         .log_internal_errors(false)
         .init();
 }
 
-/// Writes a line to stdout, and goes on if that is closed.
-fn say(line: &str) {
+/// Writes a line to stdout, and ignores a closed stream.
+fn print_line(line: &str) {
     let _ = writeln!(io::stdout(), "{line}");
 }
 
