@@ -151,7 +151,13 @@ def remove_completed(t):
     """a completed job can be removed"""
     job = t.server.add_in_state(t.queue, "completed")
     t.connect(allow_changes=True)
-    require_job_changes(t, job)
+
+    def is_not_offered():
+        same([can["allowed"] for can in t.rpc("job", id=t.id(job))["can"] if can["action"] == "remove"], [False])
+        t.refusal("removeJob", id=t.id(job))
+        same(t.server.state(t.queue, job), "completed")
+
+    t.require("removeCompleted", is_not_offered)
     t.change("removeJob", id=t.id(job))
     same(t.server.state(t.queue, job), None)
 

@@ -36,22 +36,10 @@ SERVERS = [
     Server("onceover-link", OnceoverLink),
     Server("onceover-tcp", Onceover),
 ]
-# Cases that fail because of a defect: (case, servers, part of the failure). They still run, and an entry that no longer applies is a failure.
-KNOWN_DEFECTS = [
-    # The tool fails as a whole when the server has no add log.
-    ("explain_key", ("bunqueue",), "no add log"),
-    # An invalid token is reported as a general error.
-    ("password_error_code", ("bunqueue", "onceover-tcp"), "got 'refused'"),
-    # The action is offered, but the Cancel command does not remove completed jobs.
-    ("remove_completed", ("bunqueue", "onceover-link", "onceover-tcp"), "cannot be cancelled"),
-    # The queue name is empty if the server does not list the queue.
-    ("schedule_without_jobs", ("bunqueue", "onceover-link", "onceover-tcp"), "got ['']"),
-]
 
 
 def run_case(case, host, server, driver):
     """Returns the outcome and its explanation."""
-    defect = next((text for name, servers, text in KNOWN_DEFECTS if name == case.__name__ and server.name in servers), None)
     try:
         driver.clear()
         with Proxy(driver.port, latency=server.latency) as proxy:
@@ -60,8 +48,8 @@ def run_case(case, host, server, driver):
         return "skip", f" ({reason})"
     except Exception as error:
         lines = ", ".join(f"{frame.name}:{frame.lineno}" for frame in traceback.extract_tb(error.__traceback__)[1:])
-        return "known" if defect and defect in str(error) else "FAIL", f": {type(error).__name__}: {str(error)[:1000]} ({lines})"
-    return ("FAIL", ": passes, so remove it from KNOWN_DEFECTS") if defect else ("ok", "")
+        return "FAIL", f": {type(error).__name__}: {str(error)[:1000]} ({lines})"
+    return "ok", ""
 
 
 def run_cases(cases, server, driver, host):
@@ -84,7 +72,7 @@ def main():
         started = [(server, server.start(stack), stack.enter_context(Broker())) for server in SERVERS if server_name in server.name]
         # Cases mostly wait for the next poll, so the servers are tested side by side.
         outcomes = sum(pool.map(lambda entry: run_cases(cases, *entry), started), collections.Counter())
-    print(f"{outcomes['skip']} not supported by the backend, {outcomes['known']} known defects")
+    print(f"{outcomes['skip']} not supported by the backend")
     print(f"{outcomes['ok']} passed, {outcomes['FAIL']} failed")
     return 1 if outcomes["FAIL"] or not outcomes else 0
 

@@ -26,25 +26,10 @@ pub enum Capability {
     Restore,
     /// Retrying, promoting and removing jobs.
     ChangeJobs,
+    /// Removing a single completed job.
+    RemoveCompleted,
     /// Sending a job's add again.
     Replay,
-}
-
-impl Capability {
-    /// Every capability.
-    pub const ALL: [Capability; 11] = [
-        Capability::Keys,
-        Capability::PastAdds,
-        Capability::LiveAdds,
-        Capability::LiveCapture,
-        Capability::AddClient,
-        Capability::DuplicatePayloads,
-        Capability::Schedules,
-        Capability::Release,
-        Capability::Restore,
-        Capability::ChangeJobs,
-        Capability::Replay,
-    ];
 }
 
 /// The capabilities of one connection. Each missing capability has a reason that is shown to users.

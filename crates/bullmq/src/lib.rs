@@ -102,7 +102,13 @@ impl Backend for BullMq {
             return capabilities;
         }
         let reason = "This server is a read-only replica. To make changes, connect to its primary.";
-        let changes = [Capability::Release, Capability::Restore, Capability::ChangeJobs, Capability::Replay];
+        let changes = [
+            Capability::Release,
+            Capability::Restore,
+            Capability::ChangeJobs,
+            Capability::RemoveCompleted,
+            Capability::Replay,
+        ];
         changes.into_iter().fold(capabilities, |capabilities, change| capabilities.without(change, reason))
     }
 

@@ -4,6 +4,8 @@ use crate::{Client, parse};
 use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome};
 use serde_json::json;
 
+pub const COMPLETED_NOT_REMOVABLE: &str = "Completed jobs cannot be removed individually over this connection.";
+
 impl Client {
     /// Releases `key` if it still matches `current`, which the caller has just read. The server also checks that the same job ID
     /// still owns the key.
@@ -33,6 +35,9 @@ impl Client {
             (JobChange::Promote, _) => json!({ "cmd": "Promote", "id": job.id }),
             (JobChange::Remove, JobState::Failed) => {
                 json!({ "cmd": "RemoveDlqJob", "queue": job.queue.name, "jobId": job.id })
+            }
+            (JobChange::Remove, JobState::Completed) => {
+                return Ok(Outcome::Refused(COMPLETED_NOT_REMOVABLE.to_owned()));
             }
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };

@@ -105,5 +105,6 @@ impl Client {
 pub fn protocol_capabilities() -> Capabilities {
     Capabilities::all()
         .without(Capability::Restore, "Released keys cannot be restored over this connection.")
+        .without(Capability::RemoveCompleted, change::COMPLETED_NOT_REMOVABLE)
         .without(Capability::LiveCapture, "Live capture would show nothing more on this server.")
 }

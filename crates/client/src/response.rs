@@ -39,6 +39,9 @@ pub fn classify(response: Value) -> Result<Response, Error> {
         Some("Not authenticated") => {
             (ErrorKind::Unauthenticated, "The broker requires a token. Set AUTH_TOKENS to the broker's token.")
         }
+        Some("Invalid token") => {
+            (ErrorKind::Unauthenticated, "Invalid token. Check the token in the address or in AUTH_TOKENS.")
+        }
         Some("Unauthorized") => (
             ErrorKind::Unauthenticated,
             "The token in this link is no longer valid. Copy the link from onceoverd again.",

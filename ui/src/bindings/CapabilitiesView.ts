@@ -4,7 +4,7 @@ import type { Support } from "./Support";
 /**
  * The capabilities that a backend declares, followed by those that no backend has yet. The local broker has all of them but `liveCapture`.
  */
-export type CapabilitiesView = { keys: Support, pastAdds: Support, liveAdds: Support, liveCapture: Support, addClient: Support, duplicatePayloads: Support, schedules: Support, release: Support, restore: Support, changeJobs: Support, replay: Support, 
+export type CapabilitiesView = { keys: Support, pastAdds: Support, liveAdds: Support, liveCapture: Support, addClient: Support, duplicatePayloads: Support, schedules: Support, release: Support, restore: Support, changeJobs: Support, removeCompleted: Support, replay: Support, 
 /**
  * Sending new adds from the composer.
  */

@@ -75,6 +75,7 @@ export function placeView(over: Partial<ConnectionView> = {}): ConnectionView {
       release: YES,
       restore: YES,
       changeJobs: YES,
+      removeCompleted: YES,
       replay: YES,
       addJobs: NO,
       addLog: NO,

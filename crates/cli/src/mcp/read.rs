@@ -2,7 +2,7 @@
 
 use crate::mcp::McpServer;
 use crate::mcp::response::{self, Response, error_message, list};
-use onceover_backend::{Add, AddsMode, Backend, Job, JobState, JobsQuery, Key, Queue, Verdict};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobState, JobsQuery, Key, Queue, Verdict};
 use onceover_inspect::actions::jobs;
 use onceover_inspect::actions::keys::{self, DeferredAdd};
 use onceover_inspect::text::visible;
@@ -91,6 +91,9 @@ impl McpServer {
                 visible(&args.queue)
             ),
         };
+        if let Some(reason) = self.backend.capabilities().reason(Capability::PastAdds) {
+            return Ok(format!("{held}\nRecent adds are not available. {reason}"));
+        }
         let has_key = |add: &Add| add.key.as_ref() == Some(&args.key);
         let adds =
             list(self.backend.adds(Some(&args.queue), AddsMode::Past), Some(KEY_ADDS_MAX), has_key, response::add)

@@ -74,7 +74,7 @@ pub async fn preview(connection: &Connection, action: Action, selection: JobsCho
     let Matches { jobs, has_more, unsearched } = find(connection, selection).await?;
     let more = has_more
         .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64)));
-    let cache = connection.cache();
+    let (capabilities, cache) = (connection.backend.capabilities(), connection.cache());
     let mut counts = JobCounts { all: jobs.len() as u64, ..JobCounts::default() };
     for job in &jobs {
         match state(job.state) {
@@ -93,7 +93,10 @@ pub async fn preview(connection: &Connection, action: Action, selection: JobsCho
         revision: cache.revision,
         now: cache.now(),
         total: jobs.len() as u64,
-        possible: jobs.iter().filter(|job| actions::refusal(job, change, ActiveJobs::Skip).is_none()).count() as u64,
+        possible: jobs
+            .iter()
+            .filter(|job| crate::remote::job::unavailable(&capabilities, job, change).is_none())
+            .count() as u64,
         counts,
         keys: rows.iter().filter(|row| row.key.as_ref().is_some_and(|key| key.held)).count() as u64,
         sample: rows.into_iter().take(SAMPLE_ROWS).collect(),

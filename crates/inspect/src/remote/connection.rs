@@ -69,7 +69,7 @@ impl Connection {
             Request::QueueAction(action) => self.change_queues(action).await?,
             Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
             Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
-            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms),
+            Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
             Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
             Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) => {
                 let message = format!("This action is not supported on {}.", self.backend.title());
@@ -157,12 +157,15 @@ impl Connection {
         done(message)
     }
 
-    fn set_capture(&self, for_ms: Option<u64>) -> ActionResult {
+    fn set_capture(&self, for_ms: Option<u64>) -> Result<ActionResult, ApiError> {
+        if for_ms.is_some() {
+            self.backend.capabilities().require(Capability::LiveCapture)?;
+        }
         let mut cache = self.cache();
         cache.capture_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CAPTURE_MAX_MS)));
         cache.capture_error = None;
         cache.revision += 1;
-        done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned())
+        Ok(done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned()))
     }
 
     fn overview(&self) -> Overview {

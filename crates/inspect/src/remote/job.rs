@@ -18,7 +18,7 @@ use crate::text::content::text_or_size;
 use crate::text::decision::remote_sentence;
 use crate::text::words::{chip_label, count};
 use onceover_backend::{
-    Add, Backend, Capability, Content, Job, JobChange, JobDetail as BackendJob, JobField, JobState,
+    Add, Backend, Capabilities, Capability, Content, Job, JobChange, JobDetail as BackendJob, JobField, JobState,
 };
 use serde_json::{Value, json};
 
@@ -134,12 +134,20 @@ fn raw(detail: &BackendJob) -> Text {
     raw
 }
 
+/// Explains why the UI does not offer a change for this job, or returns `None` if it does.
+pub fn unavailable(capabilities: &Capabilities, job: &Job, change: JobChange) -> Option<String> {
+    let removes_completed = change == JobChange::Remove && job.state == onceover_backend::JobState::Completed;
+    let capability = if removes_completed { Capability::RemoveCompleted } else { Capability::ChangeJobs };
+    capabilities.reason(capability).map(str::to_owned).or_else(|| refusal(job, change, ActiveJobs::Skip))
+}
+
 fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
     let capabilities = connection.backend.capabilities();
     let status = |action, change: Option<JobChange>| {
-        let capability = if change.is_some() { Capability::ChangeJobs } else { Capability::Replay };
-        let reason =
-            capabilities.reason(capability).map(str::to_owned).or_else(|| refusal(job, change?, ActiveJobs::Skip));
+        let reason = match change {
+            Some(change) => unavailable(&capabilities, job, change),
+            None => capabilities.reason(Capability::Replay).map(str::to_owned),
+        };
         ActionStatus { action, allowed: reason.is_none(), reason }
     };
     vec![

@@ -71,7 +71,9 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
             break;
         }
     }
-    let cache = connection.cache();
+    let mut cache = connection.cache();
+    // A server need not list a queue that has a schedule but no jobs yet.
+    schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
     let all = schedules.len() as u64;
     let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(&cache, schedule)).collect();
     rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));

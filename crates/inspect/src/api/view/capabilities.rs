@@ -18,6 +18,7 @@ pub struct CapabilitiesView {
     pub release: Support,
     pub restore: Support,
     pub change_jobs: Support,
+    pub remove_completed: Support,
     pub replay: Support,
     /// Sending new adds from the composer.
     pub add_jobs: Support,
@@ -56,6 +57,7 @@ impl From<Capabilities> for CapabilitiesView {
             release: declared(Capability::Release),
             restore: declared(Capability::Restore),
             change_jobs: declared(Capability::ChangeJobs),
+            remove_completed: declared(Capability::RemoveCompleted),
             replay: declared(Capability::Replay),
             add_jobs: local_only(),
             add_log: local_only(),
