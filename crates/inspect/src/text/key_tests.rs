@@ -30,7 +30,7 @@ fn notes_follow_the_owner() {
     let mut active = key(JobState::Active, None);
     active.has_deferred_add = true;
     active.owner.as_mut().expect("the key has an owner").abandoned = true;
-    let text = "Held by job 7 (active) until it finishes. No worker is processing the job. A deferred add becomes a job when it finishes.";
+    let text = "Held by job 7 (active) until it finishes. No worker is processing the job. A deferred add becomes a job when the owner finishes.";
     assert_eq!(holder(&active), text);
     let mut delayed = key(JobState::Delayed, Some(5));
     delayed.owner.as_mut().expect("the key has an owner").runs_at = Some(6);

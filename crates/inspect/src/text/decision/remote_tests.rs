@@ -61,7 +61,10 @@ fn every_other_decision_has_its_sentence() {
             add(Decision::Deferred),
             "Deferred: this add becomes a job when job `7` (active) finishes, unless a newer add replaces it.",
         ),
-        (Add { count: 3, ..add(Decision::Unknown) }, "Deduplicated 3 more adds. Only the count was recorded."),
+        (
+            Add { count: 3, ..add(Decision::Unknown) },
+            "Deduplicated 3 more adds. The server recorded only their number.",
+        ),
         (add(Decision::Other("created.twin".to_owned())), "Created job `7`."),
         (add(Decision::Other("rejected.limit".to_owned())), "Rejected (rejected.limit)."),
     ];
