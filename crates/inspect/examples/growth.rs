@@ -1,8 +1,7 @@
-//! `growth JOBS...`: asks for lists when there are so many jobs, for `tests/budget/growth.py`, which counts instructions.
+//! `growth JOBS...` runs list queries at each given job count, so that `tests/budget/growth.py` can count instructions.
 //!
-//! A broker without threads and file is filled to each size. Then every question is asked twice, those of clients as commands
-//! and those of the app at its HTTP server: once so that what is made on the way is there, and once inside `counted`, a name
-//! for callgrind. Prints a line for each of these, the size and the question.
+//! The program fills a single-threaded, in-memory broker to each size and runs every query twice: once to warm up
+//! caches, and once inside `counted`, which callgrind measures by name. It prints the size and name of each query.
 
 use bytes::BytesMut;
 use onceover_broker::observe::monitor;
@@ -29,16 +28,16 @@ const BATCH: u64 = 250;
 const HOUR_MS: i64 = 3_600_000;
 
 fn main() -> Result<()> {
-    let mut lists = Lists::new(Stepped::new()?);
-    let mut have = 0;
+    let mut fixture = Fixture::new(Stepped::new()?);
+    let mut current = 0;
     for size in std::env::args().skip(1) {
         let size: u64 = size.parse()?;
-        lists.hold_groups(have / 10, size / 10)?;
-        lists.fill(have, size)?;
-        have = size;
-        for (name, question) in questions(size, &lists.second_page()?) {
-            lists.ask(&question)?;
-            counted(&mut lists, &question)?;
+        fixture.add_blocked_groups(current / 10, size / 10)?;
+        fixture.fill(current, size)?;
+        current = size;
+        for (name, query) in queries(size, &fixture.second_page()?) {
+            fixture.run(&query)?;
+            counted(&mut fixture, &query)?;
             println!("{size}\t{name}");
         }
     }
@@ -46,86 +45,90 @@ fn main() -> Result<()> {
 }
 
 #[inline(never)]
-fn counted(lists: &mut Lists, question: &Question) -> Result<()> {
-    lists.ask(question).map(drop)
+fn counted(fixture: &mut Fixture, query: &Query) -> Result<()> {
+    fixture.run(query).map(drop)
 }
 
-enum Question {
-    /// A command with its fields.
+enum Query {
+    /// A protocol command and its fields.
     Client(&'static str, Value),
-    /// A request of the window.
-    Window(Value),
+    /// An inspector request, as the UI sends it.
+    Ui(Value),
 }
 
-/// The depths are those of the size, so that the deepest page is requested at every size.
-fn questions(jobs: u64, second_page: &Value) -> Vec<(&'static str, Question)> {
-    let in_queue = jobs / QUEUES;
-    let client = |name, cmd, fields: Value| (name, Question::Client(cmd, fields));
-    let page = |fields: Value| with(json!({ "queue": "list-0", "limit": 10 }), fields);
-    let window = |name, kind: &str, fields: Value| {
-        (name, Question::Window(with(json!({ "type": kind, "filter": "", "limit": 10 }), fields)))
+/// Returns the named queries. Offsets scale with `jobs`, so that deep pages are requested at every size.
+fn queries(jobs: u64, second_page: &Value) -> Vec<(&'static str, Query)> {
+    let per_queue = jobs / QUEUES;
+    let client = |name, cmd, fields: Value| (name, Query::Client(cmd, fields));
+    let page = |fields: Value| merge(json!({ "queue": "list-0", "limit": 10 }), fields);
+    let ui = |name, kind: &str, fields: Value| {
+        (name, Query::Ui(merge(json!({ "type": kind, "filter": "", "limit": 10 }), fields)))
     };
     vec![
         client("GetJobCounts", "GetJobCounts", json!({ "queue": "list-0" })),
         client("GetJobs, first page", "GetJobs", page(json!({ "offset": 0 }))),
-        client("GetJobs, the middle of all", "GetJobs", page(json!({ "offset": in_queue / 2 }))),
+        client("GetJobs, the middle of all", "GetJobs", page(json!({ "offset": per_queue / 2 }))),
         client(
             "GetJobs, the last page, oldest first",
             "GetJobs",
-            page(json!({ "offset": in_queue - 10, "asc": true })),
+            page(json!({ "offset": per_queue - 10, "asc": true })),
         ),
         client(
             "GetJobs, waiting and delayed, middle",
             "GetJobs",
-            page(json!({ "offset": in_queue / 3, "state": ["waiting", "delayed"] })),
+            page(json!({ "offset": per_queue / 3, "state": ["waiting", "delayed"] })),
         ),
         client("GetCountsPerPriority", "GetCountsPerPriority", json!({ "queue": "list-0" })),
-        client("PULL beside groups that are held back", "PULL", json!({ "queue": "groups", "group": one_a_minute() })),
+        client(
+            "PULL beside groups that are held back",
+            "PULL",
+            json!({ "queue": "groups", "group": one_per_minute() }),
+        ),
         client(
             "ListDeduplicationKeys, a page in the middle",
             "ListDeduplicationKeys",
             json!({ "offset": jobs / 20, "limit": 10 }),
         ),
-        window("window: jobs, first page", "jobs", json!({})),
-        window("window: jobs, second page", "jobs", json!({ "after": second_page })),
-        window("window: jobs, one state", "jobs", json!({ "state": "delayed" })),
-        window("window: keys by attention", "keys", json!({})),
-        window("window: keys by time left", "keys", json!({ "sort": "timeLeft" })),
-        window("window: job ids", "keys", json!({ "chip": "jobIds" })),
-        window("window: adds", "adds", json!({})),
-        window("window: adds, one chip", "adds", json!({ "chip": "collapsed" })),
-        ("window: overview", Question::Window(json!({ "type": "overview" }))),
-        ("window: queues", Question::Window(json!({ "type": "queues" }))),
+        ui("window: jobs, first page", "jobs", json!({})),
+        ui("window: jobs, second page", "jobs", json!({ "after": second_page })),
+        ui("window: jobs, one state", "jobs", json!({ "state": "delayed" })),
+        ui("window: keys by attention", "keys", json!({})),
+        ui("window: keys by time left", "keys", json!({ "sort": "timeLeft" })),
+        ui("window: job ids", "keys", json!({ "chip": "jobIds" })),
+        ui("window: adds", "adds", json!({})),
+        ui("window: adds, one chip", "adds", json!({ "chip": "collapsed" })),
+        ("window: overview", Query::Ui(json!({ "type": "overview" }))),
+        ("window: queues", Query::Ui(json!({ "type": "queues" }))),
     ]
 }
 
-/// What a worker wants of groups that runs one job of each at a time and starts one a minute.
-fn one_a_minute() -> Value {
+/// Returns group options for a pull: one job per group at a time, and one start per minute.
+fn one_per_minute() -> Value {
     json!({ "concurrency": 1, "limit": { "max": 1, "duration": 60_000 } })
 }
 
-fn with(mut request: Value, fields: Value) -> Value {
+fn merge(mut request: Value, fields: Value) -> Value {
     if let (Value::Object(request), Value::Object(fields)) = (&mut request, fields) {
         request.extend(fields);
     }
     request
 }
 
-struct Lists {
+struct Fixture {
     broker: Stepped,
     inspector: Inspector,
 }
 
-impl Lists {
-    fn new(broker: Stepped) -> Lists {
+impl Fixture {
+    fn new(broker: Stepped) -> Fixture {
         let inspector = Inspector::new(broker.handle());
-        Lists { broker, inspector }
+        Fixture { broker, inspector }
     }
 
-    /// The answer as JSON.
-    fn ask(&mut self, question: &Question) -> Result<String> {
-        match question {
-            Question::Client(cmd, fields) => {
+    /// Runs a query and returns the response as JSON.
+    fn run(&mut self, query: &Query) -> Result<String> {
+        match query {
+            Query::Client(cmd, fields) => {
                 let response = self.execute(cmd, fields)?;
                 assert!(
                     *cmd != "PULL" || !serde_json::from_str::<Value>(&response)?["job"].is_null(),
@@ -133,9 +136,9 @@ impl Lists {
                 );
                 Ok(response)
             }
-            Question::Window(request) => {
-                let answer = self.broker.wait(self.inspector.call(request.clone()))?;
-                Ok(answer.map_err(|failure| format!("{request}: {failure:?}"))?.to_string())
+            Query::Ui(request) => {
+                let response = self.broker.wait(self.inspector.call(request.clone()))?;
+                Ok(response.map_err(|error| format!("{request}: {error:?}"))?.to_string())
             }
         }
     }
@@ -154,54 +157,58 @@ impl Lists {
                 encode_reply(&mut frame, None, &reply, EncodeCtx::default());
                 Ok(to_json(&frame[FRAME_HEADER_BYTES..]))
             }
-            Request::Monitor(query) => {
-                Ok(self.broker.wait(handle.view(move |core| monitor::answer(core, &query)))??.to_string())
+            Request::Monitor(request) => {
+                Ok(self.broker.wait(handle.view(move |core| monitor::answer(core, &request)))??.to_string())
             }
             _ => Err(format!("{cmd} does not read jobs").into()),
         }
     }
 
     fn second_page(&mut self) -> Result<Value> {
-        let first = self.ask(&Question::Window(json!({ "type": "jobs", "filter": "", "limit": 10 })))?;
+        let first = self.run(&Query::Ui(json!({ "type": "jobs", "filter": "", "limit": 10 })))?;
         Ok(serde_json::from_str::<Value>(&first)?["next"].take())
     }
 
-    /// Jobs in four queues, every tenth of them with a key that is requested once more, others with a job id, a priority or a
-    /// delay. The smallest size fills a page of everything.
-    fn fill(&mut self, have: u64, want: u64) -> Result<()> {
+    /// Adds jobs to four queues until there are `target`. Every tenth job has a key and is added twice; others have a
+    /// custom ID, a priority or a delay. Even the smallest size fills a page of every list.
+    fn fill(&mut self, current: u64, target: u64) -> Result<()> {
         let data: Payload = Arc::from(&b"\x81\xa3pad\xa4text"[..]);
-        for first in (have..want).step_by(BATCH as usize) {
+        for first in (current..target).step_by(BATCH as usize) {
             let queue = format!("list-{}", first / BATCH % QUEUES);
-            let batch = (first..want.min(first + BATCH)).map(|number| add(&queue, number, &data));
+            let batch = (first..target.min(first + BATCH)).map(|number| add(&queue, number, &data));
             let mut adds: Vec<Add> = batch.collect();
-            let repeated: Vec<Add> = adds.iter().filter(|add| add.dedup_key.is_some()).cloned().collect();
-            adds.extend(repeated);
+            let duplicates: Vec<Add> = adds.iter().filter(|add| add.dedup_key.is_some()).cloned().collect();
+            adds.extend(duplicates);
             self.act(Command::PushBulk { adds })?;
         }
         Ok(())
     }
 
-    /// Groups from which nothing is taken: every third is paused, held for an hour, or has had its job of this minute. Two others
-    /// have a job.
-    fn hold_groups(&mut self, have: u64, want: u64) -> Result<()> {
-        let names: Vec<String> = (have..want).map(|number| format!("held-{number}")).collect();
+    /// Adds groups whose jobs cannot be pulled: a third each are paused, held for an hour, or rate limited. Also adds
+    /// two groups with an available job.
+    fn add_blocked_groups(&mut self, current: u64, target: u64) -> Result<()> {
+        let names: Vec<String> = (current..target).map(|number| format!("held-{number}")).collect();
         let waiting = names.iter().chain(names.iter().skip(2).step_by(3));
-        self.act(Command::PushBulk { adds: waiting.map(|group| of_group(group)).collect() })?;
-        for (at, group) in names.iter().enumerate() {
-            let about = match at % 3 {
+        self.act(Command::PushBulk { adds: waiting.map(|group| group_add(group)).collect() })?;
+        for (index, group) in names.iter().enumerate() {
+            let action = match index % 3 {
                 0 => GroupAction::Pause,
                 1 => GroupAction::Hold(Millis(HOUR_MS)),
                 _ => continue,
             };
-            self.act(Command::Group(GroupCommand::Of { queue: "groups".into(), group: group.as_str().into(), about }))?;
+            self.act(Command::Group(GroupCommand::Of {
+                queue: "groups".into(),
+                group: group.as_str().into(),
+                about: action,
+            }))?;
         }
-        let started = json!({ "queue": "groups", "count": 1_000, "group": one_a_minute() });
+        let pull = json!({ "queue": "groups", "count": 1_000, "group": one_per_minute() });
         for _ in (0..names.len() / 3).step_by(1_000) {
-            let taken: Value = serde_json::from_str(&self.ask(&Question::Client("PULLB", started.clone()))?)?;
-            let ids: Vec<&Value> = taken["jobs"].as_array().into_iter().flatten().map(|job| &job["id"]).collect();
-            self.ask(&Question::Client("ACKB", json!({ "ids": ids })))?;
+            let pulled: Value = serde_json::from_str(&self.run(&Query::Client("PULLB", pull.clone()))?)?;
+            let ids: Vec<&Value> = pulled["jobs"].as_array().into_iter().flatten().map(|job| &job["id"]).collect();
+            self.run(&Query::Client("ACKB", json!({ "ids": ids })))?;
         }
-        self.act(Command::PushBulk { adds: ["a", "b"].map(|free| of_group(&format!("{free}-{want}"))).into() })
+        self.act(Command::PushBulk { adds: ["a", "b"].map(|name| group_add(&format!("{name}-{target}"))).into() })
     }
 
     fn act(&mut self, command: Command) -> Result<()> {
@@ -212,7 +219,7 @@ impl Lists {
     }
 }
 
-fn of_group(group: &str) -> Add {
+fn group_add(group: &str) -> Add {
     let group = Some(Group { id: group.into(), max_size: None });
     let rare = Some(Box::new(RareOptions { group, ..RareOptions::default() }));
     Add::new(JobSpec { rare, ..JobSpec::new("groups", "task") })

@@ -1,6 +1,6 @@
-//! Questions and commands to the core, and their outcome in words.
+//! Runs queries and commands on the broker core and converts their results for the API.
 //!
-//! A refusal that must be expected is an `ActionResult` with `ok: false`; `ApiError` is for requests that got no answer.
+//! An expected rejection is an `ActionResult` with `ok: false`. `ApiError` is for requests that could not be processed.
 
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
 use crate::query::limits::SEARCH_TIME_MAX;
@@ -9,25 +9,24 @@ use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
 use std::time::Instant;
 
-/// What became of an action, or that nobody could be asked.
+/// The result of an action, or the error that prevented it from running.
 pub type Outcome = Result<ActionResult, ApiError>;
 
-/// The failure to show for a question or action that got no answer from the core.
+/// Converts the error for a query or command that got no response from the core.
 pub fn down(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
-    let ended = matches!(broker.status(), BrokerStatus::Stopped | BrokerStatus::Failed { .. });
-    let code = if ended { ApiErrorCode::NotRunning } else { ApiErrorCode::Internal };
+    let is_stopped = matches!(broker.status(), BrokerStatus::Stopped | BrokerStatus::Failed { .. });
+    let code = if is_stopped { ApiErrorCode::NotRunning } else { ApiErrorCode::Internal };
     ApiError { code, message: error.to_string() }
 }
 
-/// What became of a command.
+/// Whether the engine applied a command.
 pub enum Done {
-    /// It happened.
     Yes,
-    /// It was refused, with this text.
+    /// Contains the reason.
     No(String),
 }
 
-/// Runs a command.
+/// Runs a command and discards its reply.
 pub async fn act(broker: &BrokerHandle, command: Command) -> Result<Done, ApiError> {
     Ok(match act_for(broker, command).await? {
         Ok(_) => Done::Yes,
@@ -35,57 +34,55 @@ pub async fn act(broker: &BrokerHandle, command: Command) -> Result<Done, ApiErr
     })
 }
 
-/// Runs a command whose answer matters; a refusal is its text.
+/// Runs a command and returns its reply, or the reason it was rejected.
 pub async fn act_for(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
     reply_of(broker, broker.act(command).await)
 }
 
-/// A reply, or the text of a refusal.
+/// Separates a reply from the reason for a rejection. Storage errors count as rejections.
 pub fn reply_of(broker: &BrokerHandle, reply: Result<Reply, BrokerDown>) -> Result<Result<Reply, String>, ApiError> {
     match reply {
-        Ok(Reply::Rejected(why)) => Ok(Err(why.to_string())),
+        Ok(Reply::Rejected(reason)) => Ok(Err(reason.to_string())),
         Ok(reply) => Ok(Ok(reply)),
         Err(BrokerDown::Storage { message }) => Ok(Err(format!("Storage error: {message}"))),
         Err(error) => Err(down(broker, &error)),
     }
 }
 
-/// Queries the core.
+/// Runs `query` on the core thread. Clients wait while it runs, so its work must be bounded.
 pub async fn read_core<T: Send + 'static>(
     broker: &BrokerHandle,
-    question: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
+    query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
 ) -> Result<T, ApiError> {
-    broker.view(question).await.map_err(|error| down(broker, &error))
+    broker.view(query).await.map_err(|error| down(broker, &error))
 }
 
-/// Searches in steps of bounded work, between which the core serves its clients, until all is found or the time is
-/// over.
+/// Calls `step` until the search is done or [`SEARCH_TIME_MAX`] has elapsed. The core serves clients between steps.
 pub async fn run_search<S: Send + 'static>(
     broker: &BrokerHandle,
     mut search: S,
     step: fn(S, &CoreView<'_>) -> S,
     is_done: fn(&S) -> bool,
 ) -> Result<S, ApiError> {
-    let began = Instant::now();
+    let started = Instant::now();
     loop {
         search = read_core(broker, move |core| step(search, core)).await?;
-        if is_done(&search) || began.elapsed() >= SEARCH_TIME_MAX {
+        if is_done(&search) || started.elapsed() >= SEARCH_TIME_MAX {
             return Ok(search);
         }
     }
 }
 
-/// The failure for something that does not exist, or not any more.
 pub fn not_found(message: String) -> ApiError {
     ApiError { code: ApiErrorCode::NotFound, message }
 }
 
-/// The failure for an add that has left the log to make room for newer ones.
+/// Returns the error for an add that was evicted from the add log.
 pub fn no_add(seq: u64) -> ApiError {
     not_found(format!("Add #{seq} is no longer in the add log."))
 }
 
-/// The result of an action that was carried out.
+/// Returns the result for a successful action.
 pub fn done(message: String) -> ActionResult {
     ActionResult {
         ok: true,
@@ -96,12 +93,12 @@ pub fn done(message: String) -> ActionResult {
         seq: None,
         undo: None,
         left_alone: Vec::new(),
-        // Filled in when the answer leaves.
+        // Set when the response is sent.
         revision: 0,
     }
 }
 
-/// The result of an action that was refused.
+/// Returns the result for a rejected action.
 pub fn refused(code: RefusalCode, message: String) -> ActionResult {
     ActionResult { ok: false, code: Some(code), ..done(message) }
 }

@@ -1,4 +1,4 @@
-//! Payloads of logged adds and of jobs, wherever they still are.
+//! Loads, searches and formats the payloads of jobs and logged adds.
 
 use crate::api::view::{Action, ActionStatus, Text};
 use crate::payload::{self, Needle};
@@ -11,24 +11,27 @@ use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
 use std::cell::Cell;
 
-/// Whether a word stands in a payload. A row is searched to its end, whatever is left of the budget: whoever goes through the
-/// rows stops between two of them. It counts at least one byte, so that it always runs out.
+/// Returns whether the payload contains `word`, and subtracts the payload's size from `budget`.
+///
+/// The whole payload is searched even if it exceeds the budget; callers check the budget between rows. An empty payload
+/// costs one byte, so that the budget always runs out.
 pub fn searched(data: &Payload, word: &Needle, budget: &Cell<usize>) -> bool {
     budget.set(budget.get().saturating_sub(data.len().max(1)));
     payload::contains(data, word)
 }
 
-/// The add's whole payload: from the log, or, where the log kept a part only, from the job it made while that exists.
+/// Returns an add's complete payload. If the log truncated it, reads it from the job that the add created, provided
+/// that job still exists.
 pub fn whole_data(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
     let record = entry.decided()?;
     if !entry.data_is_cut() {
         return record.add.data.clone();
     }
-    let made = record.decision.job_key.filter(|_| !words::is_deduplicated(record.decision.code))?;
-    job_data(core, made).filter(|data| data.len() == entry.data_bytes)
+    let created = record.decision.job_key.filter(|_| !words::is_deduplicated(record.decision.code))?;
+    job_data(core, created).filter(|data| data.len() == entry.data_bytes)
 }
 
-/// A job's payload, wherever it is. One that cannot be read is shown as not kept.
+/// Returns a job's payload from memory or disk. An unreadable payload is treated as absent.
 pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
     match &core.engine.job_by_key(job)?.data {
         Blob::Absent => None,
@@ -37,17 +40,17 @@ pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
     }
 }
 
-/// A payload as text.
+/// Formats a payload for display. `bytes` is its original size, which exceeds `data.len()` if it was truncated.
 pub fn shown(data: &[u8], bytes: usize) -> Text {
-    let shown = payload::text(data, TEXT_BYTES_MAX);
-    Text { text: shown.text, bytes: bytes as u64, complete: shown.complete && data.len() == bytes }
+    let preview = payload::text(data, TEXT_BYTES_MAX);
+    Text { text: preview.text, bytes: bytes as u64, complete: preview.complete && data.len() == bytes }
 }
 
-/// Whether the add can be sent again, and why not.
-pub fn can_replay(entry: &AddEntry, data_is_there: bool) -> ActionStatus {
+/// Returns whether the add can be replayed and, if not, the reason.
+pub fn can_replay(entry: &AddEntry, has_full_payload: bool) -> ActionStatus {
     let reason = match &entry.add {
         LoggedAdd::Refused(_) => Some("This add was invalid and cannot be replayed."),
-        LoggedAdd::Decided(_) if entry.data_is_cut() && !data_is_there => {
+        LoggedAdd::Decided(_) if entry.data_is_cut() && !has_full_payload => {
             Some("This add cannot be replayed because only part of its payload was kept.")
         }
         LoggedAdd::Decided(_) => None,

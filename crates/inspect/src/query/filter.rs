@@ -1,9 +1,11 @@
-//! The filter language of all tables (docs/ui.md, "Filters"): free words, `field:value`, `field:a,b`, `-field:value`, `*` as
-//! wildcard, `left:<10s`, `collapsed:>100`, `key:=value` for exactly this text, quotes around what holds spaces, colons or
-//! stars. Inside quotes `\"` is a quote and `\\` a backslash.
+//! Parses and evaluates the filter language that all tables use (docs/ui.md, "Filters").
 //!
-//! A table names its fields and says what a row has in them; parsing and matching are here. Words and values match whatever
-//! their case, but for `=`. Conditions on the data by path are refused by name.
+//! A filter consists of search words and field terms: `field:value`, `field:a,b`, `-field:value`, comparisons such as
+//! `left:<10s`, and `key:=value` for an exact match. `*` is a wildcard. Quote text that contains spaces, colons or
+//! asterisks; inside quotes, `\"` is a quote and `\\` is a backslash.
+//!
+//! Each table declares its [`Fields`] and implements [`Row`]. Matching is case-insensitive except with `=`. Payload
+//! paths such as `data.user` are rejected with a specific error.
 
 use crate::api::view::{ApiError, ApiErrorCode};
 use crate::payload::Needle;
@@ -16,51 +18,50 @@ use std::io::Write as _;
 /// How the values of a field are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// As a whole, with `*` for any text.
+    /// Matches the entire value, with `*` as a wildcard.
     Text,
-    /// As a whole or by its end, because ids are shown by their end.
+    /// Also matches a suffix, because the UI abbreviates IDs to their last characters.
     Id,
-    /// As a number, with `<`, `>`, `<=`, `>=`.
+    /// Supports `<`, `>`, `<=` and `>=`.
     Number,
-    /// The same, for a duration with its unit.
+    /// A duration with a unit, compared like a number.
     Duration,
-    /// The same, for a date with time and zone.
+    /// A date with a time and time zone, compared like a number.
     Moment,
 }
 
-/// A table's fields: what they are called, how they compare, and the table's own name for them.
+/// A table's filter fields: the name in the filter language, the comparison kind and the table's identifier.
 pub type Fields<F> = &'static [(&'static str, Kind, F)];
 
 /// A row that can be filtered.
 pub trait Row<F> {
-    /// Calls `is` with each text of the field until it answers true; answers what `is` answered last.
-    fn text(&self, field: F, is: &mut dyn FnMut(&str) -> bool) -> bool;
+    /// Returns whether `predicate` is true for any text value of the field.
+    fn text(&self, field: F, predicate: &mut dyn FnMut(&str) -> bool) -> bool;
 
-    /// The field's number; durations in milliseconds. None when the row has none, which then matches nothing.
+    /// Returns the field's numeric value, with durations in milliseconds. `None` fails every comparison.
     fn number(&self, field: F) -> Option<i64>;
 
-    /// Whether a free word stands anywhere in the row.
+    /// Returns whether the row's searchable text contains `word`.
     fn has_word(&self, word: &Needle) -> bool;
 
-    /// Returns whether a field is not loaded completely, or for `None`, any text that free words are searched in.
+    /// Returns whether `field` is only partly loaded. `None` refers to the text that `has_word` searches.
     fn is_partial(&self, _field: Option<F>) -> bool {
         false
     }
 }
 
-/// Asks about an id's text without allocating it: a page asks about thousands.
-pub fn id_is(id: &JobId, is: &mut dyn FnMut(&str) -> bool) -> bool {
+/// Applies `predicate` to the text of an ID without allocating, because one page can test thousands of IDs.
+pub fn id_is(id: &JobId, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
     match id {
-        JobId::Text(text) => is(text),
+        JobId::Text(text) => predicate(text),
         JobId::Uuid(_) => {
             let mut buffer = [0_u8; 36];
             write!(&mut buffer[..], "{id}").expect("a UUID has 36 characters");
-            is(std::str::from_utf8(&buffer).expect("a UUID is ASCII"))
+            predicate(std::str::from_utf8(&buffer).expect("a UUID is ASCII"))
         }
     }
 }
 
-/// Whether a free word stands in an id.
 pub fn id_has_word(id: &JobId, word: &Needle) -> bool {
     match id {
         JobId::Uuid(_) if !word.can_be_in_uuid() => false,
@@ -68,7 +69,7 @@ pub fn id_has_word(id: &JobId, word: &Needle) -> bool {
     }
 }
 
-/// A parsed filter: all its terms must hold.
+/// A parsed filter. A row must match every term.
 #[derive(Clone, Debug)]
 pub struct Filter<F> {
     terms: Vec<Term<F>>,
@@ -77,21 +78,20 @@ pub struct Filter<F> {
 #[derive(Clone, Debug)]
 struct Term<F> {
     negated: bool,
-    test: Test<F>,
+    condition: Condition<F>,
 }
 
 #[derive(Clone, Debug)]
-enum Test<F> {
+enum Condition<F> {
     Word(Needle),
-    Text { field: F, any: Vec<Wanted> },
+    Text { field: F, any: Vec<Pattern> },
     Number { field: F, any: Vec<Comparison> },
 }
 
-/// A text that a field may have.
 #[derive(Clone, Debug)]
-enum Wanted {
-    Exactly(String),
-    Like(Regex),
+enum Pattern {
+    Exact(String),
+    Wildcard(Regex),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,134 +106,132 @@ enum Operator {
     AtMost,
     Equal,
     AtLeast,
-    More,
+    Greater,
 }
 
 impl<F: Copy + PartialEq + 'static> Filter<F> {
-    /// The filter that `text` describes.
-    ///
-    /// # Errors
-    /// `BadFilter`, which names the part that cannot be understood and what would be.
+    /// Parses `text`. Invalid input returns a `BadFilter` error that names the term and what was expected.
     pub fn parse(text: &str, fields: Fields<F>) -> Result<Filter<F>, ApiError> {
-        let terms = tokens(text)?.iter().map(|token| term(token, fields)).collect::<Result<_, _>>()?;
+        let terms = tokenize(text)?.iter().map(|token| parse_term(token, fields)).collect::<Result<_, _>>()?;
         Ok(Filter { terms })
     }
 
-    /// The same for rows that have exactly this text in a field only, whatever characters it has.
+    /// Adds a term that requires `field` to equal `text` exactly. No character in `text` is special.
     #[must_use]
     pub fn with_exactly(mut self, field: F, text: &str) -> Filter<F> {
-        let test = Test::Text { field, any: vec![Wanted::Exactly(text.to_owned())] };
-        self.terms.insert(0, Term { negated: false, test });
+        let condition = Condition::Text { field, any: vec![Pattern::Exact(text.to_owned())] };
+        self.terms.insert(0, Term { negated: false, condition });
         self
     }
 
-    /// The free words that a row must have.
+    /// Returns the search words that are not negated.
     pub fn words(&self) -> impl Iterator<Item = &Needle> {
-        self.terms.iter().filter(|term| !term.negated).filter_map(|term| match &term.test {
-            Test::Word(word) => Some(word),
-            Test::Text { .. } | Test::Number { .. } => None,
+        self.terms.iter().filter(|term| !term.negated).filter_map(|term| match &term.condition {
+            Condition::Word(word) => Some(word),
+            Condition::Text { .. } | Condition::Number { .. } => None,
         })
     }
 
-    /// Whether it lets everything through.
     pub fn is_empty(&self) -> bool {
         self.terms.is_empty()
     }
 
-    /// Whether the row passes.
     pub fn accepts(&self, row: &impl Row<F>) -> bool {
-        self.terms.iter().all(|term| term.test.holds(row) != term.negated)
+        self.terms.iter().all(|term| term.condition.matches(row) != term.negated)
     }
 
-    /// Returns whether the row passes; `None` if that depends on a value that is not loaded.
+    /// Returns whether the row matches, or `None` if that depends on a value that is not loaded.
     pub fn decide(&self, row: &impl Row<F>) -> Option<bool> {
         let mut is_certain = true;
         for term in &self.terms {
-            let field = match term.test {
-                Test::Word(_) => None,
-                Test::Text { field, .. } | Test::Number { field, .. } => Some(field),
+            let field = match term.condition {
+                Condition::Word(_) => None,
+                Condition::Text { field, .. } | Condition::Number { field, .. } => Some(field),
             };
-            match term.test.holds(row) {
+            match term.condition.matches(row) {
                 false if row.is_partial(field) => is_certain = false,
-                holds if holds == term.negated => return Some(false),
+                matches if matches == term.negated => return Some(false),
                 _ => {}
             }
         }
         is_certain.then_some(true)
     }
 
-    /// Returns whether any term searches for a free word, negated or not.
+    /// Returns whether the filter has any search word, negated or not.
     pub fn has_words(&self) -> bool {
-        self.terms.iter().any(|term| matches!(term.test, Test::Word(_)))
+        self.terms.iter().any(|term| matches!(term.condition, Condition::Word(_)))
     }
 }
 
-impl<F: Copy> Test<F> {
-    fn holds(&self, row: &impl Row<F>) -> bool {
+impl<F: Copy> Condition<F> {
+    fn matches(&self, row: &impl Row<F>) -> bool {
         match self {
-            Test::Word(word) => row.has_word(word),
-            Test::Text { field, any } => row.text(*field, &mut |text| any.iter().any(|one| one.is(text))),
-            Test::Number { field, any } => {
-                row.number(*field).is_some_and(|number| any.iter().any(|one| one.holds(number)))
+            Condition::Word(word) => row.has_word(word),
+            Condition::Text { field, any } => {
+                row.text(*field, &mut |text| any.iter().any(|pattern| pattern.matches(text)))
+            }
+            Condition::Number { field, any } => {
+                row.number(*field).is_some_and(|number| any.iter().any(|comparison| comparison.matches(number)))
             }
         }
     }
 }
 
 impl Comparison {
-    fn holds(self, number: i64) -> bool {
+    fn matches(self, number: i64) -> bool {
         match self.operator {
             Operator::Less => number < self.value,
             Operator::AtMost => number <= self.value,
             Operator::Equal => number == self.value,
             Operator::AtLeast => number >= self.value,
-            Operator::More => number > self.value,
+            Operator::Greater => number > self.value,
         }
     }
 }
 
-impl Wanted {
-    /// What a value means: `*` stands for any text where it is not quoted, `=` in front for exactly this text.
-    fn parse(value: &[Character], ends: bool) -> Result<Wanted, ApiError> {
-        if let [('=', false), exactly @ ..] = value {
-            return Ok(Wanted::Exactly(text(exactly)));
+impl Pattern {
+    /// Parses a field value. An unquoted `*` matches any text, and a leading `=` requires an exact match.
+    fn parse(value: &[Character], match_suffix: bool) -> Result<Pattern, ApiError> {
+        if let [('=', false), literal @ ..] = value {
+            return Ok(Pattern::Exact(to_text(literal)));
         }
         let parts: Vec<&[Character]> = value.split(|character| *character == ('*', false)).collect();
-        let like = |parts: &[&[Character]]| parts.iter().map(|part| fold::literal(&text(part))).collect::<Vec<_>>();
+        let escape =
+            |parts: &[&[Character]]| parts.iter().map(|part| fold::literal(&to_text(part))).collect::<Vec<_>>();
         let pattern = match &parts[..] {
-            // Its end is enough, and ids are shown with dots in front of it.
-            [one] if ends => fold::literal(text(one).trim_start_matches('…')),
-            parts => format!("\\A{}", like(parts).join("(?s:.*)")),
+            // The UI shows an ID as an ellipsis followed by a suffix, which users may paste.
+            [suffix] if match_suffix => fold::literal(to_text(suffix).trim_start_matches('…')),
+            parts => format!("\\A{}", escape(parts).join("(?s:.*)")),
         };
-        fold::compiled(&format!("{pattern}\\z")).map(Wanted::Like)
+        fold::compiled(&format!("{pattern}\\z")).map(Pattern::Wildcard)
     }
 
-    fn is(&self, text: &str) -> bool {
+    fn matches(&self, text: &str) -> bool {
         match self {
-            Wanted::Exactly(wanted) => wanted == text,
-            Wanted::Like(pattern) => pattern.is_match(text.as_bytes()),
+            Pattern::Exact(expected) => expected == text,
+            Pattern::Wildcard(pattern) => pattern.is_match(text.as_bytes()),
         }
     }
 }
 
-/// A character, and whether it was quoted: then it is plain text, whatever it is.
+/// A character and whether it was quoted. Quoted characters have no special meaning.
 type Character = (char, bool);
 
-fn text(characters: &[Character]) -> String {
+fn to_text(characters: &[Character]) -> String {
     characters.iter().map(|(character, _)| character).collect()
 }
 
-/// One part of the filter's text.
+/// One whitespace-separated term of a filter.
 #[derive(Debug, Default)]
 struct Token {
     characters: Vec<Character>,
 }
 
 impl Token {
-    /// The name in front of an unquoted colon, if it looks like one, and what follows.
-    fn field(&self, from: usize) -> Option<(String, &[Character])> {
+    /// Splits the token at its first unquoted colon, if the text from `start` to the colon looks like a field name.
+    fn field(&self, start: usize) -> Option<(String, &[Character])> {
         let colon = self.characters.iter().position(|(character, quoted)| *character == ':' && !quoted)?;
-        let name = self.characters.get(from..colon)?;
+        let name = self.characters.get(start..colon)?;
         let is_name = !name.is_empty()
             && name.iter().all(|(character, quoted)| {
                 !quoted && (character.is_ascii_alphabetic() || matches!(character, '.' | '_'))
@@ -243,7 +241,7 @@ impl Token {
     }
 }
 
-fn tokens(text: &str) -> Result<Vec<Token>, ApiError> {
+fn tokenize(text: &str) -> Result<Vec<Token>, ApiError> {
     let mut tokens = vec![Token::default()];
     let mut quoted = false;
     let mut characters = text.chars().peekable();
@@ -263,57 +261,58 @@ fn tokens(text: &str) -> Result<Vec<Token>, ApiError> {
         }
     }
     if quoted {
-        return Err(bad("Missing closing quote."));
+        return Err(bad_filter("Missing closing quote."));
     }
     tokens.retain(|token| !token.characters.is_empty());
     Ok(tokens)
 }
 
-fn term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
+fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.characters.len() > 1 && token.characters[0] == ('-', false);
-    let from = usize::from(negated);
-    let Some((name, values)) = token.field(from) else {
-        return Ok(Term { negated, test: Test::Word(Needle::new(&text(&token.characters[from..]))?) });
+    let start = usize::from(negated);
+    let Some((name, values)) = token.field(start) else {
+        return Ok(Term { negated, condition: Condition::Word(Needle::new(&to_text(&token.characters[start..]))?) });
     };
     if name.starts_with("data.") {
-        return Err(bad(&format!(
+        return Err(bad_filter(&format!(
             "{name}: filtering by payload field is not supported. Search for the value as plain text."
         )));
     }
-    let Some((_, kind, field)) = fields.iter().find(|(known, _, _)| *known == name) else {
+    let Some((_, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
         // Aliases follow a field's preferred name and are not listed.
         let mut preferred = fields.to_vec();
         preferred.dedup_by_key(|(_, _, field)| *field);
-        let known = preferred.iter().map(|(known, _, _)| *known).collect::<Vec<_>>().join(", ");
-        return Err(bad(&format!(
-            "Unknown field \"{name}\". Available fields: {known}. To search for text that contains a colon, put it in quotes."
+        let available = preferred.iter().map(|(field_name, _, _)| *field_name).collect::<Vec<_>>().join(", ");
+        return Err(bad_filter(&format!(
+            "Unknown field \"{name}\". Available fields: {available}. To search for text that contains a colon, put it in quotes."
         )));
     };
     let values = values.split(|character| *character == (',', false));
     if values.clone().any(|value| matches!(value, [] | [('=', false)])) {
-        return Err(bad(&format!("{name}: missing value.")));
+        return Err(bad_filter(&format!("{name}: missing value.")));
     }
-    let (field, ends) = (*field, *kind == Kind::Id);
+    let (field, match_suffix) = (*field, *kind == Kind::Id);
     let compare = |parse| -> Result<Vec<Comparison>, ApiError> {
-        let values = rejoin_numbers(&name, *kind, values.clone().map(text))?;
-        values.iter().map(|value| comparison(&name, value, parse)).collect()
+        let values = rejoin_numbers(&name, *kind, values.clone().map(to_text))?;
+        values.iter().map(|value| parse_comparison(&name, value, parse)).collect()
     };
-    let test = match kind {
-        Kind::Number => Test::Number { field, any: compare(number)? },
-        Kind::Duration => Test::Number { field, any: compare(duration)? },
-        Kind::Moment => Test::Number { field, any: compare(moment)? },
-        Kind::Text | Kind::Id => {
-            Test::Text { field, any: values.map(|value| Wanted::parse(value, ends)).collect::<Result<_, _>>()? }
-        }
+    let condition = match kind {
+        Kind::Number => Condition::Number { field, any: compare(parse_number)? },
+        Kind::Duration => Condition::Number { field, any: compare(parse_millis)? },
+        Kind::Moment => Condition::Number { field, any: compare(parse_timestamp)? },
+        Kind::Text | Kind::Id => Condition::Text {
+            field,
+            any: values.map(|value| Pattern::parse(value, match_suffix)).collect::<Result<_, _>>()?,
+        },
     };
-    Ok(Term { negated, test })
+    Ok(Term { negated, condition })
 }
 
 /// Joins list items where the comma between them belongs to a number, as in `>1,000` or `<1,5s`.
 fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -> Result<Vec<String>, ApiError> {
     let mut values: Vec<String> = Vec::new();
     for item in items {
-        let Some(last) = values.last_mut().filter(|last| last.ends_with(|one: char| one.is_ascii_digit())) else {
+        let Some(last) = values.last_mut().filter(|last| last.ends_with(|c: char| c.is_ascii_digit())) else {
             values.push(item);
             continue;
         };
@@ -326,7 +325,7 @@ fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -
             Kind::Number if is_grouped && is_one_number => *last = joined,
             Kind::Number if is_grouped => {
                 let advice = format!("Write {last}{item} for one number, or {last},={item} for either of two.");
-                return Err(bad(&format!("{name}: {joined:?} is ambiguous. {advice}")));
+                return Err(bad_filter(&format!("{name}: {joined:?} is ambiguous. {advice}")));
             }
             _ => values.push(item),
         }
@@ -334,12 +333,16 @@ fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -
     Ok(values)
 }
 
-fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, ApiError>) -> Result<Comparison, ApiError> {
+fn parse_comparison(
+    name: &str,
+    value: &str,
+    parse: fn(&str, &str) -> Result<i64, ApiError>,
+) -> Result<Comparison, ApiError> {
     const OPERATORS: [(&str, Operator); 5] = [
         ("<=", Operator::AtMost),
         (">=", Operator::AtLeast),
         ("<", Operator::Less),
-        (">", Operator::More),
+        (">", Operator::Greater),
         ("=", Operator::Equal),
     ];
     let found = OPERATORS.iter().find_map(|(sign, operator)| Some((value.strip_prefix(sign)?, *operator)));
@@ -347,30 +350,31 @@ fn comparison(name: &str, value: &str, parse: fn(&str, &str) -> Result<i64, ApiE
     Ok(Comparison { operator, value: parse(name, rest)? })
 }
 
-fn number(name: &str, text: &str) -> Result<i64, ApiError> {
+fn parse_number(name: &str, text: &str) -> Result<i64, ApiError> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
     // A point may be a decimal point, so it is not accepted as a thousands separator.
     let grouped = || Some(sign * ungrouped(digits).filter(|_| !text.contains('.'))?.parse::<i64>().ok()?);
     let number = text.parse().ok().or_else(grouped);
-    number.ok_or_else(|| bad(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
+    number.ok_or_else(|| bad_filter(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
 }
 
-fn duration(name: &str, text: &str) -> Result<i64, ApiError> {
+fn parse_millis(name: &str, text: &str) -> Result<i64, ApiError> {
     parse_duration(text).map(u64::cast_signed).map_err(|error| match error {
         DurationError::Syntax => {
-            bad(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
+            bad_filter(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
         }
-        _ => bad(&format!("{name}: {text:?} must be {}.", error.expected())),
+        _ => bad_filter(&format!("{name}: {text:?} must be {}.", error.expected())),
     })
 }
 
-/// In milliseconds since 1970.
-fn moment(name: &str, text: &str) -> Result<i64, ApiError> {
-    let mistake = || bad(&format!("{name}: {text:?} is not a timestamp. Example: {name}:>=2026-12-24T03:00:00+01:00"));
-    onceover_wire::moment::from_text(text.as_bytes()).ok_or_else(mistake)
+/// Parses a timestamp into milliseconds since the Unix epoch.
+fn parse_timestamp(name: &str, text: &str) -> Result<i64, ApiError> {
+    let invalid =
+        || bad_filter(&format!("{name}: {text:?} is not a timestamp. Example: {name}:>=2026-12-24T03:00:00+01:00"));
+    onceover_wire::moment::from_text(text.as_bytes()).ok_or_else(invalid)
 }
 
-fn bad(message: &str) -> ApiError {
+fn bad_filter(message: &str) -> ApiError {
     ApiError { code: ApiErrorCode::BadFilter, message: message.to_owned() }
 }
 

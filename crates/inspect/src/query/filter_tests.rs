@@ -1,4 +1,4 @@
-//! The filter language against one row of every kind of field.
+//! Tests for filter parsing and matching.
 
 use super::*;
 
@@ -12,10 +12,10 @@ const FIELDS: Fields<&str> = &[
 struct Sample;
 
 impl Row<&str> for Sample {
-    fn text(&self, field: &str, is: &mut dyn FnMut(&str) -> bool) -> bool {
+    fn text(&self, field: &str, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
         match field {
-            "key" => is("User-42"),
-            _ => is("0192f0c1-1111-7222-8333-4444b0a1b2c3"),
+            "key" => predicate("User-42"),
+            _ => predicate("0192f0c1-1111-7222-8333-4444b0a1b2c3"),
         }
     }
 
@@ -33,14 +33,14 @@ fn accepts(text: &str) -> bool {
 }
 
 fn error(text: &str) -> String {
-    let failure = Filter::parse(text, FIELDS).unwrap_err();
-    assert_eq!(failure.code, ApiErrorCode::BadFilter);
-    failure.message
+    let error = Filter::parse(text, FIELDS).unwrap_err();
+    assert_eq!(error.code, ApiErrorCode::BadFilter);
+    error.message
 }
 
 #[test]
-fn what_passes_and_what_does_not() {
-    let passes = [
+fn accepts_only_matching_rows() {
+    let accepted = [
         "",
         "  ",
         "user",
@@ -71,10 +71,10 @@ fn what_passes_and_what_does_not() {
         "key:***",
         "-",
     ];
-    for text in passes {
+    for text in accepted {
         assert!(accepts(text), "{text}");
     }
-    let blocks = [
+    let rejected = [
         "nothing",
         "user nothing",
         "-user",
@@ -91,13 +91,13 @@ fn what_passes_and_what_does_not() {
         "key:\"user-*\"",
         "id:=a1b2c3",
     ];
-    for text in blocks {
+    for text in rejected {
         assert!(!accepts(text), "{text}");
     }
 }
 
 #[test]
-fn mistakes_are_named() {
+fn errors_name_the_invalid_term() {
     let table = [
         (
             "foo:1",
@@ -119,13 +119,13 @@ fn mistakes_are_named() {
     }
 }
 
-/// The terms that `ui/src/lib/route.svelte.ts` writes for keys; its test has the same table.
+/// Covers the key terms that `ui/src/lib/route.svelte.ts` generates. Its test uses the same table.
 #[test]
-fn a_key_is_found_by_the_term_that_the_window_writes() {
+fn terms_generated_by_the_ui_match_only_their_key() {
     struct Key(&'static str);
     impl Row<&str> for Key {
-        fn text(&self, _: &str, is: &mut dyn FnMut(&str) -> bool) -> bool {
-            is(self.0)
+        fn text(&self, _: &str, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
+            predicate(self.0)
         }
         fn number(&self, _: &str) -> Option<i64> {
             None
@@ -145,30 +145,34 @@ fn a_key_is_found_by_the_term_that_the_window_writes() {
         ("=abc", r#"key:"=abc""#),
         ("a,b", r#"key:"a,b""#),
     ];
-    for (at, (key, term)) in table.iter().enumerate() {
+    for (index, (key, term)) in table.iter().enumerate() {
         let filter = Filter::parse(term, FIELDS).unwrap();
         for (other, (text, _)) in table.iter().enumerate() {
-            assert_eq!(filter.accepts(&Key(text)), at == other, "{term} and {text}, the key {key}");
+            assert_eq!(
+                filter.accepts(&Key(text)),
+                index == other,
+                "filter {term} for key {key}, tested against {text}"
+            );
         }
     }
     let accepts = |text: &str, key| Filter::parse(text, FIELDS).unwrap().accepts(&Key(key));
     assert!(accepts("key:ABC", "abc") && !accepts("key:=ABC", "abc") && accepts("key:=abc", "abc"));
     assert!(accepts("key:=a*", "a*") && !accepts("key:=a*", "ab"));
     assert!(accepts(r#"key:*"y 5\" p"*"#, "key 5\" pipe") && accepts(r#""C:\my""#, r"C:\my"));
-    let exactly = Filter::parse("", FIELDS).unwrap().with_exactly("key", "pay-aB1");
-    assert!(exactly.accepts(&Key("pay-aB1")) && !exactly.accepts(&Key("pay-Ab1")) && !exactly.is_empty());
+    let exact = Filter::parse("", FIELDS).unwrap().with_exactly("key", "pay-aB1");
+    assert!(exact.accepts(&Key("pay-aB1")) && !exact.accepts(&Key("pay-Ab1")) && !exact.is_empty());
 }
 
 #[test]
-fn a_colon_behind_something_that_is_no_name_is_plain_text() {
+fn a_colon_without_a_field_name_is_plain_text() {
     assert!(!accepts("10:30"));
 }
 
 #[test]
-fn many_stars_end_in_time() {
+fn many_wildcards_do_not_cause_exponential_backtracking() {
     let filter = Filter::parse(&format!("key:{}b", "*a".repeat(40)), FIELDS).unwrap();
     let text = "a".repeat(100_000);
-    assert!(!matches!(&filter.terms[0].test, Test::Text { any, .. } if any[0].is(&text)));
+    assert!(!matches!(&filter.terms[0].condition, Condition::Text { any, .. } if any[0].matches(&text)));
 }
 
 #[test]
@@ -192,8 +196,8 @@ fn decisions_match_their_names_and_aliases() {
 
     struct Decided(DecisionCode);
     impl Row<()> for Decided {
-        fn text(&self, (): (), is: &mut dyn FnMut(&str) -> bool) -> bool {
-            crate::text::words::decision_is(self.0, is)
+        fn text(&self, (): (), predicate: &mut dyn FnMut(&str) -> bool) -> bool {
+            crate::text::words::decision_is(self.0, predicate)
         }
 
         fn number(&self, (): ()) -> Option<i64> {
@@ -205,11 +209,11 @@ fn decisions_match_their_names_and_aliases() {
         }
     }
     const DECISION: Fields<()> = &[("decision", Kind::Text, ())];
-    let passes = |text: &str, code| Filter::parse(text, DECISION).unwrap().accepts(&Decided(code));
+    let matches = |text: &str, code| Filter::parse(text, DECISION).unwrap().accepts(&Decided(code));
     for text in ["decision:deduplicated", "decision:returned", "decision:created,deduplicated", "-decision:deferred"] {
-        assert!(passes(text, DecisionCode::ExistingKey), "{text}");
+        assert!(matches(text, DecisionCode::ExistingKey), "{text}");
     }
-    assert!(passes("decision:deferred", DecisionCode::NextHeld) && passes("decision:held", DecisionCode::NextHeld));
-    assert!(!passes("-decision:deduplicated,transferred", DecisionCode::ExistingKey));
-    assert!(!passes("decision:deduplicated", DecisionCode::Created));
+    assert!(matches("decision:deferred", DecisionCode::NextHeld) && matches("decision:held", DecisionCode::NextHeld));
+    assert!(!matches("-decision:deduplicated,transferred", DecisionCode::ExistingKey));
+    assert!(!matches("decision:deduplicated", DecisionCode::Created));
 }

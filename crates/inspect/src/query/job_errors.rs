@@ -1,17 +1,17 @@
-//! Why attempts of a job failed.
+//! The errors of a job's failed attempts.
 
 use crate::api::view::JobError;
 use onceover_engine::model::job::Job;
 
-/// Newest attempt first. A stack is kept of the last failure only.
+/// Returns the job's errors, newest first. Only the latest has a stack trace.
 pub fn errors(job: &Job) -> Vec<JobError> {
     let Some(rare) = job.rare() else { return Vec::new() };
     let stack = rare.stacktrace.join("\n");
-    let attempts = rare.failed_attempts.iter().rev().enumerate().map(|(at, failed)| JobError {
+    let attempts = rare.failed_attempts.iter().rev().enumerate().map(|(index, failed)| JobError {
         attempt: failed.attempt,
         at: Some(failed.failed_at.0),
         message: failed.error.clone().unwrap_or_else(|| failed.reason.as_str().to_owned()),
-        stack: if at == 0 { stack.clone() } else { String::new() },
+        stack: if index == 0 { stack.clone() } else { String::new() },
     });
     let mut errors: Vec<JobError> = attempts.collect();
     if errors.is_empty()
@@ -23,8 +23,8 @@ pub fn errors(job: &Job) -> Vec<JobError> {
     errors
 }
 
-/// The text of a job's last failure.
+/// Returns the message of the job's latest failure.
 pub fn error(job: &Job) -> Option<&str> {
-    let dead = job.failure().and_then(|failure| failure.error.as_deref());
-    dead.filter(|error| !error.is_empty()).or_else(|| job.failed_reason())
+    let final_error = job.failure().and_then(|failure| failure.error.as_deref());
+    final_error.filter(|error| !error.is_empty()).or_else(|| job.failed_reason())
 }

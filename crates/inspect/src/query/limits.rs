@@ -1,71 +1,71 @@
-//! Every bound of this crate, with its reason. Questions run on the core thread, so each is bounded.
+//! The limits of this crate. Queries run on the core thread, so each one must be bounded.
 
 use onceover_engine::time::Millis;
 use std::time::Duration;
 
-/// Rows of one page, so that a page is a short pause for the core.
+/// Rows per page. Keeps the time that a page blocks the core short.
 pub const PAGE_ROWS_MAX: usize = 200;
-/// Bytes of payloads searched for free words in one go: a millisecond or two.
+/// Payload bytes searched per step (1 to 2ms).
 pub const SEARCH_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// How long a search goes on, in steps between which clients are served. After that it says how far it looked.
+/// Total time for a search. After this, the response reports how far the search got.
 pub const SEARCH_TIME_MAX: Duration = Duration::from_millis(300);
-/// Custom ids checked for one page of the list of ids.
+/// Custom IDs scanned for one page of job IDs.
 pub const JOB_ID_SCAN_MAX: usize = 10_000;
-/// Keys checked in one step of a pass over all: two milliseconds or three.
+/// Keys checked per step of a full scan (2 to 3ms).
 pub const KEY_STEP_MAX: usize = 10_000;
-/// Entries of the log checked in one step of a search: a millisecond or two.
+/// Add log entries checked per step of a search (1 to 2ms).
 pub const LOG_STEP_MAX: usize = 10_000;
-/// Newest entries of the log checked for the adds of one key or job.
+/// Most recent add log entries scanned for the adds of one key or job.
 pub const LOG_SCAN_MAX: usize = 50_000;
-/// Newest adds shown with a key.
+/// Most recent adds shown for a key.
 pub const KEY_ADDS_MAX: usize = 20;
 /// Adds shown in a job's timeline.
 pub const JOB_ADDS_MAX: usize = 100;
-/// Bytes of text shown of one payload.
+/// Bytes of text shown for one payload.
 pub const TEXT_BYTES_MAX: usize = 64 * 1024;
-/// Characters of a payload in a row.
+/// Characters in a row's payload preview.
 pub const PREVIEW_CHARS_MAX: usize = 120;
-/// Bytes of an absorbed add's data that are compared with its owner's for a row.
+/// Largest payload for which a row shows how a duplicate differs from the key's owner.
 pub const COMPARED_BYTES_MAX: usize = 16 * 1024;
-/// Problems shown with the clients.
+/// Problems shown in the client list.
 pub const PROBLEMS_MAX: usize = 100;
-/// Jobs that one action on many takes: a second or two of the core's time, in parts.
+/// Jobs per bulk action (1 to 2s of core time, split into batches).
 pub const BULK_JOBS_MAX: usize = 10_000;
-/// Commands of such an action that are sent together, so that they share a commit.
+/// Commands of a bulk action that are sent together so that they share a commit.
 pub const BULK_AT_ONCE: usize = 500;
-/// Jobs or keys that an action on many names as left alone.
+/// Skipped jobs or keys listed in the result of a bulk action.
 pub const SKIPPED_ROWS_MAX: usize = 100;
-/// Jobs shown before an action on many.
+/// Jobs or keys shown in the preview of a bulk action.
 pub const SAMPLE_ROWS: usize = 5;
-/// Children or dependencies shown with a job.
+/// Children or dependencies shown for a job.
 pub const RELATIVES_SHOWN_MAX: usize = 100;
-/// Jobs shown with the client program that runs them.
+/// Active jobs shown for a client.
 pub const LEASES_SHOWN_MAX: usize = 100;
-/// Keys that one action on many takes; the engine remembers as many for the undo.
+/// Keys per bulk action. Matches the number of released keys that the engine retains for undo.
 pub const BULK_KEYS_MAX: usize = onceover_engine::model::limits::RELEASED_KEYS_MAX;
-/// Keys in the list of what needs attention.
+/// Rows in the list of key alerts.
 pub const ATTENTION_ROWS_MAX: usize = 200;
-/// Longest window that can be set by hand, in ms: as long as any duration of an add.
+/// Longest TTL that can be set manually, in milliseconds. Matches the limit for durations in an add.
 pub const WINDOW_MS_MAX: i64 = Millis::YEAR.0;
-/// Groups of a queue shown with its limits.
+/// Groups shown with a queue's limits.
 pub const GROUPS_SHOWN_MAX: usize = 200;
-/// Keys of a place elsewhere that are remembered: some 60 MB. Stuck ones are remembered beyond that.
+/// Keys cached per remote connection (about 60 MB). Stuck keys are cached even beyond this limit.
 pub const REMOTE_KEYS_MAX: usize = 200_000;
-/// Adds of a place elsewhere that are remembered.
+/// Adds cached per remote connection.
 pub const REMOTE_ADDS_MAX: usize = 50_000;
-/// Bytes of data that are remembered of each; the job has all of it.
+/// Payload bytes cached per remote add. The job has the complete payload.
 pub const REMOTE_ADD_BYTES_MAX: usize = 1_024;
-/// Bytes of data and of the error that are kept of each job in a list.
+/// Bytes of payload and of error message kept per job in a remote list.
 pub const REMOTE_ROW_BYTES_MAX: usize = 1_024;
-/// Keys that a place reads anew or changes in one go.
+/// Keys or jobs refreshed or changed in one backend call.
 pub const REMOTE_BATCH_SIZE: usize = 100;
-/// So long a place is read for one request, so that its answer is never far.
+/// Time spent polling a backend per request, so that the response is not delayed for long.
 pub const REMOTE_POLL_TIME_MAX: Duration = Duration::from_millis(400);
-/// Jobs shown of a flow: two milliseconds or three.
+/// Jobs shown for a local flow (2 to 3ms).
 pub const FLOW_JOBS_MAX: usize = 5_000;
-/// The same at a place elsewhere, where each is a few questions.
+/// Jobs shown for a remote flow, where each job costs several requests.
 pub const REMOTE_FLOW_JOBS_MAX: usize = 200;
-/// Queues of a place elsewhere whose ended jobs are read for the history of all, the largest first.
+/// Remote queues whose finished jobs are read for the combined history, largest first.
 pub const REMOTE_HISTORY_QUEUES_MAX: usize = 25;
-/// Completed jobs that are read of them together, and as many failed ones.
+/// Completed jobs read across those queues. The same limit applies separately to failed jobs.
 pub const REMOTE_HISTORY_JOBS_MAX: usize = 2_500;

@@ -1,4 +1,4 @@
-//! Access to the broker, filters, pages, warnings: what every list needs.
+//! Building blocks for queries: broker access, filters, pagination and key alerts.
 
 pub(crate) mod attention;
 pub(crate) mod core_access;

@@ -1,11 +1,11 @@
-//! Pages of a list that is put in order on the spot: rank, cut, continue. Only the page is sorted, not the list, so that a
-//! page of 100,000 keys stays a short pause for the core.
+//! Cursor pagination for lists that are sorted on demand. Only the requested page is sorted, so a list of 100,000 keys
+//! blocks the core only briefly.
 
 use crate::api::view::{ApiError, ApiErrorCode};
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 
-/// Where a row stands: two numbers, then two texts, then a number of its own, which makes it unique.
+/// A row's sort position: two numbers, then two strings, then a unique number that breaks ties.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rank<'a> {
     pub numbers: (i64, i64),
@@ -13,7 +13,7 @@ pub struct Rank<'a> {
     pub own: u64,
 }
 
-/// The last row of a page, as its cursor holds it.
+/// An owned [`Rank`]. A cursor is the serialized sort key of a page's last row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SortKey {
     numbers: (i64, i64),
@@ -22,12 +22,10 @@ pub struct SortKey {
 }
 
 impl Rank<'_> {
-    /// Whether it comes behind a place.
-    pub fn is_after(&self, place: &SortKey) -> bool {
-        *self > place.rank()
+    pub fn is_after(&self, key: &SortKey) -> bool {
+        *self > key.rank()
     }
 
-    /// It as a cursor holds it.
     pub fn place(&self) -> SortKey {
         let (first, second) = self.texts;
         SortKey { numbers: self.numbers, texts: (first.to_owned(), second.to_owned()), own: self.own }
@@ -35,26 +33,22 @@ impl Rank<'_> {
 }
 
 impl SortKey {
-    /// The place in a cursor.
-    ///
-    /// # Errors
-    /// It is none of ours.
+    /// Parses a cursor created by [`SortKey::cursor`]. Any other text is a `BadRequest` error.
     pub fn parse(cursor: &str) -> Result<SortKey, ApiError> {
         let message = "after: invalid cursor for this list".to_owned();
         serde_json::from_str(cursor).map_err(|_| ApiError { code: ApiErrorCode::BadRequest, message })
     }
 
-    /// The cursor for this place.
+    /// Serializes the sort key as an opaque cursor.
     pub fn cursor(&self) -> String {
-        serde_json::to_string(self).expect("numbers and texts are always JSON")
+        serde_json::to_string(self).expect("numbers and strings always serialize")
     }
 
-    /// The numbers it is ordered by.
     pub fn numbers(&self) -> (i64, i64) {
         self.numbers
     }
 
-    /// The row's own number.
+    /// Returns the unique number that breaks ties between rows.
     pub fn own(&self) -> u64 {
         self.own
     }
@@ -64,42 +58,40 @@ impl SortKey {
     }
 }
 
-/// Which part of a list is wanted.
+/// The requested part of a list.
 #[derive(Clone, Debug)]
 pub struct Page {
-    /// Behind this place; none = from the start.
+    /// The page starts after this position, or at the beginning if `None`.
     pub after: Option<SortKey>,
-    /// At most so many rows.
     pub limit: usize,
-    /// The other way round.
     pub reverse: bool,
 }
 
 impl Page {
-    fn compare(&self, one: &Rank<'_>, other: &Rank<'_>) -> Ordering {
-        if self.reverse { other.cmp(one) } else { one.cmp(other) }
+    fn compare(&self, a: &Rank<'_>, b: &Rank<'_>) -> Ordering {
+        if self.reverse { b.cmp(a) } else { a.cmp(b) }
     }
 
-    /// Puts the best rows of several cuts in order and drops the others. Whether any were dropped.
+    /// Sorts rows collected over several steps and truncates them to the limit. Returns whether any were dropped.
     pub fn keep<T>(&self, rows: &mut Vec<(SortKey, T)>) -> bool {
-        rows.sort_unstable_by(|one, other| self.compare(&one.0.rank(), &other.0.rank()));
+        rows.sort_unstable_by(|a, b| self.compare(&a.0.rank(), &b.0.rank()));
         let dropped = rows.len() > self.limit;
         rows.truncate(self.limit);
         dropped
     }
 
-    /// The rows of the page in order, and the place where the next one goes on.
+    /// Returns the page's rows in order and, if more rows follow, the position to continue from.
     pub fn cut<'a, T>(&self, mut rows: Vec<(Rank<'a>, T)>) -> (Vec<(Rank<'a>, T)>, Option<SortKey>) {
         if let Some(after) = &self.after {
             rows.retain(|(rank, _)| self.compare(rank, &after.rank()) == Ordering::Greater);
         }
-        let more = rows.len() > self.limit;
-        if more && self.limit > 0 {
-            rows.select_nth_unstable_by(self.limit - 1, |one, other| self.compare(&one.0, &other.0));
+        let has_more = rows.len() > self.limit;
+        if has_more && self.limit > 0 {
+            rows.select_nth_unstable_by(self.limit - 1, |a, b| self.compare(&a.0, &b.0));
         }
         rows.truncate(self.limit);
-        rows.sort_unstable_by(|one, other| self.compare(&one.0, &other.0));
-        let next = rows.last().filter(|_| more).map(|(rank, _)| rank.place());
+        rows.sort_unstable_by(|a, b| self.compare(&a.0, &b.0));
+        let next = rows.last().filter(|_| has_more).map(|(rank, _)| rank.place());
         (rows, next)
     }
 }

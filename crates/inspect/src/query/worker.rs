@@ -1,11 +1,12 @@
-//! Who has a job now.
+//! Identifies the worker of an active job.
 
 use crate::api::view::KeyWorker;
 use crate::query::attention::KeyInspector;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 
-/// Who has a job now: the lock's name, else the registered worker or the program of its connection.
+/// Returns the worker of an active job. Its name comes from the registered worker, the connection's client or the lock
+/// owner, in that order of preference.
 pub fn worker(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> Option<KeyWorker> {
     let delivery = job.delivery.as_deref()?;
     let conn = delivery.conn.and_then(|conn| core.connections.get(conn));
