@@ -1,4 +1,4 @@
-//! Where a Redis server is. A password in it goes to the server and nowhere else: no text, error or log shows it.
+//! Redis addresses and credentials. The password is sent only to the server and never appears in text, errors or logs.
 
 use onceover_backend::{Error, ErrorKind};
 use redis::{ConnectionAddr, ConnectionInfo, IntoConnectionInfo, RedisConnectionInfo};
@@ -22,11 +22,11 @@ pub enum Endpoint {
     Unix(PathBuf),
 }
 
-/// A server and how to log in there.
+/// A Redis endpoint with its credentials. `Display` and `Debug` omit the credentials.
 #[derive(Clone)]
 pub struct Address {
     pub(crate) info: ConnectionInfo,
-    /// The master's name, if the address is that of a Sentinel.
+    /// The master's name, if this is a Sentinel address.
     pub(crate) master: Option<String>,
 }
 
@@ -48,7 +48,7 @@ impl Address {
         Ok(Address { info: info.set_redis_settings(login), master: settings.master })
     }
 
-    /// The same login at another server.
+    /// Returns the address of another server with the same credentials, database and TLS settings.
     pub(crate) fn at(&self, host: &str, port: u16) -> Address {
         let addr = match self.info.addr() {
             ConnectionAddr::TcpTls { insecure, tls_params, .. } => ConnectionAddr::TcpTls {
@@ -62,23 +62,21 @@ impl Address {
         Address { info: self.info.clone().set_addr(addr), master: None }
     }
 
-    /// The same server without a login. A Sentinel often has none where the servers behind it do.
+    /// Returns this address without credentials. A Sentinel often requires none even if the servers it monitors do.
     pub(crate) fn without_login(&self) -> Address {
         let login = RedisConnectionInfo::default().set_db(self.database()).set_skip_set_lib_name();
         Address { info: self.info.clone().set_redis_settings(login), master: self.master.clone() }
     }
 
-    /// Whether the server is to speak TLS.
     pub(crate) fn is_tls(&self) -> bool {
         matches!(self.info.addr(), ConnectionAddr::TcpTls { .. })
     }
 
-    /// The number of the database.
     pub(crate) fn database(&self) -> i64 {
         self.info.redis_settings().db()
     }
 
-    /// The host's name or IP address.
+    /// Returns the host name or IP address, or the path of a Unix socket.
     pub(crate) fn host(&self) -> String {
         match self.info.addr() {
             ConnectionAddr::Tcp(host, _) | ConnectionAddr::TcpTls { host, .. } => host.clone(),
@@ -88,23 +86,23 @@ impl Address {
 }
 
 impl fmt::Display for Address {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.info.addr() {
             ConnectionAddr::Tcp(host, port) | ConnectionAddr::TcpTls { host, port, .. } if host.contains(':') => {
-                write!(to, "[{host}]:{port}")?;
+                write!(f, "[{host}]:{port}")?;
             }
-            other => write!(to, "{other}")?,
+            other => write!(f, "{other}")?,
         }
         match self.database() {
             0 => Ok(()),
-            database => write!(to, "/{database}"),
+            database => write!(f, "/{database}"),
         }
     }
 }
 
 impl fmt::Debug for Address {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, to)
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 
