@@ -1,7 +1,8 @@
-//! What can be done with a job now, and why not. Buttons, keys, bulk actions and refused actions all read it here.
+//! Checks which actions a job currently allows. Each `*_refusal` function returns the reason why its action is not
+//! allowed, or `None` if it is. The UI's controls, bulk actions and refusal messages all use these checks.
 
 use crate::api::view::{Action, ActionStatus};
-use crate::jobs::detail::made_by;
+use crate::jobs::detail::creating_add;
 use crate::query::attention::KeyInspector;
 use crate::query::data::{can_replay, whole_data};
 use crate::text::words::{self, short_id};
@@ -9,8 +10,8 @@ use onceover_broker::CoreView;
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
 
-/// Every action on a job.
-pub fn all(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
+/// Returns the status of every job action.
+pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
     let refusals = [
         (Action::Retry, retry_refusal(core, job)),
         (Action::Promote, promote_refusal(core, job)),
@@ -23,31 +24,27 @@ pub fn all(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
     refusals.into_iter().map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
 }
 
-/// Why a job cannot come back to waiting now.
 pub fn retry_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     if job.is_live() {
         return Some(format!("The job is {}. Only completed and failed jobs can be retried.", state(core, job)));
     }
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now))?;
-    let lives = core.engine.job_by_key(holder.owner).is_some_and(Job::is_live);
-    (lives && holder.owner != job.key).then(|| {
+    let is_live = core.engine.job_by_key(holder.owner).is_some_and(Job::is_live);
+    (is_live && holder.owner != job.key).then(|| {
         format!("The job's key {} is now held by job {}.", words::code(&holder.key), short_id(&holder.owner_id))
     })
 }
 
-/// Why a job cannot be removed now.
 pub fn remove_refusal(job: &Job) -> Option<String> {
     let active = job.delivery.is_some();
     active.then(|| "The job is active. Wait for it to finish, or fail it first.".to_owned())
 }
 
-/// Why a job cannot run at once.
 pub fn promote_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     let reason = || format!("The job is {}. Only delayed jobs can be run now.", state(core, job));
     (job.state_name(core.now) != JobState::Delayed).then(reason)
 }
 
-/// Why a job's data cannot be edited now.
 pub fn edit_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match job.state {
         StoredState::Queued | StoredState::Blocked => None,
@@ -57,7 +54,6 @@ pub fn edit_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     }
 }
 
-/// Why a job cannot be failed for good now.
 pub fn fail_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match job.state {
         StoredState::Queued | StoredState::Active => None,
@@ -67,17 +63,16 @@ pub fn fail_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     }
 }
 
-/// Why a job cannot be taken from its worker.
 pub fn return_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     if job.delivery.is_none() {
         return Some(format!("The job is {}. Only active jobs can be moved back to waiting.", state(core, job)));
     }
-    let here = KeyInspector::new(core).worker_left_at(job).is_none();
-    here.then(|| "The job's worker is still connected.".to_owned())
+    let is_connected = KeyInspector::new(core).worker_left_at(job).is_none();
+    is_connected.then(|| "The job's worker is still connected.".to_owned())
 }
 
 fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    match made_by(core, job) {
+    match creating_add(core, job) {
         Some(entry) => can_replay(entry, whole_data(core, entry).is_some()).reason,
         None => Some("The job's add is no longer in the add log.".to_owned()),
     }

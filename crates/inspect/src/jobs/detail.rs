@@ -1,10 +1,10 @@
-//! One job in full: its payload and result as text, its times, errors, timeline, logs, and what can be done with it now.
+//! Job details: payload, result, timestamps, errors, timeline, logs and allowed actions.
 
 use crate::api::request::JobPart;
 use crate::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
 use crate::jobs::allowed;
 use crate::jobs::family::family;
-use crate::jobs::life::life;
+use crate::jobs::life::life_spans;
 use crate::jobs::record::record;
 use crate::jobs::row::row;
 use crate::payload;
@@ -22,25 +22,18 @@ use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
 
-/// One job in full.
-///
-/// # Errors
-/// There is no such job, or the broker does not run.
 pub async fn open(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
-    let gone = no_job(&id);
-    read_core(broker, move |core| find(core, &id)).await?.ok_or(gone)
+    let missing = job_not_found(&id);
+    read_core(broker, move |core| find(core, &id)).await?.ok_or(missing)
 }
 
-/// A text of a job from end to end, as JSON that can be edited and read back, or as plain JSON.
-///
-/// # Errors
-/// There is no such job, or the broker does not run.
+/// Returns one part of a job without truncation, as editable JSON that round-trips or, with `plain`, as plain JSON.
 pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool) -> Result<Text, ApiError> {
-    let gone = no_job(&id);
-    read_core(broker, move |core| whole(core, &id, part, plain)).await?.ok_or(gone)
+    let missing = job_not_found(&id);
+    read_core(broker, move |core| full_text(core, &id, part, plain)).await?.ok_or(missing)
 }
 
-pub fn no_job(id: &str) -> ApiError {
+pub fn job_not_found(id: &str) -> ApiError {
     not_found(format!("Job {} no longer exists.", words::code(id)))
 }
 
@@ -55,40 +48,39 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
         priority: job.priority,
         options: options(&job.spec, job.dedup_key.as_deref()),
         times: times(core, job),
-        life: life(core, job),
+        life: life_spans(core, job),
         in_flow: core.engine.is_in_flow(job),
         family: family(core, job),
         generation: job.key.0,
-        data_mark: data_mark(job),
-        add_seq: made_by(core, job).map(|entry| entry.seq),
+        data_mark: data_version(job),
+        add_seq: creating_add(core, job).map(|entry| entry.seq),
         progress: progress(job),
-        raw: raw(core, job, data.as_deref(), result.as_deref()),
-        data: data.as_deref().map_or_else(nothing, |data| shown(data, data.len())),
+        raw: truncated_record(core, job, data.as_deref(), result.as_deref()),
+        data: data.as_deref().map_or_else(empty_text, |data| shown(data, data.len())),
         result: result.as_deref().map(|result| shown(result, result.len())),
         errors: errors(job),
         timeline: timeline(core, job),
         logs: job.rare().map_or_else(Vec::new, |rare| rare.logs.iter().map(log_line).collect()),
         not_loaded: Vec::new(),
-        can: allowed::all(core, job),
+        can: allowed::statuses(core, job),
     })
 }
 
-/// A text of a job from end to end, such that it can be read back, or as plain JSON. None when there is no such job,
-/// and for the parts that a local job's detail always includes.
-pub fn whole(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> Option<Text> {
-    let text_of = if plain { payload::json } else { payload::edit };
+/// Returns `None` if the job does not exist, and for the parts that a local job's detail always includes.
+pub fn full_text(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> Option<Text> {
+    let format_payload = if plain { payload::json } else { payload::edit };
     let job = core.engine.job_by_id(&JobId::parse(id))?;
     let (data, result) = (job_data(core, job.key), result(core, job));
-    let edited = |bytes: Option<&[u8]>| {
-        let text = bytes.map_or(Some(String::new()), text_of);
+    let render = |bytes: Option<&[u8]>| {
+        let text = bytes.map_or(Some(String::new()), format_payload);
         (text.is_some(), text.unwrap_or_default(), bytes.map_or(0, <[u8]>::len))
     };
     let (complete, text, bytes) = match part {
-        JobPart::Data => edited(data.as_deref()),
-        JobPart::Result => edited(result.as_deref()),
+        JobPart::Data => render(data.as_deref()),
+        JobPart::Result => render(result.as_deref()),
         JobPart::Options | JobPart::Progress | JobPart::Errors | JobPart::Logs => return None,
         JobPart::Record => {
-            let body = |bytes: &[u8]| text_of(bytes).unwrap_or_else(|| "null".to_owned());
+            let body = |bytes: &[u8]| format_payload(bytes).unwrap_or_else(|| "null".to_owned());
             let text = record(core, job, data.as_deref(), result.as_deref(), body);
             (true, text, data.map_or(0, |data| data.len()) + result.map_or(0, |result| result.len()))
         }
@@ -96,17 +88,17 @@ pub fn whole(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> Optio
     Some(Text { text, bytes: bytes as u64, complete })
 }
 
-/// The beginning of a job's record.
-fn raw(core: &CoreView<'_>, job: &Job, data: Option<&[u8]>, result: Option<&[u8]>) -> Text {
+/// Returns the job's record, truncated to `TEXT_BYTES_MAX`.
+fn truncated_record(core: &CoreView<'_>, job: &Job, data: Option<&[u8]>, result: Option<&[u8]>) -> Text {
     let mut text = record(core, job, data, result, |bytes| shown(bytes, bytes.len()).text);
-    let cut = |bytes: &[u8]| !shown(bytes, bytes.len()).complete;
-    let complete = text.len() <= TEXT_BYTES_MAX && !data.is_some_and(cut) && !result.is_some_and(cut);
+    let is_truncated = |bytes: &[u8]| !shown(bytes, bytes.len()).complete;
+    let complete = text.len() <= TEXT_BYTES_MAX && !data.is_some_and(is_truncated) && !result.is_some_and(is_truncated);
     text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
     let bytes = data.map_or(0, <[u8]>::len) + result.map_or(0, <[u8]>::len);
     Text { text, bytes: bytes as u64, complete }
 }
 
-fn nothing() -> Text {
+fn empty_text() -> Text {
     Text { text: String::new(), bytes: 0, complete: true }
 }
 
@@ -120,16 +112,16 @@ fn result(core: &CoreView<'_>, job: &Job) -> Option<Payload> {
 
 fn times(core: &CoreView<'_>, job: &Job) -> Vec<TimeEntry> {
     let delayed = job.state_name(core.now) == JobState::Delayed;
-    let beats = job.delivery.is_some() && job.started_at != Some(job.last_heartbeat);
+    let has_heartbeat = job.delivery.is_some() && job.started_at != Some(job.last_heartbeat);
     let times = [
         ("created", Some(job.created_at)),
         ("runs", Some(job.run_at).filter(|_| delayed)),
         ("started", job.started_at),
-        ("last heartbeat", Some(job.last_heartbeat).filter(|_| beats)),
+        ("last heartbeat", Some(job.last_heartbeat).filter(|_| has_heartbeat)),
         ("finished", (!job.is_live()).then(|| ended_at(job))),
     ];
-    let known = times.into_iter().filter_map(|(label, at)| Some((label, at?)));
-    known.map(|(label, at)| TimeEntry { label: label.to_owned(), at: at.0 }).collect()
+    let present = times.into_iter().filter_map(|(label, at)| Some((label, at?)));
+    present.map(|(label, at)| TimeEntry { label: label.to_owned(), at: at.0 }).collect()
 }
 
 fn progress(job: &Job) -> Option<String> {
@@ -140,14 +132,15 @@ fn progress(job: &Job) -> Option<String> {
     }
 }
 
-/// The steps of its life, and the adds that were decided with it, by time. Of the same moment the add comes first: it is the cause.
+/// Merges the job's state changes with the adds that created or matched it, oldest first. At equal timestamps the add
+/// comes first, because it caused the change.
 fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
-    let of_job = core.activity.iter().take(LOG_SCAN_MAX).filter_map(|entry| {
+    let related = core.activity.iter().take(LOG_SCAN_MAX).filter_map(|entry| {
         let record = entry.decided()?;
-        let met = record.decision.owner.as_ref().is_some_and(|owner| owner.key == job.key);
-        (record.decision.job_key == Some(job.key) || met).then_some((entry.seq, record))
+        let is_owner = record.decision.owner.as_ref().is_some_and(|owner| owner.key == job.key);
+        (record.decision.job_key == Some(job.key) || is_owner).then_some((entry.seq, record))
     });
-    let adds = of_job.take(JOB_ADDS_MAX).map(|(seq, record)| TimelineEntry {
+    let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| TimelineEntry {
         at: record.at.0,
         label: words::chip_label(words::chip(record.decision.code)).to_owned(),
         text: crate::text::decision::sentence(record),
@@ -176,18 +169,18 @@ fn log_line(line: &onceover_engine::model::job::LogLine) -> LogLine {
     LogLine { at: Some(line.at.0), level: line.level.clone(), text: line.message.clone() }
 }
 
-/// Stands for the payload a job has now, for whoever edits it.
-pub fn data_mark(job: &Job) -> String {
+/// Returns an opaque token that lets an edit detect a concurrent change to the payload.
+pub fn data_version(job: &Job) -> String {
     format!("{:016x}", job.fingerprint)
 }
 
-/// The add that made a job, while the log has it.
-pub fn made_by<'a>(core: &'a CoreView<'_>, job: &Job) -> Option<&'a AddEntry> {
-    // Older than the job itself are only adds that it has nothing to do with.
-    let young = |entry: &&AddEntry| entry.at() >= job.created_at;
-    let mut young = core.activity.iter().take(LOG_SCAN_MAX).take_while(young);
-    young.find(|entry| {
+/// Returns the add that created the job, if it is still in the add log.
+pub fn creating_add<'a>(core: &'a CoreView<'_>, job: &Job) -> Option<&'a AddEntry> {
+    // An add that is older than the job cannot have created it.
+    let is_recent = |entry: &&AddEntry| entry.at() >= job.created_at;
+    let mut recent = core.activity.iter().take(LOG_SCAN_MAX).take_while(is_recent);
+    recent.find(|entry| {
         let decided = entry.decided().map(|record| &record.decision);
-        decided.is_some_and(|made| made.job_key == Some(job.key) && !words::is_deduplicated(made.code))
+        decided.is_some_and(|decision| decision.job_key == Some(job.key) && !words::is_deduplicated(decision.code))
     })
 }

@@ -1,4 +1,4 @@
-//! A job's place among others: parent, children with their states, and what keeps it blocked.
+//! A job's parent, children and dependencies, and the reason why it is blocked.
 
 use crate::api::view::{Family, JobState, Relative};
 use crate::query::limits::RELATIVES_SHOWN_MAX;
@@ -8,19 +8,18 @@ use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
 use std::collections::HashSet;
 
-/// Runs on the core thread.
 pub fn family(core: &CoreView<'_>, job: &Job) -> Family {
     let children = job.children_ids();
-    let open = core.engine.waits_for(job.key);
-    let own: HashSet<&JobId> = children.iter().collect();
-    let others = open.iter().filter(|id| !own.contains(*id));
-    let named = job.parent_id().filter(|_| !job.is_parent_pending());
+    let pending = core.engine.waits_for(job.key);
+    let child_ids: HashSet<&JobId> = children.iter().collect();
+    let dependencies = pending.iter().filter(|id| !child_ids.contains(*id));
+    let parent_id = job.parent_id().filter(|_| !job.is_parent_pending());
     Family {
-        parent: named.map(|id| relative(core, id)),
+        parent: parent_id.map(|id| relative(core, id)),
         children: children.iter().take(RELATIVES_SHOWN_MAX).map(|id| relative(core, id)).collect(),
         children_total: children.len() as u64,
-        waits_for: others.take(RELATIVES_SHOWN_MAX).map(|id| relative(core, id)).collect(),
-        note: note(core, job, &open),
+        waits_for: dependencies.take(RELATIVES_SHOWN_MAX).map(|id| relative(core, id)).collect(),
+        note: note(core, job, &pending),
     }
 }
 
@@ -29,17 +28,17 @@ fn relative(core: &CoreView<'_>, id: &JobId) -> Relative {
     Relative { id: id.to_string(), state: words::state_view(state) }
 }
 
-/// What keeps it from running, or what it still lacks.
-fn note(core: &CoreView<'_>, job: &Job, open: &[&JobId]) -> Option<String> {
-    if job.state == StoredState::Blocked && open.is_empty() {
+/// Explains what the job is waiting for, or which link to a parent or child is missing.
+fn note(core: &CoreView<'_>, job: &Job, pending: &[&JobId]) -> Option<String> {
+    if job.state == StoredState::Blocked && pending.is_empty() {
         return Some("The worker moved this job to waiting for children, but no child has been linked yet.".to_owned());
     }
-    if open.is_empty() {
+    if pending.is_empty() {
         return job.is_parent_pending().then(|| "This job has not been linked to its parent yet.".to_owned());
     }
-    let states: Vec<JobState> = open.iter().map(|id| relative(core, id).state).collect();
-    let count = |wanted: JobState| states.iter().filter(|state| **state == wanted).count();
-    let jobs = if open.len() == 1 { "1 job".to_owned() } else { format!("{} jobs", open.len()) };
+    let states: Vec<JobState> = pending.iter().map(|id| relative(core, id).state).collect();
+    let count = |expected: JobState| states.iter().filter(|state| **state == expected).count();
+    let jobs = if pending.len() == 1 { "1 job".to_owned() } else { format!("{} jobs", pending.len()) };
     let mut text = format!("Waiting for {jobs} to complete.");
     match count(JobState::Failed) {
         0 => {}

@@ -1,4 +1,4 @@
-//! Where a job has a word that was searched for, as far as no other column of its row shows it.
+//! Excerpts that show where a job matches a search word when its row does not already show the match.
 
 use crate::api::view::Found;
 use crate::payload::{self, Needle};
@@ -8,44 +8,45 @@ use crate::query::job_errors::error;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 
-/// Characters shown in front of the word and behind it.
+/// Characters of context around the matched word.
 const BEFORE_CHARS: usize = 30;
 const AFTER_CHARS: usize = 90;
 
-/// The first of the words that stands in the job's key, its error or its data.
-pub fn found<'a>(core: &CoreView<'_>, job: &Job, mut words: impl Iterator<Item = &'a Needle>) -> Option<Found> {
-    let is_shown = |word: &Needle| {
-        let is = |text: &str| word.is_in(text.as_bytes());
-        is(&job.spec.name) || is(&job.spec.queue) || id_has_word(&job.id, word)
+/// Returns an excerpt for the first word found in the job's key, error or payload. Skips words that match the job's
+/// name, queue or ID.
+pub fn find_match<'a>(core: &CoreView<'_>, job: &Job, mut words: impl Iterator<Item = &'a Needle>) -> Option<Found> {
+    let is_visible = |word: &Needle| {
+        let contains = |text: &str| word.is_in(text.as_bytes());
+        contains(&job.spec.name) || contains(&job.spec.queue) || id_has_word(&job.id, word)
     };
     words.find_map(|word| {
-        if is_shown(word) {
+        if is_visible(word) {
             return None;
         }
         let key = job.dedup_key.as_deref().and_then(|key| around("key", key, word));
-        let failed = || error(job).and_then(|error| around("error", error, word));
-        let data = || {
-            let text = |text: &[u8]| around("data", &String::from_utf8_lossy(text), word);
-            payload::find(&job_data(core, job.key)?, word, text)?
+        let in_error = || error(job).and_then(|error| around("error", error, word));
+        let in_data = || {
+            let in_text = |text: &[u8]| around("data", &String::from_utf8_lossy(text), word);
+            payload::find(&job_data(core, job.key)?, word, in_text)?
         };
-        key.or_else(failed).or_else(data)
+        key.or_else(in_error).or_else(in_data)
     })
 }
 
-/// The word with the text around it.
-pub fn around(place: &str, text: &str, word: &Needle) -> Option<Found> {
-    let at = word.place_in(text)?;
-    let (before, after) = (&text[..at.start], &text[at.end..]);
+/// Returns the first match of `word` in `text` with its context. `field` names the source of `text`.
+pub fn around(field: &str, text: &str, word: &Needle) -> Option<Found> {
+    let range = word.place_in(text)?;
+    let (before, after) = (&text[..range.start], &text[range.end..]);
     let start = before.char_indices().rev().nth(BEFORE_CHARS).map(|(start, _)| start);
     let end = after.char_indices().nth(AFTER_CHARS).map(|(end, _)| end);
     Some(Found {
-        place: place.to_owned(),
+        place: field.to_owned(),
         before: start.map_or_else(|| before.to_owned(), |start| format!("…{}", &before[start..])),
-        word: text[at].to_owned(),
+        word: text[range].to_owned(),
         after: end.map_or_else(|| after.to_owned(), |end| format!("{}…", &after[..end])),
     })
 }
 
 #[cfg(test)]
-#[path = "found_tests.rs"]
-mod found_tests;
+#[path = "excerpt_tests.rs"]
+mod excerpt_tests;

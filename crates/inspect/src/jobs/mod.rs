@@ -1,4 +1,4 @@
-//! Jobs: lists, details, actions.
+//! Job lists, details and actions for the local broker.
 
 pub(crate) mod actions;
 pub(crate) mod allowed;

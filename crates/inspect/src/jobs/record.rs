@@ -1,6 +1,6 @@
-//! A job's record as text, in the names of the wire: what a client that requests the job would read.
+//! Formats a job as the JSON record that a client would receive, with the protocol's field names.
 //!
-//! Members that are nil on the wire are left out. Payload and result are put in as their own text, so nothing is rounded.
+//! Nil fields are omitted. The payload and result are inserted as text, so numbers are not rounded.
 
 use crate::payload::quoted;
 use crate::query::job_errors::error;
@@ -9,70 +9,70 @@ use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 use std::fmt::Write as _;
 
-/// The record, with its payloads as `text_of` has them.
+/// Formats the record, using `format_payload` for the payload and the result.
 pub fn record(
     core: &CoreView<'_>,
     job: &Job,
     data: Option<&[u8]>,
     result: Option<&[u8]>,
-    text_of: impl Fn(&[u8]) -> String,
+    format_payload: impl Fn(&[u8]) -> String,
 ) -> String {
-    // One level in.
-    let body = |bytes: &[u8]| text_of(bytes).replace('\n', "\n  ");
-    let mut members: Vec<(String, String)> = Vec::new();
-    let mut put = |name: &str, value: String| members.push((name.to_owned(), value));
+    // Indent nested lines by one level.
+    let nested = |bytes: &[u8]| format_payload(bytes).replace('\n', "\n  ");
+    let mut fields: Vec<(String, String)> = Vec::new();
+    let mut push = |name: &str, value: String| fields.push((name.to_owned(), value));
     let number = |number: i64| number.to_string();
-    put("id", quoted(&job.id.to_string()));
-    put("queue", quoted(&job.spec.queue));
-    put("name", quoted(&job.spec.name));
-    put("state", quoted(job.state_name(core.now).as_str()));
+    push("id", quoted(&job.id.to_string()));
+    push("queue", quoted(&job.spec.queue));
+    push("name", quoted(&job.spec.name));
+    push("state", quoted(job.state_name(core.now).as_str()));
     if let Some(data) = data {
-        put("data", body(data));
+        push("data", nested(data));
     }
-    put("priority", number(i64::from(job.priority)));
-    put("lifo", job.lifo.to_string());
-    put("createdAt", number(job.created_at.0));
-    put("runAt", number(job.run_at.0));
+    push("priority", number(i64::from(job.priority)));
+    push("lifo", job.lifo.to_string());
+    push("createdAt", number(job.created_at.0));
+    push("runAt", number(job.run_at.0));
     if let Some(at) = job.started_at {
-        put("startedAt", number(at.0));
+        push("startedAt", number(at.0));
     }
     if let Some(at) = job.completed_at {
-        put("completedAt", number(at.0));
+        push("completedAt", number(at.0));
     }
-    put("lastHeartbeat", number(job.last_heartbeat.0));
-    put("attempts", number(i64::from(job.attempts)));
-    put("maxAttempts", number(i64::from(job.spec.max_attempts)));
-    put("stallCount", number(i64::from(job.stall_count)));
-    put("progress", job.progress.to_string());
+    push("lastHeartbeat", number(job.last_heartbeat.0));
+    push("attempts", number(i64::from(job.attempts)));
+    push("maxAttempts", number(i64::from(job.spec.max_attempts)));
+    push("stallCount", number(i64::from(job.stall_count)));
+    push("progress", job.progress.to_string());
     if job.has_custom_id {
-        put("customId", quoted(&job.id.to_string()));
+        push("customId", quoted(&job.id.to_string()));
     }
     for option in options(&job.spec, job.dedup_key.as_deref()) {
-        if !members.iter().any(|(name, _)| *name == option.name) {
-            members.push((option.name, plain(&option.value)));
+        if !fields.iter().any(|(name, _)| *name == option.name) {
+            fields.push((option.name, json_scalar(&option.value)));
         }
     }
     if let Some(result) = result {
-        members.push(("returnvalue".to_owned(), body(result)));
+        fields.push(("returnvalue".to_owned(), nested(result)));
     }
     if let Some(error) = error(job) {
-        members.push(("failedReason".to_owned(), quoted(error)));
+        fields.push(("failedReason".to_owned(), quoted(error)));
     }
-    object(&members)
+    json_object(&fields)
 }
 
-fn object(members: &[(String, String)]) -> String {
+fn json_object(fields: &[(String, String)]) -> String {
     let mut text = String::from("{");
-    for (at, (name, value)) in members.iter().enumerate() {
-        let comma = if at == 0 { "" } else { "," };
+    for (index, (name, value)) in fields.iter().enumerate() {
+        let comma = if index == 0 { "" } else { "," };
         write!(text, "{comma}\n  {}: {value}", quoted(name)).expect("writing to a String cannot fail");
     }
     text.push_str("\n}");
     text
 }
 
-/// Numbers and flags stand as they are, everything else is text.
-fn plain(value: &str) -> String {
-    let is_plain = matches!(value, "true" | "false") || value.parse::<f64>().is_ok_and(f64::is_finite);
-    if is_plain { value.to_owned() } else { quoted(value) }
+/// Leaves numbers and booleans as they are and quotes everything else.
+fn json_scalar(value: &str) -> String {
+    let is_literal = matches!(value, "true" | "false") || value.parse::<f64>().is_ok_and(f64::is_finite);
+    if is_literal { value.to_owned() } else { quoted(value) }
 }

@@ -1,6 +1,6 @@
-//! Jobs: pages of them, and the row that pages and details share. One job in full is made by `detail.rs`.
+//! Job lists: filtering, paging, and the row that lists and details share.
 //!
-//! Order and bounds of a page are the engine's: active, ready, delayed, waiting-children, failed, completed.
+//! The engine defines the order: active, ready, delayed, waiting-children, failed, completed.
 
 use crate::api::request::{Exactly, JobsQuery};
 use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
@@ -23,7 +23,7 @@ use onceover_engine::time::Timestamp;
 use std::cell::Cell;
 use std::sync::Arc;
 
-/// What jobs can be filtered by.
+/// The fields that a job filter can use.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Field {
     Queue,
@@ -35,9 +35,9 @@ pub enum Field {
     Attempts,
     Priority,
     Age,
-    /// Why it is a dead letter.
+    /// Failure reason of a permanently failed job.
     Reason,
-    /// Time since it failed for good.
+    /// Time since the job failed permanently.
     Failed,
     Added,
     Ended,
@@ -61,51 +61,42 @@ const FIELDS: Fields<Field> = &[
     ("ended", Kind::Moment, Field::Ended),
 ];
 
-/// A page of jobs, as far as it is found within `SEARCH_TIME_MAX`.
-///
-/// # Errors
-/// The query has a mistake, or the broker does not run.
+/// Returns a page of jobs. The page may be partial if the search reaches `SEARCH_TIME_MAX`.
 pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, ApiError> {
     Ok(run_search(broker, Search::new(question(query)?), Search::step, Search::is_done).await?.page())
 }
 
-/// A parsed query for jobs.
 pub struct Question {
     pub(crate) filter: Filter<Field>,
     page: EngineQuery,
-    /// Jobs that the pages before this one looked at.
-    looked: u64,
+    /// Number of jobs scanned so far, including by earlier pages.
+    scanned: u64,
 }
 
-/// Parses a query.
-///
-/// # Errors
-/// The filter has a mistake, or no job can ever be in the state.
+/// Validates a query's state, cursor and filter.
 pub fn question(query: &JobsQuery) -> Result<Question, ApiError> {
-    let bad = |message: &str| ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() };
+    let bad_request = |message: &str| ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() };
     if query.state == Some(JobState::Gone) {
-        return Err(bad("state: gone applies only to key owners, not to jobs"));
+        return Err(bad_request("state: gone applies only to key owners, not to jobs"));
     }
-    // A cursor says how far the pages before it have looked, then where they ended.
+    // A cursor is the number of jobs scanned so far, a colon, and the engine's cursor.
     let after = query.after.as_deref().map(|after| {
-        let (looked, after) = after.split_once(':')?;
-        Some((looked.parse::<u64>().ok()?, after.to_owned()))
+        let (scanned, after) = after.split_once(':')?;
+        Some((scanned.parse::<u64>().ok()?, after.to_owned()))
     });
-    let after = after.map(|after| after.ok_or_else(|| bad("after: invalid cursor for this list"))).transpose()?;
-    let (looked, after) = after.map_or((0, None), |(looked, after)| (looked, Some(after)));
+    let after =
+        after.map(|after| after.ok_or_else(|| bad_request("after: invalid cursor for this list"))).transpose()?;
+    let (scanned, after) = after.map_or((0, None), |(scanned, after)| (scanned, Some(after)));
     let page = EngineQuery {
         queue: query.queue.as_deref().map(Arc::from),
         state: query.state.and_then(words::state_name),
         after,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
     };
-    Ok(Question { filter: filter(query)?, page, looked })
+    Ok(Question { filter: filter(query)?, page, scanned })
 }
 
-/// Which jobs are wanted, queue and state aside.
-///
-/// # Errors
-/// The filter has a mistake.
+/// Parses the query's filter and exact match. The caller applies `queue` and `state`.
 pub fn filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
     let filter = Filter::parse(&query.filter, FIELDS)?;
     Ok(match &query.exactly {
@@ -116,77 +107,75 @@ pub fn filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
 }
 
 impl Question {
-    fn look(&self, core: &CoreView<'_>, page: &EngineQuery) -> EnginePage {
+    fn scan(&self, core: &CoreView<'_>, page: &EngineQuery) -> EnginePage {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         core.engine.jobs_page(page, core.now, &mut |job| match budget.get() {
             0 => Look::Stop,
-            _ => Look::take_if(self.filter.accepts(&Known { job, now: core.now, budget: &budget })),
+            _ => Look::take_if(self.filter.accepts(&FilterRow { job, now: core.now, budget: &budget })),
         })
     }
 }
 
-/// A page of jobs in the making. A search goes on in steps of bounded work, between which the core serves its clients.
+/// An incremental search for one page of jobs. Each step does bounded work, so the core can serve clients in between.
 pub struct Search {
-    question: Question,
-    found: Option<JobsPage>,
+    query: Question,
+    result: Option<JobsPage>,
 }
 
 impl Search {
-    /// Nothing is found yet.
     #[must_use]
-    pub fn new(question: Question) -> Search {
-        Search { question, found: None }
+    pub fn new(query: Question) -> Search {
+        Search { query, result: None }
     }
 
-    /// Continues the search. Runs on the core thread.
     #[must_use]
     pub fn step(mut self, core: &CoreView<'_>) -> Search {
-        let mut page = match self.found.take() {
+        let mut page = match self.result.take() {
             Some(page) => page,
-            None => start(core, &self.question),
+            None => empty_page(core, &self.query),
         };
-        let found = self.question.look(core, &self.question.page);
-        let Question { page: rest, looked, filter } = &mut self.question;
-        *looked += found.scanned as u64;
-        rest.limit -= found.jobs.len();
-        page.next = found.next.as_ref().map(|next| format!("{looked}:{next}"));
-        rest.after = found.next;
-        let known = found.jobs.iter().filter_map(|key| core.engine.job_by_key(*key));
-        let known: Vec<&Job> = known.collect();
-        let found = known.iter().map(|job| found::found(core, job, filter.words()));
-        let rows = rows(core, known.iter().copied()).into_iter().zip(found);
+        let found = self.query.scan(core, &self.query.page);
+        let Question { page: remaining, scanned, filter } = &mut self.query;
+        *scanned += found.scanned as u64;
+        remaining.limit -= found.jobs.len();
+        page.next = found.next.as_ref().map(|next| format!("{scanned}:{next}"));
+        remaining.after = found.next;
+        let jobs = found.jobs.iter().filter_map(|key| core.engine.job_by_key(*key));
+        let jobs: Vec<&Job> = jobs.collect();
+        let matches = jobs.iter().map(|job| found::find_match(core, job, filter.words()));
+        let rows = rows(core, jobs.iter().copied()).into_iter().zip(matches);
         page.rows.extend(rows.map(|(row, found)| JobRow { found, ..row }));
-        let of = core.engine.listed_len(rest.queue.as_deref(), rest.state) as u64;
-        let searched = format!("Searched {} of {} jobs.", count((*looked).min(of)), count(of));
-        page.note = (!self.is_done()).then_some(searched);
-        self.found = Some(page);
+        let total = core.engine.listed_len(remaining.queue.as_deref(), remaining.state) as u64;
+        let note = format!("Searched {} of {} jobs.", count((*scanned).min(total)), count(total));
+        page.note = (!self.is_done()).then_some(note);
+        self.result = Some(page);
         self
     }
 
-    /// Whether the page is full or the list at its end.
+    /// Returns whether the page is full or the list is exhausted. An unfiltered search needs only one step.
     #[must_use]
     pub fn is_done(&self) -> bool {
-        let rest = &self.question.page;
-        self.question.filter.is_empty() || rest.limit == 0 || rest.after.is_none()
+        let remaining = &self.query.page;
+        self.query.filter.is_empty() || remaining.limit == 0 || remaining.after.is_none()
     }
 
-    /// The page as far as it was found, at least one step after the question.
+    /// Returns the rows found so far. Panics if `step` was never called.
     #[must_use]
     pub fn page(self) -> JobsPage {
-        self.found.expect("a search has made its first step")
+        self.result.expect("step() is called before page()")
     }
 }
 
-/// A page without rows: its counts. How many match is counted as far as one step reaches.
-fn start(core: &CoreView<'_>, question: &Question) -> JobsPage {
-    let asked = &question.page;
-    let counts = chip_counts(core.engine.counts(asked.queue.as_deref()));
-    let in_question = asked.state.map_or(counts.all, |state| count_of(&counts, words::state_view(Some(state))));
-    let (total, counted) = if question.filter.is_empty() {
-        (in_question, true)
+/// Returns a page with counts but no rows. Matches are counted only as far as one step reaches.
+fn empty_page(core: &CoreView<'_>, query: &Question) -> JobsPage {
+    let page = &query.page;
+    let counts = chip_counts(core.engine.counts(page.queue.as_deref()));
+    let unfiltered = page.state.map_or(counts.all, |state| count_of(&counts, words::state_view(Some(state))));
+    let (total, counted) = if query.filter.is_empty() {
+        (unfiltered, true)
     } else {
-        let everything = EngineQuery { after: None, limit: usize::MAX, ..asked.clone() };
-        let found = question.look(core, &everything);
+        let unpaged = EngineQuery { after: None, limit: usize::MAX, ..page.clone() };
+        let found = query.scan(core, &unpaged);
         (found.jobs.len() as u64, found.next.is_none())
     };
     JobsPage {
@@ -202,42 +191,38 @@ fn start(core: &CoreView<'_>, question: &Question) -> JobsPage {
     }
 }
 
-/// A search for all jobs that match, not only a page of them.
-pub struct Matching {
-    question: Question,
-    /// Those found.
+/// An incremental search for all matching jobs, up to a limit.
+pub struct MatchAll {
+    query: Question,
     pub jobs: Vec<Generation>,
-    /// Whether there may be more.
+    /// Whether more jobs may match.
     pub more: bool,
 }
 
-impl Matching {
-    /// At most `max`.
+impl MatchAll {
     #[must_use]
-    pub fn new(mut question: Question, max: usize) -> Matching {
-        question.page = EngineQuery { after: None, limit: max, ..question.page };
-        Matching { question, jobs: Vec::new(), more: true }
+    pub fn new(mut query: Question, max: usize) -> MatchAll {
+        query.page = EngineQuery { after: None, limit: max, ..query.page };
+        MatchAll { query, jobs: Vec::new(), more: true }
     }
 
-    /// Continues the search. Runs on the core thread.
     #[must_use]
-    pub fn step(mut self, core: &CoreView<'_>) -> Matching {
-        let found = self.question.look(core, &self.question.page);
-        self.question.page.limit -= found.jobs.len();
+    pub fn step(mut self, core: &CoreView<'_>) -> MatchAll {
+        let found = self.query.scan(core, &self.query.page);
+        self.query.page.limit -= found.jobs.len();
         self.jobs.extend(found.jobs);
         self.more = found.next.is_some();
-        self.question.page.after = found.next;
+        self.query.page.after = found.next;
         self
     }
 
-    /// Whether all are found, or as many as were wanted.
     #[must_use]
     pub fn is_done(&self) -> bool {
-        !self.more || self.question.page.limit == 0
+        !self.more || self.query.page.limit == 0
     }
 }
 
-/// Counts for chips. What is ready while its queue is paused counts as waiting: it is, only nothing takes it.
+/// Returns the counts for the state chips. Ready jobs in a paused queue count as waiting.
 fn chip_counts(counts: reply::JobCounts) -> JobCounts {
     JobCounts {
         all: counts_of(counts),
@@ -251,13 +236,11 @@ fn chip_counts(counts: reply::JobCounts) -> JobCounts {
     }
 }
 
-/// How many jobs there are, in all states together.
 pub fn counts_of(counts: reply::JobCounts) -> u64 {
     let live = counts.waiting + counts.paused + counts.prioritized + counts.delayed + counts.active;
     live + counts.waiting_children + counts.completed + counts.failed
 }
 
-/// Jobs in one state.
 pub fn count_of(counts: &JobCounts, state: JobState) -> u64 {
     match state {
         JobState::Waiting => counts.waiting,
@@ -271,25 +254,25 @@ pub fn count_of(counts: &JobCounts, state: JobState) -> u64 {
     }
 }
 
-/// A job with what its fields need.
-struct Known<'a> {
+/// A job with the context needed to evaluate a filter.
+struct FilterRow<'a> {
     pub(crate) job: &'a Job,
     now: Timestamp,
-    /// Bytes of payloads that this step may still search.
+    /// Payload bytes that this step may still search.
     budget: &'a Cell<usize>,
 }
 
-impl Row<Field> for Known<'_> {
-    fn text(&self, field: Field, is: &mut dyn FnMut(&str) -> bool) -> bool {
+impl Row<Field> for FilterRow<'_> {
+    fn text(&self, field: Field, matches: &mut dyn FnMut(&str) -> bool) -> bool {
         let job = self.job;
         match field {
-            Field::Queue => is(&job.spec.queue),
-            Field::State => is(job.state_name(self.now).as_str()),
-            Field::Id => id_is(&job.id, is),
-            Field::Name => is(&job.spec.name),
-            Field::Key => job.dedup_key.as_ref().is_some_and(|key| is(key)),
-            Field::Error => error(job).is_some_and(is),
-            Field::Reason => job.failure().is_some_and(|failure| is(failure.reason.as_str())),
+            Field::Queue => matches(&job.spec.queue),
+            Field::State => matches(job.state_name(self.now).as_str()),
+            Field::Id => id_is(&job.id, matches),
+            Field::Name => matches(&job.spec.name),
+            Field::Key => job.dedup_key.as_ref().is_some_and(|key| matches(key)),
+            Field::Error => error(job).is_some_and(matches),
+            Field::Reason => job.failure().is_some_and(|failure| matches(failure.reason.as_str())),
             Field::Attempts | Field::Priority | Field::Age | Field::Added | Field::Ended | Field::Failed => false,
         }
     }
@@ -308,17 +291,17 @@ impl Row<Field> for Known<'_> {
 
     fn has_word(&self, word: &Needle) -> bool {
         let job = self.job;
-        let is = |text: &str| word.is_in(text.as_bytes());
-        is(&job.spec.name)
-            || is(&job.spec.queue)
-            || job.dedup_key.as_ref().is_some_and(|key| is(key))
-            || error(job).is_some_and(is)
+        let matches = |text: &str| word.is_in(text.as_bytes());
+        matches(&job.spec.name)
+            || matches(&job.spec.queue)
+            || job.dedup_key.as_ref().is_some_and(|key| matches(key))
+            || error(job).is_some_and(matches)
             || id_has_word(&job.id, word)
             || matches!(&job.data, Blob::InMemory(data) if searched(data, word, self.budget))
     }
 }
 
-/// Attempts that have started: the failed ones, and the one that runs or ended well.
+/// Counts the attempts that have started: the failed ones, plus the running or successful one.
 pub fn attempts_made(job: &Job) -> u32 {
     match job.state {
         StoredState::Active | StoredState::Completed => job.attempts + 1,
@@ -326,7 +309,6 @@ pub fn attempts_made(job: &Job) -> u32 {
     }
 }
 
-/// Rows of these jobs.
 pub fn rows<'a>(core: &CoreView<'_>, jobs: impl Iterator<Item = &'a Job>) -> Vec<JobRow> {
     let inspector = KeyInspector::new(core);
     jobs.map(|job| row(core, &inspector, job)).collect()
@@ -373,17 +355,17 @@ fn holder(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> Optio
 }
 
 fn job_key(core: &CoreView<'_>, job: &Job) -> Option<JobKey> {
-    let (key, asked) = (job.dedup_key.as_deref()?, &job.spec.dedup);
+    let (key, dedup) = (job.dedup_key.as_deref()?, &job.spec.dedup);
     let entry = core.engine.key(&job.spec.queue, key, core.now);
     let held = entry.filter(|entry| entry.owner == job.key);
-    let ttl = held.map_or(asked.ttl, |entry| entry.ttl());
+    let ttl = held.map_or(dedup.ttl, |entry| entry.ttl());
     Some(JobKey {
         key: key.to_owned(),
         held: held.is_some(),
         holder_id: entry.filter(|entry| entry.owner != job.key).map(|entry| entry.owner_id.to_string()),
         ttl_ms: ttl.map(|ttl| ttl.0),
         expires_at: held.and_then(|entry| entry.expires_at()).map(|end| end.0),
-        strategy: words::strategy(asked),
+        strategy: words::strategy(dedup),
         absorbed: held.map_or(0, |entry| entry.stats().collapsed),
     })
 }

@@ -1,5 +1,5 @@
-//! Actions on one key: each is an engine command that names the owner and generation that were on the screen, and its
-//! outcome in words. Actions on many keys are in `bulk.rs`.
+//! Actions on a single key. Each command carries the owner or generation that the user saw, so a key that has changed
+//! since is not affected. Bulk actions are in `bulk.rs`.
 
 use crate::api::request::{BrokerAction, KeyRef, KeyWindow, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
@@ -13,7 +13,7 @@ use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
 
 impl KeyRef {
-    /// The command that frees it, if it is still what was on the screen.
+    /// Returns the command that releases the key if its owner has not changed.
     pub fn release(&self) -> Command {
         Command::Key(KeyCommand::ReleaseKey {
             queue: Arc::from(&*self.queue),
@@ -23,7 +23,7 @@ impl KeyRef {
         })
     }
 
-    /// The command that undoes its release.
+    /// Returns the command that undoes the release.
     pub fn restore(&self) -> Command {
         Command::Key(KeyCommand::RestoreKey {
             queue: Arc::from(&*self.queue),
@@ -33,8 +33,8 @@ impl KeyRef {
     }
 }
 
-/// An action on a key names the key, so that an empty form releases nothing.
-fn named(key: KeyRef) -> Result<KeyRef, ApiError> {
+/// Rejects an empty queue or key, so that an empty form cannot release anything.
+fn validate(key: KeyRef) -> Result<KeyRef, ApiError> {
     let missing = [("queue", &key.queue), ("key", &key.key)].into_iter().find(|(_, text)| text.is_empty());
     match missing {
         Some((field, _)) => {
@@ -44,9 +44,9 @@ fn named(key: KeyRef) -> Result<KeyRef, ApiError> {
     }
 }
 
-/// Frees a key.
+/// Releases a key. The result includes an undo request.
 pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
-    let key = named(key)?;
+    let key = validate(key)?;
     let result = match act(broker, key.release()).await? {
         Done::Yes => {
             let message = format!("Released {}.", code(&key.key));
@@ -57,13 +57,13 @@ pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
                 ..done(message)
             }
         }
-        Done::No(text) => read_core(broker, move |core| not_as_seen(core, &key, text)).await?,
+        Done::No(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
     };
     Ok(result)
 }
 
-/// Says what the key is now, for whoever saw something older.
-pub fn not_as_seen(core: &CoreView<'_>, key: &KeyRef, text: String) -> ActionResult {
+/// Explains a rejected change from the key's current state.
+pub fn change_refused(core: &CoreView<'_>, key: &KeyRef, text: String) -> ActionResult {
     let Some(entry) = core.engine.key(&key.queue, &key.key, core.now) else {
         return refused(RefusalCode::Gone, format!("Key {} is already free. Nothing was changed.", code(&key.key)));
     };
@@ -78,9 +78,8 @@ pub fn not_as_seen(core: &CoreView<'_>, key: &KeyRef, text: String) -> ActionRes
     ActionResult { job_id: Some(entry.owner_id.to_string()), ..refused(RefusalCode::Changed, message) }
 }
 
-/// Puts a released key back.
 pub async fn restore(broker: &BrokerHandle, key: KeyRef) -> Outcome {
-    let key = named(key)?;
+    let key = validate(key)?;
     let result = match act(broker, key.restore()).await? {
         Done::Yes => {
             let owner = short_id(&JobId::parse(&key.owner_id));
@@ -94,7 +93,6 @@ pub async fn restore(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     Ok(result)
 }
 
-/// Says why a key cannot be put back.
 pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionResult {
     match core.engine.key(&key.queue, &key.key, core.now) {
         Some(entry) => {
@@ -106,24 +104,25 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
     }
 }
 
-/// Gives a key another window.
-pub async fn set_window(broker: &BrokerHandle, wanted: KeyWindow) -> Outcome {
+/// Changes or removes a key's TTL. The result includes an undo request.
+pub async fn set_window(broker: &BrokerHandle, request: KeyWindow) -> Outcome {
     let out_of_range = |field: &str| ApiError {
         code: ApiErrorCode::BadRequest,
         message: format!("{field}: must be between 1ms and 365 days from now"),
     };
-    if wanted.ttl_ms.is_some_and(|ttl| !(1..=WINDOW_MS_MAX).contains(&ttl)) {
+    if request.ttl_ms.is_some_and(|ttl| !(1..=WINDOW_MS_MAX).contains(&ttl)) {
         return Err(out_of_range("ttlMs"));
     }
-    let key = KeyRef { queue: wanted.queue, key: wanted.key, owner_id: wanted.owner_id, generation: wanted.generation };
-    let seen = key.clone();
-    let (now, before) = read_core(broker, move |core| {
-        let entry = core.engine.key(&seen.queue, &seen.key, core.now);
+    let key =
+        KeyRef { queue: request.queue, key: request.key, owner_id: request.owner_id, generation: request.generation };
+    let lookup = key.clone();
+    let (now, previous) = read_core(broker, move |core| {
+        let entry = core.engine.key(&lookup.queue, &lookup.key, core.now);
         (core.now, entry.map(|entry| (entry.ttl(), entry.expires_at())))
     })
     .await?;
-    let ttl = wanted.ttl_ms.map(Millis);
-    let until = wanted.expires_at.map(Timestamp).or(ttl.map(|ttl| now.plus(ttl)));
+    let ttl = request.ttl_ms.map(Millis);
+    let until = request.expires_at.map(Timestamp).or(ttl.map(|ttl| now.plus(ttl)));
     if until.is_some_and(|until| until.since(now).0 > WINDOW_MS_MAX) {
         return Err(out_of_range("expiresAt"));
     }
@@ -137,19 +136,19 @@ pub async fn set_window(broker: &BrokerHandle, wanted: KeyWindow) -> Outcome {
     };
     let result = match act(broker, Command::Key(KeyCommand::SetKeyWindow(change))).await? {
         Done::Yes => {
-            let undo = before.map(|(ttl, until)| {
-                Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(key.window(ttl, until))))
+            let undo = previous.map(|(ttl, until)| {
+                Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(key.ttl_request(ttl, until))))
             });
             let job_id = Some(key.owner_id.clone());
-            ActionResult { job_id, undo, ..done(window_sentence(&key.key, ttl, until, now)) }
+            ActionResult { job_id, undo, ..done(ttl_message(&key.key, ttl, until, now)) }
         }
-        Done::No(text) => read_core(broker, move |core| not_as_seen(core, &key, text)).await?,
+        Done::No(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
     };
     Ok(result)
 }
 
 impl KeyRef {
-    fn window(&self, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyWindow {
+    fn ttl_request(&self, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyWindow {
         let KeyRef { queue, key, owner_id, generation } = self.clone();
         KeyWindow {
             queue,
@@ -162,7 +161,7 @@ impl KeyRef {
     }
 }
 
-fn window_sentence(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {
+fn ttl_message(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {
     match (ttl, until) {
         (Some(ttl), Some(until)) if until == now.plus(ttl) => {
             format!("Key {} now expires in {}.", code(key), span(ttl))

@@ -1,12 +1,12 @@
-//! Releasing many keys: a preview, the release itself, and its undo. Keys that changed meanwhile are left alone and
-//! listed with the reason; nothing is undone because of them.
+//! Bulk key release, with its preview and undo. Keys that have changed since they were loaded are skipped and reported
+//! with a reason; the other releases are not rolled back.
 
 use crate::api::request::{KeyRef, KeysChosen, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, KeyGroup, KeysPreview, RefusalCode, Skipped};
-use crate::keys::actions::{self, not_as_seen, restore_refused};
+use crate::keys::actions::{self, change_refused, restore_refused};
 use crate::keys::health::HealthCache;
-use crate::keys::row::{self, Held, Question};
-use crate::keys::search::Matching;
+use crate::keys::row::{self, HeldKey, Question};
+use crate::keys::search::MatchAll;
 use crate::query::attention::KeyInspector;
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::query::limits::{BULK_AT_ONCE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
@@ -19,28 +19,23 @@ use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
 use std::collections::BTreeMap;
 
-/// The keys that a request is about, parsed.
-pub enum Chosen {
+/// The parsed form of a request's key selection.
+pub enum Selection {
     Refs(Vec<KeyRef>),
     Matching(Box<Question>),
 }
 
-/// Parses which keys a request is about.
-///
-/// # Errors
-/// Too many keys, or a filter with a mistake.
-fn chosen(keys: KeysChosen) -> Result<Chosen, ApiError> {
+fn parse_selection(keys: KeysChosen) -> Result<Selection, ApiError> {
     match keys {
-        KeysChosen::Refs { keys } => Ok(Chosen::Refs(bounded(keys)?)),
+        KeysChosen::Refs { keys } => Ok(Selection::Refs(bounded(keys)?)),
         KeysChosen::Matching { filter, chip } => {
             let query = KeysQuery { filter, chip, ..KeysQuery::default() };
-            Ok(Chosen::Matching(Box::new(row::question(&query)?)))
+            Ok(Selection::Matching(Box::new(row::question(&query)?)))
         }
     }
 }
 
-/// # Errors
-/// More keys than one action takes.
+/// Rejects more than [`BULK_KEYS_MAX`] keys.
 pub fn bounded(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
     match keys.len() {
         0..=BULK_KEYS_MAX => Ok(keys),
@@ -51,42 +46,41 @@ pub fn bounded(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
     }
 }
 
-/// A key as it is now, if it is still what was on the screen.
-fn as_seen<'a>(core: &CoreView<'a>, seen: &KeyRef) -> Option<&'a KeyEntry> {
-    core.engine.key(&seen.queue, &seen.key, core.now).filter(|entry| entry.owner == Generation(seen.generation))
+/// Returns the key's entry if it still has the owner that `key_ref` names.
+fn unchanged_entry<'a>(core: &CoreView<'a>, key_ref: &KeyRef) -> Option<&'a KeyEntry> {
+    core.engine
+        .key(&key_ref.queue, &key_ref.key, core.now)
+        .filter(|entry| entry.owner == Generation(key_ref.generation))
 }
 
-/// What a release would do.
-///
-/// # Errors
-/// The broker does not run.
+/// Returns what the release would do, without changing anything.
 pub async fn preview(broker: &BrokerHandle, keys: KeysChosen, health: &HealthCache) -> Result<KeysPreview, ApiError> {
-    let question = match chosen(keys)? {
-        Chosen::Refs(keys) => {
+    let query = match parse_selection(keys)? {
+        Selection::Refs(keys) => {
             return read_core(broker, move |core| {
-                let entries: Vec<&KeyEntry> = keys.iter().filter_map(|seen| as_seen(core, seen)).collect();
-                found(core, &entries, keys.clone(), false)
+                let entries: Vec<&KeyEntry> =
+                    keys.iter().filter_map(|key_ref| unchanged_entry(core, key_ref)).collect();
+                build_preview(core, &entries, keys.clone(), false)
             })
             .await;
         }
-        Chosen::Matching(question) => question,
+        Selection::Matching(query) => query,
     };
-    let mut matching = Matching::new(*question, health.get(broker).await?, BULK_KEYS_MAX);
-    while !matching.done {
-        matching = read_core(broker, move |core| matching.step(core)).await?;
+    let mut search = MatchAll::new(*query, health.get(broker).await?, BULK_KEYS_MAX);
+    while !search.done {
+        search = read_core(broker, move |core| search.step(core)).await?;
     }
     read_core(broker, move |core| {
-        let entries = matching.keys.iter().filter_map(|entry| core.engine.key_by_entry(*entry));
+        let entries = search.keys.iter().filter_map(|entry| core.engine.key_by_entry(*entry));
         let entries: Vec<&KeyEntry> = entries.collect();
         let inspector = KeyInspector::new(core);
-        let keys = entries.iter().map(|entry| seen(&inspector, entry)).collect();
-        found(core, &entries, keys, matching.more)
+        let keys = entries.iter().map(|entry| to_key_ref(&inspector, entry)).collect();
+        build_preview(core, &entries, keys, search.more)
     })
     .await
 }
 
-/// What a release of these keys would do; runs on the core thread.
-fn found(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, more: bool) -> KeysPreview {
+fn build_preview(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, more: bool) -> KeysPreview {
     let inspector = KeyInspector::new(core);
     let mut by_state: BTreeMap<u8, (Option<JobState>, u64)> = BTreeMap::new();
     for entry in entries {
@@ -94,7 +88,7 @@ fn found(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, more: bo
         by_state.entry(risk(state)).or_insert((state, 0)).1 += 1;
     }
     let row = |entry: &&KeyEntry| {
-        let held = Held { core, entry, queue: &inspector.queue(entry.queue).name, codes: Default::default() };
+        let held = HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: Default::default() };
         row::row(&inspector, &held)
     };
     KeysPreview {
@@ -112,7 +106,7 @@ fn found(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, more: bo
     }
 }
 
-fn seen(inspector: &KeyInspector<'_>, entry: &KeyEntry) -> KeyRef {
+fn to_key_ref(inspector: &KeyInspector<'_>, entry: &KeyEntry) -> KeyRef {
     KeyRef {
         queue: inspector.queue(entry.queue).name.to_string(),
         key: entry.key.to_string(),
@@ -121,7 +115,7 @@ fn seen(inspector: &KeyInspector<'_>, entry: &KeyEntry) -> KeyRef {
     }
 }
 
-/// Order of the groups: the riskiest last.
+/// Orders the preview's groups, riskiest last.
 fn risk(state: Option<JobState>) -> u8 {
     match state {
         None => 0,
@@ -135,7 +129,7 @@ fn risk(state: Option<JobState>) -> u8 {
     }
 }
 
-/// What becomes of owners in this state, and of the next adds.
+/// Describes the owners in this state, and what the next add does after the release.
 pub fn group(state: Option<JobState>, keys: u64) -> KeyGroup {
     let owners = plural(keys, "owner");
     let are = if keys == 1 { "is" } else { "are" };
@@ -164,20 +158,20 @@ pub fn group(state: Option<JobState>, keys: u64) -> KeyGroup {
     KeyGroup { state: state_view(state), keys, owners, next: next.to_owned() }
 }
 
-/// Runs a command for each key, many to a commit. Returns the keys that it changed, those that were refused with the
-/// reason, and the error that ended it early.
+/// Runs a command for each key, in batches. Returns the changed keys, the rejected keys with their reasons, and the
+/// error that stopped the run, if any.
 async fn run(
     broker: &BrokerHandle,
     keys: &[KeyRef],
     command: fn(&KeyRef) -> Command,
 ) -> (Vec<KeyRef>, Vec<(KeyRef, String)>, Option<String>) {
     let (mut changed, mut refused) = (Vec::new(), Vec::new());
-    for part in keys.chunks(BULK_AT_ONCE) {
-        // All commands of a part are sent before the first answer is awaited, so that they share a commit.
-        let acts: Vec<_> = part.iter().map(|key| broker.begin(command(key))).collect();
-        for (key, act) in part.iter().zip(acts) {
-            match act.await.reply {
-                Ok(Reply::Rejected(why)) => refused.push((key.clone(), why.to_string())),
+    for batch in keys.chunks(BULK_AT_ONCE) {
+        // Send the whole batch before awaiting the first reply, so that its commands share a commit.
+        let pending: Vec<_> = batch.iter().map(|key| broker.begin(command(key))).collect();
+        for (key, response) in batch.iter().zip(pending) {
+            match response.await.reply {
+                Ok(Reply::Rejected(reason)) => refused.push((key.clone(), reason.to_string())),
                 Ok(_) => changed.push(key.clone()),
                 Err(error) => return (changed, refused, Some(error.to_string())),
             }
@@ -186,19 +180,18 @@ async fn run(
     (changed, refused, None)
 }
 
-/// What became of a release of many keys.
+/// The result of a bulk release.
 pub struct Released<'a> {
     pub keys: u64,
-    /// Left out because their owners were active.
+    /// Keys skipped because their owners were active.
     pub active: u64,
-    /// Left alone because they had changed.
+    /// Keys skipped because they had changed.
     pub changed: u64,
-    /// Why it ended early.
+    /// The error that stopped the release early.
     pub error: Option<&'a str>,
 }
 
 impl Released<'_> {
-    /// The same in words.
     pub fn message(&self) -> String {
         let Released { keys, active, changed, error } = *self;
         let mut message = format!("Released {}.", plural(keys, "key"));
@@ -215,11 +208,11 @@ impl Released<'_> {
     }
 }
 
-/// What became of an undo of that.
-pub fn restored(keys: u64, not: u64, error: Option<&str>) -> String {
+/// Formats the result message of a bulk restore.
+pub fn restored(keys: u64, failed: u64, error: Option<&str>) -> String {
     let mut message = format!("{} {} held again.", plural(keys, "key"), if keys == 1 { "is" } else { "are" });
-    if not > 0 {
-        message.push_str(&format!(" {} could not be restored.", count(not)));
+    if failed > 0 {
+        message.push_str(&format!(" {} could not be restored.", count(failed)));
     }
     if let Some(error) = error {
         message.push_str(&format!(" The action then stopped with an error: {error}"));
@@ -227,66 +220,65 @@ pub fn restored(keys: u64, not: u64, error: Option<&str>) -> String {
     message
 }
 
-/// Frees many keys.
-pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, leave_out_active: bool) -> Outcome {
+pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool) -> Outcome {
     let mut keys = bounded(keys)?;
     let mut active = 0;
-    if leave_out_active {
-        let asked = keys.len();
+    if skip_active {
+        let requested = keys.len();
         keys = read_core(broker, move |core| {
-            keys.retain(|seen| !as_seen(core, seen).is_some_and(|entry| is_active(core, entry)));
+            keys.retain(|key_ref| !unchanged_entry(core, key_ref).is_some_and(|entry| is_active(core, entry)));
             keys
         })
         .await?;
-        active = (asked - keys.len()) as u64;
+        active = (requested - keys.len()) as u64;
     }
     let (released, changed, error) = run(broker, &keys, KeyRef::release).await;
-    let told = Released { keys: released.len() as u64, active, changed: changed.len() as u64, error: error.as_deref() };
-    let message = told.message();
-    let left_alone = read_core(broker, move |core| {
-        let why = |(seen, text): &(KeyRef, String)| left(seen, not_as_seen(core, seen, text.clone()).message);
-        changed.iter().take(SKIPPED_ROWS_MAX).map(why).collect()
+    let summary =
+        Released { keys: released.len() as u64, active, changed: changed.len() as u64, error: error.as_deref() };
+    let message = summary.message();
+    let skipped = read_core(broker, move |core| {
+        let to_row =
+            |(key_ref, text): &(KeyRef, String)| left(key_ref, change_refused(core, key_ref, text.clone()).message);
+        changed.iter().take(SKIPPED_ROWS_MAX).map(to_row).collect()
     })
     .await?;
-    let nothing = released.is_empty() && error.is_none() && !keys.is_empty();
-    let result = match error.is_some() || nothing {
+    let all_skipped = released.is_empty() && error.is_none() && !keys.is_empty();
+    let result = match error.is_some() || all_skipped {
         true => refused(RefusalCode::Changed, message),
         false => done(message),
     };
     let undo =
         (!released.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: released })));
-    Ok(ActionResult { left_alone, undo, ..result })
+    Ok(ActionResult { left_alone: skipped, undo, ..result })
 }
 
-/// Puts released keys back.
 pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
     if keys.len() == 1 {
         return actions::restore(broker, keys.remove(0)).await;
     }
-    let (back, not, error) = run(broker, &bounded(keys)?, KeyRef::restore).await;
-    let number = back.len() as u64;
-    let message = restored(number, not.len() as u64, error.as_deref());
-    let left_alone = read_core(broker, move |core| {
-        let why = |(seen, text): &(KeyRef, String)| left(seen, restore_refused(core, seen, text).message);
-        not.iter().take(SKIPPED_ROWS_MAX).map(why).collect()
+    let (succeeded, failed, error) = run(broker, &bounded(keys)?, KeyRef::restore).await;
+    let total = succeeded.len() as u64;
+    let message = restored(total, failed.len() as u64, error.as_deref());
+    let skipped = read_core(broker, move |core| {
+        let to_row = |(key_ref, text): &(KeyRef, String)| left(key_ref, restore_refused(core, key_ref, text).message);
+        failed.iter().take(SKIPPED_ROWS_MAX).map(to_row).collect()
     })
     .await?;
-    let result = match error.is_some() || number == 0 {
+    let result = match error.is_some() || total == 0 {
         true => refused(RefusalCode::NotPossible, message),
         false => done(message),
     };
-    Ok(ActionResult { left_alone, ..result })
+    Ok(ActionResult { left_alone: skipped, ..result })
 }
 
 fn is_active(core: &CoreView<'_>, entry: &KeyEntry) -> bool {
     core.engine.job_by_key(entry.owner).is_some_and(|job| job.state_name(core.now) == JobState::Active)
 }
 
-/// One that was left alone.
-pub fn left(seen: &KeyRef, reason: String) -> Skipped {
-    Skipped { id: seen.key.clone(), queue: seen.queue.clone(), reason }
+pub fn left(key_ref: &KeyRef, reason: String) -> Skipped {
+    Skipped { id: key_ref.key.clone(), queue: key_ref.queue.clone(), reason }
 }
 
-fn were(number: u64) -> &'static str {
-    if number == 1 { "was" } else { "were" }
+fn were(total: u64) -> &'static str {
+    if total == 1 { "was" } else { "were" }
 }

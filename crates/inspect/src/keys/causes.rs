@@ -1,8 +1,8 @@
-//! What needs attention, by cause: one reason in one queue is one thing, however many keys it concerns.
+//! Groups key alerts by code and queue, so that one problem is reported once however many keys it affects.
 
 use crate::api::view::{ApiError, Attention, AttentionCause, AttentionCode, AttentionView};
 use crate::keys::health::{Health, HealthCache};
-use crate::keys::row::{Held, row};
+use crate::keys::row::{HeldKey, row};
 use crate::query::attention::{Codes, KeyInspector, adds_were, code_place, severity};
 use crate::query::core_access::read_core;
 use crate::query::limits::ATTENTION_ROWS_MAX;
@@ -13,87 +13,84 @@ use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// A reason to look, with the keys of one queue that it concerns.
+/// The keys of one queue that have the same alert.
 #[derive(Clone, Copy, Debug)]
-struct Cause {
+struct AlertGroup {
     code: AttentionCode,
     keys: u64,
-    /// Adds that these keys deduplicated; for lost data, of those with other data.
+    /// Adds that these keys deduplicated. For `DataLost`, only those with a different payload.
     adds: u64,
-    /// The key that was taken first.
-    first: (Timestamp, EntryId),
+    /// The key that has been held longest.
+    oldest: (Timestamp, EntryId),
 }
 
-/// All causes, worst first, then by queue.
+/// All groups, ordered by severity, then by queue.
 #[derive(Debug, Default)]
-pub struct Causes(BTreeMap<(u32, u32), Cause>);
+pub struct AlertGroups(BTreeMap<(u32, u32), AlertGroup>);
 
-impl Causes {
-    /// How many there are.
+impl AlertGroups {
     pub fn len(&self) -> u64 {
         self.0.len() as u64
     }
 
-    /// Takes what there is to look at about a key.
-    pub fn take(&mut self, entry: &KeyEntry, codes: Codes) {
+    /// Adds a key to the group of each of its alerts.
+    pub fn record(&mut self, entry: &KeyEntry, codes: Codes) {
         let (QueueId(queue), stats) = (entry.queue, entry.stats());
         for code in codes.iter() {
             let adds = if code == AttentionCode::DataLost { stats.data_differs } else { stats.collapsed };
-            let first = (entry.registered_at, entry.entry);
-            let cause = self.0.entry((code_place(code), queue)).or_insert(Cause { code, keys: 0, adds: 0, first });
-            cause.keys += 1;
-            cause.adds += adds;
-            cause.first = cause.first.min(first);
+            let oldest = (entry.registered_at, entry.entry);
+            let group =
+                self.0.entry((code_place(code), queue)).or_insert(AlertGroup { code, keys: 0, adds: 0, oldest });
+            group.keys += 1;
+            group.adds += adds;
+            group.oldest = group.oldest.min(oldest);
         }
     }
 }
 
-/// What needs attention, worst first.
-///
-/// # Errors
-/// The broker does not run.
+/// Returns the alert groups, most severe first.
 pub async fn view(broker: &BrokerHandle, health: &HealthCache) -> Result<AttentionView, ApiError> {
     let health = health.get(broker).await?;
-    read_core(broker, move |core| seen(core, &health)).await
+    read_core(broker, move |core| build_view(core, &health)).await
 }
 
-fn seen(core: &CoreView<'_>, health: &Health) -> AttentionView {
+fn build_view(core: &CoreView<'_>, health: &Health) -> AttentionView {
     let inspector = KeyInspector::new(core);
-    let known = |cause: &Cause| Some((*cause, core.engine.key_by_entry(cause.first.1)?));
-    let causes = health.causes().0.values().filter_map(known).take(ATTENTION_ROWS_MAX);
+    let with_entry = |group: &AlertGroup| Some((*group, core.engine.key_by_entry(group.oldest.1)?));
+    let groups = health.causes().0.values().filter_map(with_entry).take(ATTENTION_ROWS_MAX);
     AttentionView {
         revision: core.revision,
         now: core.now.0,
         total: health.causes().len(),
-        causes: causes.map(|(cause, entry)| shown(core, &inspector, health, cause, entry)).collect(),
+        causes: groups.map(|(group, entry)| group_view(core, &inspector, health, group, entry)).collect(),
     }
 }
 
-fn shown(
+fn group_view(
     core: &CoreView<'_>,
     inspector: &KeyInspector<'_>,
     health: &Health,
-    cause: Cause,
+    group: AlertGroup,
     entry: &KeyEntry,
 ) -> AttentionCause {
     let queue = &inspector.queue(entry.queue).name;
-    let key = row(inspector, &Held { core, entry, queue, codes: health.codes(entry) });
-    let of_one = key.attention.iter().find(|what| what.code == cause.code).filter(|_| cause.keys == 1).cloned();
+    let key = row(inspector, &HeldKey { core, entry, queue, codes: health.codes(entry) });
+    let key_alert = key.attention.iter().find(|alert| alert.code == group.code).filter(|_| group.keys == 1).cloned();
     AttentionCause {
-        what: of_one.unwrap_or_else(|| of_many(cause, &code(queue))),
+        what: key_alert.unwrap_or_else(|| group_alert(group, &code(queue))),
         queue: queue.to_string(),
-        keys: cause.keys,
+        keys: group.keys,
         key,
     }
 }
 
-fn of_many(cause: Cause, queue: &str) -> Attention {
-    let (keys, adds) = (plural(cause.keys, "key"), adds_were(cause.adds));
-    let (title, text) = match cause.code {
+fn group_alert(group: AlertGroup, queue: &str) -> Attention {
+    let (keys, adds) = (plural(group.keys, "key"), adds_were(group.adds));
+    let (title, text) = match group.code {
         AttentionCode::NoWorker => (format!("No workers on {queue}"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
         AttentionCode::Paused => (format!("{queue} is paused"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
         AttentionCode::DataLost => (
-            format!("{queue}: {} had a different payload", plural(cause.adds, "duplicate")),
+            format!("{queue}: {} had a different payload", plural(group.adds, "duplicate")),
             format!("This affects {keys}. Discarded payloads are available only in the add log."),
         ),
         AttentionCode::OwnerMissing => (
@@ -126,6 +123,6 @@ fn of_many(cause: Cause, queue: &str) -> Attention {
             "Each key is held until its job finishes, and those jobs are not due for more than an hour.".to_owned(),
         ),
     };
-    let since = Some(cause.first.0.0);
-    Attention { code: cause.code, severity: severity(cause.code), title, text, since, heals_at: None }
+    let since = Some(group.oldest.0.0);
+    Attention { code: group.code, severity: severity(group.code), title, text, since, heals_at: None }
 }

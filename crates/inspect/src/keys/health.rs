@@ -1,11 +1,11 @@
-//! Warnings of all keys, found in one pass over them and cached.
+//! Computes and caches the alerts of all keys.
 //!
-//! A pass looks up every key's owner. With more than `KEY_STEP_MAX` keys it takes several steps, between which the core
-//! serves its clients, and its result is used again for a while. With fewer it is one step, repeated whenever something
-//! has changed.
+//! A scan looks up every key's owner. With more than `KEY_STEP_MAX` keys it takes several steps, between which the core
+//! serves clients, and its result is reused for a while. A smaller scan takes one step and is repeated after every
+//! change.
 
 use crate::api::view::ApiError;
-use crate::keys::causes::Causes;
+use crate::keys::causes::AlertGroups;
 use crate::keys::row::is_hot;
 use crate::query::attention::{Codes, KeyInspector};
 use crate::query::core_access::read_core;
@@ -18,178 +18,172 @@ use onceover_engine::time::Timestamp;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A result is used for at least this long, in ms.
-const FRESH_MS: i64 = 1_000;
-/// The result of a slow pass is used for so many times as long as the pass took, so that passes take about a tenth of
-/// the core's time at most.
-const REST_PER_WORK: i64 = 10;
-/// A pass that has not ended after this time, in ms, counts as given up by its caller, and another one may begin.
-const PASS_MS_MAX: i64 = 10_000;
+/// Minimum cache lifetime of a result.
+const MIN_CACHE_MS: i64 = 1_000;
+/// A slow scan's result is cached for this multiple of the scan's duration, so that scans use at most about a tenth of
+/// the core's time.
+const CACHE_TIME_FACTOR: i64 = 10;
+/// After this time, an unfinished scan counts as abandoned and another one may start.
+const SCAN_TIMEOUT_MS: i64 = 10_000;
 
-/// The result of a pass.
+/// The result of a scan.
 #[derive(Debug, Default)]
 pub struct Health {
-    began: i64,
-    ended: i64,
+    started_at: i64,
+    finished_at: i64,
     revision: u64,
-    /// Only keys with a warning.
+    /// Contains only keys that have an alert.
     codes: HashMap<EntryId, Codes>,
-    causes: Causes,
+    causes: AlertGroups,
     hot: HashSet<EntryId>,
-    /// The keys in `codes`, worst first, then by the end of their windows.
+    /// The keys in `codes`, ordered by severity, then by expiry.
     worst_first: Vec<(i64, i64, EntryId)>,
-    /// When the result changes although nothing happens, as when a window ends.
+    /// When the passage of time alone invalidates the result, for example because a TTL expires.
     stale_at: Option<Timestamp>,
 }
 
-/// Where a key stands in the order of attention: the worst first, then the soonest end.
-pub fn place(entry: &KeyEntry, codes: Codes) -> (i64, i64) {
-    (-i64::from(codes.rank()), entry.expires_at().map_or(i64::MAX, |end| end.0))
+/// Returns a key's position in the alert order: most severe first, then earliest expiry.
+pub fn urgency(entry: &KeyEntry, codes: Codes) -> (i64, i64) {
+    (-i64::from(codes.rank()), entry.expires_at().map_or(i64::MAX, |expiry| expiry.0))
 }
 
 impl Health {
-    /// The warnings about a key.
     pub fn codes(&self, entry: &KeyEntry) -> Codes {
         self.codes.get(&entry.entry).copied().unwrap_or_default()
     }
 
-    /// Whether it is deduplicating many adds.
+    /// Returns whether the key is deduplicating adds at a high rate.
     pub fn is_hot(&self, entry: &KeyEntry) -> bool {
         self.hot.contains(&entry.entry)
     }
 
-    /// The warnings by cause.
-    pub fn causes(&self) -> &Causes {
+    pub fn causes(&self) -> &AlertGroups {
         &self.causes
     }
 
-    /// The keys with a warning, in the order of attention.
+    /// Returns the keys that have an alert, in alert order.
     pub fn worst_first(&self) -> impl Iterator<Item = (Rank<'static>, EntryId)> + '_ {
-        let rank =
-            |(class, end, entry): (i64, i64, EntryId)| Rank { numbers: (class, end), texts: ("", ""), own: entry.0 };
-        self.worst_first.iter().map(move |place| (rank(*place), place.2))
+        let rank = |(severity, expiry, entry): (i64, i64, EntryId)| Rank {
+            numbers: (severity, expiry),
+            texts: ("", ""),
+            own: entry.0,
+        };
+        self.worst_first.iter().map(move |item| (rank(*item), item.2))
     }
 
-    /// How many keys have a warning.
-    pub fn attention(&self) -> u64 {
+    pub fn alert_count(&self) -> u64 {
         self.codes.len() as u64
     }
 
-    /// When the result changes although nothing happens.
     pub fn stale_at(&self) -> Option<Timestamp> {
         self.stale_at
     }
 
-    /// How many keys are deduplicating many adds.
-    pub fn hot(&self) -> u64 {
+    pub fn hot_count(&self) -> u64 {
         self.hot.len() as u64
     }
 }
 
-/// A pass under way.
-struct Pass {
-    found: Health,
-    /// The last key that was checked.
+struct Scan {
+    health: Health,
+    /// The last key scanned.
     after: Option<EntryId>,
     done: bool,
 }
 
-impl Pass {
-    fn step(mut self, core: &CoreView<'_>) -> Pass {
+impl Scan {
+    fn step(mut self, core: &CoreView<'_>) -> Scan {
         let inspector = KeyInspector::new(core);
-        let mut looked = 0;
+        let mut scanned = 0;
         for entry in core.engine.keys_by_entry(self.after).take(KEY_STEP_MAX) {
-            looked += 1;
+            scanned += 1;
             self.after = Some(entry.entry);
             let owner = core.engine.job_by_key(entry.owner);
             let codes = inspector.codes(entry, owner);
             let changes_at = inspector.changes_at(entry, owner);
-            self.found.stale_at = self.found.stale_at.into_iter().chain(changes_at).min();
+            self.health.stale_at = self.health.stale_at.into_iter().chain(changes_at).min();
             if !codes.is_empty() {
-                self.found.codes.insert(entry.entry, codes);
-                self.found.causes.take(entry, codes);
-                let (class, end) = place(entry, codes);
-                self.found.worst_first.push((class, end, entry.entry));
+                self.health.codes.insert(entry.entry, codes);
+                self.health.causes.record(entry, codes);
+                let (severity, expiry) = urgency(entry, codes);
+                self.health.worst_first.push((severity, expiry, entry.entry));
             }
             if is_hot(entry, core.now) {
-                self.found.hot.insert(entry.entry);
+                self.health.hot.insert(entry.entry);
             }
         }
-        self.done = looked < KEY_STEP_MAX;
-        self.found.ended = core.now.0;
+        self.done = scanned < KEY_STEP_MAX;
+        self.health.finished_at = core.now.0;
         self
     }
 }
 
 enum Step {
-    Known(Arc<Health>),
-    Looked(Pass),
+    Cached(Arc<Health>),
+    Scanned(Scan),
 }
 
-/// The last result, shared by all questions of an inspector.
+/// The latest scan result, shared by all requests to an inspector.
 #[derive(Clone, Debug, Default)]
-pub struct HealthCache(Arc<Mutex<Last>>);
+pub struct HealthCache(Arc<Mutex<CacheState>>);
 
 #[derive(Debug, Default)]
-struct Last {
+struct CacheState {
     health: Option<Arc<Health>>,
-    /// When a pass of several steps began; nobody else begins one meanwhile.
-    passing_since: Option<i64>,
+    /// Start time of a running multi-step scan. Other requests use the cached result meanwhile.
+    scanning_since: Option<i64>,
 }
 
 impl HealthCache {
-    /// The last result, or a new one where it is too old.
-    ///
-    /// # Errors
-    /// The broker does not run.
+    /// Returns the cached result, or scans again if it is stale.
     pub async fn get(&self, broker: &BrokerHandle) -> Result<Arc<Health>, ApiError> {
-        let mut pass = None;
+        let mut scan = None;
         loop {
             let cache = self.clone();
-            match read_core(broker, move |core| cache.step(core, pass)).await? {
-                Step::Known(health) => return Ok(health),
-                Step::Looked(looked) if looked.done => return Ok(self.keep(looked.found)),
-                Step::Looked(looked) => pass = Some(looked),
+            match read_core(broker, move |core| cache.step(core, scan)).await? {
+                Step::Cached(health) => return Ok(health),
+                Step::Scanned(next) if next.done => return Ok(self.store(next.health)),
+                Step::Scanned(next) => scan = Some(next),
             }
         }
     }
 
-    fn step(&self, core: &CoreView<'_>, pass: Option<Pass>) -> Step {
-        if let Some(pass) = pass {
-            return Step::Looked(pass.step(core));
+    fn step(&self, core: &CoreView<'_>, scan: Option<Scan>) -> Step {
+        if let Some(scan) = scan {
+            return Step::Scanned(scan.step(core));
         }
-        let mut last = self.last();
-        if let Some(health) = last.usable(core) {
-            return Step::Known(health);
+        let mut state = self.lock();
+        if let Some(health) = state.usable(core) {
+            return Step::Cached(health);
         }
-        last.passing_since = (core.engine.keys_len() > KEY_STEP_MAX).then_some(core.now.0);
-        drop(last);
-        let found = Health { began: core.now.0, revision: core.revision, ..Health::default() };
-        Step::Looked(Pass { found, after: None, done: false }.step(core))
+        state.scanning_since = (core.engine.keys_len() > KEY_STEP_MAX).then_some(core.now.0);
+        drop(state);
+        let health = Health { started_at: core.now.0, revision: core.revision, ..Health::default() };
+        Step::Scanned(Scan { health, after: None, done: false }.step(core))
     }
 
-    fn keep(&self, mut found: Health) -> Arc<Health> {
-        found.worst_first.sort_unstable();
-        let health = Arc::new(found);
-        *self.last() = Last { health: Some(Arc::clone(&health)), passing_since: None };
+    fn store(&self, mut health: Health) -> Arc<Health> {
+        health.worst_first.sort_unstable();
+        let health = Arc::new(health);
+        *self.lock() = CacheState { health: Some(Arc::clone(&health)), scanning_since: None };
         health
     }
 
-    /// It is replaced as a whole, so a panic elsewhere leaves a whole one.
-    fn last(&self) -> MutexGuard<'_, Last> {
+    /// Ignores poisoning, because a panic cannot leave the state partly updated.
+    fn lock(&self) -> MutexGuard<'_, CacheState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Last {
+impl CacheState {
     fn usable(&self, core: &CoreView<'_>) -> Option<Arc<Health>> {
         let health = self.health.as_ref()?;
-        let many = core.engine.keys_len() > KEY_STEP_MAX;
-        let is_passing = self.passing_since.is_some_and(|since| core.now.0 - since < PASS_MS_MAX);
-        let fresh_ms = FRESH_MS.max((health.ended - health.began) * REST_PER_WORK);
-        let is_over = health.stale_at.is_some_and(|at| at.is_due(core.now));
-        let is_fresh = core.now.0 - health.ended < fresh_ms && (many || !is_over);
-        let usable = if many { is_passing || is_fresh } else { is_fresh && health.revision == core.revision };
+        let is_multi_step = core.engine.keys_len() > KEY_STEP_MAX;
+        let is_scanning = self.scanning_since.is_some_and(|since| core.now.0 - since < SCAN_TIMEOUT_MS);
+        let fresh_ms = MIN_CACHE_MS.max((health.finished_at - health.started_at) * CACHE_TIME_FACTOR);
+        let is_stale = health.stale_at.is_some_and(|at| at.is_due(core.now));
+        let is_fresh = core.now.0 - health.finished_at < fresh_ms && (is_multi_step || !is_stale);
+        let usable = if is_multi_step { is_scanning || is_fresh } else { is_fresh && health.revision == core.revision };
         usable.then(|| Arc::clone(health))
     }
 }

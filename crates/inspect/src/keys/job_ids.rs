@@ -1,6 +1,6 @@
-//! Custom job ids of unfinished jobs, listed like keys: they are keys too, broker-wide, and end with their job.
+//! Lists the custom IDs of unfinished jobs as keys. An ID deduplicates across all queues until its job finishes.
 //!
-//! There can be a million, so a page checks a bounded number of them.
+//! There can be millions, so a page scans a bounded number of them.
 
 use crate::api::request::KeysSort;
 use crate::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage};
@@ -15,33 +15,35 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Job;
 use onceover_engine::time::Timestamp;
 
-struct Named<'a> {
+struct JobIdRow<'a> {
     job: &'a Job,
     now: Timestamp,
     id: String,
 }
 
-/// A page of them; `counts` are the numbers at the chips. Only the newest are checked, from the cursor on where the newest come
-/// first anyway.
-pub fn page(core: &CoreView<'_>, question: &Question, counts: KeyCounts) -> KeysPage {
-    let newest_first = !question.page.reverse && is_by_age(question.sort);
-    let after = question.page.after.as_ref().filter(|_| newest_first).map(|place| {
-        let (created_at, _) = place.numbers();
-        (Timestamp(created_at.saturating_neg()), Generation(place.own()))
+/// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the
+/// order is newest first.
+pub fn page(core: &CoreView<'_>, query: &Question, counts: KeyCounts) -> KeysPage {
+    let newest_first = !query.page.reverse && sorts_newest_first(query.sort);
+    let after = query.page.after.as_ref().filter(|_| newest_first).map(|sort_key| {
+        let (created_at, _) = sort_key.numbers();
+        (Timestamp(created_at.saturating_neg()), Generation(sort_key.own()))
     });
-    let in_order = newest_first && question.filter.is_empty();
-    let looked = if in_order { question.page.limit + 1 } else { JOB_ID_SCAN_MAX };
-    let known = core.engine.custom_ids(after).take(looked);
-    let named: Vec<Named<'_>> = known.map(|job| Named { job, now: core.now, id: job.id.to_string() }).collect();
-    let accepted = named.iter().filter(|named| question.filter.accepts(*named));
-    let rows: Vec<(Rank<'_>, &Named<'_>)> = accepted.map(|named| (named.rank(question.sort), named)).collect();
-    let total = if question.filter.is_empty() { counts.job_ids } else { rows.len() as u64 };
-    let (rows, next) = question.page.cut(rows);
+    let in_order = newest_first && query.filter.is_empty();
+    let scan_limit = if in_order { query.page.limit + 1 } else { JOB_ID_SCAN_MAX };
+    let jobs = core.engine.custom_ids(after).take(scan_limit);
+    let candidates: Vec<JobIdRow<'_>> =
+        jobs.map(|job| JobIdRow { job, now: core.now, id: job.id.to_string() }).collect();
+    let accepted = candidates.iter().filter(|candidate| query.filter.accepts(*candidate));
+    let rows: Vec<(Rank<'_>, &JobIdRow<'_>)> =
+        accepted.map(|candidate| (candidate.rank(query.sort), candidate)).collect();
+    let total = if query.filter.is_empty() { counts.job_ids } else { rows.len() as u64 };
+    let (rows, next) = query.page.cut(rows);
     KeysPage {
         revision: core.revision,
         now: core.now.0,
-        rows: rows.into_iter().map(|(_, named)| row(named.job, core.now)).collect(),
-        next: next.map(|place| place.cursor()),
+        rows: rows.into_iter().map(|(_, candidate)| row(candidate.job, core.now)).collect(),
+        next: next.map(|sort_key| sort_key.cursor()),
         total,
         hidden: counts.job_ids.saturating_sub(total),
         ended: Vec::new(),
@@ -49,8 +51,8 @@ pub fn page(core: &CoreView<'_>, question: &Question, counts: KeyCounts) -> Keys
     }
 }
 
-/// A job id has no window and no counters, so these orders are all the same for it.
-fn is_by_age(sort: KeysSort) -> bool {
+/// Returns whether `sort` falls back to newest first, because a job ID has no TTL or counters to sort by.
+fn sorts_newest_first(sort: KeysSort) -> bool {
     match sort {
         KeysSort::Attention | KeysSort::TimeLeft | KeysSort::Collapsed | KeysSort::LastDecision => true,
         KeysSort::Extended | KeysSort::Replaced | KeysSort::Strategy => true,
@@ -58,8 +60,7 @@ fn is_by_age(sort: KeysSort) -> bool {
     }
 }
 
-impl Named<'_> {
-    /// By text where that was requested, else the newest first: a job id has no window and no counters.
+impl JobIdRow<'_> {
     fn rank(&self, sort: KeysSort) -> Rank<'_> {
         let queue: &str = &self.job.spec.queue;
         let newest = (-self.job.created_at.0, ("", ""));
@@ -75,12 +76,12 @@ impl Named<'_> {
     }
 }
 
-impl Row<Field> for Named<'_> {
-    fn text(&self, field: Field, is: &mut dyn FnMut(&str) -> bool) -> bool {
+impl Row<Field> for JobIdRow<'_> {
+    fn text(&self, field: Field, matches: &mut dyn FnMut(&str) -> bool) -> bool {
         match field {
-            Field::Queue => is(&self.job.spec.queue),
-            Field::Key | Field::Owner => id_is(&self.job.id, is),
-            Field::State => is(self.job.state_name(self.now).as_str()),
+            Field::Queue => matches(&self.job.spec.queue),
+            Field::Key | Field::Owner => id_is(&self.job.id, matches),
+            Field::State => matches(self.job.state_name(self.now).as_str()),
             Field::Strategy | Field::Attention | Field::Left => false,
             Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
         }
@@ -101,7 +102,6 @@ impl Row<Field> for Named<'_> {
     }
 }
 
-/// The row of a job's custom id.
 pub fn row(job: &Job, now: Timestamp) -> KeyRow {
     KeyRow {
         queue: job.spec.queue.to_string(),

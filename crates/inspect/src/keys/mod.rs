@@ -1,4 +1,4 @@
-//! Deduplication keys: lists, details, actions.
+//! Deduplication key lists, details and actions for the local broker.
 
 pub(crate) mod actions;
 pub(crate) mod bulk;

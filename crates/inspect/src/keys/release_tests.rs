@@ -1,11 +1,11 @@
-//! The preview of a release, for every state of the owner.
+//! Tests for the release preview in every owner state.
 
 use super::*;
 use crate::testing::{NOW, entry};
 
 #[test]
-fn the_text_says_what_becomes_of_the_owner_and_of_the_next_add() {
-    let table = [
+fn preview_describes_the_owner_and_the_next_add() {
+    let cases = [
         (
             Some(JobState::Waiting),
             "Job …a1b2c3 remains waiting. The next add with key `k` creates a second job, and both will run.",
@@ -39,7 +39,7 @@ fn the_text_says_what_becomes_of_the_owner_and_of_the_next_add() {
             "Job …a1b2c3 no longer exists. The next add with key `k` creates a new job immediately instead of after 41s.",
         ),
     ];
-    for (state, text) in table {
-        assert_eq!(consequence(&entry(Some(41_000)), state, Some("mailer-1"), NOW), text);
+    for (state, text) in cases {
+        assert_eq!(describe_effect(&entry(Some(41_000)), state, Some("mailer-1"), NOW), text);
     }
 }

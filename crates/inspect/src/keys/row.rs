@@ -1,6 +1,6 @@
-//! The keys that are held: what they are found by, their orders and their rows.
+//! Filter fields, sort ranks and list rows of held keys.
 //!
-//! Pages are made by `search.rs`, custom job ids are listed by `job_ids.rs`, one key in full by `detail.rs`.
+//! `search.rs` builds pages, `job_ids.rs` lists custom job IDs, and `detail.rs` returns a single key.
 
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{ApiError, EndedKey, KeyKind, KeyRow, LastDecision, Strategy};
@@ -19,15 +19,15 @@ use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{FreedBy, FreedKey, KeyEntry, LastAdd};
 use onceover_engine::time::{Millis, Timestamp};
 
-/// Less than this left counts as expiring.
+/// A key with less time left than this counts as expiring.
 pub const EXPIRING: Millis = Millis(10_000);
-/// More deduplicated adds a minute than this count as hot.
+/// A key that deduplicates more adds per minute than this counts as hot.
 const HOT_PER_MINUTE: i64 = 60;
 const MINUTE_MS: i64 = 60_000;
-/// So long a key that ended is named with the pages.
-const ENDED_SHOWN: Millis = Millis(3_000);
+/// How long pages keep reporting a released key.
+const RELEASED_VISIBLE_FOR: Millis = Millis(3_000);
 
-/// What keys can be filtered by.
+/// The fields that a key filter can use.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Field {
     Queue,
@@ -61,7 +61,6 @@ const FIELDS: Fields<Field> = &[
     ("replaced", Kind::Number, Field::Replaced),
 ];
 
-/// A question about keys, understood.
 pub struct Question {
     pub filter: Filter<Field>,
     pub chip: KeysChip,
@@ -69,10 +68,7 @@ pub struct Question {
     pub page: Page,
 }
 
-/// Understands a query.
-///
-/// # Errors
-/// The filter has a mistake, or the cursor is none of ours.
+/// Validates a query's cursor and filter.
 pub fn question(query: &KeysQuery) -> Result<Question, ApiError> {
     let page = Page {
         after: query.after.as_deref().map(SortKey::parse).transpose()?,
@@ -82,18 +78,19 @@ pub fn question(query: &KeysQuery) -> Result<Question, ApiError> {
     Ok(Question { filter: Filter::parse(&query.filter, FIELDS)?, chip: query.chip, sort: query.sort, page })
 }
 
-/// A key with what its row needs. Its owner is looked up only where it is requested.
-pub struct Held<'a> {
+/// A key with the context needed to filter, sort and display it. The owner is looked up only on demand.
+pub struct HeldKey<'a> {
     pub core: &'a CoreView<'a>,
     pub entry: &'a KeyEntry,
     pub queue: &'a str,
     pub codes: Codes,
 }
 
-/// The keys that ended a moment ago, newest first: a row that was on the screen stays a little with its reason.
-pub fn ended(core: &CoreView<'_>) -> Vec<EndedKey> {
-    let lately = core.engine.freed_lately().take_while(|freed| core.now.since(freed.at) <= ENDED_SHOWN);
-    let one = |freed: &FreedKey| EndedKey {
+/// Returns the keys released in the last few seconds, newest first, so that the UI can briefly show why a row
+/// disappears.
+pub fn recently_released(core: &CoreView<'_>) -> Vec<EndedKey> {
+    let recent = core.engine.freed_lately().take_while(|freed| core.now.since(freed.at) <= RELEASED_VISIBLE_FOR);
+    let to_view = |freed: &FreedKey| EndedKey {
         queue: core.engine.queue_name(freed.entry.queue).to_string(),
         key: freed.entry.key.to_string(),
         generation: freed.owner.0,
@@ -105,28 +102,27 @@ pub fn ended(core: &CoreView<'_>) -> Vec<EndedKey> {
             by => words::freed(by).to_owned(),
         },
     };
-    lately.take(PAGE_ROWS_MAX).map(one).collect()
+    recent.take(PAGE_ROWS_MAX).map(to_view).collect()
 }
 
-/// The mean since the owner took the key, over a minute at least; a key that has calmed down is not hot any more.
+/// Returns whether the key deduplicates adds at a high rate. The rate is averaged since the owner took the key, over at
+/// least a minute. A key without an add in the last minute is not hot.
 pub fn is_hot(entry: &KeyEntry, now: Timestamp) -> bool {
     let age = now.since(entry.registered_at).0.max(MINUTE_MS);
-    let calm = entry.stats().last.is_none_or(|last| now.since(last.at).0 > MINUTE_MS);
-    let collapsed = i64::try_from(entry.stats().collapsed).unwrap_or(i64::MAX);
-    !calm && collapsed.saturating_mul(MINUTE_MS) > age.saturating_mul(HOT_PER_MINUTE)
+    let is_idle = entry.stats().last.is_none_or(|last| now.since(last.at).0 > MINUTE_MS);
+    let deduplicated = i64::try_from(entry.stats().collapsed).unwrap_or(i64::MAX);
+    !is_idle && deduplicated.saturating_mul(MINUTE_MS) > age.saturating_mul(HOT_PER_MINUTE)
 }
 
-impl<'a> Held<'a> {
+impl<'a> HeldKey<'a> {
     fn owner(&self) -> Option<&'a Job> {
         self.core.engine.job_by_key(self.entry.owner)
     }
 
-    /// Time left of its window.
-    pub fn left(&self) -> Option<Millis> {
+    pub fn time_left(&self) -> Option<Millis> {
         self.entry.expires_at().map(|end| end.since(self.core.now))
     }
 
-    /// Where it stands in an order.
     pub fn rank(&self, sort: KeysSort) -> Rank<'a> {
         let (entry, stats) = (self.entry, self.entry.stats());
         let fields = SortFields {
@@ -141,22 +137,22 @@ impl<'a> Held<'a> {
             replaced: stats.replaced,
         };
         let owner_state = || state_rank(self.owner().map(|job| job.state_name(self.core.now)));
-        fields.rank(sort, || health::place(entry, self.codes), owner_state, || strategy_word(strategy(self.owner())))
+        fields.rank(sort, || health::urgency(entry, self.codes), owner_state, || strategy_word(strategy(self.owner())))
     }
 }
 
-impl Row<Field> for Held<'_> {
-    fn text(&self, field: Field, is: &mut dyn FnMut(&str) -> bool) -> bool {
+impl Row<Field> for HeldKey<'_> {
+    fn text(&self, field: Field, matches: &mut dyn FnMut(&str) -> bool) -> bool {
         match field {
-            Field::Queue => is(self.queue),
-            Field::Key => is(&self.entry.key),
-            Field::Owner => id_is(&self.entry.owner_id, is),
-            Field::State => is(self.owner().map_or("gone", |job| job.state_name(self.core.now).as_str())),
+            Field::Queue => matches(self.queue),
+            Field::Key => matches(&self.entry.key),
+            Field::Owner => id_is(&self.entry.owner_id, matches),
+            Field::State => matches(self.owner().map_or("gone", |job| job.state_name(self.core.now).as_str())),
             Field::Strategy => match strategy(self.owner()) {
-                Strategy::Plain => is("default") || is(strategy_word(Strategy::Plain)),
-                other => is(strategy_word(other)),
+                Strategy::Plain => matches("default") || matches(strategy_word(Strategy::Plain)),
+                other => matches(strategy_word(other)),
             },
-            Field::Attention => self.codes.iter().any(|code| is(code_word(code))),
+            Field::Attention => self.codes.iter().any(|code| matches(code_word(code))),
             Field::Left | Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
         }
     }
@@ -164,7 +160,7 @@ impl Row<Field> for Held<'_> {
     fn number(&self, field: Field) -> Option<i64> {
         let stats = self.entry.stats();
         match field {
-            Field::Left => self.left().map(|left| left.0),
+            Field::Left => self.time_left().map(|left| left.0),
             Field::Age => Some(self.core.now.since(self.entry.registered_at).0),
             Field::Collapsed => i64::try_from(stats.collapsed).ok(),
             Field::Extended => i64::try_from(stats.extended).ok(),
@@ -180,7 +176,7 @@ impl Row<Field> for Held<'_> {
     }
 }
 
-/// Owners that run first, then in the order in which they will; ended ones last.
+/// Ranks active owners first, then pending ones in the order in which they will run, then finished ones.
 fn state_rank(state: Option<JobState>) -> i64 {
     match state {
         Some(JobState::Active) => 0,
@@ -194,12 +190,12 @@ fn state_rank(state: Option<JobState>) -> i64 {
     }
 }
 
-/// What an add of the key does, as its owner requested it.
+/// Returns the deduplication strategy that the owner was added with.
 pub fn strategy(owner: Option<&Job>) -> Strategy {
     owner.map_or(Strategy::Plain, |job| words::strategy(&job.spec.dedup))
 }
 
-/// A strategy in the word that filters use.
+/// Returns the strategy's name in filters.
 pub fn strategy_word(strategy: Strategy) -> &'static str {
     match strategy {
         Strategy::Plain => "plain",
@@ -209,8 +205,8 @@ pub fn strategy_word(strategy: Strategy) -> &'static str {
     }
 }
 
-pub fn row(inspector: &KeyInspector<'_>, held: &Held<'_>) -> KeyRow {
-    let Held { core, entry, queue, codes } = held;
+pub fn row(inspector: &KeyInspector<'_>, held: &HeldKey<'_>) -> KeyRow {
+    let HeldKey { core, entry, queue, codes } = held;
     let owner = held.owner();
     KeyRow {
         queue: (*queue).to_owned(),
@@ -235,14 +231,15 @@ pub fn row(inspector: &KeyInspector<'_>, held: &Held<'_>) -> KeyRow {
 
 fn last_decision(core: &CoreView<'_>, last: LastAdd) -> LastDecision {
     let decision = last.decision;
-    LastDecision { decision, chip: words::chip(decision), at: last.at.0, client: client_of(core, last) }
+    LastDecision { decision, chip: words::chip(decision), at: last.at.0, client: client_label(core, last) }
 }
 
-/// Connections are numbered anew after a restart: a number that connected after the add is another client's.
-fn client_of(core: &CoreView<'_>, last: LastAdd) -> String {
+/// Returns the label of the client that made the add. Connection IDs are reused after a restart, so a client that
+/// connected after the add is a different one.
+fn client_label(core: &CoreView<'_>, last: LastAdd) -> String {
     if last.conn == 0 {
         return "UI".to_owned();
     }
-    let known = core.connections.known(ConnId(last.conn)).filter(|client| client.connected_at <= last.at);
-    known.map_or_else(|| "a closed connection".to_owned(), |client| client.label())
+    let client = core.connections.known(ConnId(last.conn)).filter(|client| client.connected_at <= last.at);
+    client.map_or_else(|| "a closed connection".to_owned(), |client| client.label())
 }
