@@ -1,11 +1,11 @@
-//! Whole requests against a broker with its data in a folder of its own: JSON in, JSON out.
+//! Tests that send JSON requests to an inspector backed by a real broker.
 
 use super::*;
 use crate::testing::Bench;
 use serde_json::json;
 
 #[test]
-fn a_request_that_makes_no_sense_is_refused_with_its_field() {
+fn invalid_request_error_names_the_field() {
     let bench = Bench::new("refused");
     let table = [
         (json!(1), "the request must be an object"),
@@ -23,8 +23,8 @@ fn a_request_that_makes_no_sense_is_refused_with_its_field() {
         ),
     ];
     for (request, message) in table {
-        let failure = bench.refused(request);
-        assert_eq!((failure.code, failure.message.as_str()), (ApiErrorCode::BadRequest, message));
+        let error = bench.refused(request);
+        assert_eq!((error.code, error.message.as_str()), (ApiErrorCode::BadRequest, message));
     }
     assert!(bench.refused(json!({ "type": "nonsense" })).message.contains("unknown variant `nonsense`"));
     for kind in ["adds", "keys", "jobs"] {
@@ -42,7 +42,7 @@ fn a_request_that_makes_no_sense_is_refused_with_its_field() {
 }
 
 #[test]
-fn an_add_and_its_repetition_are_listed_with_their_sentences() {
+fn add_and_duplicate_are_listed_with_explanations() {
     let bench = Bench::new("listed");
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
@@ -68,17 +68,17 @@ fn an_add_and_its_repetition_are_listed_with_their_sentences() {
     assert_eq!(detail["data"]["text"], "{\n  \"n\": 2\n}");
     assert_eq!(detail["ownerData"]["text"], "1");
     assert_eq!(detail["answered"], format!("{{\"ok\": true, \"id\": {}, \"duplicate\": \"default\"}}", first["jobId"]));
-    let asked = json!([
+    let expected_options = json!([
         { "name": "queue", "value": "q" },
         { "name": "name", "value": "default" },
         { "name": "uniqueKey", "value": "k" },
         { "name": "dedup.ttl", "value": "60000" }
     ]);
-    assert_eq!(detail["asked"], asked);
+    assert_eq!(detail["asked"], expected_options);
 }
 
 #[test]
-fn pages_of_the_log_follow_each_other() {
+fn add_log_pages_are_contiguous() {
     let bench = Bench::new("pages");
     for number in 0..5 {
         bench.add(json!({ "dedupId": format!("k{number}") }));
@@ -98,18 +98,18 @@ fn pages_of_the_log_follow_each_other() {
 }
 
 #[test]
-fn a_release_names_owner_and_generation_and_can_be_undone() {
+fn release_checks_owner_and_generation_and_can_be_undone() {
     let bench = Bench::new("release");
     let first = bench.add(json!({}));
     let stale = bench.key("releaseKey");
     let second = bench.add(json!({ "replace": true }));
-    let refused = bench.ask(stale);
+    let result = bench.ask(stale);
     assert_eq!(
-        (&refused["ok"], &refused["code"], &refused["jobId"]),
+        (&result["ok"], &result["code"], &result["jobId"]),
         (&json!(false), &json!("changed"), &second["jobId"])
     );
     assert!(
-        refused["message"]
+        result["message"]
             .as_str()
             .unwrap()
             .starts_with("The key has changed since it was loaded: it is now held by job …")
@@ -131,16 +131,16 @@ fn a_release_names_owner_and_generation_and_can_be_undone() {
 }
 
 #[test]
-fn a_logged_add_is_sent_again() {
+fn logged_add_can_be_replayed() {
     let bench = Bench::new("replay");
     bench.add(json!({ "dataText": "{\"big\": 9007199254740993}", "priority": 5 }));
     let repeated = bench.ask(json!({ "type": "replayAdd", "seq": 1 }));
     assert_eq!((&repeated["ok"], &repeated["seq"]), (&json!(true), &json!(2)));
     assert_eq!(bench.ask(json!({ "type": "add", "seq": 2 }))["row"]["replayOf"], 1);
     bench.ask(bench.key("releaseKey"));
-    let made = bench.ask(json!({ "type": "replayAdd", "seq": 1 }));
-    assert!(made["message"].as_str().unwrap().starts_with("Created, but job …"), "{made}");
-    let job = bench.ask(json!({ "type": "job", "id": made["jobId"] }));
+    let created = bench.ask(json!({ "type": "replayAdd", "seq": 1 }));
+    assert!(created["message"].as_str().unwrap().starts_with("Created, but job …"), "{created}");
+    let job = bench.ask(json!({ "type": "job", "id": created["jobId"] }));
     assert_eq!((&job["data"]["text"], &job["priority"]), (&json!("{\n  \"big\": 9007199254740993\n}"), &json!(5)));
     assert_eq!(bench.ask(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");
     let keys = bench.ask(json!({ "type": "keys", "limit": 10 }));
@@ -149,11 +149,11 @@ fn a_logged_add_is_sent_again() {
 }
 
 #[test]
-fn refused_adds_say_what_a_client_would_read() {
+fn rejected_adds_report_the_client_error() {
     let bench = Bench::new("rejected");
-    let refused = bench.add(json!({ "queue": "a b" }));
+    let result = bench.add(json!({ "queue": "a b" }));
     assert_eq!(
-        (&refused["code"], &refused["message"]),
+        (&result["code"], &result["message"]),
         (&json!("rejected"), &json!("Queue name contains invalid characters"))
     );
     bench.add(json!({}));
@@ -196,7 +196,7 @@ fn keys_are_listed_in_order_and_counted() {
 }
 
 #[test]
-fn jobs_are_shown_retried_promoted_and_removed_as_far_as_possible() {
+fn job_actions_depend_on_job_state() {
     let bench = Bench::new("jobs");
     let delayed = bench.add(json!({ "delayMs": 60_000 }));
     let id = delayed["jobId"].clone();
@@ -224,16 +224,16 @@ fn jobs_are_shown_retried_promoted_and_removed_as_far_as_possible() {
 }
 
 #[test]
-fn a_key_whose_worker_left_says_so_and_when_it_heals() {
+fn key_reports_disconnected_worker_and_recovery_time() {
     let bench = Bench::new("left");
     bench.add(json!({}));
-    // Taken over no connection at all, as after the end of the one that took it.
+    // The job is pulled without a connection, which looks the same as a worker that has disconnected.
     bench.pull();
     let key = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }));
     let attention = &key["row"]["attention"][0];
     assert_eq!((&attention["code"], &attention["severity"]), (&json!("worker_gone"), &json!("warn")));
     assert_eq!(attention["title"], "Job is active, but its worker has disconnected");
-    // A lock of 30 s, and the sweep that finds it.
+    // The estimate is the 30s lock plus the time until the next sweep.
     assert!(
         attention["text"].as_str().unwrap().starts_with("The job recovers automatically in about 3"),
         "{attention}"
@@ -244,7 +244,7 @@ fn a_key_whose_worker_left_says_so_and_when_it_heals() {
 }
 
 #[test]
-fn the_overview_says_how_the_broker_stands() {
+fn overview_reports_broker_state() {
     let mut bench = Bench::new("overview");
     assert_eq!(bench.ask(json!({ "type": "overview" }))["broker"]["state"], "starting");
     let opened = bench.ask(json!({ "type": "retryPort" }));
@@ -263,7 +263,7 @@ fn the_overview_says_how_the_broker_stands() {
 }
 
 #[test]
-fn a_draft_sent_unchanged_repeats_the_add_it_was_made_from() {
+fn unchanged_draft_repeats_the_original_add() {
     let bench = Bench::new("draft");
     bench.add(json!({ "priority": 3, "tags": ["a"], "dataText": "{\"n\": 9007199254740993}" }));
     let draft = bench.ask(json!({ "type": "draft", "seq": 1 }));
@@ -289,37 +289,37 @@ fn the_playground_needs_no_broker() {
     };
     let inspector = Inspector::closed(closed);
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-    let ask = |request| runtime.block_on(inspector.call(request)).unwrap();
-    let scenarios = ask(json!({ "type": "scenarios" }));
+    let call = |request| runtime.block_on(inspector.call(request)).unwrap();
+    let scenarios = call(json!({ "type": "scenarios" }));
     assert_eq!(scenarios["scenarios"].as_array().unwrap().len(), 8);
-    ask(
+    call(
         json!({ "type": "playground", "session": "w", "act": { "do": "load", "scenario": scenarios["scenarios"][3] } }),
     );
     for _ in 0..100 {
-        ask(json!({ "type": "playground", "session": "w", "act": { "do": "step" } }));
+        call(json!({ "type": "playground", "session": "w", "act": { "do": "step" } }));
     }
-    let view = ask(json!({ "type": "playground", "session": "w", "act": { "do": "look" } }));
+    let view = call(json!({ "type": "playground", "session": "w", "act": { "do": "look" } }));
     assert_eq!(view["clock"], "done");
     assert_eq!(
         view["run"]["lanes"][1]["figures"]["ran"],
         "The last to run was the newest payload (v4). v2 and v3 did not run."
     );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
-    let failure = runtime.block_on(inspector.call(bad)).unwrap_err();
-    assert!(failure.message.starts_with("act: unknown variant `jump`"), "{}", failure.message);
+    let error = runtime.block_on(inspector.call(bad)).unwrap_err();
+    assert!(error.message.starts_with("act: unknown variant `jump`"), "{}", error.message);
 }
 
 #[test]
-fn the_overview_says_when_time_alone_will_change_it() {
+fn overview_reports_when_it_goes_stale() {
     let bench = Bench::new("stale");
     assert_eq!(bench.ask(json!({ "type": "overview" }))["staleAt"], Value::Null);
     bench.add(json!({}));
     bench.add(json!({}));
     let overview = bench.ask(json!({ "type": "overview" }));
-    let left = overview["staleAt"].as_i64().unwrap() - overview["now"].as_i64().unwrap();
-    assert!((1..=1_000).contains(&left), "a rate is another one with the next second, not in {left} ms");
-    let Source::Broker(broker) = &bench.inspector.source else { panic!("there is a broker") };
+    let remaining = overview["staleAt"].as_i64().unwrap() - overview["now"].as_i64().unwrap();
+    assert!((1..=1_000).contains(&remaining), "rates should go stale within 1s, not in {remaining}ms");
+    let Source::Broker(broker) = &bench.inspector.source else { panic!("expected a local broker") };
     let health = bench.wait(bench.inspector.health.get(broker)).unwrap();
     let ready_at = bench.ask(json!({ "type": "jobs", "limit": 1 }))["rows"][0]["createdAt"].as_i64().unwrap();
-    assert_eq!(health.stale_at().map(|at| at.0), Some(ready_at + 30_000), "then nobody has taken the job for too long");
+    assert_eq!(health.stale_at().map(|at| at.0), Some(ready_at + 30_000), "the job will have waited too long by then");
 }

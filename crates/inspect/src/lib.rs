@@ -1,10 +1,11 @@
-//! What a window asks of a broker and is told, the same for the desktop window and for a browser.
+//! The queries, explanations and actions shared by all front ends, for the local broker and for remote backends.
 //!
-//! Guarantees: every text about a decision is made here, from what the engine recorded at the moment of deciding; payloads
-//! are shown without loss; a question is bounded and short, because it runs on the core thread; an action takes the path
-//! that clients' commands take and is refused when what was on the screen has changed.
+//! Decisions are explained here, from what the engine recorded when it made them. Payloads are displayed without loss.
+//! Queries of the local broker do bounded work, because they run on its core thread. Actions take the same path as
+//! client commands, and are rejected if the state that the user saw has changed.
 //!
-//! It keeps no state of the broker, knows no host and no socket, and decides nothing about jobs or keys.
+//! This crate holds no broker state, does not depend on a particular host or transport, and makes no decisions about
+//! jobs or keys.
 
 pub mod actions;
 mod adds;

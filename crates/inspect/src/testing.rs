@@ -1,4 +1,4 @@
-//! What tests of this crate share: adds and decisions built by hand, and a broker in memory.
+//! Shared test fixtures: hand-built adds and decisions, and an in-process broker. All durations are in milliseconds.
 
 use crate::Inspector;
 use crate::api::view::ApiError;
@@ -18,32 +18,32 @@ use std::future::Future;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The moment of every decision that is built by hand.
+/// The timestamp of every hand-built decision.
 pub const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
-/// The id of the job that holds the key already: it ends in a1b2c3.
+/// Returns the ID of the job that already holds the key. It ends in `a1b2c3`.
 pub fn old_id() -> JobId {
     JobId::parse("0192f0c1-1111-7222-8333-444400a1b2c3")
 }
 
-/// The id of the job that the add creates: it ends in d4e5f6.
+/// Returns the ID of the job that the add creates. It ends in `d4e5f6`.
 pub fn new_id() -> JobId {
     JobId::parse("0192f0c1-1111-7222-8333-444400d4e5f6")
 }
 
-/// A job of queue `q`. `ttl` is in ms, as are all times here.
+/// Returns a job spec for queue `q` with the given deduplication TTL.
 pub fn spec(ttl: Option<i64>) -> JobSpec {
     let dedup = DedupRequest { ttl: ttl.map(Millis), ..DedupRequest::default() };
     JobSpec { dedup, ..JobSpec::new("q", "job") }
 }
 
-/// The add of a job of queue `q` with the key `k`.
+/// Returns an add for queue `q` with key `k`.
 pub fn keyed(ttl: Option<i64>) -> Add {
     Add { dedup_key: Some(Arc::from("k")), ..Add::new(spec(ttl)) }
 }
 
-/// The key `k`, held by the old owner with `left` of its window left.
-pub fn entry(left: Option<i64>) -> KeyEntry {
+/// Returns key `k`, held by [`old_id`], with `remaining` left of a 60s TTL, or without a TTL.
+pub fn entry(remaining: Option<i64>) -> KeyEntry {
     KeyEntry {
         entry: EntryId(1),
         queue: QueueId(0),
@@ -51,25 +51,27 @@ pub fn entry(left: Option<i64>) -> KeyEntry {
         from_hash: false,
         owner: Generation(1),
         owner_id: old_id(),
-        window: TtlWindow::new(left.map(|_| Millis(60_000)), left.map(|left| NOW.plus(Millis(left)))),
+        window: TtlWindow::new(
+            remaining.map(|_| Millis(60_000)),
+            remaining.map(|remaining| NOW.plus(Millis(remaining))),
+        ),
         registered_at: Timestamp(NOW.0 - 10_000),
         stats: KeyCounters::new(KeyStats::default()),
     }
 }
 
-/// The old owner in a state.
 pub fn owner(state: Option<JobState>) -> OwnerSeen {
     OwnerSeen { key: Generation(1), id: old_id(), state, attempts: 0, ended_at: None }
 }
 
-/// The key after it became free, `ago` before now, with `unused` of its window left.
+/// Describes a key that was freed `ago` before [`NOW`], with `unused` left of its TTL.
 pub fn freed(by: FreedBy, ago: i64, unused: Option<i64>) -> FreedSeen {
     let at = Timestamp(NOW.0 - ago);
     let would_end_at = unused.map(|unused| at.plus(Millis(unused)));
     FreedSeen { owner_id: old_id(), by, at, would_end_at }
 }
 
-/// A decision that creates the new job and meets no owner.
+/// Returns a decision that creates [`new_id`] and finds no owner.
 pub fn decision(code: DecisionCode) -> Decision {
     Decision {
         code,
@@ -83,7 +85,7 @@ pub fn decision(code: DecisionCode) -> Decision {
     }
 }
 
-/// An add with that decision, a TTL of 60 s and a free key.
+/// Returns the record of an add with a 60s TTL whose key was free.
 pub fn record(decision: Decision) -> AddRecord {
     AddRecord {
         at: NOW,
@@ -97,36 +99,34 @@ pub fn record(decision: Decision) -> AddRecord {
     }
 }
 
-/// A decision about the key `k` while it is held by the old owner.
-pub fn held(code: DecisionCode, state: Option<JobState>, left: Option<i64>) -> AddRecord {
+/// Returns the record of an add made while [`old_id`] holds key `k`.
+pub fn held(code: DecisionCode, state: Option<JobState>, remaining: Option<i64>) -> AddRecord {
     let record = record(Decision { owner: Some(owner(state)), ..decision(code) });
-    AddRecord { key_before: Some(seen(left)), key_after: Some(seen(left)), ..record }
+    AddRecord { key_before: Some(seen(remaining)), key_after: Some(seen(remaining)), ..record }
 }
 
-/// The key of [`entry`], as the log keeps it.
-pub fn seen(left: Option<i64>) -> KeySeen {
-    KeySeen::from(&entry(left))
+/// Returns the log's snapshot of [`entry`].
+pub fn seen(remaining: Option<i64>) -> KeySeen {
+    KeySeen::from(&entry(remaining))
 }
 
-/// The add with other options.
 pub fn with_spec(mut record: AddRecord, change: impl FnOnce(&mut JobSpec)) -> AddRecord {
     change(Arc::make_mut(&mut record.add.spec));
     record
 }
 
-/// An add that creates a job because its key has become free, see [`freed`].
+/// Returns the record of an add that creates a job because its key was freed. See [`freed`].
 pub fn free(by: FreedBy, ago: i64, unused: Option<i64>) -> AddRecord {
     let freed = Some(Box::new(freed(by, ago, unused)));
     record(Decision { freed, ..decision(DecisionCode::CreatedFreed) })
 }
 
-/// The add with an id of its own.
 pub fn named(mut record: AddRecord, id: &str) -> AddRecord {
     record.add.custom_id = Some(JobId::parse(id));
     record
 }
 
-/// Numbers without a pattern, the same in every run (SplitMix64).
+/// A deterministic pseudorandom number generator (SplitMix64).
 pub struct Dice(pub u64);
 
 impl Dice {
@@ -146,7 +146,7 @@ impl Dice {
     }
 }
 
-/// A broker that no client can reach, and its inspector.
+/// A broker with a temporary data directory, and its inspector. The broker does not listen for clients until asked to.
 pub struct Bench {
     pub broker: Option<Broker>,
     pub inspector: Inspector,
@@ -176,13 +176,13 @@ impl Bench {
         self.wait(self.inspector.call(request)).unwrap_err()
     }
 
-    pub fn add(&self, members: Value) -> Value {
+    pub fn add(&self, overrides: Value) -> Value {
         let mut request = json!({ "type": "sendAdd", "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "1" });
-        request.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
+        request.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
         self.ask(request)
     }
 
-    /// The worker `worker-1` takes a job of `q`.
+    /// Pulls one job from `q` as `worker-1`.
     pub fn pull(&self) {
         let pull = Pull {
             queue: Arc::from("q"),
@@ -197,7 +197,7 @@ impl Bench {
         self.wait(self.broker.as_ref().unwrap().handle().act(Command::Pull(pull))).unwrap();
     }
 
-    /// The request for an action on the key `k`, as it is now.
+    /// Builds a request for an action on key `k`, with its current owner and generation.
     pub fn key(&self, action: &str) -> Value {
         let row = self.ask(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
         json!({ "type": action, "queue": "q", "key": "k", "ownerId": row["ownerId"], "generation": row["generation"] })

@@ -1,7 +1,8 @@
-//! The committed TypeScript of the app's types is what these types give.
+//! Checks that the committed TypeScript bindings match the Rust API types.
 //!
-//! `cargo test` writes `ui/src/bindings` anew, by one test that `ts-rs` makes of every exported type. The files are compared
-//! as they were when this test was compiled, so that it fails once after a change, whatever was written meanwhile.
+//! `cargo test` regenerates `ui/src/bindings` through the test that `ts-rs` derives for each exported type. This test
+//! compares against the files as they were at compile time, so it fails once after a change even if they have been
+//! regenerated since.
 
 use crate::api::new_add::*;
 use crate::api::request::*;
@@ -22,7 +23,7 @@ macro_rules! types {
     };
 }
 
-/// A type's name, its committed file, and what makes the file anew.
+/// A type's name, the contents of its committed file, and the function that generates the file.
 type Exported = (&'static str, &'static str, fn(&Config) -> Result<String, ExportError>);
 
 const TYPES: &[Exported] = &types![
@@ -221,12 +222,8 @@ fn committed_bindings_are_up_to_date() {
     }
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ui/src/bindings");
     let files = std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
-    let known: BTreeSet<String> = TYPES.iter().map(|(name, _, _)| format!("{name}.ts")).collect();
-    assert_eq!(
-        files.collect::<BTreeSet<_>>(),
-        known,
-        "every file belongs to a type, and every exported type is listed here"
-    );
+    let expected: BTreeSet<String> = TYPES.iter().map(|(name, _, _)| format!("{name}.ts")).collect();
+    assert_eq!(files.collect::<BTreeSet<_>>(), expected, "the files in ui/src/bindings must match TYPES");
 }
 
 /// Stands in for the engine's `DecisionCode`, which does not depend on `ts-rs`.

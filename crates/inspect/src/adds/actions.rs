@@ -1,4 +1,4 @@
-//! Sending an add, sending a logged one again, clearing the log.
+//! Actions that send an add, replay a logged add, or clear the add log.
 
 use crate::api::request::NewAdd;
 use crate::api::view::{ActionResult, RefusalCode};
@@ -15,7 +15,7 @@ use onceover_engine::model::job_spec::Add;
 
 /// Sends a logged add again, with the same options and payload.
 pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
-    let logged = read_core(broker, move |core| core.activity.get(seq).map(|entry| replayable(core, entry))).await?;
+    let logged = read_core(broker, move |core| core.activity.get(seq).map(|entry| add_for_replay(core, entry))).await?;
     let add = match logged {
         None => Err((RefusalCode::Gone, format!("Add #{seq} is no longer in the add log."))),
         Some(logged) => logged,
@@ -26,40 +26,40 @@ pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
     }
 }
 
-fn replayable(core: &CoreView<'_>, entry: &AddEntry) -> Result<Add, (RefusalCode, String)> {
+fn add_for_replay(core: &CoreView<'_>, entry: &AddEntry) -> Result<Add, (RefusalCode, String)> {
     let data = whole_data(core, entry);
-    let can = can_replay(entry, data.is_some());
-    match (entry.decided(), can.reason) {
+    let status = can_replay(entry, data.is_some());
+    match (entry.decided(), status.reason) {
         (Some(record), None) => Ok(Add { data, ..as_sent(record.add.clone()) }),
         (Some(_), Some(reason)) => Err((RefusalCode::PayloadNotKept, reason)),
         (None, reason) => Err((RefusalCode::NotPossible, reason.unwrap_or_default())),
     }
 }
 
-/// Adds a job from the app.
-pub async fn send_add(broker: &BrokerHandle, new: &NewAdd) -> Outcome {
-    match compose::add(broker, new).await? {
-        Ok(add) => push(broker, add, new.origin).await,
+/// Sends an add composed in the UI.
+pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd) -> Outcome {
+    match compose::build_add(broker, new_add).await? {
+        Ok(add) => push(broker, add, new_add.origin).await,
         Err(text) => Ok(refused(RefusalCode::Rejected, text)),
     }
 }
 
-/// Forgets the log, and nothing else.
+/// Clears the add log without changing jobs or keys.
 pub async fn clear_log(broker: &BrokerHandle) -> Outcome {
     broker.clear_log().map_err(|error| down(broker, &error))?;
-    // Answered by the core after it has done that.
+    // The core handles messages in order, so this read completes after the log is cleared.
     read_core(broker, |_| done("Cleared the add log. Jobs and keys were not changed.".to_owned())).await
 }
 
 async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcome {
     let Answered { reply, add_seq: seq, .. } = broker.begin(Command::Push { add, replay_of }).await;
     let reply = reply_of(broker, reply)?;
-    let explained = move |core: &CoreView<'_>| {
+    let explain = move |core: &CoreView<'_>| {
         let record = core.activity.get(seq?)?.decided()?;
         let rounded = record.add.rounded().map(|rounded| format!(" {}", notes::rounded(rounded)));
         Some((sentence(record) + &rounded.unwrap_or_default(), record.decision.job.as_ref().map(ToString::to_string)))
     };
-    let (why, job_id) = read_core(broker, explained).await?.unzip();
+    let (why, job_id) = read_core(broker, explain).await?.unzip();
     let result = match reply {
         Ok(_) => done(why.unwrap_or_else(|| "Added.".to_owned())),
         Err(text) => ActionResult { detail: why, ..refused(RefusalCode::Rejected, text) },

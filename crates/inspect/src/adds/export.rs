@@ -1,10 +1,11 @@
-//! The log of adds as lines of a file, newest first, part by part: every entry that the filter lets through, with its options
-//! under their names on the wire and its payload as text that can be read back.
+//! Exports the add log as NDJSON or CSV, newest first. Options use their wire names, and payloads are written as text
+//! that can be parsed back.
 //!
-//! Each part is bounded in entries and in bytes, so that neither the core nor the app holds a whole log as text.
+//! The export is split into chunks bounded in entries and bytes, so that neither the core nor the UI holds the whole
+//! log as text.
 
 use crate::adds::row::{client, row};
-use crate::adds::search::{Search, question};
+use crate::adds::search::{Search, parse_query};
 use crate::api::request::{AddsQuery, ExportAdds, ExportFormat};
 use crate::api::view::{AddRow, ApiError, ExportPart, IdKind};
 use crate::compose::{draft, send};
@@ -16,12 +17,10 @@ use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
 use serde_json::{Map, Value, json};
 
-/// Bytes of text after which a part ends.
-const PART_BYTES_MAX: usize = 2 * 1024 * 1024;
-/// Entries of one part.
-const PART_ROWS_MAX: u32 = 200;
-/// The columns of a table.
-const COLUMNS: [&str; 17] = [
+/// A chunk ends with the first entry that takes it past this size.
+const CHUNK_BYTES_MAX: usize = 2 * 1024 * 1024;
+const CHUNK_ROWS_MAX: u32 = 200;
+const CSV_COLUMNS: [&str; 17] = [
     "seq",
     "at",
     "client",
@@ -41,46 +40,44 @@ const COLUMNS: [&str; 17] = [
     "data",
 ];
 
-/// The next part, as far as it is found in time.
-///
-/// # Errors
-/// The filter has a mistake, or the broker does not run.
-pub async fn export(broker: &BrokerHandle, asked: &ExportAdds) -> Result<ExportPart, ApiError> {
-    Ok(part(run_search(broker, search(asked)?, Search::step, Search::is_done).await?, asked))
+/// Returns the next chunk of the export. The chunk is shorter if the search reaches its time limit.
+pub async fn export(broker: &BrokerHandle, request: &ExportAdds) -> Result<ExportPart, ApiError> {
+    Ok(format_chunk(run_search(broker, start_search(request)?, Search::step, Search::is_done).await?, request))
 }
 
-fn search(asked: &ExportAdds) -> Result<Search, ApiError> {
-    // Where a page goes on, only the number matters here: what was counted before it is not requested.
-    let after = asked.after.map(|seq| format!("{seq}.0.0"));
-    let query = AddsQuery { after, limit: PART_ROWS_MAX, since: None, grouped: false, ..asked.query.clone() };
-    question(&query).map(Search::new)
+fn start_search(request: &ExportAdds) -> Result<Search, ApiError> {
+    // An export reports no totals, so only the cursor's sequence number matters.
+    let after = request.after.map(|seq| format!("{seq}.0.0"));
+    let query = AddsQuery { after, limit: CHUNK_ROWS_MAX, since: None, grouped: false, ..request.query.clone() };
+    parse_query(&query).map(Search::new)
 }
 
-/// The part, off the core thread.
-fn part(search: Search, asked: &ExportAdds) -> ExportPart {
-    let (entries, more) = search.entries();
-    let mut part = ExportPart { text: String::new(), rows: 0, next: None };
-    if asked.format == ExportFormat::Csv && asked.after.is_none() {
-        // The mark in front tells spreadsheets that this is UTF-8. They know moments with a space in them and no zone behind.
-        part.text = format!("\u{feff}{}\r\n", COLUMNS.join(",").replace(",at,", ",at (UTC),"));
+/// Formats a chunk. Runs off the core thread.
+fn format_chunk(search: Search, request: &ExportAdds) -> ExportPart {
+    let (entries, next) = search.into_entries();
+    let mut chunk = ExportPart { text: String::new(), rows: 0, next: None };
+    if request.format == ExportFormat::Csv && request.after.is_none() {
+        // Spreadsheets need the byte order mark to detect UTF-8. They cannot parse a time zone suffix, so the header
+        // names the zone.
+        chunk.text = format!("\u{feff}{}\r\n", CSV_COLUMNS.join(",").replace(",at,", ",at (UTC),"));
     }
     for entry in &entries {
-        if part.text.len() > PART_BYTES_MAX {
-            return part;
+        if chunk.text.len() > CHUNK_BYTES_MAX {
+            return chunk;
         }
-        match asked.format {
+        match request.format {
             ExportFormat::Ndjson => {
-                part.text.push_str(&Value::Object(record(entry)).to_string());
-                part.text.push('\n');
+                chunk.text.push_str(&Value::Object(record(entry)).to_string());
+                chunk.text.push('\n');
             }
-            ExportFormat::Csv => part.text.push_str(&table_row(entry)),
+            ExportFormat::Csv => chunk.text.push_str(&csv_row(entry)),
         }
-        part.rows += 1;
-        part.next = Some(entry.seq);
+        chunk.rows += 1;
+        chunk.next = Some(entry.seq);
     }
-    // A search that ran out of time goes on where it ended.
-    part.next = more;
-    part
+    // A search that reached its time limit resumes where it stopped.
+    chunk.next = next;
+    chunk
 }
 
 fn record(entry: &AddEntry) -> Map<String, Value> {
@@ -93,7 +90,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     };
     let decided = entry.decided();
     put("seq", json!(row.seq));
-    put("at", json!(moment(entry.at())));
+    put("at", json!(format_timestamp(entry.at())));
     put("client", json!(client(&entry.source)));
     put("queue", json!(row.queue));
     put("name", json!(row.name));
@@ -105,7 +102,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     let facts: Vec<&str> = row.facts.iter().map(|fact| fact.label.as_str()).collect();
     put("facts", if facts.is_empty() { Value::Null } else { json!(facts) });
     put("replayOf", json!(row.replay_of));
-    put("bulk", json!(row.bulk.map(|place| format!("{}/{}", place.index, place.total))));
+    put("bulk", json!(row.bulk.map(|position| format!("{}/{}", position.index, position.total))));
     put("tookUs", json!(entry.took_us));
     put("dataBytes", json!(entry.data_bytes));
     if let Some(decided) = decided {
@@ -116,17 +113,18 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     record
 }
 
-/// The options as they stand in the command, without what has a column of its own.
+/// Returns the options as they appear in a PUSH command, except those that have their own column.
 fn options(add: &Add) -> Map<String, Value> {
     let command = send::frame(&draft::options(add), None);
-    let text = payload::edit(&command).expect("a frame that was just made is one value");
-    let mut options: Map<String, Value> = serde_json::from_str(&text).expect("a command without payload is JSON");
+    let text = payload::edit(&command).expect("a freshly encoded frame is valid MessagePack");
+    let mut options: Map<String, Value> =
+        serde_json::from_str(&text).expect("a command without a payload is valid JSON");
     options.retain(|name, _| !matches!(name.as_str(), "cmd" | "queue" | "name" | "jobId"));
     options
 }
 
-/// In UTC and always as long, so that texts stand in the order of their times.
-fn moment(at: Timestamp) -> Option<String> {
+/// Formats a timestamp in UTC at a fixed width, so that the strings sort chronologically.
+fn format_timestamp(at: Timestamp) -> Option<String> {
     let seconds = payload::utc(at.0.div_euclid(1000), 0)?;
     Some(format!("{}.{:03}Z", seconds.trim_end_matches('Z'), at.0.rem_euclid(1000)))
 }
@@ -135,36 +133,36 @@ fn key(row: &AddRow) -> Option<&str> {
     matches!(row.id_kind, IdKind::Key | IdKind::Hash).then_some(row.id_text.as_str())
 }
 
-/// The payload as text that can be read back; of one that the log kept in part, its beginning.
-fn data_text(data: &[u8], is_cut: bool) -> String {
+/// Formats a payload as text that can be parsed back, or as a preview if the log truncated it.
+fn data_text(data: &[u8], truncated: bool) -> String {
     match payload::edit(data) {
-        Some(text) if !is_cut => text,
+        Some(text) if !truncated => text,
         _ => payload::text(data, data.len().saturating_mul(4)).text,
     }
 }
 
-fn table_row(entry: &AddEntry) -> String {
+fn csv_row(entry: &AddEntry) -> String {
     let mut record = record(entry);
     if let Some(Value::String(at)) = record.get_mut("at") {
         *at = at.replace('T', " ").replace('Z', "");
     }
-    let cells = COLUMNS.map(|name| match record.get(name) {
+    let cells = CSV_COLUMNS.map(|name| match record.get(name) {
         None => String::new(),
-        Some(Value::String(text)) => cell(text),
+        Some(Value::String(text)) => csv_cell(text),
         Some(Value::Array(items)) => {
             let texts: Vec<&str> = items.iter().filter_map(Value::as_str).collect();
-            cell(&texts.join(", "))
+            csv_cell(&texts.join(", "))
         }
-        Some(other) => cell(&other.to_string()),
+        Some(other) => csv_cell(&other.to_string()),
     });
     format!("{}\r\n", cells.join(","))
 }
 
-/// A cell as RFC 4180 has it. A text that a spreadsheet would take for a formula is marked as text, because a key or a
-/// payload is written by whoever adds.
-fn cell(text: &str) -> String {
-    let marked = if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{text}") } else { text.to_owned() };
-    if marked.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", marked.replace('"', "\"\"")) } else { marked }
+/// Quotes a cell according to RFC 4180. Keys and payloads are untrusted, so text that a spreadsheet would evaluate as a
+/// formula gets a leading apostrophe.
+fn csv_cell(text: &str) -> String {
+    let escaped = if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{text}") } else { text.to_owned() };
+    if escaped.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", escaped.replace('"', "\"\"")) } else { escaped }
 }
 
 #[cfg(test)]

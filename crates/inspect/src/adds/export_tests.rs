@@ -1,16 +1,16 @@
-//! Cells of a table.
+//! Tests for the timestamp format and CSV escaping of exports.
 
 use super::*;
 
 #[test]
-fn moments_stand_in_the_order_of_their_texts() {
-    let texts = [0, 1, 500, 999, 1000, 61_500].map(|ms| moment(Timestamp(1_700_000_000_000 + ms)).unwrap());
+fn timestamps_sort_chronologically() {
+    let texts = [0, 1, 500, 999, 1000, 61_500].map(|ms| format_timestamp(Timestamp(1_700_000_000_000 + ms)).unwrap());
     assert!(texts.is_sorted() && texts.iter().all(|text| text.len() == texts[0].len()), "{texts:?}");
     assert_eq!(texts[2], "2023-11-14T22:13:20.500Z");
 }
 
 #[test]
-fn cells_cannot_break_out_of_their_table() {
+fn csv_cells_are_escaped() {
     let table = [
         ("plain", "plain"),
         ("a,b", "\"a,b\""),
@@ -20,7 +20,7 @@ fn cells_cannot_break_out_of_their_table() {
         ("-2", "'-2"),
         ("", ""),
     ];
-    for (text, written) in table {
-        assert_eq!(cell(text), written);
+    for (text, expected) in table {
+        assert_eq!(csv_cell(text), expected);
     }
 }

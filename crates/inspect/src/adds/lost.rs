@@ -1,4 +1,4 @@
-//! What was lost with an add: the parts of its data that the job that stands for it does not have.
+//! Describes what a discarded payload contained, by comparing it with the payload of the existing job.
 
 use crate::payload::line;
 use crate::query::data::job_data;
@@ -16,50 +16,51 @@ use onceover_wire::msgpack::{Map, Raw, Value};
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-/// Parts that are named; of others only the number is.
-const PARTS_NAMED: usize = 2;
-/// Objects in objects that are compared member by member.
-const LEVELS: usize = 2;
-/// Characters of a name or a value that was lost, and of the one that counts instead.
-const LOST_CHARS: usize = 48;
-const KEPT_CHARS: usize = 24;
-/// Data without anything in it, as MessagePack.
-const NOTHING: [u8; 1] = [0x80];
+/// Maximum number of differences to list. The rest are only counted.
+const LISTED_DIFFS_MAX: usize = 2;
+/// Levels of nested objects that are compared field by field.
+const DEPTH_MAX: usize = 2;
+/// Maximum characters shown of a path or discarded value, and of the value that was kept.
+const LOST_CHARS_MAX: usize = 48;
+const KEPT_CHARS_MAX: usize = 24;
+/// An empty MessagePack map, used in place of a missing payload.
+const EMPTY_MAP: [u8; 1] = [0x80];
 
-/// The job whose data counts instead of the add's, where the two are short enough to be compared.
-pub fn stands_for(entry: &AddEntry) -> Option<Generation> {
+/// Returns the existing job whose payload differs from the add's, if the add's payload is small enough to compare.
+pub fn comparable_owner(entry: &AddEntry) -> Option<Generation> {
     let record = entry.decided().filter(|_| entry.data_bytes <= COMPARED_BYTES_MAX)?;
-    let lost = record.decision.facts.data_differs;
-    record.decision.owner.as_ref().filter(|_| lost).map(|owner| owner.key)
+    let differs = record.decision.facts.data_differs;
+    record.decision.owner.as_ref().filter(|_| differs).map(|owner| owner.key)
 }
 
-/// That job's data, while it is there. Runs on the core thread.
-pub fn kept(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
+/// Returns a job's payload if it is still available. Runs on the core thread.
+pub fn owner_payload(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
     match core.engine.job_by_key(job)?.data {
-        Blob::Absent => Some(Payload::from(NOTHING)),
+        Blob::Absent => Some(Payload::from(EMPTY_MAP)),
         Blob::InMemory(_) | Blob::OnDisk => job_data(core, job),
     }
 }
 
-/// What was lost, to be put behind "lost:"; none when nothing was. Where the other data is not there any more, it is all of it.
-pub fn of(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
-    let whole = || Some("the entire add".to_owned());
-    let Some(record) = entry.decided() else { return whole() };
+/// Describes what an add lost, or returns `None` if it lost nothing. Falls back to a preview of the discarded payload
+/// if it cannot be compared with `kept`.
+pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
+    let entire_add = || Some("the entire add".to_owned());
+    let Some(record) = entry.decided() else { return entire_add() };
     let decision = &record.decision;
     if decision.code.outcome() == Outcome::Rejected || decision.code == DecisionCode::ExistingElsewhere {
-        return whole();
+        return entire_add();
     }
     if !decision.facts.data_differs {
         return None;
     }
-    let lost = record.add.data.as_deref().unwrap_or(&NOTHING);
+    let lost = record.add.data.as_deref().unwrap_or(&EMPTY_MAP);
     let kept = kept.filter(|kept| kept.len() <= COMPARED_BYTES_MAX);
-    let parts = kept.and_then(|kept| difference(lost, kept, becomes(decision.owner.as_ref()), &|_| true));
-    parts.or_else(|| Some(line(lost, PREVIEW_CHARS_MAX)))
+    let summary = kept.and_then(|kept| difference(lost, kept, run_verb(decision.owner.as_ref()), &|_| true));
+    summary.or_else(|| Some(line(lost, PREVIEW_CHARS_MAX)))
 }
 
-/// What the other data did or will do, as it stood when the add came.
-fn becomes(owner: Option<&OwnerSeen>) -> &'static str {
+/// Returns the verb for the kept payload, in the tense that matches its job's state at the time of the add.
+fn run_verb(owner: Option<&OwnerSeen>) -> &'static str {
     match owner.and_then(|owner| owner.state) {
         Some(JobState::Active) => "runs",
         Some(JobState::Completed | JobState::Failed) | None => "ran",
@@ -67,61 +68,62 @@ fn becomes(owner: Option<&OwnerSeen>) -> &'static str {
     }
 }
 
-/// `amount 24.9 (19.9 will run)`, of the parts that count. None when the two cannot be compared, or say the same.
-pub fn difference(lost: &[u8], kept: &[u8], becomes: &str, counts: &dyn Fn(&str) -> bool) -> Option<String> {
-    let mut parts = Vec::new();
-    compare("", Raw::parse(lost).ok()?, Raw::parse(kept).ok()?, LEVELS, &mut parts);
-    parts.retain(|part| counts(&part.path));
-    let named: Vec<String> = parts.iter().take(PARTS_NAMED).map(|part| part.text(becomes)).collect();
-    let more = match parts.len().saturating_sub(PARTS_NAMED) {
+/// Summarizes the differences whose path satisfies `include`, for example `amount 24.9 (19.9 will run)`. Returns `None`
+/// if there are none or a payload cannot be parsed.
+pub fn difference(lost: &[u8], kept: &[u8], verb: &str, include: &dyn Fn(&str) -> bool) -> Option<String> {
+    let mut diffs = Vec::new();
+    compare("", Raw::parse(lost).ok()?, Raw::parse(kept).ok()?, DEPTH_MAX, &mut diffs);
+    diffs.retain(|diff| include(&diff.path));
+    let listed: Vec<String> = diffs.iter().take(LISTED_DIFFS_MAX).map(|diff| diff.describe(verb)).collect();
+    let more = match diffs.len().saturating_sub(LISTED_DIFFS_MAX) {
         0 => String::new(),
         more => format!(" and {} more", count(more as u64)),
     };
-    (!named.is_empty()).then(|| named.join(", ") + &more)
+    (!listed.is_empty()).then(|| listed.join(", ") + &more)
 }
 
-/// A place in which two payloads differ.
-struct Part<'a> {
+/// A field in which two payloads differ.
+struct FieldDiff<'a> {
     path: String,
     lost: Option<Raw<'a>>,
     kept: Option<Raw<'a>>,
 }
 
-impl Part<'_> {
-    fn text(&self, becomes: &str) -> String {
-        let instead = self.kept.map(|kept| line(kept.bytes(), KEPT_CHARS)).filter(|text| !text.ends_with('…'));
-        let instead = instead.map_or_else(String::new, |text| format!(" ({text} {becomes})"));
-        let path: String = visible(&self.path).chars().take(LOST_CHARS).collect();
+impl FieldDiff<'_> {
+    fn describe(&self, verb: &str) -> String {
+        let kept_text = self.kept.map(|kept| line(kept.bytes(), KEPT_CHARS_MAX)).filter(|text| !text.ends_with('…'));
+        let kept_text = kept_text.map_or_else(String::new, |text| format!(" ({text} {verb})"));
+        let path: String = visible(&self.path).chars().take(LOST_CHARS_MAX).collect();
         match self.lost {
-            Some(lost) => format!("{path} {}{instead}", line(lost.bytes(), LOST_CHARS)).trim_start().to_owned(),
-            None => format!("no {path}{instead}"),
+            Some(lost) => format!("{path} {}{kept_text}", line(lost.bytes(), LOST_CHARS_MAX)).trim_start().to_owned(),
+            None => format!("no {path}{kept_text}"),
         }
     }
 }
 
-fn compare<'a>(path: &str, lost: Raw<'a>, kept: Raw<'a>, levels: usize, parts: &mut Vec<Part<'a>>) {
-    let (Value::Map(lost), Value::Map(kept), 1..) = (lost.value(), kept.value(), levels) else {
+fn compare<'a>(path: &str, lost: Raw<'a>, kept: Raw<'a>, depth: usize, diffs: &mut Vec<FieldDiff<'a>>) {
+    let (Value::Map(lost), Value::Map(kept), 1..) = (lost.value(), kept.value(), depth) else {
         if fingerprint(lost.bytes()) != fingerprint(kept.bytes()) {
-            parts.push(Part { path: path.to_owned(), lost: Some(lost), kept: Some(kept) });
+            diffs.push(FieldDiff { path: path.to_owned(), lost: Some(lost), kept: Some(kept) });
         }
         return;
     };
-    let below = |name: &[u8]| {
+    let child_path = |name: &[u8]| {
         let name = String::from_utf8_lossy(name);
         if path.is_empty() { name.into_owned() } else { format!("{path}.{name}") }
     };
-    let mut others: HashMap<Cow<'_, [u8]>, Raw<'_>> = members(kept).collect();
-    for (name, value) in members(lost) {
-        match others.remove(&name) {
-            Some(other) => compare(&below(&name), value, other, levels - 1, parts),
-            None => parts.push(Part { path: below(&name), lost: Some(value), kept: None }),
+    let mut unmatched: HashMap<Cow<'_, [u8]>, Raw<'_>> = defined_fields(kept).collect();
+    for (name, value) in defined_fields(lost) {
+        match unmatched.remove(&name) {
+            Some(other) => compare(&child_path(&name), value, other, depth - 1, diffs),
+            None => diffs.push(FieldDiff { path: child_path(&name), lost: Some(value), kept: None }),
         }
     }
-    let missing = members(kept).filter(|(name, _)| others.contains_key(name));
-    parts.extend(missing.map(|(name, value)| Part { path: below(&name), lost: None, kept: Some(value) }));
+    let missing = defined_fields(kept).filter(|(name, _)| unmatched.contains_key(name));
+    diffs.extend(missing.map(|(name, value)| FieldDiff { path: child_path(&name), lost: None, kept: Some(value) }));
 }
 
-fn members(map: Map<'_>) -> impl Iterator<Item = (Cow<'_, [u8]>, Raw<'_>)> {
+fn defined_fields(map: Map<'_>) -> impl Iterator<Item = (Cow<'_, [u8]>, Raw<'_>)> {
     map.iter().filter(|(_, value)| !value.is_undefined())
 }
 

@@ -1,16 +1,16 @@
-//! What a row says of lost data.
+//! Tests for the description of discarded payloads.
 
 use super::*;
 use crate::payload::parse;
 use crate::testing::Bench;
 use serde_json::{Value as Json, json};
 
-fn differ(lost: &str, kept: &str) -> Option<String> {
+fn diff(lost: &str, kept: &str) -> Option<String> {
     difference(&parse(lost, None).unwrap(), &parse(kept, None).unwrap(), "will run", &|_| true)
 }
 
 #[test]
-fn the_parts_that_differ_are_named() {
+fn lists_differing_fields() {
     let table = [
         (r#"{"order": 1, "amount": 24.9}"#, r#"{"order": 1, "amount": 19.9}"#, "amount 24.9 (19.9 will run)"),
         (
@@ -29,37 +29,36 @@ fn the_parts_that_differ_are_named() {
             r#"subject "Ihre Rechnung über 1.249,00 € ist fällig""#,
         ),
     ];
-    for (lost, kept, text) in table {
-        assert_eq!(differ(lost, kept).as_deref(), Some(text));
+    for (lost, kept, expected) in table {
+        assert_eq!(diff(lost, kept).as_deref(), Some(expected));
     }
-    assert_eq!(differ(r#"{"a": 1.0, "b": 2}"#, r#"{"b": 2, "a": 1}"#), None, "written otherwise, the same");
+    assert_eq!(diff(r#"{"a": 1.0, "b": 2}"#, r#"{"b": 2, "a": 1}"#), None, "number format and field order are ignored");
 }
 
-/// The newest row of the log.
-fn newest(bench: &Bench) -> Json {
+fn newest_row(bench: &Bench) -> Json {
     bench.ask(json!({ "type": "adds", "limit": 1 }))["rows"][0].clone()
 }
 
 #[test]
-fn a_row_tells_what_was_lost_as_far_as_it_is_known() {
+fn row_describes_discarded_payload() {
     let bench = Bench::new("lost");
     bench.add(json!({ "dataText": r#"{"plan": "old"}"# }));
-    assert_eq!(newest(&bench)["lost"], Json::Null);
+    assert_eq!(newest_row(&bench)["lost"], Json::Null);
     bench.add(json!({ "dataText": r#"{"plan": "old"}"# }));
-    assert_eq!(newest(&bench)["lost"], Json::Null, "nothing differs");
+    assert_eq!(newest_row(&bench)["lost"], Json::Null, "the payloads are equal");
     bench.add(json!({ "dataText": r#"{"plan": "new"}"# }));
-    assert_eq!(newest(&bench)["lost"], r#"plan "new" ("old" will run)"#);
+    assert_eq!(newest_row(&bench)["lost"], r#"plan "new" ("old" will run)"#);
     bench.pull();
     bench.add(json!({ "dataText": r#"{"plan": "new"}"# }));
-    assert_eq!(newest(&bench)["lost"], r#"plan "new" ("old" runs)"#);
-    let id = newest(&bench)["jobId"].clone();
+    assert_eq!(newest_row(&bench)["lost"], r#"plan "new" ("old" runs)"#);
+    let id = newest_row(&bench)["jobId"].clone();
     for action in ["failJob", "removeJob"] {
         assert_eq!(bench.ask(json!({ "type": action, "id": id }))["ok"], true);
     }
-    assert_eq!(newest(&bench)["lost"], r#"{"plan": "new"}"#, "the other data is gone");
+    assert_eq!(newest_row(&bench)["lost"], r#"{"plan": "new"}"#, "the existing job was removed");
 
     let order = |queue: &str| json!({ "queue": queue, "dedupId": null, "ttlMs": null, "jobId": "order-1" });
     bench.add(order("orders"));
     bench.add(order("mails"));
-    assert_eq!(newest(&bench)["lost"], "the entire add");
+    assert_eq!(newest_row(&bench)["lost"], "the entire add");
 }

@@ -1,4 +1,4 @@
-//! The log of adds.
+//! Queries, exports and actions for the add log of the local broker.
 
 pub(crate) mod actions;
 pub(crate) mod export;

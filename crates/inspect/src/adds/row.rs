@@ -1,4 +1,4 @@
-//! The log of adds: what its entries are found by, their rows, and one add in full. Pages are made by `search.rs`.
+//! Filter fields, list rows and the detail view of add log entries. Pagination is in `search.rs`.
 
 use crate::api::view::{AddDetail, AddRow, ApiError, BulkPlace, IdKind};
 use crate::payload::{self, Needle};
@@ -16,7 +16,7 @@ use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
 use std::cell::Cell;
 
-/// What rows of the log can be filtered by.
+/// A field that the add log can be filtered by.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Field {
     Queue,
@@ -33,7 +33,7 @@ pub enum Field {
     Run,
 }
 
-/// Their names.
+/// Field names in the filter syntax, including aliases.
 pub const FIELDS: Fields<Field> = &[
     ("queue", Kind::Text, Field::Queue),
     ("key", Kind::Text, Field::Key),
@@ -52,29 +52,30 @@ pub const FIELDS: Fields<Field> = &[
     ("added", Kind::Moment, Field::Added),
 ];
 
-fn decision_of(entry: &AddEntry) -> DecisionCode {
+fn decision_code(entry: &AddEntry) -> DecisionCode {
     entry.decided().map_or(DecisionCode::RejectedInvalid, |record| record.decision.code)
 }
 
-/// An entry with what its fields need. `budget` is how many bytes of payloads may still be searched.
-pub struct Logged<'a> {
+/// A log entry with the context needed to evaluate a filter.
+pub struct FilterRow<'a> {
     pub entry: &'a AddEntry,
     pub now: Timestamp,
+    /// Remaining payload bytes that may be searched.
     pub budget: &'a Cell<usize>,
 }
 
-impl Row<Field> for Logged<'_> {
-    fn text(&self, field: Field, is: &mut dyn FnMut(&str) -> bool) -> bool {
+impl Row<Field> for FilterRow<'_> {
+    fn text(&self, field: Field, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
         let entry = self.entry;
         match field {
-            Field::Queue => entry.queue().is_some_and(is),
-            Field::Key => entry.key().is_some_and(is),
-            Field::Name => name_of(entry).is_some_and(is),
-            Field::Id => any_id(entry, is),
-            Field::Decision => words::decision_is(decision_of(entry), is),
+            Field::Queue => entry.queue().is_some_and(predicate),
+            Field::Key => entry.key().is_some_and(predicate),
+            Field::Name => job_name(entry).is_some_and(predicate),
+            Field::Id => any_id_matches(entry, predicate),
+            Field::Decision => words::decision_is(decision_code(entry), predicate),
             Field::Client => {
                 let label = client(&entry.source);
-                is(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| is(name))
+                predicate(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| predicate(name))
             }
             Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }
@@ -97,9 +98,9 @@ impl Row<Field> for Logged<'_> {
 
     fn has_word(&self, word: &Needle) -> bool {
         let entry = self.entry;
-        let texts = [entry.queue(), entry.key(), name_of(entry)];
+        let texts = [entry.queue(), entry.key(), job_name(entry)];
         texts.iter().flatten().any(|text| word.is_in(text.as_bytes()))
-            || has_id_with(entry, word)
+            || id_contains_word(entry, word)
             || entry
                 .decided()
                 .and_then(|record| record.add.data.as_ref())
@@ -107,35 +108,35 @@ impl Row<Field> for Logged<'_> {
     }
 }
 
-fn name_of(entry: &AddEntry) -> Option<&str> {
+fn job_name(entry: &AddEntry) -> Option<&str> {
     match &entry.add {
         LoggedAdd::Decided(record) => Some(&record.add.spec.name),
         LoggedAdd::Refused(refused) => refused.add.name.as_deref(),
     }
 }
 
-/// Whether one of the ids in the row, requested or answered, is what is searched for.
-fn any_id(entry: &AddEntry, is: &mut dyn FnMut(&str) -> bool) -> bool {
+/// Returns whether the requested or the returned job ID satisfies `predicate`.
+fn any_id_matches(entry: &AddEntry, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
     match &entry.add {
         LoggedAdd::Decided(record) => {
-            let named = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
-            named.into_iter().flatten().any(|id| id_is(id, is))
+            let ids = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
+            ids.into_iter().flatten().any(|id| id_is(id, predicate))
         }
-        LoggedAdd::Refused(refused) => refused.add.custom_id.as_deref().is_some_and(is),
+        LoggedAdd::Refused(refused) => refused.add.custom_id.as_deref().is_some_and(predicate),
     }
 }
 
-fn has_id_with(entry: &AddEntry, word: &Needle) -> bool {
+fn id_contains_word(entry: &AddEntry, word: &Needle) -> bool {
     match &entry.add {
         LoggedAdd::Decided(record) => {
-            let named = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
-            named.into_iter().flatten().any(|id| id_has_word(id, word))
+            let ids = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
+            ids.into_iter().flatten().any(|id| id_has_word(id, word))
         }
         LoggedAdd::Refused(refused) => refused.add.custom_id.as_ref().is_some_and(|id| word.is_in(id.as_bytes())),
     }
 }
 
-/// Who sent an add: process and connection, `UI` or `scheduler`.
+/// Returns a label for the sender of an add, such as a process and connection, `UI` or `scheduler`.
 pub fn client(source: &AddSource) -> String {
     match source {
         AddSource::Client(_) | AddSource::Http | AddSource::Earlier(_) => source.label(),
@@ -144,7 +145,7 @@ pub fn client(source: &AddSource) -> String {
     }
 }
 
-/// One row of a list: of long ids only the ends, since a page has a hundred of them.
+/// Builds a list row. Long IDs and keys are elided in the middle to keep pages small.
 pub fn short_row(entry: &AddEntry) -> AddRow {
     let row = row(entry);
     let (id, job) = (words::ends(&row.id_text), row.job_id.as_deref().and_then(words::ends));
@@ -153,13 +154,13 @@ pub fn short_row(entry: &AddEntry) -> AddRow {
 }
 
 pub fn row(entry: &AddEntry) -> AddRow {
-    let decision = decision_of(entry);
-    let blank = AddRow {
+    let decision = decision_code(entry);
+    let base = AddRow {
         seq: entry.seq,
         at: entry.at().0,
         client: client(&entry.source),
         queue: entry.queue().unwrap_or_default().to_owned(),
-        name: name_of(entry).unwrap_or_default().to_owned(),
+        name: job_name(entry).unwrap_or_default().to_owned(),
         id_kind: IdKind::None,
         id_text: String::new(),
         decision,
@@ -186,7 +187,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
                 (None, None) => (IdKind::None, String::new()),
             };
             let (why, short) = (words::visible(&refused.text), decision::short_rejection(&refused.text));
-            AddRow { id_kind, id_text, why, short, ..blank }
+            AddRow { id_kind, id_text, why, short, ..base }
         }
         LoggedAdd::Decided(record) => {
             let (id_kind, id_text) = identity(record);
@@ -205,13 +206,13 @@ pub fn row(entry: &AddEntry) -> AddRow {
                     .map_or_else(String::new, |data| payload::line(data, PREVIEW_CHARS_MAX)),
                 replay_of: record.replay_of,
                 bulk: record.bulk.map(|(index, total)| BulkPlace { index, total }),
-                ..blank
+                ..base
             }
         }
     }
 }
 
-/// The job id or key that decided the add.
+/// Returns the job ID or key that determined the decision.
 fn identity(record: &AddRecord) -> (IdKind, String) {
     let by_id = matches!(record.decision.code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere);
     match (&record.add.dedup_key, &record.add.custom_id) {
@@ -223,36 +224,33 @@ fn identity(record: &AddRecord) -> (IdKind, String) {
     }
 }
 
-/// A logged add in full.
-///
-/// # Errors
-/// It is not in the log any more, or the broker does not run.
+/// Returns the detail view of an add, or `NotFound` if it is no longer in the log.
 pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<AddDetail, ApiError> {
-    read_core(broker, move |core| find_one(core, seq)).await?.map(detail).ok_or_else(|| no_add(seq))
+    read_core(broker, move |core| read_snapshot(core, seq)).await?.map(detail).ok_or_else(|| no_add(seq))
 }
 
-/// What the core gives for one add.
-struct FoundOne {
+/// The data for a detail view, copied from the core thread.
+struct AddSnapshot {
     revision: u64,
     now: Timestamp,
-    pub(crate) entry: AddEntry,
-    pub(crate) data: Option<Payload>,
+    entry: AddEntry,
+    data: Option<Payload>,
     owner_data: Option<Payload>,
 }
 
-/// Runs on the core thread.
-fn find_one(core: &CoreView<'_>, seq: u64) -> Option<FoundOne> {
+/// Copies an entry and its payloads. Runs on the core thread.
+fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let entry = core.activity.get(seq)?.clone();
     let data = whole_data(core, &entry);
     let differs = entry.decided().filter(|record| record.decision.facts.data_differs);
     let owner = differs.and_then(|record| record.decision.owner.as_ref());
     let owner_data = owner.and_then(|owner| job_data(core, owner.key));
-    Some(FoundOne { revision: core.revision, now: core.now, entry, data, owner_data })
+    Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data })
 }
 
-/// One add in full, off the core thread.
-fn detail(found: FoundOne) -> AddDetail {
-    let FoundOne { revision, now, entry, data, owner_data } = found;
+/// Formats the detail view. Runs off the core thread.
+fn detail(snapshot: AddSnapshot) -> AddDetail {
+    let AddSnapshot { revision, now, entry, data, owner_data } = snapshot;
     let row = row(&entry);
     let record = entry.decided();
     let (key_before, key_after) = record.map_or((None, None), decision::faces);
@@ -260,7 +258,7 @@ fn detail(found: FoundOne) -> AddDetail {
         LoggedAdd::Decided(record) => asked(&record.add, record.bulk.is_some()),
         LoggedAdd::Refused(_) => Vec::new(),
     };
-    let kept = data.as_ref().or(record.and_then(|record| record.add.data.as_ref()));
+    let available_data = data.as_ref().or(record.and_then(|record| record.add.data.as_ref()));
     AddDetail {
         revision,
         now: now.0,
@@ -271,44 +269,44 @@ fn detail(found: FoundOne) -> AddDetail {
         ),
         key_before,
         key_after,
-        data: kept.map(|data| shown(data, entry.data_bytes)),
+        data: available_data.map(|data| shown(data, entry.data_bytes)),
         owner_data: owner_data.map(|data| shown(&data, data.len())),
-        answered: answered(&entry),
+        answered: format_response(&entry),
         can: vec![can_replay(&entry, data.is_some())],
         row,
     }
 }
 
-/// The answer as it went out, without the request's number; of a batch, this entry's share in it.
-fn answered(entry: &AddEntry) -> String {
-    let text = payload::quoted;
+/// Reconstructs the response that the client received, without `reqId`. For a bulk add, only this entry's ID is shown.
+fn format_response(entry: &AddEntry) -> String {
+    let quote = payload::quoted;
     let record = match &entry.add {
-        LoggedAdd::Refused(refused) => return format!("{{\"ok\": false, \"error\": {}}}", text(&refused.text)),
+        LoggedAdd::Refused(refused) => return format!("{{\"ok\": false, \"error\": {}}}", quote(&refused.text)),
         LoggedAdd::Decided(record) => record,
     };
     let decision = &record.decision;
     if let Some(refusal) = &decision.refusal {
-        return format!("{{\"ok\": false, \"error\": {}}}", text(refusal));
+        return format!("{{\"ok\": false, \"error\": {}}}", quote(refusal));
     }
-    let id = decision.job.as_ref().map_or_else(|| "null".to_owned(), |id| text(&id.to_string()));
+    let id = decision.job.as_ref().map_or_else(|| "null".to_owned(), |id| quote(&id.to_string()));
     match record.bulk {
         Some(_) => format!("{{\"ok\": true, \"ids\": [… {id} …]}}"),
-        None => format!("{{\"ok\": true, \"id\": {id}{}}}", added(record)),
+        None => format!("{{\"ok\": true, \"id\": {id}{}}}", extra_response_fields(record)),
     }
 }
 
-/// What the answer says besides the id.
-fn added(record: &AddRecord) -> String {
+/// Formats the response fields that follow `id`.
+fn extra_response_fields(record: &AddRecord) -> String {
     use onceover_engine::model::key::DecisionCode as Code;
-    let quoted = |name: &str, value: &str| format!(", \"{name}\": \"{value}\"");
+    let field = |name: &str, value: &str| format!(", \"{name}\": \"{value}\"");
     match record.decision.code {
-        Code::ExistingJobId | Code::ExistingElsewhere => quoted("duplicate", "jobId"),
-        Code::ExistingKey | Code::ExistingHash | Code::ExtendedNoTtl => quoted("duplicate", "default"),
-        Code::Extended => quoted("duplicate", "extend"),
-        Code::NextHeld | Code::NextUpdated => quoted("duplicate", "keepLast"),
+        Code::ExistingJobId | Code::ExistingElsewhere => field("duplicate", "jobId"),
+        Code::ExistingKey | Code::ExistingHash | Code::ExtendedNoTtl => field("duplicate", "default"),
+        Code::Extended => field("duplicate", "extend"),
+        Code::NextHeld | Code::NextUpdated => field("duplicate", "keepLast"),
         Code::Replaced => {
             let replaced = record.decision.owner.as_ref().map(|owner| owner.id.to_string());
-            replaced.map_or_else(String::new, |id| quoted("replaced", &id))
+            replaced.map_or_else(String::new, |id| field("replaced", &id))
         }
         Code::Created | Code::CreatedFreed | Code::CreatedTwin | Code::CreatedAgain => String::new(),
         Code::CreatedMarked | Code::Moved => String::new(),

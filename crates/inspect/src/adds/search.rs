@@ -1,11 +1,11 @@
-//! Pages of the log of adds.
+//! Pagination and search of the add log.
 //!
-//! Without a filter a page is cut out of the log where it stands. With one the log is looked through in steps of
-//! bounded work, between which the core serves its clients. Entries are only matched and cloned there (their payloads
-//! are shared); sentences and previews are made from the clones afterwards.
+//! An unfiltered page is read directly from the log. A filtered search scans the log in bounded steps, so that the core
+//! thread can serve clients in between. The core thread only matches and clones entries (payloads are shared);
+//! explanations and previews are built from the clones afterward.
 
 use crate::adds::lost;
-use crate::adds::row::{FIELDS, Field, Logged, short_row};
+use crate::adds::row::{FIELDS, Field, FilterRow, short_row};
 use crate::api::request::{AddsChip, AddsQuery, Exactly};
 use crate::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, ApiErrorCode};
 use crate::query::core_access::run_search;
@@ -20,61 +20,54 @@ use onceover_engine::time::Timestamp;
 use std::cell::Cell;
 use std::collections::HashMap;
 
-/// A page of the log, as far as it is found within `SEARCH_TIME_MAX`.
-///
-/// # Errors
-/// The query has a mistake, or the broker does not run.
+/// Returns a page of the log. The page is partial if the search exceeds `SEARCH_TIME_MAX`.
 pub async fn page(broker: &BrokerHandle, query: &AddsQuery) -> Result<AddsPage, ApiError> {
-    let step = |search: Search, core: &CoreView<'_>| search.step(core).with_kept(core);
-    Ok(run_search(broker, Search::new(question(query)?), step, Search::is_done).await?.page())
+    let step = |search: Search, core: &CoreView<'_>| search.step(core).load_owner_data(core);
+    Ok(run_search(broker, Search::new(parse_query(query)?), step, Search::is_done).await?.into_page())
 }
 
-/// A parsed query for adds.
-pub struct Question {
+pub struct ParsedQuery {
     filter: Filter<Field>,
     mark: Option<Mark>,
     after: Option<Cursor>,
     limit: usize,
-    /// Newest entry that the app shows already.
+    /// Sequence number of the newest entry that the UI already shows.
     since: Option<u64>,
-    /// Whether repeated adds are one row.
+    /// Whether repeated adds are combined into one row.
     grouped: bool,
-    /// Only the adds of this group.
+    /// Restricts the results to one group.
     within: Option<u64>,
 }
 
-/// Where a page ended, and how many entries had matched and been looked at by then, those of earlier pages included.
+/// The position after a page, with running totals that include all earlier pages.
 #[derive(Clone, Copy, Debug)]
 struct Cursor {
-    /// The next page holds entries with smaller numbers.
+    /// Exclusive upper bound for the sequence numbers of the next page.
     seq: u64,
-    matching: u64,
-    looked: u64,
+    matched: u64,
+    scanned: u64,
 }
 
 impl Cursor {
     fn parse(text: &str) -> Option<Cursor> {
         let mut numbers = text.split('.').map(str::parse);
         let mut number = || numbers.next()?.ok();
-        Some(Cursor { seq: number()?, matching: number()?, looked: number()? })
+        Some(Cursor { seq: number()?, matched: number()?, scanned: number()? })
     }
 
-    fn text(self) -> String {
-        format!("{}.{}.{}", self.seq, self.matching, self.looked)
+    fn encode(self) -> String {
+        format!("{}.{}.{}", self.seq, self.matched, self.scanned)
     }
 }
 
-/// Parses a query.
-///
-/// # Errors
-/// The filter has a mistake, or the cursor is none of ours.
-pub fn question(query: &AddsQuery) -> Result<Question, ApiError> {
+/// Parses a query's filter and cursor, and caps its page size.
+pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
     let message = "after: invalid cursor for this list".to_owned();
-    let bad = || ApiError { code: ApiErrorCode::BadRequest, message };
-    let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(bad)).transpose()?;
-    Ok(Question {
+    let invalid = || ApiError { code: ApiErrorCode::BadRequest, message };
+    let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(invalid)).transpose()?;
+    Ok(ParsedQuery {
         filter: filter(query)?,
-        mark: mark(query.chip),
+        mark: chip_mark(query.chip),
         after,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
         since: query.since,
@@ -83,10 +76,7 @@ pub fn question(query: &AddsQuery) -> Result<Question, ApiError> {
     })
 }
 
-/// Which adds are wanted, chip aside.
-///
-/// # Errors
-/// The filter has a mistake.
+/// Builds the filter from a query's filter text and exact match. The chip is applied separately.
 pub fn filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
     let filter = Filter::parse(&query.filter, FIELDS)?;
     Ok(match &query.exactly {
@@ -96,7 +86,7 @@ pub fn filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
     })
 }
 
-fn mark(chip: AddsChip) -> Option<Mark> {
+fn chip_mark(chip: AddsChip) -> Option<Mark> {
     match chip {
         AddsChip::All => None,
         AddsChip::Collapsed => Some(Mark::Collapsed),
@@ -107,194 +97,197 @@ fn mark(chip: AddsChip) -> Option<Mark> {
     }
 }
 
-/// A page in the making.
+/// An incremental search for one page.
 pub struct Search {
-    question: Question,
-    found: Option<Found>,
-    /// Entries with smaller numbers are still to be checked.
+    query: ParsedQuery,
+    results: Option<Results>,
+    /// Entries below this sequence number have not been scanned yet. `None` once the scan is complete.
     below: Option<u64>,
 }
 
-/// What the core gives for it.
-struct Found {
+/// The results collected on the core thread so far.
+struct Results {
     revision: u64,
     now: Timestamp,
     entries: Vec<AddEntry>,
-    /// For each entry: the data of the job that stands for it, if the entry's own was dropped.
-    kept: Vec<Option<Payload>>,
-    /// Of each entry, where groups were requested.
+    /// Parallel to `entries`: the existing job's payload, if the entry's payload was discarded.
+    owner_data: Vec<Option<Payload>>,
+    /// Parallel to `entries` for a grouped query, otherwise empty.
     groups: Vec<AddGroup>,
-    /// Of the last entry.
+    /// The cursor after the last of `entries`.
     last: Option<Cursor>,
     next: Option<Cursor>,
     newest_seq: u64,
     newer: u64,
-    matching: u64,
-    looked: u64,
+    matched: u64,
+    scanned: u64,
     counts: AddCounts,
     has_gaps: bool,
 }
 
 impl Search {
-    /// Nothing is found yet.
     #[must_use]
-    pub fn new(question: Question) -> Search {
-        Search { question, found: None, below: None }
+    pub fn new(query: ParsedQuery) -> Search {
+        Search { query, results: None, below: None }
     }
 
-    /// Continues the search. Runs on the core thread.
+    /// Performs one step of the search. Runs on the core thread.
     #[must_use]
     pub fn step(mut self, core: &CoreView<'_>) -> Search {
-        let mut found = self.found.take().unwrap_or_else(|| Found::nothing(core, &self.question));
-        if self.question.grouped {
-            self.scan_groups(core, &mut found);
-        } else if let Some(group) = self.question.within {
-            self.scan_members(core, &mut found, group);
-        } else if self.question.filter.is_empty() {
-            found.cut(core.activity, &self.question);
+        let mut results = self.results.take().unwrap_or_else(|| Results::new(core, &self.query));
+        if self.query.grouped {
+            self.scan_groups(core, &mut results);
+        } else if let Some(group) = self.query.within {
+            self.scan_within_group(core, &mut results, group);
+        } else if self.query.filter.is_empty() {
+            results.fill_unfiltered(core.activity, &self.query);
             self.below = None;
         } else {
-            self.scan(core, &mut found);
+            self.scan(core, &mut results);
         }
-        self.found = Some(found);
+        self.results = Some(results);
         self
     }
 
-    /// Reads the data that was kept instead of an entry's own, so that the row can say what was lost. Runs on the core
-    /// thread.
+    /// Loads the existing job's payload for each new entry whose payload was discarded, so that its row can show the
+    /// difference. Stops reading after `SEARCH_BYTES_MAX` bytes. Runs on the core thread.
     #[must_use]
-    pub fn with_kept(mut self, core: &CoreView<'_>) -> Search {
-        let Some(found) = &mut self.found else { return self };
-        let mut room = SEARCH_BYTES_MAX;
-        let mut known: HashMap<Generation, Option<Payload>> = HashMap::new();
-        for entry in &found.entries[found.kept.len()..] {
-            let kept = lost::stands_for(entry).and_then(|job| {
+    pub fn load_owner_data(mut self, core: &CoreView<'_>) -> Search {
+        let Some(results) = &mut self.results else { return self };
+        let mut budget = SEARCH_BYTES_MAX;
+        let mut cache: HashMap<Generation, Option<Payload>> = HashMap::new();
+        for entry in &results.entries[results.owner_data.len()..] {
+            let owner_data = lost::comparable_owner(entry).and_then(|job| {
                 let read = || {
-                    let kept = if room > 0 { lost::kept(core, job) } else { None };
-                    room = room.saturating_sub(kept.as_ref().map_or(0, |kept| kept.len()));
-                    kept
+                    let owner_data = if budget > 0 { lost::owner_payload(core, job) } else { None };
+                    budget = budget.saturating_sub(owner_data.as_ref().map_or(0, |data| data.len()));
+                    owner_data
                 };
-                known.entry(job).or_insert_with(read).clone()
+                cache.entry(job).or_insert_with(read).clone()
             });
-            found.kept.push(kept);
+            results.owner_data.push(owner_data);
         }
         self
     }
 
-    fn scan(&mut self, core: &CoreView<'_>, found: &mut Found) {
+    fn scan(&mut self, core: &CoreView<'_>, results: &mut Results) {
         let budget = Cell::new(SEARCH_BYTES_MAX);
-        let from = self.question.after.map_or(u64::MAX, |after| after.seq);
+        let from = self.query.after.map_or(u64::MAX, |after| after.seq);
         let below = self.below.take().unwrap_or(from);
-        for (at, entry) in core.activity.before(below).enumerate() {
-            if at == LOG_STEP_MAX || budget.get() == 0 {
+        for (index, entry) in core.activity.before(below).enumerate() {
+            if index == LOG_STEP_MAX || budget.get() == 0 {
                 self.below = Some(entry.seq + 1);
                 return;
             }
-            found.looked += 1;
+            results.scanned += 1;
             if self.accepts(core, entry, &budget) {
-                found.take(&self.question, entry);
+                results.record_entry(&self.query, entry);
             }
         }
     }
 
-    /// Groups are few, but for a log without repeats: then there are as many as entries.
-    fn scan_groups(&mut self, core: &CoreView<'_>, found: &mut Found) {
+    /// Scans groups in bounded steps, because a log without repeated adds has as many groups as entries.
+    fn scan_groups(&mut self, core: &CoreView<'_>, results: &mut Results) {
         let budget = Cell::new(SEARCH_BYTES_MAX);
-        let below = self.below.take().or(self.question.after.map(|after| after.seq)).unwrap_or(u64::MAX);
-        for (at, group) in core.activity.groups_before(below).enumerate() {
-            if at == LOG_STEP_MAX || budget.get() == 0 {
+        let below = self.below.take().or(self.query.after.map(|after| after.seq)).unwrap_or(u64::MAX);
+        for (index, group) in core.activity.groups_before(below).enumerate() {
+            if index == LOG_STEP_MAX || budget.get() == 0 {
                 self.below = Some(group.oldest + 1);
                 return;
             }
             let Some(entry) = core.activity.get(group.newest) else { continue };
-            found.looked += group.count;
+            results.scanned += group.count;
             if self.accepts(core, entry, &budget) {
-                found.take_group(&self.question, *group, entry);
+                results.record_group(&self.query, *group, entry);
             }
         }
     }
 
-    fn scan_members(&mut self, core: &CoreView<'_>, found: &mut Found, group: u64) {
+    fn scan_within_group(&mut self, core: &CoreView<'_>, results: &mut Results, group: u64) {
         let budget = Cell::new(SEARCH_BYTES_MAX);
-        let below = self.below.take().or(self.question.after.map(|after| after.seq)).unwrap_or(u64::MAX);
+        let below = self.below.take().or(self.query.after.map(|after| after.seq)).unwrap_or(u64::MAX);
         for entry in core.activity.members(group).skip_while(|entry| entry.seq >= below) {
             if budget.get() == 0 {
                 self.below = Some(entry.seq + 1);
                 return;
             }
-            found.looked += 1;
+            results.scanned += 1;
             if self.accepts(core, entry, &budget) {
-                found.take(&self.question, entry);
+                results.record_entry(&self.query, entry);
             }
         }
     }
 
     fn accepts(&self, core: &CoreView<'_>, entry: &AddEntry, budget: &Cell<usize>) -> bool {
-        let row = Logged { entry, now: core.now, budget };
-        self.question.mark.is_none_or(|mark| entry.is(mark)) && self.question.filter.accepts(&row)
+        let row = FilterRow { entry, now: core.now, budget };
+        self.query.mark.is_none_or(|mark| entry.is(mark)) && self.query.filter.accepts(&row)
     }
 
-    /// Whether the whole log was checked.
     #[must_use]
     pub fn is_done(&self) -> bool {
         self.below.is_none()
     }
 
-    /// The entries themselves, and behind which number the search goes on.
+    /// Returns the matching entries and, if there may be more, the sequence number to continue below. Panics if
+    /// [`Search::step`] was never called.
     #[must_use]
-    pub fn entries(self) -> (Vec<AddEntry>, Option<u64>) {
-        let found = self.found.expect("a search has made its first step");
-        (found.entries, found.next.map(|next| next.seq).or(self.below))
+    pub fn into_entries(self) -> (Vec<AddEntry>, Option<u64>) {
+        let results = self.results.expect("step() was called at least once");
+        (results.entries, results.next.map(|next| next.seq).or(self.below))
     }
 
-    /// The page as far as it was found, at least one step after the question; made off the core thread.
+    /// Builds the page from the results so far. Runs off the core thread. Panics if [`Search::step`] was never called.
     #[must_use]
-    pub fn page(self) -> AddsPage {
-        let found = self.found.expect("a search has made its first step");
-        let all = found.counts.all;
-        // A page that is not full goes on where the search ended.
-        let ended = Cursor { seq: self.below.unwrap_or(0), matching: found.matching, looked: found.looked };
-        let ended = self.below.is_some().then_some(ended);
+    pub fn into_page(self) -> AddsPage {
+        let results = self.results.expect("step() was called at least once");
+        let all = results.counts.all;
+        // If the page is not full, the next one resumes where the scan stopped.
+        let resume = Cursor { seq: self.below.unwrap_or(0), matched: results.matched, scanned: results.scanned };
+        let resume = self.below.is_some().then_some(resume);
         AddsPage {
-            revision: found.revision,
-            now: found.now.0,
-            rows: rows(&found),
-            next: found.next.or(ended).map(Cursor::text),
-            newest_seq: found.newest_seq,
-            newer: found.newer,
-            total: found.matching,
-            // With groups, only the adds looked at so far can be counted.
-            hidden: if self.question.grouped { found.looked.min(all) } else { all }.saturating_sub(found.matching),
-            counts: found.counts,
-            gap: found.has_gaps.then(|| "Older adds without a key or job ID are not kept.".to_owned()),
-            note: ended.map(|ended| format!("Searched {} of {} adds.", count(ended.looked.min(all)), count(all))),
+            revision: results.revision,
+            now: results.now.0,
+            rows: rows(&results),
+            next: results.next.or(resume).map(Cursor::encode),
+            newest_seq: results.newest_seq,
+            newer: results.newer,
+            total: results.matched,
+            // A grouped query can count only the adds scanned so far.
+            hidden: if self.query.grouped { results.scanned.min(all) } else { all }.saturating_sub(results.matched),
+            counts: results.counts,
+            gap: results.has_gaps.then(|| "Older adds without a key or job ID are not kept.".to_owned()),
+            note: resume.map(|resume| format!("Searched {} of {} adds.", count(resume.scanned.min(all)), count(all))),
         }
     }
 }
 
-fn rows(found: &Found) -> Vec<AddRow> {
-    let row = |(at, entry): (usize, &AddEntry)| {
-        let kept = found.kept.get(at).and_then(Option::as_deref);
-        AddRow { group: found.groups.get(at).copied(), lost: lost::of(entry, kept), ..short_row(entry) }
+fn rows(results: &Results) -> Vec<AddRow> {
+    let row = |(index, entry): (usize, &AddEntry)| {
+        let owner_data = results.owner_data.get(index).and_then(Option::as_deref);
+        AddRow {
+            group: results.groups.get(index).copied(),
+            lost: lost::describe(entry, owner_data),
+            ..short_row(entry)
+        }
     };
-    found.entries.iter().enumerate().map(row).collect()
+    results.entries.iter().enumerate().map(row).collect()
 }
 
-impl Found {
-    fn nothing(core: &CoreView<'_>, question: &Question) -> Found {
+impl Results {
+    fn new(core: &CoreView<'_>, query: &ParsedQuery) -> Results {
         let marked = |mark| core.activity.marked(mark, 0) as u64;
-        Found {
+        Results {
             revision: core.revision,
             now: core.now,
             entries: Vec::new(),
-            kept: Vec::new(),
+            owner_data: Vec::new(),
             groups: Vec::new(),
             last: None,
             next: None,
             newest_seq: core.activity.newest_seq(),
             newer: 0,
-            matching: question.after.map_or(0, |after| after.matching),
-            looked: question.after.map_or(0, |after| after.looked),
+            matched: query.after.map_or(0, |after| after.matched),
+            scanned: query.after.map_or(0, |after| after.scanned),
             has_gaps: core.activity.has_gaps(),
             counts: AddCounts {
                 all: core.activity.len() as u64,
@@ -307,49 +300,49 @@ impl Found {
         }
     }
 
-    /// A page without a filter.
-    fn cut(&mut self, activity: &Activity, question: &Question) {
-        let after = question.after.map_or(u64::MAX, |after| after.seq);
-        let since = question.since.unwrap_or(u64::MAX);
-        let Some(mark) = question.mark else {
-            self.matching = self.counts.all;
-            self.newer = activity.newest_seq().saturating_sub(since).min(self.matching);
-            self.entries.extend(activity.before(after).take(question.limit).cloned());
-            self.go_on_if(self.entries.last().is_some_and(|last| activity.before(last.seq).next().is_some()));
+    /// Fills the page directly from the log or its index of marks, without scanning.
+    fn fill_unfiltered(&mut self, activity: &Activity, query: &ParsedQuery) {
+        let after = query.after.map_or(u64::MAX, |after| after.seq);
+        let since = query.since.unwrap_or(u64::MAX);
+        let Some(mark) = query.mark else {
+            self.matched = self.counts.all;
+            self.newer = activity.newest_seq().saturating_sub(since).min(self.matched);
+            self.entries.extend(activity.before(after).take(query.limit).cloned());
+            self.set_next_cursor(self.entries.last().is_some_and(|last| activity.before(last.seq).next().is_some()));
             return;
         };
-        self.matching = activity.marked(mark, 0) as u64;
+        self.matched = activity.marked(mark, 0) as u64;
         self.newer = activity.marked(mark, since) as u64;
         let mut marked = activity.marked_before(mark, after);
-        self.entries.extend(marked.by_ref().take(question.limit).cloned());
-        self.go_on_if(marked.next().is_some());
+        self.entries.extend(marked.by_ref().take(query.limit).cloned());
+        self.set_next_cursor(marked.next().is_some());
     }
 
-    fn go_on_if(&mut self, more: bool) {
+    fn set_next_cursor(&mut self, more: bool) {
         let last = self.entries.last().filter(|_| more);
-        self.next = last.map(|last| Cursor { seq: last.seq, matching: self.matching, looked: self.looked });
+        self.next = last.map(|last| Cursor { seq: last.seq, matched: self.matched, scanned: self.scanned });
     }
 
-    /// A group whose newest entry matches; they come newest first.
-    fn take_group(&mut self, question: &Question, group: Group, entry: &AddEntry) {
-        self.matching += 1;
-        self.newer += u64::from(question.since.is_some_and(|since| group.oldest > since));
-        if self.entries.len() < question.limit {
+    /// Records a group whose newest entry matches. Groups must arrive newest first.
+    fn record_group(&mut self, query: &ParsedQuery, group: Group, entry: &AddEntry) {
+        self.matched += 1;
+        self.newer += u64::from(query.since.is_some_and(|since| group.oldest > since));
+        if self.entries.len() < query.limit {
             self.entries.push(entry.clone());
             self.groups.push(AddGroup { first_seq: group.oldest, count: group.count });
-            self.last = Some(Cursor { seq: group.oldest, matching: self.matching, looked: self.looked });
+            self.last = Some(Cursor { seq: group.oldest, matched: self.matched, scanned: self.scanned });
         } else if self.next.is_none() {
             self.next = self.last;
         }
     }
 
-    /// An entry that matches; they come newest first.
-    fn take(&mut self, question: &Question, entry: &AddEntry) {
-        self.matching += 1;
-        self.newer += u64::from(question.since.is_some_and(|since| entry.seq > since));
-        if self.entries.len() < question.limit {
+    /// Records a matching entry. Entries must arrive newest first.
+    fn record_entry(&mut self, query: &ParsedQuery, entry: &AddEntry) {
+        self.matched += 1;
+        self.newer += u64::from(query.since.is_some_and(|since| entry.seq > since));
+        if self.entries.len() < query.limit {
             self.entries.push(entry.clone());
-            self.last = Some(Cursor { seq: entry.seq, matching: self.matching, looked: self.looked });
+            self.last = Some(Cursor { seq: entry.seq, matched: self.matched, scanned: self.scanned });
         } else if self.next.is_none() {
             self.next = self.last;
         }

@@ -1,4 +1,4 @@
-//! Pages of the log, with and without marks and filters.
+//! Tests for pagination, filtering and grouping of the add log.
 
 use super::*;
 use crate::testing::{Bench, spec};
@@ -7,59 +7,60 @@ use onceover_engine::model::job_spec::{Add, JobSpec};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-/// `count` adds of which every fifth is deduplicated by the first one of its key.
-fn bench(name: &str, count: usize) -> Bench {
+/// Starts a broker with `count` adds. Every fifth add uses the same key, so all but the first of those are
+/// deduplicated.
+fn broker_with_adds(name: &str, count: usize) -> Bench {
     let bench = Bench::new(name);
     let handle = bench.broker.as_ref().unwrap().handle();
-    let add = |at: usize| {
-        let dedup_key = at.is_multiple_of(5).then(|| Arc::from("k"));
+    let add = |index: usize| {
+        let dedup_key = index.is_multiple_of(5).then(|| Arc::from("k"));
         let ttl = dedup_key.is_some().then_some(600_000);
-        let name = Arc::from(if at == 0 { "first" } else { "other" });
+        let name = Arc::from(if index == 0 { "first" } else { "other" });
         Add { dedup_key, ..Add::new(JobSpec { name, ..spec(ttl) }) }
     };
     bench.wait(handle.act(Command::PushBulk { adds: (0..count).map(add).collect() })).unwrap();
     bench
 }
 
-/// The numbers of all pages of a question, one after the other.
-fn pages(bench: &Bench, chip: &str, filter: &str, limit: usize) -> (Vec<u64>, Value) {
-    let (mut found, mut after, mut first) = (Vec::new(), Value::Null, Value::Null);
+/// Returns the sequence numbers from all pages of a query, and the first page.
+fn collect_pages(bench: &Bench, chip: &str, filter: &str, limit: usize) -> (Vec<u64>, Value) {
+    let (mut seqs, mut after, mut first) = (Vec::new(), Value::Null, Value::Null);
     loop {
         let page = bench.ask(json!({ "type": "adds", "chip": chip, "filter": filter, "after": after, "limit": limit }));
         let rows = page["rows"].as_array().unwrap();
         assert!(rows.len() <= limit);
-        found.extend(rows.iter().map(|row| row["seq"].as_u64().unwrap()));
+        seqs.extend(rows.iter().map(|row| row["seq"].as_u64().unwrap()));
         after = page["next"].clone();
         if first.is_null() {
             first = page;
         } else {
-            assert_eq!(page["total"], first["total"], "every page knows the total");
+            assert_eq!(page["total"], first["total"], "every page reports the same total");
         }
         if after.is_null() {
-            return (found, first);
+            return (seqs, first);
         }
     }
 }
 
 #[test]
-fn pages_make_up_the_log_whatever_picks_their_rows() {
-    let bench = bench("add-pages", 500);
+fn pages_cover_all_matches_for_any_chip_and_filter() {
+    let bench = broker_with_adds("add-pages", 500);
     let all: Vec<u64> = (1..=500).rev().collect();
-    let absorbed: Vec<u64> = all.iter().copied().filter(|seq| seq % 5 == 1 && *seq > 1).collect();
+    let deduplicated: Vec<u64> = all.iter().copied().filter(|seq| seq % 5 == 1 && *seq > 1).collect();
     let table = [
         ("all", "", &all),
         ("all", "queue:q", &all),
-        ("collapsed", "", &absorbed),
-        ("collapsed", "decision:existing", &absorbed),
-        ("all", "decision:existing", &absorbed),
+        ("collapsed", "", &deduplicated),
+        ("collapsed", "decision:existing", &deduplicated),
+        ("all", "decision:existing", &deduplicated),
         ("rejected", "", &Vec::new()),
     ];
-    for (chip, filter, wanted) in table {
+    for (chip, filter, expected) in table {
         for limit in [7, 99, 100, 200] {
-            let (found, first) = pages(&bench, chip, filter, limit);
-            assert_eq!(found, *wanted, "{chip} {filter:?} by {limit}");
-            assert_eq!(first["total"], wanted.len(), "{chip} {filter:?}");
-            assert_eq!(first["hidden"], 500 - wanted.len());
+            let (seqs, first) = collect_pages(&bench, chip, filter, limit);
+            assert_eq!(seqs, *expected, "{chip} {filter:?} by {limit}");
+            assert_eq!(first["total"], expected.len(), "{chip} {filter:?}");
+            assert_eq!(first["hidden"], 500 - expected.len());
             assert_eq!(first["counts"]["collapsed"], 99);
         }
     }
@@ -68,22 +69,22 @@ fn pages_make_up_the_log_whatever_picks_their_rows() {
         assert_eq!((&page["newer"], page["rows"].as_array().unwrap().len()), (&json!(newer), 0), "{filter:?}");
     }
     for after in ["", "7", "1.2.x"] {
-        let refused = bench.refused(json!({ "type": "adds", "after": after, "limit": 5 }));
-        assert_eq!(refused.message, "after: invalid cursor for this list");
+        let error = bench.refused(json!({ "type": "adds", "after": after, "limit": 5 }));
+        assert_eq!(error.message, "after: invalid cursor for this list");
     }
 }
 
 #[test]
-fn a_search_goes_on_in_steps_and_says_how_far_it_looked() {
-    let bench = bench("add-steps", 25_000);
+fn search_resumes_in_steps_and_reports_progress() {
+    let bench = broker_with_adds("add-steps", 25_000);
     let handle = bench.broker.as_ref().unwrap().handle();
     let search = |after: &Value| {
         let query = json!({ "filter": "name:first", "chip": "all", "after": after, "limit": 5, "since": null });
-        Search::new(question(&serde_json::from_value(query).unwrap()).unwrap())
+        Search::new(parse_query(&serde_json::from_value(query).unwrap()).unwrap())
     };
     let step = |search: Search| {
         let search = bench.wait(handle.view(|core| search.step(core))).unwrap();
-        (search.is_done(), serde_json::to_value(search.page()).unwrap())
+        (search.is_done(), serde_json::to_value(search.into_page()).unwrap())
     };
     let (done, first) = step(search(&Value::Null));
     assert_eq!((done, &first["note"], &first["rows"]), (false, &json!("Searched 10,000 of 25,000 adds."), &json!([])));
@@ -95,42 +96,42 @@ fn a_search_goes_on_in_steps_and_says_how_far_it_looked() {
 }
 
 #[test]
-fn repeats_are_one_row_that_opens_to_its_adds() {
-    let bench = bench("add-groups", 500);
+fn repeated_adds_form_an_expandable_group() {
+    let bench = broker_with_adds("add-groups", 500);
     let page = bench.ask(json!({ "type": "adds", "limit": 100, "grouped": true }));
     let rows = page["rows"].as_array().unwrap();
     let counted: u64 = rows.iter().map(|row| row["group"]["count"].as_u64().unwrap()).sum();
     assert_eq!(counted, 500, "every add is in one row");
-    let absorbed: Vec<&Value> = rows.iter().filter(|row| row["decision"] == "existing.key").collect();
-    assert!(!absorbed.is_empty() && absorbed.len() <= 2, "ten seconds may have ended once on the way");
-    assert_eq!(absorbed.iter().map(|row| row["group"]["count"].as_u64().unwrap()).sum::<u64>(), 99);
+    let deduplicated: Vec<&Value> = rows.iter().filter(|row| row["decision"] == "existing.key").collect();
+    assert!(!deduplicated.is_empty() && deduplicated.len() <= 2, "the adds may span two 10s grouping intervals");
+    assert_eq!(deduplicated.iter().map(|row| row["group"]["count"].as_u64().unwrap()).sum::<u64>(), 99);
 
-    let group = &absorbed[0]["group"];
-    let (mut after, mut members) = (Value::Null, 0);
+    let group = &deduplicated[0]["group"];
+    let (mut after, mut add_count) = (Value::Null, 0);
     loop {
-        let ask = json!({ "type": "adds", "limit": 30, "within": group["firstSeq"], "after": after });
-        let part = bench.ask(ask);
-        for row in part["rows"].as_array().unwrap() {
+        let request = json!({ "type": "adds", "limit": 30, "within": group["firstSeq"], "after": after });
+        let page = bench.ask(request);
+        for row in page["rows"].as_array().unwrap() {
             assert_eq!((&row["decision"], &row["group"]), (&json!("existing.key"), &Value::Null));
-            members += 1;
+            add_count += 1;
         }
-        after = part["next"].clone();
+        after = page["next"].clone();
         if after.is_null() {
             break;
         }
     }
-    assert_eq!(members, group["count"].as_u64().unwrap());
+    assert_eq!(add_count, group["count"].as_u64().unwrap());
 
-    let some = bench.ask(json!({ "type": "adds", "limit": 1, "grouped": true, "filter": "decision:existing.key" }));
-    assert_eq!(some["rows"].as_array().unwrap().len(), 1);
-    assert_eq!(some["total"].as_u64().unwrap(), absorbed.len() as u64);
+    let filtered = bench.ask(json!({ "type": "adds", "limit": 1, "grouped": true, "filter": "decision:existing.key" }));
+    assert_eq!(filtered["rows"].as_array().unwrap().len(), 1);
+    assert_eq!(filtered["total"].as_u64().unwrap(), deduplicated.len() as u64);
     let first = rows.last().unwrap()["group"]["firstSeq"].clone();
     let newer = bench.ask(json!({ "type": "adds", "limit": 0, "grouped": true, "since": first }))["newer"].clone();
     assert_eq!(newer.as_u64().unwrap(), rows.len() as u64 - 1);
 }
 
 #[test]
-fn adds_are_found_by_exactly_one_key_or_id() {
+fn exact_match_is_literal_and_case_sensitive() {
     let bench = Bench::new("exactly-adds");
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}", "user*"] {
         bench.add(json!({ "dedupId": key, "dataText": "1" }));
@@ -140,13 +141,13 @@ fn adds_are_found_by_exactly_one_key_or_id() {
         let exactly = json!({ "by": "key", "queue": "q", "key": key });
         let page = bench.ask(json!({ "type": "adds", "exactly": exactly, "chip": "dataDiffers", "limit": 5 }));
         assert_eq!((&page["total"], &page["rows"][0]["idText"]), (&json!(1), &json!(key)));
-        let elsewhere = json!({ "by": "key", "queue": "Q", "key": key });
-        assert_eq!(bench.ask(json!({ "type": "adds", "exactly": elsewhere, "limit": 5 }))["total"], 0);
+        let other_queue = json!({ "by": "key", "queue": "Q", "key": key });
+        assert_eq!(bench.ask(json!({ "type": "adds", "exactly": other_queue, "limit": 5 }))["total"], 0);
     }
 }
 
 #[test]
-fn an_id_that_ended_is_marked_when_it_comes_again() {
+fn reused_id_is_not_flagged_if_its_job_never_completed() {
     let bench = Bench::new("again");
     let order = json!({ "dedupId": null, "ttlMs": null, "jobId": "order-1" });
     bench.add(order.clone());
@@ -156,11 +157,15 @@ fn an_id_that_ended_is_marked_when_it_comes_again() {
     bench.wait(handle.act(Command::Job(JobCommand::RemoveJob { id }))).unwrap();
     bench.add(order.clone());
     let page = bench.ask(json!({ "type": "adds", "chip": "mayRunTwice", "limit": 5 }));
-    assert_eq!((&page["total"], &page["counts"]["mayRunTwice"]), (&json!(0), &json!(0)), "it never completed");
+    assert_eq!(
+        (&page["total"], &page["counts"]["mayRunTwice"]),
+        (&json!(0), &json!(0)),
+        "the first job never completed"
+    );
 }
 
 #[test]
-fn rows_carry_the_ends_of_long_ids_and_details_the_whole() {
+fn long_ids_are_elided_in_rows_but_not_in_details() {
     let bench = Bench::new("long-ids");
     let key = format!("{}-the-end", "k".repeat(100_000));
     let sent = bench.add(json!({ "dedupId": key }));

@@ -1,5 +1,4 @@
-//! A logged add as the form shows it: the options of the engine back under the names of the app, so that sending the draft
-//! unchanged requests the same.
+//! Converts an engine add back to the composer's options, so that sending the unchanged draft produces the same add.
 
 use crate::api::new_add::{BackoffAsked, BackoffKind, NewAdd, RepeatAsked};
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
@@ -8,10 +7,10 @@ use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, RareOptions, 
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 
-/// Attempts of a job whose add does not say.
+/// The number of attempts when an add does not set `maxAttempts`.
 const ATTEMPTS_DEFAULT: u32 = 3;
 
-/// The options of an add, without payload and origin.
+/// Returns the options of an add as a draft without a payload or origin.
 pub fn options(add: &Add) -> NewAdd {
     let spec = &add.spec;
     let mut draft = NewAdd {
@@ -28,57 +27,57 @@ pub fn options(add: &Add) -> NewAdd {
         remove_on_fail: spec.remove_on_fail,
         ..NewAdd::default()
     };
-    // A rule gives its key anew.
+    // A key that came from a rule is omitted, because the rule derives it again.
     if let Some(key) = add.dedup_key.as_deref().filter(|key| !is_key_of_rule(key)) {
-        dedup(&mut draft, key, &spec.dedup);
+        copy_dedup(&mut draft, key, &spec.dedup);
     }
-    if let Some(asked) = &spec.rare {
-        rare(&mut draft, asked);
+    if let Some(source) = &spec.rare {
+        copy_rare_options(&mut draft, source);
     }
     draft
 }
 
-fn dedup(draft: &mut NewAdd, key: &str, asked: &DedupRequest) {
-    // A hash is made anew from the payload, which may be changed before the draft is sent.
-    draft.dedup_id = (!asked.from_hash).then(|| key.to_owned());
-    draft.dedup_hash = asked.from_hash;
-    draft.ttl_ms = asked.ttl.map(millis);
-    draft.extend = asked.extend;
-    draft.replace = asked.replace;
-    draft.keep_last_if_active = asked.keep_last;
+fn copy_dedup(draft: &mut NewAdd, key: &str, source: &DedupRequest) {
+    // A hash key is recomputed on sending, because the payload may be edited first.
+    draft.dedup_id = (!source.from_hash).then(|| key.to_owned());
+    draft.dedup_hash = source.from_hash;
+    draft.ttl_ms = source.ttl.map(millis);
+    draft.extend = source.extend;
+    draft.replace = source.replace;
+    draft.keep_last_if_active = source.keep_last;
 }
 
-fn rare(draft: &mut NewAdd, asked: &RareOptions) {
+fn copy_rare_options(draft: &mut NewAdd, source: &RareOptions) {
     let ids = |ids: &[JobId]| ids.iter().map(JobId::to_string).collect();
-    draft.depends_on = ids(&asked.depends_on);
-    draft.parent_id = asked.parent_id.as_ref().map(JobId::to_string);
-    draft.children_ids = ids(&asked.children_ids);
-    draft.tags.clone_from(&asked.tags);
-    draft.timeout_ms = asked.timeout.map(millis);
-    draft.job_ttl_ms = asked.ttl.map(millis);
-    draft.stall_timeout_ms = asked.stall_timeout.map(millis);
-    draft.timestamp = asked.timestamp.map(|at| at.0);
-    draft.stack_trace_limit = asked.stack_trace_limit;
-    draft.keep_logs = asked.keep_logs;
-    draft.size_limit = asked.size_limit;
-    draft.debounce_id.clone_from(&asked.debounce_id);
-    draft.debounce_ttl = asked.debounce_ttl;
-    draft.fail_parent_on_failure = asked.fail_parent_on_failure;
-    draft.remove_dependency_on_failure = asked.remove_dependency_on_failure;
-    draft.continue_parent_on_failure = asked.continue_parent_on_failure;
-    draft.ignore_dependency_on_failure = asked.ignore_dependency_on_failure;
-    draft.group_id = asked.group.as_ref().map(|group| group.id.to_string());
-    draft.group_max_size = asked.group.as_ref().and_then(|group| group.max_size);
-    draft.repeat = asked.repeat.as_ref().map(repeat);
+    draft.depends_on = ids(&source.depends_on);
+    draft.parent_id = source.parent_id.as_ref().map(JobId::to_string);
+    draft.children_ids = ids(&source.children_ids);
+    draft.tags.clone_from(&source.tags);
+    draft.timeout_ms = source.timeout.map(millis);
+    draft.job_ttl_ms = source.ttl.map(millis);
+    draft.stall_timeout_ms = source.stall_timeout.map(millis);
+    draft.timestamp = source.timestamp.map(|at| at.0);
+    draft.stack_trace_limit = source.stack_trace_limit;
+    draft.keep_logs = source.keep_logs;
+    draft.size_limit = source.size_limit;
+    draft.debounce_id.clone_from(&source.debounce_id);
+    draft.debounce_ttl = source.debounce_ttl;
+    draft.fail_parent_on_failure = source.fail_parent_on_failure;
+    draft.remove_dependency_on_failure = source.remove_dependency_on_failure;
+    draft.continue_parent_on_failure = source.continue_parent_on_failure;
+    draft.ignore_dependency_on_failure = source.ignore_dependency_on_failure;
+    draft.group_id = source.group.as_ref().map(|group| group.id.to_string());
+    draft.group_max_size = source.group.as_ref().and_then(|group| group.max_size);
+    draft.repeat = source.repeat.as_ref().map(repeat);
 }
 
-fn backoff(asked: Backoff) -> BackoffAsked {
-    let kind = if asked.fixed { BackoffKind::Fixed } else { BackoffKind::Exponential };
-    BackoffAsked { kind: asked.as_object.then_some(kind), delay_ms: millis(asked.delay) }
+fn backoff(source: Backoff) -> BackoffAsked {
+    let kind = if source.fixed { BackoffKind::Fixed } else { BackoffKind::Exponential };
+    BackoffAsked { kind: source.as_object.then_some(kind), delay_ms: millis(source.delay) }
 }
 
-fn repeat(asked: &Repeat) -> RepeatAsked {
-    let (every_ms, pattern) = match &asked.timing {
+fn repeat(source: &Repeat) -> RepeatAsked {
+    let (every_ms, pattern) = match &source.timing {
         Timing::Every(every) => (Some(millis(*every)), None),
         Timing::Calendar(pattern) => (None, Some(pattern)),
     };
@@ -86,17 +85,17 @@ fn repeat(asked: &Repeat) -> RepeatAsked {
         every_ms,
         pattern: pattern.map(|pattern| pattern.text().to_string()),
         tz: pattern.and_then(|pattern| Some(pattern.zone()?.to_string())),
-        immediately: asked.immediately,
-        start_date: asked.start.map(|at| at.0),
-        end_date: asked.end.map(|at| at.0),
-        limit: asked.limit,
-        count: asked.count,
-        offset_ms: Some(asked.offset.0).filter(|offset| *offset != 0),
-        job_id: asked.job_id.as_deref().map(str::to_owned),
+        immediately: source.immediately,
+        start_date: source.start.map(|at| at.0),
+        end_date: source.end.map(|at| at.0),
+        limit: source.limit,
+        count: source.count,
+        offset_ms: Some(source.offset.0).filter(|offset| *offset != 0),
+        job_id: source.job_id.as_deref().map(str::to_owned),
     }
 }
 
-/// Times that an add requests are never negative.
+/// Converts a duration option, which is never negative.
 fn millis(time: Millis) -> u64 {
     time.0.unsigned_abs()
 }

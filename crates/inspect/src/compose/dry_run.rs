@@ -1,5 +1,5 @@
-//! If sent now: the decision of the real admission code about an add that is not made, in the words of the log, with what
-//! is wrong with it or without effect.
+//! Dry runs: the engine's admission logic decides on an add without applying it. The result is explained as in the add
+//! log, with notes on invalid or ineffective options.
 
 use crate::api::request::NewAdd;
 use crate::api::view::{Chip, DryRun, Fact};
@@ -13,24 +13,24 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::{DecisionCode, Outcome};
 
-/// What the core says: the record that the add would leave, and when.
-pub struct Foreseen {
+/// The result of a dry run, copied from the core thread.
+pub struct Simulation {
     revision: u64,
     record: AddRecord,
-    /// What the new job's place costs.
+    /// A warning about the finished job that the new job would replace.
     replaces: Option<String>,
 }
 
-/// Runs on the core thread, and changes nothing.
-pub fn foresee(core: &CoreView<'_>, add: &Add) -> Foreseen {
+/// Decides on an add without changing any state. Runs on the core thread.
+pub fn simulate(core: &CoreView<'_>, add: &Add) -> Simulation {
     let record = core.engine.dry_run(core.now, add);
-    let makes_job = record.decision.code.outcome() == Outcome::Created;
-    let ended = add.custom_id.as_ref().filter(|_| makes_job).and_then(|id| core.engine.job_by_id(id));
-    Foreseen { revision: core.revision, record, replaces: ended.map(replaced) }
+    let creates_job = record.decision.code.outcome() == Outcome::Created;
+    let finished = add.custom_id.as_ref().filter(|_| creates_job).and_then(|id| core.engine.job_by_id(id));
+    Simulation { revision: core.revision, record, replaces: finished.map(replacement_note) }
 }
 
-/// A finished job makes room for a new one with its id.
-fn replaced(job: &Job) -> String {
+/// Describes what is lost when a new job reuses the ID of a finished job.
+fn replacement_note(job: &Job) -> String {
     let id = short_id(&job.id);
     match (job.failure(), query::job_errors::errors(job).len() as u64) {
         (Some(_), 0) => format!("The new job will replace the failed job {id}."),
@@ -41,9 +41,9 @@ fn replaced(job: &Job) -> String {
     }
 }
 
-/// In words, off the core thread.
-pub fn view(new: &NewAdd, foreseen: &Foreseen) -> DryRun {
-    let Foreseen { revision, record, replaces } = foreseen;
+/// Formats the result. Runs off the core thread.
+pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
+    let Simulation { revision, record, replaces } = simulation;
     let decision = record.decision.code;
     let facts: Vec<Fact> = decision::facts(record, 0);
     DryRun {
@@ -54,13 +54,13 @@ pub fn view(new: &NewAdd, foreseen: &Foreseen) -> DryRun {
         warn: decision::warns(record),
         why: decision::sentence(record),
         facts,
-        field: record.decision.refusal.as_deref().and_then(field_of),
+        field: record.decision.refusal.as_deref().and_then(rejected_field),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
         notes: replaces.iter().cloned().chain(notes(new)).collect(),
     }
 }
 
-/// Of an add that never reaches the engine.
+/// Builds the result for an add that fails validation before it reaches the engine.
 pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
     DryRun {
         revision,
@@ -68,7 +68,7 @@ pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
         decision: DecisionCode::RejectedInvalid,
         chip: Chip::Rejected,
         warn: true,
-        field: field_of(&why),
+        field: rejected_field(&why),
         why,
         facts: Vec::new(),
         data_bytes: None,
@@ -76,8 +76,8 @@ pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
     }
 }
 
-/// The option that a refusal speaks of. Most name it first.
-fn field_of(refusal: &str) -> Option<String> {
+/// Returns the option that a rejection message refers to. Most messages start with the option's name.
+fn rejected_field(message: &str) -> Option<String> {
     const PHRASES: [(&str, &str); 8] = [
         ("Queue name", "queue"),
         ("Job name", "name"),
@@ -88,19 +88,19 @@ fn field_of(refusal: &str) -> Option<String> {
         ("group.maxSize", "groupMaxSize"),
         ("Dependency job", "dependsOn"),
     ];
-    if let Some((_, field)) = PHRASES.iter().find(|(phrase, _)| refusal.starts_with(phrase)) {
+    if let Some((_, field)) = PHRASES.iter().find(|(phrase, _)| message.starts_with(phrase)) {
         return Some((*field).to_owned());
     }
-    let first = refusal.split([' ', ':', '[']).next().unwrap_or_default();
+    let first = message.split([' ', ':', '[']).next().unwrap_or_default();
     let option = first.split('.').next().unwrap_or_default();
     OPTIONS.contains(&option).then(|| first.to_owned())
 }
 
-/// Options that do nothing beside others.
+/// Lists notes on options that have no effect in combination with others.
 fn notes(new: &NewAdd) -> Vec<String> {
     let mut notes = Vec::new();
-    let mut note = |holds: bool, text: &str| {
-        if holds {
+    let mut note = |condition: bool, text: &str| {
+        if condition {
             notes.push(text.to_owned());
         }
     };

@@ -1,9 +1,9 @@
-//! Which option a refusal speaks of, and which options have no effect.
+//! Tests for mapping rejections to options and for notes on ineffective options.
 
 use super::*;
 
 #[test]
-fn a_refusal_leads_to_its_option() {
+fn rejection_maps_to_its_option() {
     let table = [
         ("Queue name is required", Some("queue")),
         ("Job name must be a non-empty string of at most 256 characters", Some("name")),
@@ -15,13 +15,13 @@ fn a_refusal_leads_to_its_option() {
         ("repeat jobs cannot use JobOptions.jobId; use repeat.jobId instead", Some("repeat")),
         ("Cannot replace", None),
     ];
-    for (refusal, field) in table {
-        assert_eq!(field_of(refusal).as_deref(), field, "{refusal}");
+    for (message, field) in table {
+        assert_eq!(rejected_field(message).as_deref(), field, "{message}");
     }
 }
 
 #[test]
-fn what_has_no_effect_is_said() {
+fn ineffective_options_get_a_note() {
     let key = NewAdd { dedup_id: Some("k".to_owned()), ..NewAdd::default() };
     let table = [
         (key.clone(), vec![]),
@@ -36,7 +36,7 @@ fn what_has_no_effect_is_said() {
         ),
         (NewAdd { ttl_ms: Some(0), ..key }, vec!["With a `ttl` of 0, the key is not held."]),
     ];
-    for (add, said) in table {
-        assert_eq!(notes(&add), said);
+    for (add, expected) in table {
+        assert_eq!(notes(&add), expected);
     }
 }

@@ -1,4 +1,4 @@
-//! Runs of many adds: their bounds, their start, and their figures in words.
+//! Starts, stops and reports on runs, which send one add many times.
 
 use crate::api::request::{NewAdd, StartRun};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
@@ -10,13 +10,13 @@ use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunFig
 use onceover_engine::time::Millis;
 use std::time::Duration;
 
-pub async fn start(broker: &BrokerHandle, asked: StartRun) -> Outcome {
-    let StartRun { add, times, gap_ms, connections } = asked;
+pub async fn start(broker: &BrokerHandle, request: StartRun) -> Outcome {
+    let StartRun { add, times, gap_ms, connections } = request;
     let gap_max = u64::try_from(RUN_GAP_MAX.as_millis()).unwrap_or(u64::MAX);
-    bounded("times", times, *RUN_TIMES.start(), *RUN_TIMES.end())?;
-    bounded("connections", connections, *RUN_CONNECTIONS.start(), *RUN_CONNECTIONS.end())?;
-    bounded("gapMs", gap_ms, 0, gap_max)?;
-    let command = match command(broker, &add).await? {
+    check_range("times", times, *RUN_TIMES.start(), *RUN_TIMES.end())?;
+    check_range("connections", connections, *RUN_CONNECTIONS.start(), *RUN_CONNECTIONS.end())?;
+    check_range("gapMs", gap_ms, 0, gap_max)?;
+    let command = match encode_command(broker, &add).await? {
         Ok(command) => command,
         Err(text) => return Ok(refused(RefusalCode::Rejected, text)),
     };
@@ -26,28 +26,27 @@ pub async fn start(broker: &BrokerHandle, asked: StartRun) -> Outcome {
             let over = plural(u64::from(connections), "connection");
             done(format!("Sending {} over {over}.", plural(u64::from(times), "add")))
         }
-        Err(why) => refused(RefusalCode::NotPossible, why.to_string()),
+        Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
     };
     Ok(result)
 }
 
-/// The frame of an add that can be sent.
-async fn command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Vec<u8>, String>, ApiError> {
-    let data = match compose::data(broker, add).await? {
+/// Validates an add and encodes its frame. Errors are nested as in [`compose::build_add`].
+async fn encode_command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Vec<u8>, String>, ApiError> {
+    let data = match compose::resolve_payload(broker, add).await? {
         Ok(data) => data,
         Err(text) => return Ok(Err(text)),
     };
     Ok(send::add(add, data.as_deref()).map(|_| send::frame(add, data.as_deref()).to_vec()))
 }
 
-fn bounded<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max: T) -> Result<(), ApiError> {
+fn check_range<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max: T) -> Result<(), ApiError> {
     if value >= min && value <= max {
         return Ok(());
     }
     Err(ApiError { code: ApiErrorCode::BadRequest, message: format!("{field}: must be between {min} and {max}") })
 }
 
-/// Ends a run before its time.
 pub async fn stop(broker: &BrokerHandle, id: u64) -> Outcome {
     let result: ActionResult = if broker.stop_run(id) {
         done(format!("Stopping run {id}. No more adds will be sent."))
@@ -57,48 +56,44 @@ pub async fn stop(broker: &BrokerHandle, id: u64) -> Outcome {
     Ok(result)
 }
 
-/// The last run.
-///
-/// # Errors
-/// The broker does not run.
+/// Returns the progress of the most recent run, if any.
 pub async fn view(broker: &BrokerHandle) -> Result<RunView, ApiError> {
     let revision = read_core(broker, |core| core.revision).await?;
     Ok(RunView { revision, run: broker.run().as_ref().map(progress) })
 }
 
-/// A run in words.
-fn progress(figures: &RunFigures) -> RunProgress {
+fn progress(stats: &RunFigures) -> RunProgress {
     RunProgress {
-        id: figures.mark.run,
-        origin: figures.mark.origin,
-        going: figures.state == RunState::Going,
-        times: figures.times,
-        answered: figures.answered(),
-        created: figures.created,
-        replaced: figures.replaced,
-        returned: figures.returned,
-        rejected: figures.rejected,
-        took_ms: u64::try_from(figures.took.as_millis()).unwrap_or(u64::MAX),
-        sentence: sentence(figures),
-        error: figures.error.clone(),
+        id: stats.mark.run,
+        origin: stats.mark.origin,
+        going: stats.state == RunState::Going,
+        times: stats.times,
+        answered: stats.answered(),
+        created: stats.created,
+        replaced: stats.replaced,
+        returned: stats.returned,
+        rejected: stats.rejected,
+        took_ms: u64::try_from(stats.took.as_millis()).unwrap_or(u64::MAX),
+        sentence: sentence(stats),
+        error: stats.error.clone(),
     }
 }
 
-fn sentence(figures: &RunFigures) -> String {
+fn sentence(stats: &RunFigures) -> String {
     let number = |number: u32| count(u64::from(number));
-    let replaced = match figures.replaced {
+    let replaced = match stats.replaced {
         0 => String::new(),
-        some => format!("{} replaced, ", number(some)),
+        n => format!("{} replaced, ", number(n)),
     };
     let counts = format!(
         "{} created, {replaced}{} deduplicated, {} rejected",
-        number(figures.created),
-        number(figures.returned),
-        number(figures.rejected)
+        number(stats.created),
+        number(stats.returned),
+        number(stats.rejected)
     );
-    let took = duration(Millis(i64::try_from(figures.took.as_millis()).unwrap_or(i64::MAX)));
-    let (answered, times) = (number(figures.answered()), plural(u64::from(figures.times), "add"));
-    match figures.state {
+    let took = duration(Millis(i64::try_from(stats.took.as_millis()).unwrap_or(i64::MAX)));
+    let (answered, times) = (number(stats.answered()), plural(u64::from(stats.times), "add"));
+    match stats.state {
         RunState::Going => format!("{answered} of {times}: {counts}."),
         RunState::Done => format!("{times}: {counts} in {took}."),
         RunState::Stopped => format!("Stopped after {answered} of {times}: {counts} in {took}."),

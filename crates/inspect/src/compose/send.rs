@@ -1,5 +1,5 @@
-//! An add made in the app, as the frame that a client would send, and as the engine takes it. The frame is decoded by
-//! the same rules as a client's, so that the app cannot make a job that no client could, and says the same of mistakes.
+//! Encodes a composed add as a PUSH frame and decodes it with the decoder used for clients. As a result, the UI can
+//! create only jobs that a client could create, and reports the same errors.
 
 use crate::api::new_add::{BackoffAsked, BackoffKind, NewAdd, RepeatAsked};
 use bytes::BytesMut;
@@ -51,27 +51,21 @@ pub const OPTIONS: [&str; 38] = [
     "customId",
 ];
 
-/// The add as the engine takes it. `data` is its payload, as MessagePack.
-///
-/// # Errors
-/// What is wrong with it, as a client would be told.
+/// Converts a draft and its MessagePack payload to an engine add. The error is the message that a client would receive.
 pub fn add(new: &NewAdd, data: Option<&[u8]>) -> Result<Add, String> {
     match decode(&frame(new, data)).result {
         Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
-        Ok(_) => unreachable!("the frame asks for PUSH"),
+        Ok(_) => unreachable!("the frame is a PUSH command"),
         Err(error) => Err(error.text),
     }
 }
 
-/// Checks the name of a queue.
-///
-/// # Errors
-/// Why the queue cannot be called that.
+/// Validates a queue name with the rules that apply to clients.
 pub fn check_queue(queue: &str) -> Result<(), String> {
     add(&NewAdd { queue: queue.to_owned(), ..NewAdd::default() }, None).map(|_| ())
 }
 
-/// The PUSH command as MessagePack, without the frame's length and without a request number.
+/// Encodes the PUSH command as MessagePack, without the length prefix or `reqId`.
 pub fn frame(new: &NewAdd, data: Option<&[u8]>) -> BytesMut {
     let mut out = BytesMut::new();
     let mut map = MapWriter::begin(&mut out);
@@ -83,40 +77,40 @@ pub fn frame(new: &NewAdd, data: Option<&[u8]>) -> BytesMut {
     if let Some(data) = data {
         map.raw("data", data);
     }
-    text(&mut map, "jobId", new.job_id.as_deref());
-    dedup(&mut map, new);
-    timing(&mut map, new);
-    keeping(&mut map, new);
-    relations(&mut map, new);
-    stored(&mut map, new);
+    put_str(&mut map, "jobId", new.job_id.as_deref());
+    write_dedup(&mut map, new);
+    write_scheduling(&mut map, new);
+    write_storage_options(&mut map, new);
+    write_relations(&mut map, new);
+    write_other_options(&mut map, new);
     drop(map);
     out
 }
 
-fn dedup(map: &mut MapWriter<'_>, new: &NewAdd) {
-    let id = filled(new.dedup_id.as_deref());
+fn write_dedup(map: &mut MapWriter<'_>, new: &NewAdd) {
+    let id = non_empty(new.dedup_id.as_deref());
     let flags = [new.dedup_hash, new.extend, new.replace, new.keep_last_if_active];
     if id.is_none() && new.ttl_ms.is_none() && !flags.contains(&true) {
         return;
     }
     let mut map = map.map("dedup");
-    text(&mut map, "key", id);
-    flag(&mut map, "hash", new.dedup_hash);
-    natural(&mut map, "ttl", new.ttl_ms);
-    flag(&mut map, "extend", new.extend);
-    flag(&mut map, "replace", new.replace);
-    flag(&mut map, "keepLastIfActive", new.keep_last_if_active);
+    put_str(&mut map, "key", id);
+    put_flag(&mut map, "hash", new.dedup_hash);
+    put_u64(&mut map, "ttl", new.ttl_ms);
+    put_flag(&mut map, "extend", new.extend);
+    put_flag(&mut map, "replace", new.replace);
+    put_flag(&mut map, "keepLastIfActive", new.keep_last_if_active);
 }
 
-fn timing(map: &mut MapWriter<'_>, new: &NewAdd) {
-    natural(map, "delay", new.delay_ms);
-    natural(map, "maxAttempts", new.attempts.map(u64::from));
+fn write_scheduling(map: &mut MapWriter<'_>, new: &NewAdd) {
+    put_u64(map, "delay", new.delay_ms);
+    put_u64(map, "maxAttempts", new.attempts.map(u64::from));
     if let Some(priority) = new.priority {
         map.int("priority", priority.into());
     }
     match new.backoff {
         None => {}
-        Some(BackoffAsked { kind: None, delay_ms }) => natural(map, "backoff", Some(delay_ms)),
+        Some(BackoffAsked { kind: None, delay_ms }) => put_u64(map, "backoff", Some(delay_ms)),
         Some(BackoffAsked { kind: Some(kind), delay_ms }) => {
             let mut map = map.map("backoff");
             map.str(
@@ -126,92 +120,92 @@ fn timing(map: &mut MapWriter<'_>, new: &NewAdd) {
                     BackoffKind::Exponential => "exponential",
                 },
             );
-            natural(&mut map, "delay", Some(delay_ms));
+            put_u64(&mut map, "delay", Some(delay_ms));
         }
     }
-    natural(map, "timeout", new.timeout_ms);
-    natural(map, "ttl", new.job_ttl_ms);
-    natural(map, "stallTimeout", new.stall_timeout_ms);
+    put_u64(map, "timeout", new.timeout_ms);
+    put_u64(map, "ttl", new.job_ttl_ms);
+    put_u64(map, "stallTimeout", new.stall_timeout_ms);
     if let Some(repeat) = &new.repeat {
         let RepeatAsked { every_ms, pattern, tz, immediately, start_date, end_date, limit, count, offset_ms, job_id } =
             repeat;
         let mut map = map.map("repeat");
-        natural(&mut map, "every", *every_ms);
-        text(&mut map, "pattern", pattern.as_deref());
-        text(&mut map, "tz", tz.as_deref());
+        put_u64(&mut map, "every", *every_ms);
+        put_str(&mut map, "pattern", pattern.as_deref());
+        put_str(&mut map, "tz", tz.as_deref());
         if let Some(immediately) = immediately {
             map.bool("immediately", *immediately);
         }
-        number(&mut map, "startDate", start_date.map(|at| at as f64));
-        number(&mut map, "endDate", end_date.map(|at| at as f64));
-        natural(&mut map, "limit", *limit);
-        number(&mut map, "offset", offset_ms.map(|offset| offset as f64));
-        text(&mut map, "jobId", job_id.as_deref());
-        natural(&mut map, "count", Some(*count).filter(|count| *count > 0));
+        put_f64(&mut map, "startDate", start_date.map(|at| at as f64));
+        put_f64(&mut map, "endDate", end_date.map(|at| at as f64));
+        put_u64(&mut map, "limit", *limit);
+        put_f64(&mut map, "offset", offset_ms.map(|offset| offset as f64));
+        put_str(&mut map, "jobId", job_id.as_deref());
+        put_u64(&mut map, "count", Some(*count).filter(|count| *count > 0));
     }
     if let Some(at) = new.timestamp {
         map.number("timestamp", at as f64);
     }
 }
 
-fn keeping(map: &mut MapWriter<'_>, new: &NewAdd) {
-    flag(map, "lifo", new.lifo);
-    flag(map, "durable", new.durable);
-    flag(map, "removeOnComplete", new.remove_on_complete);
-    flag(map, "removeOnFail", new.remove_on_fail);
-    natural(map, "stackTraceLimit", new.stack_trace_limit.map(u64::from));
-    number(map, "keepLogs", new.keep_logs);
-    number(map, "sizeLimit", new.size_limit);
+fn write_storage_options(map: &mut MapWriter<'_>, new: &NewAdd) {
+    put_flag(map, "lifo", new.lifo);
+    put_flag(map, "durable", new.durable);
+    put_flag(map, "removeOnComplete", new.remove_on_complete);
+    put_flag(map, "removeOnFail", new.remove_on_fail);
+    put_u64(map, "stackTraceLimit", new.stack_trace_limit.map(u64::from));
+    put_f64(map, "keepLogs", new.keep_logs);
+    put_f64(map, "sizeLimit", new.size_limit);
 }
 
-fn relations(map: &mut MapWriter<'_>, new: &NewAdd) {
-    texts(map, "dependsOn", &new.depends_on);
-    text(map, "parentId", new.parent_id.as_deref());
-    texts(map, "childrenIds", &new.children_ids);
-    text(map, "groupId", new.group_id.as_deref());
-    natural(map, "groupMaxSize", new.group_max_size);
+fn write_relations(map: &mut MapWriter<'_>, new: &NewAdd) {
+    put_strs(map, "dependsOn", &new.depends_on);
+    put_str(map, "parentId", new.parent_id.as_deref());
+    put_strs(map, "childrenIds", &new.children_ids);
+    put_str(map, "groupId", new.group_id.as_deref());
+    put_u64(map, "groupMaxSize", new.group_max_size);
 }
 
-fn stored(map: &mut MapWriter<'_>, new: &NewAdd) {
-    texts(map, "tags", &new.tags);
-    text(map, "debounceId", new.debounce_id.as_deref());
-    number(map, "debounceTtl", new.debounce_ttl);
-    flag(map, "failParentOnFailure", new.fail_parent_on_failure);
-    flag(map, "removeDependencyOnFailure", new.remove_dependency_on_failure);
-    flag(map, "continueParentOnFailure", new.continue_parent_on_failure);
-    flag(map, "ignoreDependencyOnFailure", new.ignore_dependency_on_failure);
+fn write_other_options(map: &mut MapWriter<'_>, new: &NewAdd) {
+    put_strs(map, "tags", &new.tags);
+    put_str(map, "debounceId", new.debounce_id.as_deref());
+    put_f64(map, "debounceTtl", new.debounce_ttl);
+    put_flag(map, "failParentOnFailure", new.fail_parent_on_failure);
+    put_flag(map, "removeDependencyOnFailure", new.remove_dependency_on_failure);
+    put_flag(map, "continueParentOnFailure", new.continue_parent_on_failure);
+    put_flag(map, "ignoreDependencyOnFailure", new.ignore_dependency_on_failure);
 }
 
-/// An emptied field of a form asks for nothing.
-fn filled(text: Option<&str>) -> Option<&str> {
+/// Treats an empty form field as unset.
+fn non_empty(text: Option<&str>) -> Option<&str> {
     text.filter(|text| !text.is_empty())
 }
 
-fn text(map: &mut MapWriter<'_>, name: &str, value: Option<&str>) {
-    if let Some(value) = filled(value) {
+fn put_str(map: &mut MapWriter<'_>, name: &str, value: Option<&str>) {
+    if let Some(value) = non_empty(value) {
         map.str(name, value);
     }
 }
 
-fn texts(map: &mut MapWriter<'_>, name: &str, values: &[String]) {
+fn put_strs(map: &mut MapWriter<'_>, name: &str, values: &[String]) {
     if !values.is_empty() {
         map.strs(name, values);
     }
 }
 
-fn flag(map: &mut MapWriter<'_>, name: &str, value: bool) {
+fn put_flag(map: &mut MapWriter<'_>, name: &str, value: bool) {
     if value {
         map.bool(name, true);
     }
 }
 
-fn natural(map: &mut MapWriter<'_>, name: &str, value: Option<u64>) {
+fn put_u64(map: &mut MapWriter<'_>, name: &str, value: Option<u64>) {
     if let Some(value) = value {
         map.number(name, value as f64);
     }
 }
 
-fn number(map: &mut MapWriter<'_>, name: &str, value: Option<f64>) {
+fn put_f64(map: &mut MapWriter<'_>, name: &str, value: Option<f64>) {
     if let Some(value) = value {
         map.number(name, value);
     }

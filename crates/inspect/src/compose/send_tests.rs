@@ -1,24 +1,24 @@
-//! Adds from the app: what they become, and what is refused in which words.
+//! Tests for converting and validating composed adds.
 
 use super::*;
 use crate::payload::{line, parse};
 use onceover_engine::model::job_spec::Backoff;
 use onceover_engine::time::Millis;
 
-fn new() -> NewAdd {
+fn minimal_add() -> NewAdd {
     NewAdd { queue: "mail".to_owned(), ..NewAdd::default() }
 }
 
 #[test]
-fn what_is_left_out_means_what_it_means_for_a_client() {
-    let add = add(&new(), None).unwrap();
+fn omitted_options_get_client_defaults() {
+    let add = add(&minimal_add(), None).unwrap();
     assert_eq!((&*add.spec.name, add.spec.max_attempts, add.data), ("default", 3, None));
     assert_eq!((&add.custom_id, &add.dedup_key, &add.spec.rare), (&None, &None, &None));
 }
 
 #[test]
-fn options_arrive() {
-    let asked = NewAdd {
+fn options_reach_the_engine_add() {
+    let draft = NewAdd {
         job_id: Some("order-1".to_owned()),
         dedup_id: Some("k".to_owned()),
         ttl_ms: Some(60_000),
@@ -26,9 +26,9 @@ fn options_arrive() {
         priority: Some(-5),
         delay_ms: Some(10),
         backoff: Some(BackoffAsked { kind: Some(BackoffKind::Fixed), delay_ms: 5 }),
-        ..new()
+        ..minimal_add()
     };
-    let add = add(&asked, Some(&parse("{\"n\": 9007199254740993}", None).unwrap())).unwrap();
+    let add = add(&draft, Some(&parse("{\"n\": 9007199254740993}", None).unwrap())).unwrap();
     let dedup = &add.spec.dedup;
     assert_eq!(add.dedup_key.as_deref(), Some("k"));
     assert_eq!((dedup.ttl, dedup.extend, dedup.replace), (Some(Millis(60_000)), true, false));
@@ -39,24 +39,24 @@ fn options_arrive() {
 
 #[test]
 fn the_key_can_be_the_hash_of_the_data() {
-    let asked = NewAdd { dedup_hash: true, ..new() };
-    let hashed = |text: &str| add(&asked, Some(&parse(text, None).unwrap())).unwrap();
+    let draft = NewAdd { dedup_hash: true, ..minimal_add() };
+    let hashed = |text: &str| add(&draft, Some(&parse(text, None).unwrap())).unwrap();
     let key = |text: &str| hashed(text).dedup_key;
     assert!(hashed("1").spec.dedup.from_hash);
-    assert_eq!(key("{\"a\": 1, \"b\": 2}"), key("{\"b\": 2, \"a\": 1}"), "the order of members is no difference");
+    assert_eq!(key("{\"a\": 1, \"b\": 2}"), key("{\"b\": 2, \"a\": 1}"), "field order is ignored");
     assert_ne!(key("1"), key("2"));
 }
 
 #[test]
-fn refusals() {
+fn invalid_adds_are_rejected() {
     let table = [
         (NewAdd::default(), "Queue name is required"),
-        (NewAdd { queue: "a b".to_owned(), ..new() }, "Queue name contains invalid characters"),
-        (NewAdd { priority: Some(1_000_001), ..new() }, "priority must be at most 1000000"),
-        (NewAdd { attempts: Some(0), ..new() }, "maxAttempts must be at least 1"),
-        (NewAdd { extend: true, ..new() }, "Deduplication requires either hash: true or a custom key"),
+        (NewAdd { queue: "a b".to_owned(), ..minimal_add() }, "Queue name contains invalid characters"),
+        (NewAdd { priority: Some(1_000_001), ..minimal_add() }, "priority must be at most 1000000"),
+        (NewAdd { attempts: Some(0), ..minimal_add() }, "maxAttempts must be at least 1"),
+        (NewAdd { extend: true, ..minimal_add() }, "Deduplication requires either hash: true or a custom key"),
     ];
-    for (asked, text) in table {
-        assert_eq!(add(&asked, None).unwrap_err(), text);
+    for (draft, text) in table {
+        assert_eq!(add(&draft, None).unwrap_err(), text);
     }
 }
