@@ -4,8 +4,8 @@ use crate::log_tail::LogTail;
 use crate::{notification, settings_file};
 use onceover_args::desktop::Launch;
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, StartError};
-use onceover_http::{Cors, Interface, Opening, Rules, Sockets};
-use onceover_inspect::{Closed, Connections, Inspector, Settings};
+use onceover_http::{Cors, HttpConfig, HttpServer, ListenConfig, Sockets};
+use onceover_inspect::{Connections, Inspector, Settings, StartupFailure};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -31,7 +31,7 @@ struct Running {
     /// `None` if the broker failed to start.
     broker: Option<Broker>,
     /// Stops serving when dropped.
-    http: Option<Arc<Interface>>,
+    http: Option<Arc<HttpServer>>,
     maintenance: Option<onceover_maintenance::Server>,
 }
 
@@ -161,7 +161,7 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             }
             let handle = broker.handle();
             let pinned = launch.pinned.iter().map(|name| (*name).to_owned()).collect();
-            let settings = Settings::keeping(saved, pinned, settings_file::saver(path));
+            let settings = Settings::persistent(saved, pinned, settings_file::saver(path));
             let inspector =
                 Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(connections.clone());
             let inspector = inspector.with_alerts(notification::show);
@@ -187,18 +187,18 @@ fn serve_http(
     broker: &BrokerHandle,
     inspector: Inspector,
     settings: &Settings,
-) -> Option<Arc<Interface>> {
-    let is_enabled = launch.http_enabled.or(settings.kept().http).unwrap_or(true);
+) -> Option<Arc<HttpServer>> {
+    let is_enabled = launch.http_enabled.or(settings.saved().http).unwrap_or(true);
     let cors = Cors::read(|name| std::env::var(name).ok(), broker.auth_tokens().is_empty()).unwrap_or_else(|error| {
         tracing::warn!("cross-origin requests are disabled: {error}");
         Cors::default()
     });
-    let rules = Rules { opening: Opening::default(), cors, read_only: false };
+    let rules = HttpConfig { listen: ListenConfig::default(), cors, read_only: false };
     let runtime = tauri::async_runtime::handle().inner().clone();
-    let interface = Interface::new(broker, (inspector, settings), rules, launch.http_port, runtime);
+    let interface = HttpServer::new(broker, (inspector, settings), rules, launch.http_port, runtime);
     let opened = interface.and_then(|interface| {
         if is_enabled {
-            interface.open(Sockets::bind_or_other(Opening::default().host, launch.http_port)?)?;
+            interface.open(Sockets::bind_or_any(ListenConfig::default().host, launch.http_port)?)?;
         }
         Ok(interface)
     });
@@ -209,7 +209,7 @@ fn serve_http(
 fn failed_to_start(message: String, config: &BrokerConfig, connections: &Connections) -> (Running, BrokerView) {
     tracing::error!("{message}");
     let data_file = config.data.file().display().to_string();
-    let closed = Closed { message, addr: config.addr(), data_file, at: now_ms() };
+    let closed = StartupFailure { message, addr: config.addr(), data_file, at: now_ms() };
     let inspector = Inspector::closed(closed).with_connections(connections.clone());
     (Running::default(), BrokerView { inspector, changes: None })
 }

@@ -154,7 +154,7 @@ fn on_second_instance(app: &AppHandle, args: Vec<String>) {
 
 /// Sets the initial connection and notifies the UI, which requests it again.
 fn connect_to<R: Runtime>(app: &AppHandle<R>, address: &str) {
-    app.state::<AppState>().connections().begin_at(address);
+    app.state::<AppState>().connections().set_startup_address(address);
     if let Some(Err(error)) = app.get_webview_window(MAIN).map(|window| window.eval(CONNECTION_EVENT)) {
         tracing::warn!("cannot switch the window to the requested connection: {error}");
     }

@@ -5,7 +5,7 @@ use onceover_args::desktop::Launch;
 use onceover_broker::common::config::DedupWindow;
 use onceover_broker::{BrokerConfig, DataPlace};
 use onceover_inspect::api::view::DedupWindow as SavedWindow;
-use onceover_inspect::{Keeper, Kept};
+use onceover_inspect::{SaveSettings, SavedSettings};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,10 +18,10 @@ pub fn path(config: &BrokerConfig) -> PathBuf {
 }
 
 /// Reads the saved settings. A missing file counts as empty. The error is a message for the user.
-pub fn load(path: &Path) -> Result<Kept, String> {
+pub fn load(path: &Path) -> Result<SavedSettings, String> {
     let text = match std::fs::read_to_string(path) {
         Ok(text) => text,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Kept::default()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(SavedSettings::default()),
         Err(error) => return Err(format!("Cannot read the settings in {}: {error}.", path.display())),
     };
     serde_json::from_str(&text)
@@ -29,12 +29,12 @@ pub fn load(path: &Path) -> Result<Kept, String> {
 }
 
 /// Returns a callback that writes the settings to `path`.
-pub fn saver(path: PathBuf) -> Keeper {
+pub fn saver(path: PathBuf) -> SaveSettings {
     Arc::new(move |saved| save(&path, saved).map_err(|error| format!("{}: {error}.", path.display())))
 }
 
 /// Replaces the file atomically. Only the current user can read it, because it contains tokens.
-fn save(path: &Path, saved: &Kept) -> io::Result<()> {
+fn save(path: &Path, saved: &SavedSettings) -> io::Result<()> {
     let temporary = path.with_extension("json.new");
     let mut options = std::fs::OpenOptions::new();
     options.write(true).create(true).truncate(true);
@@ -47,7 +47,7 @@ fn save(path: &Path, saved: &Kept) -> io::Result<()> {
 }
 
 /// Applies each saved setting that no flag or environment variable overrides.
-pub fn merge(launch: &Launch, saved: &Kept) -> BrokerConfig {
+pub fn merge(launch: &Launch, saved: &SavedSettings) -> BrokerConfig {
     let is_unpinned = |name: &str| !launch.pinned.contains(&name);
     let mut config = launch.config.clone();
     if let Some(host) = saved.host.filter(|_| is_unpinned("host")) {

@@ -14,7 +14,7 @@ fn launch(pinned: Vec<&'static str>) -> Launch {
 
 #[test]
 fn saved_settings_override_defaults_but_not_flags() {
-    let saved = Kept {
+    let saved = SavedSettings {
         host: "::1".parse().ok(),
         port: Some(7001),
         auth_tokens: Some(vec!["t".to_owned()]),
@@ -41,8 +41,8 @@ fn settings_round_trip_and_errors_name_the_file() {
     let folder = std::env::temp_dir().join(format!("onceover-kept-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     let path = folder.join(FILE_NAME);
-    assert_eq!(load(&path), Ok(Kept::default()));
-    let saved = Kept { port: Some(7001), ..Kept::default() };
+    assert_eq!(load(&path), Ok(SavedSettings::default()));
+    let saved = SavedSettings { port: Some(7001), ..SavedSettings::default() };
     saver(path.clone())(&saved).unwrap();
     assert_eq!(load(&path), Ok(saved));
     #[cfg(unix)]
@@ -56,5 +56,5 @@ fn settings_round_trip_and_errors_name_the_file() {
         assert!(error.contains(cause) && error.contains(FILE_NAME), "{error}");
     }
     std::fs::remove_dir_all(&folder).unwrap();
-    assert!(saver(path)(&Kept::default()).unwrap_err().contains(FILE_NAME));
+    assert!(saver(path)(&SavedSettings::default()).unwrap_err().contains(FILE_NAME));
 }

@@ -1,13 +1,13 @@
 // Programs for adds and for rules, by the window's own generators: a list of cases as JSON in, their programs as JSON out.
 import { codeFor, type Language } from "../../ui/src/code/code";
 import type { NewAdd } from "../../ui/src/bindings/NewAdd";
-import type { RuleAsked } from "../../ui/src/bindings/RuleAsked";
+import type { RuleOptions } from "../../ui/src/bindings/RuleAsked";
 import { blankAdd } from "../../ui/src/lib/blankAdd";
 import { ruleCode, type RuleLanguage } from "../../ui/src/whatif/ruleCode";
 
 type Case = { port: number } & (
   | { add: Partial<NewAdd>; language: Language }
-  | { rule: RuleAsked; queue: string; language: RuleLanguage }
+  | { rule: RuleOptions; queue: string; language: RuleLanguage }
 );
 
 const cases = JSON.parse(await Bun.stdin.text()) as Case[];

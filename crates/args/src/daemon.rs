@@ -6,7 +6,7 @@ use crate::maintenance::{self, EXIT_CODES_HELP, MaintenanceCommand, SELECTION_HE
 use crate::{Env, Exit, Result, parser};
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use onceover_broker::common::config::{BrokerConfig, Environment, parse_flag, parse_host};
-use onceover_http::{Cors, Opening, PORT_DEFAULT, Wanted};
+use onceover_http::{Cors, ListenConfig, ListenOptions, PORT_DEFAULT};
 use onceover_maintenance::{Maintenance, Move, TargetFlags};
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -66,7 +66,7 @@ pub enum Action {
 pub struct Settings {
     pub broker: BrokerConfig,
     pub ui: UiPort,
-    pub ui_opening: Opening,
+    pub ui_opening: ListenConfig,
     /// Applies to the web UI and the HTTP API, but not to clients.
     pub read_only: bool,
     pub cors: Cors,
@@ -191,9 +191,10 @@ impl ServeFlags {
         let cors = Cors::read(env, broker.auth_tokens.is_empty())?;
         let behind_proxy = env("BEHIND_PROXY").filter(|value| !value.is_empty());
         let behind_proxy = behind_proxy.map(|value| parse_flag("BEHIND_PROXY", &value)).transpose()?;
-        let options = Wanted { host: self.ui_host, behind_proxy: self.behind_proxy || behind_proxy == Some(true) };
+        let options =
+            ListenOptions { host: self.ui_host, behind_proxy: self.behind_proxy || behind_proxy == Some(true) };
         // Without an HTTP server, its requirements for tokens and TLS do not apply.
-        let ui_opening = if ui == UiPort::Off { Opening::default() } else { options.opening(&broker)? };
+        let ui_opening = if ui == UiPort::Off { ListenConfig::default() } else { options.resolve(&broker)? };
         Ok(Settings { broker, ui, ui_opening, read_only: self.read_only, cors })
     }
 }

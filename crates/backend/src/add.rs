@@ -18,7 +18,7 @@ pub struct Add {
     /// The deduplication key.
     pub key: Option<String>,
     /// The ID of the job that this add replaced.
-    pub removed: Option<String>,
+    pub replaced_job: Option<String>,
     /// The time to which the existing job was postponed.
     pub postponed_until: Option<i64>,
     /// The schedule that sent the add.
@@ -30,7 +30,7 @@ pub struct Add {
     /// The client that sent the add.
     pub client: Option<String>,
     /// The current state of the key, if [`Add::job`] still holds it.
-    pub held: Option<Key>,
+    pub held_key: Option<Key>,
     /// The server's own explanation.
     pub explanation: Option<String>,
     /// The field of the queue's rule that the payload lacked, so that the rule was not applied.
@@ -51,13 +51,13 @@ impl Add {
             count: 1,
             job: None,
             key: None,
-            removed: None,
+            replaced_job: None,
             postponed_until: None,
             schedule: None,
             name: None,
             data: None,
             client: None,
-            held: None,
+            held_key: None,
             explanation: None,
             missing_rule_field: None,
             rounded_field: None,

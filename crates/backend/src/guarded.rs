@@ -41,12 +41,12 @@ impl Guarded {
     }
 
     /// Grants or revokes write access.
-    pub fn allow(&self, access: WriteAccess) {
+    pub fn set_write_access(&self, access: WriteAccess) {
         *self.access.lock().unwrap_or_else(PoisonError::into_inner) = access;
     }
 
     /// Returns the current write access, which is [`WriteAccess::Denied`] once a time limit has passed.
-    pub fn allowed(&self) -> WriteAccess {
+    pub fn write_access(&self) -> WriteAccess {
         match *self.access.lock().unwrap_or_else(PoisonError::into_inner) {
             WriteAccess::Until(end) if end <= Instant::now() => WriteAccess::Denied,
             access => access,
@@ -54,7 +54,7 @@ impl Guarded {
     }
 
     fn check_write(&self, capability: Capability) -> Result<()> {
-        if self.allowed() == WriteAccess::Denied {
+        if self.write_access() == WriteAccess::Denied {
             let message = format!("The connection to {} is read-only. Allow changes first.", self.title());
             return Err(Error::new(ErrorKind::ReadOnly, message));
         }

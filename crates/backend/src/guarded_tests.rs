@@ -102,7 +102,7 @@ fn open(fault: Fault) -> (Guarded, Arc<Careless>) {
 async fn changes_need_write_access() {
     let ((guarded, backend), jobs) = (open(Fault::None), [job("", "")]);
     assert_eq!(guarded.change_jobs(&jobs, JobChange::Remove).await.unwrap_err().kind, ErrorKind::ReadOnly);
-    guarded.allow(WriteAccess::Until(Instant::now()));
+    guarded.set_write_access(WriteAccess::Until(Instant::now()));
     assert_eq!(guarded.change_jobs(&jobs, JobChange::Remove).await.unwrap_err().kind, ErrorKind::ReadOnly);
     assert_eq!(guarded.replay(&jobs[0], None).await.unwrap_err().kind, ErrorKind::ReadOnly);
     assert!(backend.batches.lock().unwrap().is_empty());
@@ -111,7 +111,7 @@ async fn changes_need_write_access() {
 #[tokio::test]
 async fn missing_capabilities_fail_with_their_reason() {
     let (guarded, _) = open(Fault::None);
-    guarded.allow(WriteAccess::Always);
+    guarded.set_write_access(WriteAccess::Always);
     assert_eq!(guarded.release(&[], false).await, Err(Error::new(ErrorKind::Forbidden, "No release.")));
     assert_eq!(guarded.keys(None).next().await, Err(Error::new(ErrorKind::Forbidden, "No keys.")));
     // Declared, but not implemented.
@@ -121,7 +121,7 @@ async fn missing_capabilities_fail_with_their_reason() {
 #[tokio::test]
 async fn changes_are_sent_in_batches() {
     let (guarded, backend) = open(Fault::None);
-    guarded.allow(WriteAccess::Always);
+    guarded.set_write_access(WriteAccess::Always);
     let outcomes = guarded.change_jobs(&vec![job("", ""); 250], JobChange::Retry).await;
     assert_eq!(outcomes, Ok(vec![Outcome::Applied; 250]));
     assert_eq!(*backend.batches.lock().unwrap(), [100, 100, 50]);
@@ -131,7 +131,7 @@ async fn changes_are_sent_in_batches() {
 async fn a_failed_batch_is_unknown_and_stops_the_change() {
     for fault in [Fault::Hang, Fault::Fail, Fault::DropOutcome] {
         let (guarded, backend) = open(fault);
-        guarded.allow(WriteAccess::Always);
+        guarded.set_write_access(WriteAccess::Always);
         let outcomes = guarded.change_jobs(&vec![job("", ""); 250], JobChange::Retry).await.unwrap();
         let runs: Vec<_> = outcomes.chunk_by(PartialEq::eq).map(|run| (&run[0], run.len())).collect();
         assert!(
@@ -145,7 +145,7 @@ async fn a_failed_batch_is_unknown_and_stops_the_change() {
 #[tokio::test]
 async fn calls_time_out() {
     let (guarded, _) = open(Fault::None);
-    guarded.allow(WriteAccess::Always);
+    guarded.set_write_access(WriteAccess::Always);
     assert_eq!(guarded.now().await.unwrap_err().kind, ErrorKind::Unreachable);
     assert!(guarded.replay(&job("", ""), None).await.unwrap_err().message.ends_with("may have been applied."));
     let mut queues = guarded.queues();

@@ -187,12 +187,12 @@ pub struct JobsQuery {
 
 impl JobsQuery {
     /// Returns whether the query includes this state.
-    pub fn wants(&self, state: JobState) -> bool {
+    pub fn includes_state(&self, state: JobState) -> bool {
         self.states.is_empty() || self.states.contains(&state)
     }
 
     /// Returns whether the job has all the words; `None` if that depends on a value that is not loaded.
-    pub fn has_words(&self, job: &Job) -> Option<bool> {
+    pub fn matches_words(&self, job: &Job) -> Option<bool> {
         if self.words.trim().is_empty() {
             return Some(true);
         }

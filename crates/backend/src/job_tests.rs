@@ -24,7 +24,7 @@ pub fn job(name: &str, data: &str) -> Job {
 fn every_word_must_match() {
     let finds = |words: &str| {
         let query = JobsQuery { words: words.to_owned(), ..JobsQuery::default() };
-        query.has_words(&job("Ship", r#"{"city":"MÜNCHEN"}"#)) == Some(true)
+        query.matches_words(&job("Ship", r#"{"city":"MÜNCHEN"}"#)) == Some(true)
     };
     assert!(["", "  ", "42", "ship", "münchen", "ORDER-7 ship"].into_iter().all(finds));
     assert!(!finds("ship hamburg"));
@@ -34,7 +34,7 @@ fn every_word_must_match() {
 fn a_value_that_is_not_loaded_leaves_a_search_undecided() {
     let large = job("Ship", "münchen hamburg").truncated(2);
     assert_eq!(large.data, Content::NotLoaded { bytes: Some(16), preview: "m".to_owned() });
-    let finds = |words: &str| JobsQuery { words: words.to_owned(), ..JobsQuery::default() }.has_words(&large);
+    let finds = |words: &str| JobsQuery { words: words.to_owned(), ..JobsQuery::default() }.matches_words(&large);
     assert_eq!((finds("ship"), finds("hamburg"), finds("berlin")), (Some(true), None, None));
 }
 
@@ -43,6 +43,6 @@ fn state_names_round_trip() {
     assert!(JobState::LISTED.into_iter().all(|state| JobState::parse(state.as_str()) == Some(state)));
     assert_eq!(JobState::parse("gone"), None);
     let query = JobsQuery { states: vec![JobState::Failed], ..JobsQuery::default() };
-    assert!(query.wants(JobState::Failed) && !query.wants(JobState::Active));
-    assert!(JobsQuery::default().wants(JobState::Active));
+    assert!(query.includes_state(JobState::Failed) && !query.includes_state(JobState::Active));
+    assert!(JobsQuery::default().includes_state(JobState::Active));
 }

@@ -9,7 +9,7 @@ use crate::common::open_files;
 use crate::core::batch::Chunk;
 use crate::core::message::{AlarmMessage, Answered, Message};
 use crate::core::size::Size;
-use crate::load::run::{self, RunFigures, RunPlan, RunRefused, Runs};
+use crate::load::run::{self, RunPlan, RunStats, Runs, StartRunError};
 use crate::net::listener::{Listener, admit_inside};
 use crate::observe::core_view::CoreView;
 use crate::observe::event_feed::EventFeed;
@@ -269,15 +269,15 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// Another run still sends, or the broker is not accepting clients.
-    pub fn start_run(&self, plan: RunPlan) -> Result<RunMark, RunRefused> {
-        let BrokerStatus::Listening { .. } = self.status() else { return Err(RunRefused::NotListening) };
+    pub fn start_run(&self, plan: RunPlan) -> Result<RunMark, StartRunError> {
+        let BrokerStatus::Listening { .. } = self.status() else { return Err(StartRunError::NotListening) };
         let _inside = self.0.runtime.enter();
         run::start(&self.0.runs, &self.0.listener, plan)
     }
 
     /// The last run.
     #[must_use]
-    pub fn run(&self) -> Option<RunFigures> {
+    pub fn run(&self) -> Option<RunStats> {
         self.0.runs.stats()
     }
 

@@ -49,7 +49,7 @@ impl Address {
     }
 
     /// Returns the address of another server with the same credentials, database and TLS settings.
-    pub(crate) fn at(&self, host: &str, port: u16) -> Address {
+    pub(crate) fn with_host(&self, host: &str, port: u16) -> Address {
         let addr = match self.info.addr() {
             ConnectionAddr::TcpTls { insecure, tls_params, .. } => ConnectionAddr::TcpTls {
                 host: host.to_owned(),

@@ -18,7 +18,7 @@ fn the_password_is_used_but_never_displayed() {
 
 #[test]
 fn derived_addresses_keep_tls_and_the_database() {
-    let master = address().at("10.0.0.7", 7000);
+    let master = address().with_host("10.0.0.7", 7000);
     assert_eq!((master.info.redis_settings().password(), master.is_tls()), (Some("secret"), true));
     assert_eq!(master.to_string(), "10.0.0.7:7000/1");
     let sentinel = address().without_login();

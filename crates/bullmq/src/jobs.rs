@@ -99,7 +99,7 @@ impl Jobs {
         let found =
             if is_id { detail::read(conn, keyspace, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };
         self.position = Some((0, 0));
-        let found = found.filter(|job| self.query.wants(job.state));
+        let found = found.filter(|job| self.query.includes_state(job.state));
         self.reported.extend(found.as_ref().map(|job| job.id.clone()));
         Ok(found.into_iter().collect())
     }
@@ -117,7 +117,7 @@ impl Jobs {
             self.position = None;
             return Ok(Vec::new());
         };
-        if !self.query.wants(*state) {
+        if !self.query.includes_state(*state) {
             self.position = Some((collection + 1, 0));
             return Ok(Vec::new());
         }
@@ -203,7 +203,7 @@ async fn read(
 /// Returns whether a job matches the search text, fetching its large values if that is necessary and safe. `None` means
 /// that the result depends on a value that could not be fetched.
 async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: &Job) -> Result<Option<bool>, Error> {
-    if let Some(found) = query.has_words(job) {
+    if let Some(found) = query.matches_words(job) {
         return Ok(Some(found));
     }
     let mut job = job.clone();
@@ -217,7 +217,7 @@ async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: 
             Err(error) => return Err(error),
         }
     }
-    Ok(query.has_words(&job))
+    Ok(query.matches_words(&job))
 }
 
 /// Moves the fields that lists show out of a record.

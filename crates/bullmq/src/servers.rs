@@ -80,8 +80,9 @@ impl Servers {
         };
         let (host, port) = moved.split(' ').nth(1).and_then(|target| target.rsplit_once(':')).unwrap_or_default();
         let current_host = first.address.host();
-        let address =
-            first.address.at(if host.is_empty() { &current_host } else { host }, port.parse().unwrap_or_default());
+        let address = first
+            .address
+            .with_host(if host.is_empty() { &current_host } else { host }, port.parse().unwrap_or_default());
         let existing = conns.iter().find(|conn| conn.address.to_string() == address.to_string());
         Ok(existing.cloned().unwrap_or_else(|| Connection::new(address)))
     }
@@ -178,7 +179,7 @@ async fn sentinel_primary(sentinel: &Connection, address: &Address) -> Result<Ad
         return Err(Error::new(ErrorKind::InvalidInput, text));
     };
     let port = field(selected, "port").and_then(|port| port.parse().ok()).unwrap_or_default();
-    Ok(address.at(&field(selected, "ip").unwrap_or_default(), port))
+    Ok(address.with_host(&field(selected, "ip").unwrap_or_default(), port))
 }
 
 /// Returns the primaries of a cluster.
@@ -192,7 +193,7 @@ async fn cluster_primaries(conn: &Connection) -> Result<Vec<Connection>, Error> 
         // A node that does not know its own host name omits it.
         let host = text(host).filter(|host| !host.is_empty() && host != "?").unwrap_or_else(|| conn.address.host());
         let port = number(port).and_then(|port| u16::try_from(port).ok()).unwrap_or_default();
-        let address = conn.address.at(&host, port);
+        let address = conn.address.with_host(&host, port);
         if !primaries.iter().any(|primary| primary.address.to_string() == address.to_string()) {
             primaries.push(Connection::new(address));
         }

@@ -53,7 +53,7 @@ impl LiveAdds {
             self.client.evict(id);
         }
         let Some(row) = self.client.row(id).await? else { return Ok(0) };
-        add.held = row.job.key.as_deref().map(|key| key_of_job(&row, key, add.at));
+        add.held_key = row.job.key.as_deref().map(|key| key_of_job(&row, key, add.at));
         add.key = row.job.key;
         if add.decision == Decision::Created {
             (add.name, add.data) = (Some(row.job.name), Some(row.job.data));

@@ -125,7 +125,7 @@ fn write_add(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
         count: add.count,
         job: add.job.as_deref(),
         key: add.key.as_deref(),
-        removed: add.removed.as_deref(),
+        removed: add.replaced_job.as_deref(),
         schedule: add.schedule.as_deref(),
         name: add.name.as_deref(),
         data: add.data.as_ref().and_then(|data| serde_json::from_str(data.text()?).ok()),

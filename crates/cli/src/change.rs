@@ -1,7 +1,7 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
-use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ChangeOptions;
 use onceover_backend::{Backend, Error, Job, JobChange, JobState, JobsQuery, Outcome};
 use onceover_inspect::actions::ActionError;
@@ -40,7 +40,7 @@ pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, E
         // Neither `true` nor `false` would be a fact for an unknown outcome.
         if !matches!(outcome, Outcome::Unknown(_)) {
             let (field, is_applied) = (actions::past_tense(args.change), *outcome == Outcome::Applied);
-            tell(
+            print_result(
                 args.json,
                 &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, field: is_applied }),
             );

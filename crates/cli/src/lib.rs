@@ -43,7 +43,7 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
     let connect = async || {
         let backend = onceover_connect::open(&address).await?;
         if is_change {
-            backend.allow(WriteAccess::Always);
+            backend.set_write_access(WriteAccess::Always);
         }
         for warning in backend.warnings() {
             note(&warning);
@@ -83,7 +83,7 @@ fn write_json(out: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
 }
 
 /// Writes the result of a change to stdout, if `--json` was given.
-fn tell(json: bool, line: &impl Serialize) {
+fn print_result(json: bool, line: &impl Serialize) {
     if json {
         let _ = write_json(&mut io::stdout().lock(), line);
     }

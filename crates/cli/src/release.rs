@@ -1,7 +1,7 @@
 //! `onceoverd release`: previews the release of a key, asks for confirmation, and applies it.
 
 use crate::change::exit_code;
-use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error};
 use onceover_inspect::actions::ActionError;
@@ -29,7 +29,7 @@ pub async fn release(backend: &dyn Backend, args: &ReleaseOptions) -> Result<u8,
     if matches!(result, Ok(()) | Err(ActionError::Refused(_))) {
         let (queue, owner) = (&key.queue, key.owner.as_ref().map(|owner| &owner.id));
         let row = json!({ "prefix": queue.prefix, "queue": queue.name, "key": key.key, "owner": owner, "released": result.is_ok() });
-        tell(args.json, &row);
+        print_result(args.json, &row);
     }
     result.map_or_else(exit_code, |()| {
         note("Released.");

@@ -2,7 +2,7 @@
 
 use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
-use crate::{CHANGED, FAILURE, is_confirmed, note, tell};
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ReplayOptions;
 use onceover_backend::{Backend, Content, Error};
 use onceover_inspect::actions::jobs as actions;
@@ -23,7 +23,7 @@ pub async fn replay(backend: &dyn Backend, args: &ReplayOptions) -> Result<u8, E
     let report = actions::replay(backend, &job, args.data.as_deref()).await?;
     let (queue, decision) = (&job.queue, report.replayed.decision.as_str());
     let row = json!({ "prefix": queue.prefix, "queue": queue.name, "id": job.id, "decision": decision, "job": report.replayed.job });
-    tell(args.json, &row);
+    print_result(args.json, &row);
     note(&report.message);
     Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
 }

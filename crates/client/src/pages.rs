@@ -36,7 +36,7 @@ impl Pages<Job> for JobPages {
         let Some(lists) = &mut self.lists else {
             let queues = self.client.queue_names(self.query.queue.as_deref()).await?;
             let found = self.find_by_id().await?;
-            let states = || JobState::LISTED.into_iter().filter(|state| self.query.wants(*state));
+            let states = || JobState::LISTED.into_iter().filter(|state| self.query.includes_state(*state));
             self.lists = Some(queues.iter().flat_map(|queue| states().map(|state| (queue.clone(), state))).collect());
             return Ok(Some(Page { rows: found, scanned: 0, total: None }));
         };
@@ -50,7 +50,7 @@ impl Pages<Job> for JobPages {
         let Some(list) = &mut self.list else { return Ok(None) };
         let mut rows = list.next().await?;
         self.scanned += rows.len() as u64;
-        rows.retain(|row| self.query.has_words(&row.job) == Some(true) && self.returned.insert(row.job.id.clone()));
+        rows.retain(|row| self.query.matches_words(&row.job) == Some(true) && self.returned.insert(row.job.id.clone()));
         Ok(Some(Page {
             rows: rows.into_iter().map(|row| row.unloaded().job).collect(),
             scanned: self.scanned,
@@ -68,7 +68,7 @@ impl JobPages {
         }
         let found = self.client.row(id).await?.map(|row| row.job);
         let in_queue = |job: &Job| self.query.queue.as_ref().is_none_or(|queue| *queue == job.queue.name);
-        let found = found.filter(|job| self.query.wants(job.state) && in_queue(job));
+        let found = found.filter(|job| self.query.includes_state(job.state) && in_queue(job));
         self.returned.extend(found.as_ref().map(|job| job.id.clone()));
         Ok(found.into_iter().collect())
     }

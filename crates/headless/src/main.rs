@@ -9,7 +9,7 @@ use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
-use onceover_http::{Interface, Outside, Right, Rules, Sockets};
+use onceover_http::{Access, HttpConfig, HttpServer, RemoteAccess, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
 use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
@@ -145,10 +145,10 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     if let BrokerStatus::Listening { addr } = handle.status() {
         print_line(&format!("onceoverd listening on {addr}"));
     }
-    if let Some(missing) = opening.closed_because {
+    if let Some(missing) = opening.disabled_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
-    let rules = Rules { opening, cors: settings.cors, read_only: settings.read_only };
+    let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone()).with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
     let result = tokio::select! {
@@ -165,7 +165,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
 fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Error> {
     let sockets = match ui {
         UiPort::Off => return Ok(None),
-        UiPort::Prefer(port) => Sockets::bind_or_other(host, port),
+        UiPort::Prefer(port) => Sockets::bind_or_any(host, port),
         UiPort::Exactly(port) => match Sockets::bind(host, port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(Error::UiPort { port }),
             bound => bound,
@@ -179,22 +179,22 @@ fn serve_ui(
     sockets: Sockets,
     broker: &BrokerHandle,
     inspector: Inspector,
-    rules: Rules,
-) -> Result<Arc<Interface>, Error> {
-    let (settings, outside) = (UiSettings::fixed(rules.read_only), rules.opening.outside);
+    rules: HttpConfig,
+) -> Result<Arc<HttpServer>, Error> {
+    let (settings, outside) = (UiSettings::transient(rules.read_only), rules.listen.remote_access);
     let connections = Connections::new(None);
     let inspector = inspector.with_settings(settings.clone()).with_connections(connections);
     let port = sockets.addr().port();
-    let interface = Interface::new(broker, (inspector, &settings), rules, port, Handle::current())?;
+    let interface = HttpServer::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;
-    if let Some(link) = interface.page_link() {
+    if let Some(link) = interface.web_ui_link() {
         print_line(&format!("window at {link}"));
     }
-    let link = |right| interface.link_for_others(right);
-    if let Some(link) = link(Right::Change).filter(|_| outside == Outside::Tls) {
+    let link = |right| interface.share_link(right);
+    if let Some(link) = link(Access::ReadWrite).filter(|_| outside == RemoteAccess::Tls) {
         print_line(&format!("from elsewhere at {link}"));
     }
-    if let Some(link) = link(Right::Look) {
+    if let Some(link) = link(Access::ReadOnly) {
         print_line(&format!("only to look at {link}"));
     }
     Ok(interface)

@@ -13,7 +13,7 @@
 //! UI exchanges it for a session that lasts until the process exits, and sends that in a header: a cookie would be sent to
 //! every port on this machine. Tokens and sessions are never logged.
 
-use crate::remote_access::Outside;
+use crate::remote_access::RemoteAccess;
 use crate::tokens::secret;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN};
 use axum::http::{HeaderMap, HeaderValue};
@@ -21,9 +21,9 @@ use onceover_broker::common::secret::same_secret;
 
 /// An access level, ordered from least to most privileged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Right {
-    Look,
-    Change,
+pub enum Access {
+    ReadOnly,
+    ReadWrite,
 }
 
 /// One secret for each access level.
@@ -36,27 +36,27 @@ pub struct Tokens {
 pub struct Guard {
     tokens: Tokens,
     sessions: Tokens,
-    remote_access: Outside,
+    remote_access: RemoteAccess,
 }
 
 impl Tokens {
-    pub fn get(&self, access: Right) -> &str {
+    pub fn get(&self, access: Access) -> &str {
         match access {
-            Right::Look => &self.read_only,
-            Right::Change => &self.read_write,
+            Access::ReadOnly => &self.read_only,
+            Access::ReadWrite => &self.read_write,
         }
     }
 
     /// Always compares with both secrets, so that timing reveals nothing.
-    fn access_for(&self, candidate: &str) -> Option<Right> {
+    fn access_for(&self, candidate: &str) -> Option<Access> {
         let check = |access| same_secret(self.get(access).as_bytes(), candidate.as_bytes()).then_some(access);
-        check(Right::Look).max(check(Right::Change))
+        check(Access::ReadOnly).max(check(Access::ReadWrite))
     }
 }
 
 impl Guard {
     /// Creates a guard with random sessions. Fails if the system's random number generator does.
-    pub fn new(tokens: Tokens, remote_access: Outside) -> std::io::Result<Guard> {
+    pub fn new(tokens: Tokens, remote_access: RemoteAccess) -> std::io::Result<Guard> {
         Ok(Guard { tokens, sessions: Tokens { read_write: secret()?, read_only: secret()? }, remote_access })
     }
 
@@ -64,7 +64,7 @@ impl Guard {
         &self.tokens
     }
 
-    pub fn remote_access(&self) -> Outside {
+    pub fn remote_access(&self) -> RemoteAccess {
         self.remote_access
     }
 
@@ -82,28 +82,28 @@ impl Guard {
     /// Returns whether a request has an allowed host, regardless of its origin.
     pub fn has_allowed_host(&self, headers: &HeaderMap) -> bool {
         match host_header(headers) {
-            Some(host) => self.remote_access != Outside::Closed || is_loopback_name(split_port(host, "").0),
+            Some(host) => self.remote_access != RemoteAccess::Disabled || is_loopback_name(split_port(host, "").0),
             // Some load balancers send health checks as HTTP/1.0, without `Host`.
-            None => self.remote_access != Outside::Closed && !headers.contains_key(HOST),
+            None => self.remote_access != RemoteAccess::Disabled && !headers.contains_key(HOST),
         }
     }
 
     /// Returns the access level of the request's bearer token or session.
-    pub fn request_access(&self, headers: &HeaderMap) -> Option<Right> {
+    pub fn request_access(&self, headers: &HeaderMap) -> Option<Access> {
         let given = headers.get(AUTHORIZATION).and_then(bearer)?;
         self.token_access(given).max(self.session_access(given))
     }
 
-    pub fn token_access(&self, candidate: &str) -> Option<Right> {
+    pub fn token_access(&self, candidate: &str) -> Option<Access> {
         self.tokens.access_for(candidate)
     }
 
-    pub fn session_access(&self, candidate: &str) -> Option<Right> {
+    pub fn session_access(&self, candidate: &str) -> Option<Access> {
         self.sessions.access_for(candidate)
     }
 
     /// Returns the session that is issued in exchange for the token of this level.
-    pub fn session(&self, access: Right) -> &str {
+    pub fn session(&self, access: Access) -> &str {
         self.sessions.get(access)
     }
 }

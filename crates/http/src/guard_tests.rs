@@ -11,14 +11,14 @@ fn headers(pairs: &[(HeaderName, &str)]) -> HeaderMap {
         .collect()
 }
 
-fn guard(remote_access: Outside) -> Guard {
+fn guard(remote_access: RemoteAccess) -> Guard {
     let tokens = Tokens { read_write: "a token".to_owned(), read_only: "read-only token".to_owned() };
     Guard::new(tokens, remote_access).expect("random bytes")
 }
 
 #[test]
 fn accepts_only_loopback_hosts_and_matching_origins() {
-    let guard = guard(Outside::Closed);
+    let guard = guard(RemoteAccess::Disabled);
     let host = |value| headers(&[(HOST, value)]);
     let from = |origin| headers(&[(HOST, "127.0.0.1:6790"), (ORIGIN, origin)]);
     for good in ["127.0.0.1:6790", "localhost:6790", "LocalHost:6790", "localhost:9999", "[::1]:6790", "127.0.0.1"] {
@@ -41,7 +41,7 @@ fn accepts_only_loopback_hosts_and_matching_origins() {
 
 #[test]
 fn remote_access_accepts_any_host_but_no_foreign_origin() {
-    let guard = guard(Outside::Proxy);
+    let guard = guard(RemoteAccess::Proxy);
     let from = |host, origin| headers(&[(HOST, host), (ORIGIN, origin)]);
     assert!(guard.is_same_origin(&headers(&[])) && guard.is_same_origin(&headers(&[(HOST, "10.1.2.3:6790")])));
     for (host, origin) in [
@@ -62,9 +62,9 @@ fn remote_access_accepts_any_host_but_no_foreign_origin() {
 
 #[test]
 fn token_and_session_grant_the_same_access() {
-    let guard = guard(Outside::Closed);
+    let guard = guard(RemoteAccess::Disabled);
     let access = |value: &str| guard.request_access(&headers(&[(AUTHORIZATION, value)]));
-    for expected in [Right::Look, Right::Change] {
+    for expected in [Access::ReadOnly, Access::ReadWrite] {
         for secret in [guard.tokens().get(expected), guard.session(expected)] {
             for scheme in ["Bearer", "bearer", "BEARER"] {
                 assert_eq!(access(&format!("{scheme} {secret}")), Some(expected), "{scheme}");
@@ -80,6 +80,9 @@ fn token_and_session_grant_the_same_access() {
 
 #[test]
 fn sessions_differ_each_time() {
-    let [a, b] = [(); 2].map(|()| guard(Outside::Closed));
-    assert!(a.session(Right::Change) != b.session(Right::Change) && a.session(Right::Look) != a.session(Right::Change));
+    let [a, b] = [(); 2].map(|()| guard(RemoteAccess::Disabled));
+    assert!(
+        a.session(Access::ReadWrite) != b.session(Access::ReadWrite)
+            && a.session(Access::ReadOnly) != a.session(Access::ReadWrite)
+    );
 }

@@ -9,11 +9,11 @@ mod server;
 mod tokens;
 mod web_ui;
 
-pub use crate::guard::Right;
+pub use crate::guard::Access;
 pub use crate::listener::Sockets;
-pub use crate::remote_access::{Opening, Outside, Unsafe, Wanted};
-pub use crate::rest::cors::{Cors, OpenToAll};
-pub use crate::server::{Interface, Rules};
+pub use crate::remote_access::{ListenConfig, ListenOptions, RemoteAccess, RemoteAccessError};
+pub use crate::rest::cors::{Cors, CorsError};
+pub use crate::server::{HttpConfig, HttpServer};
 
 /// The default HTTP port.
 pub const PORT_DEFAULT: u16 = 6790;

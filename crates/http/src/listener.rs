@@ -6,7 +6,7 @@
 //! Connections are limited in number and closed when idle. When the listener closes, requests in progress are completed and
 //! streams end.
 
-use crate::remote_access::Outside;
+use crate::remote_access::RemoteAccess;
 use axum::Router;
 use axum::http::{Request, StatusCode};
 use axum::response::IntoResponse;
@@ -64,7 +64,7 @@ impl Sockets {
     }
 
     /// Binds `port`, or a free port if another program is using it.
-    pub fn bind_or_other(host: IpAddr, port: u16) -> io::Result<Sockets> {
+    pub fn bind_or_any(host: IpAddr, port: u16) -> io::Result<Sockets> {
         match Sockets::bind(host, port) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 tracing::warn!("HTTP port {port} is in use by another program; using a free port instead");
@@ -97,7 +97,7 @@ pub(crate) struct Service {
     pub router: Router,
     /// Provides the TLS certificate.
     pub broker: BrokerHandle,
-    pub remote_access: Outside,
+    pub remote_access: RemoteAccess,
     /// One permit per connection.
     pub permits: Arc<Semaphore>,
     /// Remote connections also need one of these. There are fewer, so that remote clients cannot lock out local ones.
@@ -105,7 +105,7 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    pub fn new(router: Router, broker: BrokerHandle, remote_access: Outside) -> Service {
+    pub fn new(router: Router, broker: BrokerHandle, remote_access: RemoteAccess) -> Service {
         let connections_max = broker.http_connections_max();
         let [permits, remote_permits] =
             [connections_max, connections_max / 2].map(|count| Arc::new(Semaphore::new(count)));
@@ -190,7 +190,7 @@ async fn negotiate(stream: TcpStream, connection: Connection, service: Service) 
         if let Some(stream) = broker.speak_tls(stream).await {
             serve(stream, connection, router).await;
         }
-    } else if remote_access == Outside::Tls && !connection.is_local() {
+    } else if remote_access == RemoteAccess::Tls && !connection.is_local() {
         serve(stream, connection, Router::new().fallback(|| async { tls_required() })).await;
     } else {
         serve(stream, connection, router).await;

@@ -1,8 +1,8 @@
 //! The HTTP server of one broker, which can be started and stopped at runtime.
 
-use crate::guard::{Guard, Right};
+use crate::guard::{Access, Guard};
 use crate::listener::{Service, Sockets};
-use crate::remote_access::{Opening, Outside};
+use crate::remote_access::{ListenConfig, RemoteAccess};
 use crate::rest::Rest;
 use crate::rest::cors::Cors;
 use crate::tokens;
@@ -17,8 +17,8 @@ use tokio::sync::watch;
 
 /// Where the server listens, and what it allows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rules {
-    pub opening: Opening,
+pub struct HttpConfig {
+    pub listen: ListenConfig,
     /// The foreign origins that may use the HTTP API.
     pub cors: Cors,
     /// Rejects changes through the HTTP API.
@@ -26,9 +26,9 @@ pub struct Rules {
 }
 
 /// Serves the HTTP API and the web UI from [`Self::open`] until it is switched off or dropped.
-pub struct Interface {
+pub struct HttpServer {
     service: Service,
-    listen: Opening,
+    listen: ListenConfig,
     guard: Arc<Guard>,
     runtime: Handle,
     /// The preferred port when the server is switched on again.
@@ -42,7 +42,7 @@ struct Listening {
     _close: watch::Sender<()>,
 }
 
-impl Interface {
+impl HttpServer {
     /// Creates a server that is not listening yet, and registers it with `settings` so that the UI can switch it on and off.
     ///
     /// # Errors
@@ -50,26 +50,26 @@ impl Interface {
     pub fn new(
         broker: &BrokerHandle,
         (inspector, settings): (Inspector, &Settings),
-        rules: Rules,
+        rules: HttpConfig,
         port: u16,
         runtime: Handle,
-    ) -> io::Result<Arc<Interface>> {
-        let listen = rules.opening;
-        let guard = Arc::new(Guard::new(tokens::load(&broker.data_file())?, listen.outside)?);
+    ) -> io::Result<Arc<HttpServer>> {
+        let listen = rules.listen;
+        let guard = Arc::new(Guard::new(tokens::load(&broker.data_file())?, listen.remote_access)?);
         let rest = Arc::new(Rest::new(Arc::clone(&guard), broker.clone(), rules));
         // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
-        let read_only_settings = Settings::fixed(true);
+        let read_only_settings = Settings::transient(true);
         let ui = WebUi {
             guard: Arc::clone(&guard),
             read_only_inspector: Inspector::new(broker.clone()).with_settings(read_only_settings.clone()),
             inspector,
             broker: broker.clone(),
         };
-        let service = Service::new(web_ui::router(Arc::new(ui), rest), broker.clone(), listen.outside);
-        let server = Arc::new(Interface { service, listen, guard, runtime, port, open: Mutex::default() });
+        let service = Service::new(web_ui::router(Arc::new(ui), rest), broker.clone(), listen.remote_access);
+        let server = Arc::new(HttpServer { service, listen, guard, runtime, port, open: Mutex::default() });
         let host: Arc<dyn HttpHost> = Arc::clone(&server) as _;
-        settings.served_by(Arc::downgrade(&host));
-        read_only_settings.served_by(Arc::downgrade(&host));
+        settings.set_http_host(Arc::downgrade(&host));
+        read_only_settings.set_http_host(Arc::downgrade(&host));
         Ok(server)
     }
 
@@ -84,9 +84,9 @@ impl Interface {
 
     /// Returns a link to the web UI that includes the token: an HTTPS link if remote access uses TLS, otherwise a loopback
     /// link. Returns `None` while the server is not listening.
-    pub fn link_for_others(&self, access: Right) -> Option<String> {
+    pub fn share_link(&self, access: Access) -> Option<String> {
         let (local_addr, token) = (self.addr()?, self.guard.tokens().get(access));
-        let certificate = self.service.broker.certificate().filter(|_| self.listen.outside == Outside::Tls);
+        let certificate = self.service.broker.certificate().filter(|_| self.listen.remote_access == RemoteAccess::Tls);
         let Some(certificate) = certificate else { return Some(format!("http://{local_addr}/#token={token}")) };
         let host = certificate.host.unwrap_or_else(|| match self.listen.host {
             host if host.is_unspecified() => local_addr.ip().to_string(),
@@ -102,20 +102,20 @@ impl Interface {
     }
 }
 
-impl HttpHost for Interface {
+impl HttpHost for HttpServer {
     fn addr(&self) -> Option<SocketAddr> {
         self.state().as_ref().map(|open| open.addr)
     }
 
-    fn page_link(&self) -> Option<String> {
+    fn web_ui_link(&self) -> Option<String> {
         self.addr().map(|addr| format!("http://{addr}/#token={}", self.guard.tokens().read_write))
     }
 
-    fn switch(&self, on: bool) -> Result<(), String> {
+    fn set_enabled(&self, on: bool) -> Result<(), String> {
         if !on {
             *self.state() = None;
         } else if self.addr().is_none() {
-            let opened = Sockets::bind_or_other(self.listen.host, self.port).and_then(|sockets| self.open(sockets));
+            let opened = Sockets::bind_or_any(self.listen.host, self.port).and_then(|sockets| self.open(sockets));
             opened.map_err(|error| format!("Cannot start the HTTP API: {error}."))?;
         }
         Ok(())

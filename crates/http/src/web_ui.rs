@@ -3,7 +3,7 @@
 //! `GET` never changes anything, browsers never cache the broker's responses, and cross-origin requests are always rejected.
 
 use crate::assets;
-use crate::guard::{Guard, Right};
+use crate::guard::{Access, Guard};
 use crate::rest::body::essence;
 use crate::rest::events::UNBUFFERED;
 use crate::rest::routes::query;
@@ -91,8 +91,8 @@ async fn session(State(web_ui): State<Arc<WebUi>>, headers: HeaderMap, body: Byt
 /// Runs one query or action.
 async fn rpc(State(web_ui): State<Arc<WebUi>>, headers: HeaderMap, body: Bytes) -> Response {
     let inspector = match web_ui.guard.request_access(&headers) {
-        Some(Right::Change) => &web_ui.inspector,
-        Some(Right::Look) => &web_ui.read_only_inspector,
+        Some(Access::ReadWrite) => &web_ui.inspector,
+        Some(Access::ReadOnly) => &web_ui.read_only_inspector,
         None => return unauthorized(),
     };
     let request = match json_body(&headers, &body) {

@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::guard::Tokens;
-use crate::remote_access::{Opening, Outside};
+use crate::remote_access::{ListenConfig, RemoteAccess};
 use crate::rest::cors::Cors;
-use crate::server::Rules;
+use crate::server::HttpConfig;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN, SET_COOKIE};
 use axum::http::request;
 use onceover_broker::{Broker, BrokerConfig, DataPlace};
@@ -25,12 +25,12 @@ impl Fixture {
         let folder = std::env::temp_dir().join(format!("onceover-web-ui-{}-{name}", std::process::id()));
         let broker = Broker::open(BrokerConfig::new(DataPlace::Folder(folder.clone()))).unwrap();
         let tokens = Tokens { read_write: "a token".to_owned(), read_only: "read-only token".to_owned() };
-        let guard = Arc::new(Guard::new(tokens, Outside::Closed).unwrap());
+        let guard = Arc::new(Guard::new(tokens, RemoteAccess::Disabled).unwrap());
         let token = guard.tokens().read_write.clone();
-        let rules = Rules { opening: Opening::default(), cors: Cors::default(), read_only: false };
+        let rules = HttpConfig { listen: ListenConfig::default(), cors: Cors::default(), read_only: false };
         let rest = Rest::new(Arc::clone(&guard), broker.handle(), rules);
         let inspector = Inspector::new(broker.handle());
-        let read_only_inspector = inspector.clone().with_settings(Settings::fixed(true));
+        let read_only_inspector = inspector.clone().with_settings(Settings::transient(true));
         let server = WebUi { guard, inspector, read_only_inspector, broker: broker.handle() };
         Fixture { router: router(Arc::new(server), Arc::new(rest)), token, folder, broker: Some(broker) }
     }

@@ -3,18 +3,20 @@
 //! Queries run as short closures on the core thread and return owned data, which is serialized on another thread.
 
 use crate::adds;
-use crate::admin::overview::{self, Closed};
+use crate::admin::overview::{self, StartupFailure};
 use crate::admin::queue_actions::clean;
 use crate::admin::settings::{self, Settings};
 use crate::admin::{self, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
-use crate::alerts::local::{Alerts, Announce};
-use crate::api::request::{AppRequest, BrokerAction, BrokerQuery, Envelope, OfQueue, QueueAction, QueueQuery, Request};
+use crate::alerts::local::{Alerts, Notifier};
+use crate::api::request::{
+    AppRequest, BrokerAction, BrokerQuery, Envelope, QueueAction, QueueQuery, QueueRef, Request,
+};
 use crate::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
-use crate::history::{curves, hotspots};
+use crate::history::{charts, hotspots};
 use crate::jobs;
 use crate::keys::health::HealthCache;
-use crate::keys::{self, bulk, causes, release};
+use crate::keys::{self, alert_groups, bulk, release};
 use crate::playground::{self, Playgrounds};
 use crate::query::core_access::{Outcome, read_core};
 use crate::remote::{Connections, parse_address};
@@ -37,7 +39,7 @@ pub struct Inspector {
 #[derive(Clone)]
 enum Source {
     Broker(BrokerHandle),
-    Closed(Box<Closed>),
+    Closed(Box<StartupFailure>),
 }
 
 impl Inspector {
@@ -49,7 +51,7 @@ impl Inspector {
 
     /// Creates an inspector for a broker that failed to start. The overview has the reason, and other requests fail with `NotRunning`.
     #[must_use]
-    pub fn closed(closed: Closed) -> Inspector {
+    pub fn closed(closed: StartupFailure) -> Inspector {
         Inspector::from_source(Source::Closed(Box::new(closed)))
     }
 
@@ -72,13 +74,13 @@ impl Inspector {
 
     /// Enables connections to remote servers.
     #[must_use]
-    pub fn with_connections(self, places: Connections) -> Inspector {
-        Inspector { connections: places, ..self }
+    pub fn with_connections(self, connections: Connections) -> Inspector {
+        Inspector { connections, ..self }
     }
 
     /// Starts checking for alerts, even while no UI is open. `announce` is called for each new alert and must not block.
     #[must_use]
-    pub fn with_alerts(self, announce: Announce) -> Inspector {
+    pub fn with_alerts(self, announce: Notifier) -> Inspector {
         if let Source::Broker(broker) = &self.source {
             self.alerts.watch(broker, announce);
         }
@@ -110,7 +112,7 @@ impl Inspector {
         if self.settings.read_only() {
             return Err(error(ApiErrorCode::ReadOnly, "Cannot connect to remote servers in read-only mode."));
         }
-        self.connections.at(address)?.answer(request).await
+        self.connections.get(address)?.handle(request).await
     }
 
     async fn handle_local(&self, request: Request) -> Result<Reply, ApiError> {
@@ -144,21 +146,21 @@ impl Inspector {
         Ok(match query {
             QueueQuery::Overview => Reply::Overview(Box::new(self.overview().await)),
             QueueQuery::Adds(query) => Reply::Adds(adds::search::page(broker?, &query).await?),
-            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::row::open(broker?, seq).await?)),
+            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::row::get_detail(broker?, seq).await?)),
             QueueQuery::Keys(query) => Reply::Keys(keys::search::page(broker?, &query, &self.health).await?),
-            QueueQuery::Key { queue, key } => Reply::Key(Box::new(keys::detail::open(broker?, queue, key).await?)),
+            QueueQuery::Key { queue, key } => Reply::Key(Box::new(keys::detail::get(broker?, queue, key).await?)),
             QueueQuery::ReleasePreview { queue, key } => {
                 Reply::ReleasePreview(release::view(broker?, queue, key).await?)
             }
             QueueQuery::KeysPreview { keys } => Reply::KeysPreview(bulk::preview(broker?, keys, &self.health).await?),
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
-            QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::open(broker?, id).await?)),
+            QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
             QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
             QueueQuery::JobsPreview { action, jobs } => jobs::bulk::preview(broker?, action, jobs).await?.into(),
             QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
-            QueueQuery::History(query) => Reply::History(Box::new(curves::view(broker?, query).await?)),
+            QueueQuery::History(query) => Reply::History(Box::new(charts::view(broker?, query).await?)),
             QueueQuery::Hotspots(query) => Reply::Hotspots(hotspots::view(broker?, query).await?),
         })
     }
@@ -167,12 +169,12 @@ impl Inspector {
         let broker = self.broker()?;
         Ok(match query {
             BrokerQuery::AddData { seq, plain } => Reply::Text(compose::data_text(broker, seq, plain).await?),
-            BrokerQuery::ReadAdd { text, origin } => Reply::AddRead(compose::read(&text, origin).into()),
+            BrokerQuery::ReadAdd { text, origin } => Reply::AddRead(compose::parse_command(&text, origin).into()),
             BrokerQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker, &new).await?)),
             BrokerQuery::Run => Reply::Run(runs::view(broker).await?),
             BrokerQuery::ExportAdds(request) => Reply::Export(adds::export::export(broker, &request).await?),
             BrokerQuery::Draft { seq } => Reply::Draft(Box::new(compose::draft(broker, seq).await?)),
-            BrokerQuery::KeyAlerts => Reply::Attention(causes::view(broker, &self.health).await?),
+            BrokerQuery::KeyAlerts => Reply::Attention(alert_groups::view(broker, &self.health).await?),
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
@@ -191,7 +193,7 @@ impl Inspector {
             QueueAction::RetryJob { id } => jobs::actions::retry(broker, id).await,
             QueueAction::RemoveJob { id } => jobs::actions::remove(broker, id).await,
             QueueAction::PromoteJob { id } => jobs::actions::promote(broker, id).await,
-            QueueAction::BulkJobs { action, jobs } => jobs::bulk::act(broker, action, jobs).await,
+            QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, action, jobs).await,
             QueueAction::MuteAlert { cause, muted } => Ok(self.alerts.mute(broker, cause, muted).await),
         }
     }
@@ -202,7 +204,7 @@ impl Inspector {
         let broker = if toggles_read_only { self.broker() } else { self.writable_broker() }?;
         match action {
             BrokerAction::ChangeSetting { change } => settings::change(broker, &self.settings, change).await,
-            BrokerAction::SetKeyWindow(window) => keys::actions::set_window(broker, window).await,
+            BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
             BrokerAction::EditJobData { id, generation, data_mark, data_text } => {
                 jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
@@ -211,9 +213,9 @@ impl Inspector {
             BrokerAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
             BrokerAction::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
             BrokerAction::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
-            BrokerAction::DrainQueue(OfQueue { queue }) => queue_actions::drain(broker, queue).await,
+            BrokerAction::DrainQueue(QueueRef { queue }) => queue_actions::drain(broker, queue).await,
             BrokerAction::CleanQueue { queue, state, older_than_ms: ms } => clean(broker, queue, state, ms).await,
-            BrokerAction::ObliterateQueue(OfQueue { queue }) => queue_actions::obliterate(broker, queue).await,
+            BrokerAction::ObliterateQueue(QueueRef { queue }) => queue_actions::obliterate(broker, queue).await,
             BrokerAction::ConfigureQueue(request) => queue_actions::configure(broker, request).await,
             BrokerAction::ActOnSchedule(request) => schedules::act(broker, request).await,
             BrokerAction::AddWebhook(new) => webhooks::add(broker, new).await,
@@ -248,12 +250,13 @@ impl Inspector {
     async fn overview(&self) -> Overview {
         let broker = match &self.source {
             Source::Broker(broker) => broker,
-            Source::Closed(closed) => return overview::of_closed(closed),
+            Source::Closed(closed) => return overview::from_startup_failure(closed),
         };
         // If the core has stopped, the overview reports why.
         let health = self.health.get(broker).await.ok();
-        let found = broker.view(move |core| overview::of_core(core, health.as_deref())).await;
-        let found = found.map_or_else(|_| overview::of_ended(broker), |found| overview::with_handle(found, broker));
+        let found = broker.view(move |core| overview::from_core(core, health.as_deref())).await;
+        let found =
+            found.map_or_else(|_| overview::from_stopped_broker(broker), |found| overview::with_handle(found, broker));
         Overview {
             read_only: self.settings.read_only(),
             http_url: self.settings.http_url(),

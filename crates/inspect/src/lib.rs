@@ -25,8 +25,8 @@ pub mod text;
 mod whatif;
 
 pub use crate::admin::http::HttpHost;
-pub use crate::admin::overview::Closed;
-pub use crate::admin::settings::{Keeper, Kept, Settings};
+pub use crate::admin::overview::StartupFailure;
+pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};
 pub use crate::inspector::Inspector;
 pub use crate::remote::Connections;
 pub use crate::text::{duration, rule};

@@ -38,7 +38,7 @@ pub fn spec(ttl: Option<i64>) -> JobSpec {
 }
 
 /// Returns an add for queue `q` with key `k`.
-pub fn keyed(ttl: Option<i64>) -> Add {
+pub fn keyed_add(ttl: Option<i64>) -> Add {
     Add { dedup_key: Some(Arc::from("k")), ..Add::new(spec(ttl)) }
 }
 
@@ -90,7 +90,7 @@ pub fn record(decision: Decision) -> AddRecord {
     AddRecord {
         at: NOW,
         origin: Origin::Client { conn: ConnId(1), request: 1 },
-        add: keyed(Some(60_000)),
+        add: keyed_add(Some(60_000)),
         bulk: None,
         replay_of: None,
         decision,
@@ -100,13 +100,13 @@ pub fn record(decision: Decision) -> AddRecord {
 }
 
 /// Returns the record of an add made while [`old_id`] holds key `k`.
-pub fn held(code: DecisionCode, state: Option<JobState>, remaining: Option<i64>) -> AddRecord {
+pub fn held_key_record(code: DecisionCode, state: Option<JobState>, remaining: Option<i64>) -> AddRecord {
     let record = record(Decision { owner: Some(owner(state)), ..decision(code) });
-    AddRecord { key_before: Some(seen(remaining)), key_after: Some(seen(remaining)), ..record }
+    AddRecord { key_before: Some(key_snapshot(remaining)), key_after: Some(key_snapshot(remaining)), ..record }
 }
 
 /// Returns the log's snapshot of [`entry`].
-pub fn seen(remaining: Option<i64>) -> KeySeen {
+pub fn key_snapshot(remaining: Option<i64>) -> KeySeen {
     KeySeen::from(&entry(remaining))
 }
 
@@ -116,20 +116,20 @@ pub fn with_spec(mut record: AddRecord, change: impl FnOnce(&mut JobSpec)) -> Ad
 }
 
 /// Returns the record of an add that creates a job because its key was freed. See [`freed`].
-pub fn free(by: FreedBy, ago: i64, unused: Option<i64>) -> AddRecord {
+pub fn freed_key_record(by: FreedBy, ago: i64, unused: Option<i64>) -> AddRecord {
     let freed = Some(Box::new(freed(by, ago, unused)));
     record(Decision { freed, ..decision(DecisionCode::CreatedFreed) })
 }
 
-pub fn named(mut record: AddRecord, id: &str) -> AddRecord {
+pub fn with_job_id(mut record: AddRecord, id: &str) -> AddRecord {
     record.add.custom_id = Some(JobId::parse(id));
     record
 }
 
 /// A deterministic pseudorandom number generator (SplitMix64).
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -147,39 +147,39 @@ impl Dice {
 }
 
 /// A broker with a temporary data directory, and its inspector. The broker does not listen for clients until asked to.
-pub struct Bench {
+pub struct TestBroker {
     pub broker: Option<Broker>,
     pub inspector: Inspector,
     pub folder: PathBuf,
     runtime: tokio::runtime::Runtime,
 }
 
-impl Bench {
-    pub fn new(name: &str) -> Bench {
+impl TestBroker {
+    pub fn new(name: &str) -> TestBroker {
         let folder = std::env::temp_dir().join(format!("onceover-inspect-{}-{name}", std::process::id()));
         let broker =
             Broker::open(BrokerConfig { port: 0, ..BrokerConfig::new(DataPlace::Folder(folder.clone())) }).unwrap();
         let inspector = Inspector::new(broker.handle());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        Bench { broker: Some(broker), inspector, folder, runtime }
+        TestBroker { broker: Some(broker), inspector, folder, runtime }
     }
 
-    pub fn wait<T>(&self, future: impl Future<Output = T>) -> T {
+    pub fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
         self.runtime.block_on(future)
     }
 
-    pub fn ask(&self, request: Value) -> Value {
-        self.wait(self.inspector.call(request)).unwrap()
+    pub fn call(&self, request: Value) -> Value {
+        self.block_on(self.inspector.call(request)).unwrap()
     }
 
-    pub fn refused(&self, request: Value) -> ApiError {
-        self.wait(self.inspector.call(request)).unwrap_err()
+    pub fn call_err(&self, request: Value) -> ApiError {
+        self.block_on(self.inspector.call(request)).unwrap_err()
     }
 
     pub fn add(&self, overrides: Value) -> Value {
         let mut request = json!({ "type": "sendAdd", "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "1" });
         request.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
-        self.ask(request)
+        self.call(request)
     }
 
     /// Pulls one job from `q` as `worker-1`.
@@ -194,17 +194,17 @@ impl Bench {
             detach: false,
             group: None,
         };
-        self.wait(self.broker.as_ref().unwrap().handle().act(Command::Pull(pull))).unwrap();
+        self.block_on(self.broker.as_ref().unwrap().handle().act(Command::Pull(pull))).unwrap();
     }
 
     /// Builds a request for an action on key `k`, with its current owner and generation.
-    pub fn key(&self, action: &str) -> Value {
-        let row = self.ask(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
+    pub fn key_action(&self, action: &str) -> Value {
+        let row = self.call(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
         json!({ "type": action, "queue": "q", "key": "k", "ownerId": row["ownerId"], "generation": row["generation"] })
     }
 }
 
-impl Drop for Bench {
+impl Drop for TestBroker {
     fn drop(&mut self) {
         self.broker.take();
         let _ = std::fs::remove_dir_all(&self.folder);

@@ -74,7 +74,7 @@ fn parse_add(row: &Value) -> Option<Add> {
     Some(Add {
         job: parse::string(&row["jobId"]),
         key: parse::string(&row["deduplicationId"]),
-        removed: parse::string(&row["replaced"]),
+        replaced_job: parse::string(&row["replaced"]),
         name: parse::string(&row["name"]),
         data: parse::json(&row["data"]).map(Content::from),
         client: parse::string(&row["client"]),

@@ -4,13 +4,13 @@ import type { AddsQuery } from "./AddsQuery";
 import type { HistoryQuery } from "./HistoryQuery";
 import type { HotspotsQuery } from "./HotspotsQuery";
 import type { JobPart } from "./JobPart";
-import type { JobsChosen } from "./JobsChosen";
+import type { JobSelection } from "./JobSelection";
 import type { JobsQuery } from "./JobsQuery";
-import type { KeysChosen } from "./KeysChosen";
+import type { KeySelection } from "./KeySelection";
 import type { KeysQuery } from "./KeysQuery";
 import type { SchedulesQuery } from "./SchedulesQuery";
 
 /**
  * A read that the local broker and every remote connection answer.
  */
-export type QueueQuery = { "type": "overview" } | { "type": "adds" } & AddsQuery | { "type": "add", seq: number, } | { "type": "keys" } & KeysQuery | { "type": "key", queue: string, key: string, } | { "type": "releasePreview", queue: string, key: string, } | { "type": "keysPreview", keys: KeysChosen, } | { "type": "jobs" } & JobsQuery | { "type": "job", id: string, } | { "type": "jobData", id: string, part: JobPart, plain: boolean, } | { "type": "jobsPreview", action: Action, jobs: JobsChosen, } | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery;
+export type QueueQuery = { "type": "overview" } | { "type": "adds" } & AddsQuery | { "type": "add", seq: number, } | { "type": "keys" } & KeysQuery | { "type": "key", queue: string, key: string, } | { "type": "releasePreview", queue: string, key: string, } | { "type": "keysPreview", keys: KeySelection, } | { "type": "jobs" } & JobsQuery | { "type": "job", id: string, } | { "type": "jobData", id: string, part: JobPart, plain: boolean, } | { "type": "jobsPreview", action: Action, jobs: JobSelection, } | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery;

@@ -1,7 +1,7 @@
 // What can be done with jobs: one list for the keys, the menu, the drawer, the bar over a selection and the palette.
 import type { Action } from '../bindings/Action';
 import type { JobRow } from '../bindings/JobRow';
-import type { JobsChosen } from '../bindings/JobsChosen';
+import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { perform, replay } from '../lib/actions';
 import { ask } from '../lib/live.svelte';
@@ -16,13 +16,13 @@ export type Asking = 'retry' | 'promote' | 'remove' | 'fail' | 'edit' | null;
 export const asking = connectionState<{ what: Asking; id: string }>({ what: null, id: '' });
 
 /** The question before an action on many jobs; `note` says what was left out when they were chosen. */
-export const bulk = connectionState<{ action: Action; jobs: JobsChosen | null; note: string | null }>({
+export const bulk = connectionState<{ action: Action; jobs: JobSelection | null; note: string | null }>({
   action: 'retry',
   jobs: null,
   note: null,
 });
 
-export function askForMany(action: Action, jobs: JobsChosen, note: string | null = null): void {
+export function askForMany(action: Action, jobs: JobSelection, note: string | null = null): void {
   Object.assign(bulk, { action, jobs, note });
 }
 
@@ -46,7 +46,7 @@ async function replayOf(row: JobRow) {
   else toasts.error('Cannot replay: the add that created this job is no longer in the add log.');
 }
 
-function chosen(selection: Selection<JobRow>): JobsChosen {
+function chosen(selection: Selection<JobRow>): JobSelection {
   if (!selection.all) return { by: 'ids', ids: selection.rows.map((row) => row.id) };
   const { q = '', queue, state } = route.place.params;
   const exactly = exactlyOf(route.place.params);

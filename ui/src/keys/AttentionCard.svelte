@@ -1,6 +1,6 @@
 <!-- @component A warning about a key: what is wrong, since when, when it ends by itself, and what can be done. -->
 <script lang="ts">
-  import type { Attention } from '../bindings/Attention';
+  import type { KeyAlert } from '../bindings/KeyAlert';
   import type { ActionStatus } from '../bindings/ActionStatus';
   import type { KeyRow } from '../bindings/KeyRow';
   import ActionButtons from '../components/ActionButtons.svelte';
@@ -14,7 +14,7 @@
   import { OFFERS, offersForMany } from './offers';
 
   interface Props {
-    item: Attention;
+    item: KeyAlert;
     row: KeyRow;
     can?: ActionStatus[];
     /** Test id of the screen it is on. */

@@ -4,7 +4,7 @@ import type { KeyRef } from '../bindings/KeyRef';
 import type { KeyRow } from '../bindings/KeyRow';
 import type { KeysChip } from '../bindings/KeysChip';
 import type { KeysPage } from '../bindings/KeysPage';
-import type { KeysChosen } from '../bindings/KeysChosen';
+import type { KeySelection } from '../bindings/KeySelection';
 import { askForMany } from '../jobs/jobActions.svelte';
 import { copyText, perform, replay } from '../lib/actions';
 import { count } from '../lib/format';
@@ -20,7 +20,7 @@ export type Asking = 'release' | 'window' | 'remove' | null;
 export const asking = connectionState<{ what: Asking }>({ what: null });
 
 /** The question before many keys are released. */
-export const bulk = connectionState<{ keys: KeysChosen | null }>({ keys: null });
+export const bulk = connectionState<{ keys: KeySelection | null }>({ keys: null });
 
 export const idOf = (row: KeyRow) => joinKey(row.queue, row.key);
 
@@ -49,7 +49,7 @@ async function replayLast(row: KeyRow) {
   else toasts.error('Cannot replay: the add log no longer has any adds with this key.');
 }
 
-function chosen(selection: Selection<KeyRow>): KeysChosen {
+function chosen(selection: Selection<KeyRow>): KeySelection {
   if (!selection.all) return { by: 'refs', keys: selection.rows.map(refOf) };
   return { by: 'matching', filter: route.place.params.q ?? '', chip: (route.place.params.chip || 'all') as KeysChip };
 }

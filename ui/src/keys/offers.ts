@@ -1,5 +1,5 @@
 // What can be done about each thing that deserves a look, for the drawer of a key and the attention panel.
-import type { AttentionCode } from '../bindings/AttentionCode';
+import type { KeyAlertCode } from '../bindings/KeyAlertCode';
 import type { KeyRow } from '../bindings/KeyRow';
 import { asking as askingOfJob } from '../jobs/jobActions.svelte';
 import { copyText, perform } from '../lib/actions';
@@ -99,19 +99,19 @@ const DIAGNOSTICS: Offer = {
   run: (row) => void copyText(JSON.stringify(row, null, 2), 'the diagnostics'),
 };
 
-const SHOW_KEYS = (code: AttentionCode): Offer => ({
+const SHOW_KEYS = (code: KeyAlertCode): Offer => ({
   id: 'keys',
   label: 'Show keys',
   run: (row) => go('keys', { q: `${term('queue', row.queue, '=')} attention:${code}` }),
 });
 
 /** What can be done about many keys of a queue at once; `row` is one of them. */
-export function offersForMany(code: AttentionCode): Offer[] {
+export function offersForMany(code: KeyAlertCode): Offer[] {
   const ofQueue = OFFERS[code].filter((offer) => offer === SHOW_QUEUE || offer === RESUME);
   return [...ofQueue, SHOW_KEYS(code)];
 }
 
-export const OFFERS: Record<AttentionCode, Offer[]> = {
+export const OFFERS: Record<KeyAlertCode, Offer[]> = {
   owner_missing: [RELEASE, DIAGNOSTICS],
   owner_ended: [RELEASE, known('retryOwner')],
   worker_gone: [known('return'), RELEASE],

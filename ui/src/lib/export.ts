@@ -1,7 +1,7 @@
 // The log of adds as a file: asked for part by part, put together here, and saved.
 import type { AddsQuery } from '../bindings/AddsQuery';
 import type { ExportFormat } from '../bindings/ExportFormat';
-import type { ExportPart } from '../bindings/ExportPart';
+import type { ExportChunk } from '../bindings/ExportChunk';
 import { plural } from './format';
 import { ask } from './live.svelte';
 import { theHost } from '../platform';
@@ -20,7 +20,7 @@ export async function exportAdds(
   try {
     do {
       const whole = { ...query, after: null, limit: 0, since: null, grouped: false, within: null };
-      const part: ExportPart = await ask({ type: 'exportAdds', query: whole, format, after });
+      const part: ExportChunk = await ask({ type: 'exportAdds', query: whole, format, after });
       parts.push(part.text);
       rows += part.rows;
       after = part.next;

@@ -1,7 +1,7 @@
 // The place in the program, kept in the address: `#/keys?q=queue%3Async&chip=attention&open=...`.
 // So Back works, a state can be shared, and a test can start anywhere.
 import { untrack } from 'svelte';
-import type { Exactly } from '../bindings/Exactly';
+import type { ExactMatch } from '../bindings/ExactMatch';
 import { setSetting } from './settings.svelte';
 
 export const SCREENS = [
@@ -121,7 +121,7 @@ export function splitKey(joined: string): { queue: string; key: string } {
 export const plainId = (id: string) => (route.place.at ? id.slice(id.indexOf('/') + 1) : id);
 
 /** The one key or job that a list is narrowed to by its place. */
-export function exactlyOf(params: Record<string, string>): Exactly | null {
+export function exactlyOf(params: Record<string, string>): ExactMatch | null {
   if (params.key) return { by: 'key', ...splitKey(params.key) };
   return params.job ? { by: 'job', id: params.job } : null;
 }

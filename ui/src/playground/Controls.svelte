@@ -1,6 +1,6 @@
 <!-- @component What one can do in a run: add into all lanes, and be the worker. -->
 <script lang="ts">
-  import type { WorkerMove } from '../bindings/WorkerMove';
+  import type { WorkerAction } from '../bindings/WorkerAction';
   import type { WorkerSpec } from '../bindings/WorkerSpec';
   import Icon from '../components/Icon.svelte';
   import { play } from './play.svelte';
@@ -14,7 +14,7 @@
   }
   let { next = $bindable(), onadd }: { next: NextAdd; onadd: () => void } = $props();
 
-  const MOVES: { what: WorkerMove; label: string; keys: string; title: string }[] = [
+  const MOVES: { what: WorkerAction; label: string; keys: string; title: string }[] = [
     { what: 'pickUp', label: 'Pull', keys: 'W', title: 'Pull the next job (W)' },
     { what: 'complete', label: 'Complete', keys: 'C', title: 'Complete the oldest active job (C)' },
     { what: 'fail', label: 'Fail', keys: 'F', title: 'Fail the oldest active job (F)' },
@@ -29,7 +29,7 @@
   const reached = $derived(play.lane === null ? lanes : lanes.slice(play.lane, play.lane + 1));
   const held = $derived(reached.reduce((sum, lane) => sum + lane.held, 0));
   const ready = $derived(reached.reduce((sum, lane) => sum + lane.ready, 0));
-  const can = (what: WorkerMove) => (what === 'pickUp' ? ready > 0 : held > 0);
+  const can = (what: WorkerAction) => (what === 'pickUp' ? ready > 0 : held > 0);
 
   function set(change: Partial<WorkerSpec>) {
     if (worker) void play.setWorker({ ...worker, ...change });

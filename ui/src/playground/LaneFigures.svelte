@@ -1,8 +1,8 @@
 <!-- @component What came of a lane: its counts, and which data ran, the point that most people miss. -->
 <script lang="ts">
-  import type { LaneFigures } from '../bindings/LaneFigures';
+  import type { LaneTotals } from '../bindings/LaneTotals';
 
-  let { figures }: { figures: LaneFigures } = $props();
+  let { figures }: { figures: LaneTotals } = $props();
 
   const counts = $derived(
     [

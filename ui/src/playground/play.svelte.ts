@@ -1,11 +1,11 @@
 // This window's run in the playground: asks the broker's program how it stands, sends what the user does, and keeps a clock
 // between two answers. The run itself lives in the program; it stands still while nobody looks.
 import type { LaneSpec } from '../bindings/LaneSpec';
-import type { PlaygroundAct } from '../bindings/PlaygroundAct';
+import type { PlaygroundAction } from '../bindings/PlaygroundAction';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { PlayRun } from '../bindings/PlayRun';
 import type { Scenario } from '../bindings/Scenario';
-import type { WorkerMove } from '../bindings/WorkerMove';
+import type { WorkerAction } from '../bindings/WorkerAction';
 import type { WorkerSpec } from '../bindings/WorkerSpec';
 import { HostError, theHost } from '../platform';
 import { toasts } from '../lib/toasts.svelte';
@@ -67,7 +67,7 @@ class Play {
   }
 
   /** One thing after another, so that answers come in order. True when it was done. */
-  act(act: PlaygroundAct): Promise<boolean> {
+  act(act: PlaygroundAction): Promise<boolean> {
     this.waiting += 1;
     const done = this.queue.then(() => this.ask(act));
     this.queue = done;
@@ -82,7 +82,7 @@ class Play {
     return this.act({ do: 'add', v, key, queue });
   }
 
-  work(what: WorkerMove): Promise<boolean> {
+  work(what: WorkerAction): Promise<boolean> {
     return this.act({ do: 'work', lane: this.lane, what });
   }
 
@@ -111,7 +111,7 @@ class Play {
     }
   }
 
-  private async ask(act: PlaygroundAct): Promise<boolean> {
+  private async ask(act: PlaygroundAction): Promise<boolean> {
     clearTimeout(this.timer);
     try {
       const view = await theHost().rpc({ type: 'playground', session: sessionName(), act });

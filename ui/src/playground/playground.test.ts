@@ -4,7 +4,7 @@ import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import type { LaneStrategy } from '../bindings/LaneStrategy';
-import type { PlaygroundAct } from '../bindings/PlaygroundAct';
+import type { PlaygroundAction } from '../bindings/PlaygroundAction';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import { composer } from '../lib/composer.svelte';
 import { toasts } from '../lib/toasts.svelte';
@@ -57,7 +57,7 @@ afterEach(() => {
 });
 
 const acts = () => host.sent('playground').map((request) => request.act);
-const done = (name: PlaygroundAct['do']) => acts().filter((act) => act.do === name);
+const done = (name: PlaygroundAction['do']) => acts().filter((act) => act.do === name);
 
 async function open() {
   render(App);

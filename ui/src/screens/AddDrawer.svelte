@@ -1,7 +1,7 @@
 <!-- @component One add in full: what was asked, how it was decided, the key before and after, the data, the answer. -->
 <script lang="ts">
   import type { AddRow } from '../bindings/AddRow';
-  import type { KeyFace } from '../bindings/KeyFace';
+  import type { KeySnapshot } from '../bindings/KeySnapshot';
   import ActionButtons from '../components/ActionButtons.svelte';
   import Diff from '../components/Diff.svelte';
   import Drawer from '../components/Drawer.svelte';

@@ -2,7 +2,7 @@
   last adds. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import type { Attention } from '../bindings/Attention';
+  import type { KeyAlert } from '../bindings/KeyAlert';
   import ActionButtons from '../components/ActionButtons.svelte';
   import AttentionCard from '../keys/AttentionCard.svelte';
   import AddList from '../components/AddList.svelte';
@@ -54,7 +54,7 @@
   const rest = $derived(others.filter((a) => !shown.includes(a)));
 
   /** The alerts as they were when the pointer reached the buttons. An alert that came or went would move the buttons away. */
-  let heldAlerts = $state.raw<Attention[] | null>(null);
+  let heldAlerts = $state.raw<KeyAlert[] | null>(null);
 
   $effect(() => () => (asking.what = null));
   // An action's effect is shown at once, and so is another key.

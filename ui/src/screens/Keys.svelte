@@ -1,6 +1,6 @@
 <!-- @component The keys that are held: which, for how long, by whom, and how much they absorbed. -->
 <script lang="ts">
-  import type { EndedKey } from '../bindings/EndedKey';
+  import type { ReleasedKey } from '../bindings/ReleasedKey';
   import type { KeyRow } from '../bindings/KeyRow';
   import type { KeysChip } from '../bindings/KeysChip';
   import type { KeysPage } from '../bindings/KeysPage';
@@ -82,7 +82,7 @@
   const actions = $derived(actionsFor(chip === 'jobIds'));
 
   function reasonOf(row: KeyRow, page: KeysPage): string | undefined {
-    const isIt = (key: EndedKey) => key.key === row.key && key.queue === row.queue && key.generation === row.generation;
+    const isIt = (key: ReleasedKey) => key.key === row.key && key.queue === row.queue && key.generation === row.generation;
     return page.ended.find(isIt)?.reason;
   }
 </script>

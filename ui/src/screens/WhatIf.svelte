@@ -2,7 +2,7 @@
   Queue and rule are in the address. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import type { RuleAsked } from '../bindings/RuleAsked';
+  import type { RuleOptions } from '../bindings/RuleOptions';
   import type { WhatIfView } from '../bindings/WhatIfView';
   import Banner from '../components/Banner.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -49,7 +49,7 @@
     if (view && view.adds < 2) void look();
   });
 
-  const change = (rule: RuleAsked) => setParams({ queue: view?.queue ?? '', rule: JSON.stringify(rule) });
+  const change = (rule: RuleOptions) => setParams({ queue: view?.queue ?? '', rule: JSON.stringify(rule) });
 
   function leaveOut(parts: string[]) {
     if (!view) return;

@@ -1,7 +1,7 @@
 <!-- @component The rule as a program of each client, for programs that can be changed. The last language is remembered. -->
 <script lang="ts">
   import { Dialog } from 'bits-ui';
-  import type { RuleAsked } from '../bindings/RuleAsked';
+  import type { RuleOptions } from '../bindings/RuleOptions';
   import CopyButton from '../components/CopyButton.svelte';
   import { live } from '../lib/live.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
@@ -10,7 +10,7 @@
   interface Props {
     open: boolean;
     queue: string;
-    rule: RuleAsked;
+    rule: RuleOptions;
   }
   let { open = $bindable(), queue, rule }: Props = $props();
 

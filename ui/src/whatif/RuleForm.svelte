@@ -1,14 +1,14 @@
 <!-- @component The rule that is tried: what makes two adds the same, for how long, and what a repeat does. Each press asks anew. -->
 <script lang="ts">
-  import type { RuleAsked } from '../bindings/RuleAsked';
-  import type { WhatIfPart } from '../bindings/WhatIfPart';
+  import type { RuleOptions } from '../bindings/RuleOptions';
+  import type { WhatIfField } from '../bindings/WhatIfField';
   import { count, plural, span, visible } from '../lib/format';
   import { chosenParts, PARTS_MAX, REPEATS, repeatOf, withPart, withRepeat, withTtl } from './rule';
 
   interface Props {
-    rule: RuleAsked;
-    parts: WhatIfPart[];
-    onchange: (rule: RuleAsked) => void;
+    rule: RuleOptions;
+    parts: WhatIfField[];
+    onchange: (rule: RuleOptions) => void;
   }
   let { rule, parts, onchange }: Props = $props();
 
@@ -17,7 +17,7 @@
   const times = $derived(
     rule.ttlMs === null || TIMES.includes(rule.ttlMs) ? TIMES : [...TIMES, rule.ttlMs].sort((a, b) => a - b),
   );
-  const values = (part: WhatIfPart) => (part.alwaysAnother ? 'always unique' : plural(part.values, 'value'));
+  const values = (part: WhatIfField) => (part.alwaysAnother ? 'always unique' : plural(part.values, 'value'));
 </script>
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>

@@ -1,7 +1,7 @@
 <!-- @component The rules that queues have, each in a line with what it did today, and the ways to change or stop it. -->
 <script lang="ts">
   import type { QueueRow } from '../bindings/QueueRow';
-  import type { RuleInForce } from '../bindings/RuleInForce';
+  import type { ActiveRule } from '../bindings/ActiveRule';
   import type { WhatIfQueue } from '../bindings/WhatIfQueue';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
@@ -13,12 +13,12 @@
     queues: QueueRow[];
     /** What the log knows of them. */
     logged: WhatIfQueue[];
-    onchange: (queue: string, rule: RuleInForce) => void;
+    onchange: (queue: string, rule: ActiveRule) => void;
   }
   let { queues, logged, onchange }: Props = $props();
 
   /** What the rule did, as far as the log goes back. */
-  function did(name: string, { mark }: RuleInForce): string {
+  function did(name: string, { mark }: ActiveRule): string {
     const queue = logged.find((one) => one.name === name);
     if (!queue || queue.byRule === 0) return '';
     const done = mark ? 'would have deduplicated' : 'deduplicated';

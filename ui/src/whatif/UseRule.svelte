@@ -1,6 +1,6 @@
 <!-- @component The question before a rule is used: for whom it holds, and whether it only marks at first. -->
 <script lang="ts">
-  import type { RuleAsked } from '../bindings/RuleAsked';
+  import type { RuleOptions } from '../bindings/RuleOptions';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { visible } from '../lib/format';
@@ -8,7 +8,7 @@
   interface Props {
     open: boolean;
     queue: string;
-    rule: RuleAsked;
+    rule: RuleOptions;
     /** The rule in words. */
     text: string;
     /** Whose adds it is for, as far as the log knows. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RuleAsked } from '../bindings/RuleAsked';
+import type { RuleOptions } from '../bindings/RuleOptions';
 import { chosenParts, readRule, withPart, withTtl } from './rule';
 
 const part = (name: string, tellsTime = false) => ({
@@ -10,7 +10,7 @@ const part = (name: string, tellsTime = false) => ({
   tellsTime,
 });
 const PARTS = [part('invoice'), part('customer.id'), part('sentAt', true)];
-const ALL: RuleAsked = { same: null, ttlMs: 600_000, extend: true, replace: false };
+const ALL: RuleOptions = { same: null, ttlMs: 600_000, extend: true, replace: false };
 
 test('while all data counts, a press on a part begins with all but the time of the add', () => {
   expect(chosenParts(ALL, PARTS)).toEqual(['invoice', 'customer.id']);

@@ -1,7 +1,7 @@
 // A deduplication rule as the screen holds it: in the address, and in words.
-import type { RuleAsked } from '../bindings/RuleAsked';
+import type { RuleOptions } from '../bindings/RuleOptions';
 import type { Scenario } from '../bindings/Scenario';
-import type { WhatIfPart } from '../bindings/WhatIfPart';
+import type { WhatIfField } from '../bindings/WhatIfField';
 
 /** What a repeat does, as one choice. */
 export type Repeat = 'ignored' | 'extend' | 'replace';
@@ -14,24 +14,24 @@ export const REPEATS: { id: Repeat; label: string; data: string }[] = [
   { id: 'replace', label: 'replace the waiting job', data: 'the newest payload is used' },
 ];
 
-export const repeatOf = (rule: RuleAsked): Repeat => (rule.replace ? 'replace' : rule.extend ? 'extend' : 'ignored');
+export const repeatOf = (rule: RuleOptions): Repeat => (rule.replace ? 'replace' : rule.extend ? 'extend' : 'ignored');
 
-export function withRepeat(rule: RuleAsked, repeat: Repeat): RuleAsked {
+export function withRepeat(rule: RuleOptions, repeat: Repeat): RuleOptions {
   return { ...rule, extend: repeat === 'extend', replace: repeat === 'replace' };
 }
 
 /** Another time; without one there is nothing that could start anew. */
-export function withTtl(rule: RuleAsked, ttlMs: number | null): RuleAsked {
+export function withTtl(rule: RuleOptions, ttlMs: number | null): RuleOptions {
   return { ...rule, ttlMs, extend: rule.extend && ttlMs !== null };
 }
 
 /** The parts that are ticked: those of the rule, or the proposed ones while all data is compared. */
-export function chosenParts(rule: RuleAsked, parts: WhatIfPart[]): string[] {
+export function chosenParts(rule: RuleOptions, parts: WhatIfField[]): string[] {
   return rule.same ?? parts.filter((part) => part.proposed).map((part) => part.name);
 }
 
 /** The rule with a part ticked or not. Without any part it would be none. */
-export function withPart(rule: RuleAsked, parts: WhatIfPart[], name: string, on: boolean): RuleAsked {
+export function withPart(rule: RuleOptions, parts: WhatIfField[], name: string, on: boolean): RuleOptions {
   const others = chosenParts(rule, parts).filter((part) => part !== name);
   const same = on ? [...others, name] : others;
   return same.length === 0 || same.length > PARTS_MAX ? rule : { ...rule, same };
@@ -48,9 +48,9 @@ export function underRule(made: Scenario, ruled: Scenario): Scenario {
 }
 
 /** The rule of an address; null when it names none that could be meant. */
-export function readRule(text: string | undefined): RuleAsked | null {
+export function readRule(text: string | undefined): RuleOptions | null {
   try {
-    const { same, ttlMs, extend, replace } = JSON.parse(text ?? '') as Partial<RuleAsked>;
+    const { same, ttlMs, extend, replace } = JSON.parse(text ?? '') as Partial<RuleOptions>;
     const isList = Array.isArray(same) && same.every((part) => typeof part === 'string');
     const time = typeof ttlMs === 'number' ? ttlMs : null;
     return { same: isList ? same : null, ttlMs: time, extend: extend === true, replace: replace === true };

@@ -1,6 +1,6 @@
 // A rule as a program of each client, for programs that decide themselves what a repeat is. Each makes the key of the same parts
 // as the rule does, the job's name among them.
-import type { RuleAsked } from '../bindings/RuleAsked';
+import type { RuleOptions } from '../bindings/RuleOptions';
 import type { Place } from '../code/code';
 import { jsonString, phpString, pointString, rustString } from '../code/text';
 
@@ -14,10 +14,10 @@ export const RULE_LANGUAGES = [
 export type RuleLanguage = (typeof RULE_LANGUAGES)[number]['id'];
 
 /** The parts of a rule as paths into the data; null for all of it. */
-const paths = (rule: RuleAsked) => rule.same?.map((part) => part.split('.')) ?? null;
+const paths = (rule: RuleOptions) => rule.same?.map((part) => part.split('.')) ?? null;
 
 /** `ttl`, `extend` and `replace`, as far as they are asked for, each written by `member`. */
-function window(rule: RuleAsked, yes: string, member: (name: string, value: string) => string): string[] {
+function window(rule: RuleOptions, yes: string, member: (name: string, value: string) => string): string[] {
   return [
     ...(rule.ttlMs === null ? [] : [member('ttl', String(rule.ttlMs))]),
     ...(rule.extend ? [member('extend', yes)] : []),
@@ -26,11 +26,11 @@ function window(rule: RuleAsked, yes: string, member: (name: string, value: stri
 }
 
 /** The program that adds to `queue` as the rule would have it. */
-export function ruleCode(language: RuleLanguage, queue: string, rule: RuleAsked, place: Place): string {
+export function ruleCode(language: RuleLanguage, queue: string, rule: RuleOptions, place: Place): string {
   return { typescript, python, rust, php, go }[language](queue, rule, place);
 }
 
-function typescript(queue: string, rule: RuleAsked, { host, port }: Place): string {
+function typescript(queue: string, rule: RuleOptions, { host, port }: Place): string {
   const step = (name: string) => (/^[A-Za-z_$][\w$]*$/.test(name) ? `.${name}` : `[${jsonString(name)}]`);
   const parts = paths(rule)?.map((path) => `data${path.map(step).join('')}`);
   const id = parts
@@ -48,7 +48,7 @@ function add(name, data) {
 `;
 }
 
-function python(queue: string, rule: RuleAsked, { host, port }: Place): string {
+function python(queue: string, rule: RuleOptions, { host, port }: Place): string {
   const parts = paths(rule)?.map((path) => `data${path.map((name) => `[${pointString(name)}]`).join('')}`);
   const id = parts
     ? `json.dumps([name, ${parts.join(', ')}])`
@@ -67,7 +67,7 @@ def add(name, data):
 `;
 }
 
-function rust(queue: string, rule: RuleAsked, { host, port }: Place): string {
+function rust(queue: string, rule: RuleOptions, { host, port }: Place): string {
   const parts = paths(rule)?.map((path) => `data${path.map((name) => `[${rustString(name)}]`).join('')}`) ?? ['data'];
   const options = [
     'id',
@@ -88,7 +88,7 @@ fn add(queue: &Queue, name: &str, data: Value) -> Result<Job> {
 `;
 }
 
-function php(queue: string, rule: RuleAsked, { host, port }: Place): string {
+function php(queue: string, rule: RuleOptions, { host, port }: Place): string {
   const parts = paths(rule)?.map((path) => `$data${path.map((name) => `[${phpString(name)}]`).join('')}`);
   const id = parts ? `json_encode([$name, ${parts.join(', ')}])` : "hash('sha256', json_encode([$name, $data]))";
   const options = ["'id' => $id", ...window(rule, 'true', (name, value) => `'${name}' => ${value}`)].join(', ');
@@ -107,7 +107,7 @@ function add(Queue $queue, string $name, array $data)
 `;
 }
 
-function go(queue: string, rule: RuleAsked, { host, port }: Place): string {
+function go(queue: string, rule: RuleOptions, { host, port }: Place): string {
   const inner = (name: string) => `.(map[string]any)[${pointString(name)}]`;
   const parts = paths(rule)?.map(([outer = '', ...rest]) => `data[${pointString(outer)}]${rest.map(inner).join('')}`);
   const options = ['"id": string(id)', ...window(rule, 'true', (name, value) => `"${name}": ${value}`)].join(', ');

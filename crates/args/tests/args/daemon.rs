@@ -4,7 +4,7 @@ use crate::{Vars, env, split, usage_error};
 use onceover_args::Exit;
 use onceover_args::daemon::{Action, Settings, UiPort, parse};
 use onceover_broker::common::config::{DataPlace, DedupWindow, NamedFile};
-use onceover_http::{Cors, OpenToAll, Outside};
+use onceover_http::{Cors, CorsError, RemoteAccess};
 use onceover_maintenance::Maintenance;
 
 fn run(args: &str, vars: Vars) -> Result<Action, Exit> {
@@ -29,11 +29,11 @@ fn defaults_are_local() {
 #[test]
 fn remote_http_requires_tokens_and_tls() {
     let token = ("AUTH_TOKENS", "t");
-    let outside = |args, vars: &[_]| settings(args, vars).ui_opening.outside;
-    assert_eq!(outside("--host 0.0.0.0", &[token]), Outside::Closed);
-    assert_eq!(outside("--ui-host 0.0.0.0 --tls-cert c --tls-key k", &[token]), Outside::Tls);
-    assert_eq!(outside("", &[token, ("BEHIND_PROXY", "true")]), Outside::Proxy);
-    assert_eq!(outside("--no-ui --behind-proxy", &[]), Outside::Closed);
+    let outside = |args, vars: &[_]| settings(args, vars).ui_opening.remote_access;
+    assert_eq!(outside("--host 0.0.0.0", &[token]), RemoteAccess::Disabled);
+    assert_eq!(outside("--ui-host 0.0.0.0 --tls-cert c --tls-key k", &[token]), RemoteAccess::Tls);
+    assert_eq!(outside("", &[token, ("BEHIND_PROXY", "true")]), RemoteAccess::Proxy);
+    assert_eq!(outside("--no-ui --behind-proxy", &[]), RemoteAccess::Disabled);
     for (args, vars, missing) in [
         ("--ui-host 0.0.0.0", &[token][..], "--tls-cert"),
         ("--behind-proxy", &[], "AUTH_TOKENS"),
@@ -95,7 +95,7 @@ fn allowing_any_origin_requires_a_token() {
     assert_eq!(allowed("http://a, http://b/", ""), Cors::Origins(vec!["http://a".to_owned(), "http://b".to_owned()]));
     assert_eq!(allowed("*", "t"), Cors::Any);
     for any_origin in ["*", "null", "http://a, Null"] {
-        assert!(usage_error(cors(any_origin, "")).contains(&OpenToAll.to_string()), "{any_origin}");
+        assert!(usage_error(cors(any_origin, "")).contains(&CorsError.to_string()), "{any_origin}");
     }
     assert_eq!(allowed("null", "t"), Cors::Origins(vec!["null".to_owned()]));
 }

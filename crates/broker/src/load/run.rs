@@ -42,7 +42,7 @@ pub struct RunPlan {
 /// Whether a run is still sending, or how it finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunState {
-    Going,
+    Running,
     /// Every add got a response.
     Done,
     /// The user stopped the run before all adds were sent.
@@ -53,33 +53,33 @@ pub enum RunState {
 
 /// A snapshot of a run's progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RunFigures {
+pub struct RunStats {
     pub mark: RunMark,
     /// The planned number of adds.
     pub times: u32,
     pub connections: u32,
     pub created: u32,
     pub replaced: u32,
-    pub returned: u32,
+    pub deduplicated: u32,
     pub rejected: u32,
     /// Stops increasing when the run finishes.
-    pub took: Duration,
+    pub elapsed: Duration,
     pub state: RunState,
     /// Why a connection was lost, or otherwise the error of the first rejected add.
     pub error: Option<String>,
 }
 
-impl RunFigures {
+impl RunStats {
     /// Returns the number of adds that got a response.
     #[must_use]
-    pub fn answered(&self) -> u32 {
-        self.created + self.replaced + self.returned + self.rejected
+    pub fn responses(&self) -> u32 {
+        self.created + self.replaced + self.deduplicated + self.rejected
     }
 }
 
 /// Why a run did not start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RunRefused {
+pub enum StartRunError {
     #[error("Run {0} is still sending. Stop it, or wait for it to finish.")]
     Busy(u64),
     #[error("The broker is not accepting client connections, so nothing was sent.")]
@@ -95,7 +95,7 @@ pub struct Runs {
 impl Runs {
     /// Returns the progress of the most recent run.
     #[must_use]
-    pub fn stats(&self) -> Option<RunFigures> {
+    pub fn stats(&self) -> Option<RunStats> {
         self.last().as_ref().map(|run| run.stats())
     }
 
@@ -108,10 +108,10 @@ impl Runs {
         true
     }
 
-    fn begin(&self, plan: &RunPlan) -> Result<Arc<Run>, RunRefused> {
+    fn begin(&self, plan: &RunPlan) -> Result<Arc<Run>, StartRunError> {
         let mut last = self.last();
         if let Some(running) = last.as_ref().filter(|run| run.is_running()) {
-            return Err(RunRefused::Busy(running.mark.run));
+            return Err(StartRunError::Busy(running.mark.run));
         }
         let number = last.as_ref().map_or(1, |run| run.mark.run + 1);
         let run = Arc::new(Run::new(plan, number));
@@ -207,23 +207,23 @@ impl Run {
         self.tally().elapsed.is_none()
     }
 
-    fn stats(&self) -> RunFigures {
+    fn stats(&self) -> RunStats {
         let tally = self.tally();
-        let mut stats = RunFigures {
+        let mut stats = RunStats {
             mark: self.mark,
             times: self.times,
             connections: self.connections,
             created: tally.created,
             replaced: tally.replaced,
-            returned: tally.deduplicated,
+            deduplicated: tally.deduplicated,
             rejected: tally.rejected,
-            took: tally.elapsed.unwrap_or_else(|| self.started.elapsed()),
-            state: RunState::Going,
+            elapsed: tally.elapsed.unwrap_or_else(|| self.started.elapsed()),
+            state: RunState::Running,
             error: tally.error.clone(),
         };
         stats.state = match tally.elapsed {
-            None => RunState::Going,
-            Some(_) if stats.answered() == self.times => RunState::Done,
+            None => RunState::Running,
+            Some(_) if stats.responses() == self.times => RunState::Done,
             Some(_) if *self.stop.borrow() => RunState::Stopped,
             Some(_) => RunState::Failed,
         };
@@ -236,7 +236,7 @@ impl Run {
 }
 
 /// Starts a run. Must be called inside a tokio runtime.
-pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunMark, RunRefused> {
+pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunMark, StartRunError> {
     let run = runs.begin(&plan)?;
     let (mark, listener) = (run.mark, Arc::clone(listener));
     tokio::spawn(async move {

@@ -10,7 +10,7 @@ fn plan(times: u32, gap: Duration) -> RunPlan {
 fn allows_one_run_at_a_time_with_ascending_ids() {
     let runs = Runs::default();
     let first = runs.begin(&plan(1, Duration::ZERO)).unwrap();
-    assert_eq!(runs.begin(&plan(1, Duration::ZERO)).err(), Some(RunRefused::Busy(1)));
+    assert_eq!(runs.begin(&plan(1, Duration::ZERO)).err(), Some(StartRunError::Busy(1)));
     first.record(AddOutcome::Created);
     first.tally().elapsed = Some(Duration::from_millis(1));
     assert_eq!(runs.stats().unwrap().state, RunState::Done);
@@ -46,6 +46,6 @@ fn counts_adds_by_outcome() {
         run.record(outcome);
     }
     let stats = runs.stats().unwrap();
-    assert_eq!((stats.created, stats.returned, stats.replaced, stats.rejected), (1, 2, 1, 1));
-    assert_eq!((stats.answered(), stats.error.as_deref(), stats.state), (5, Some("no"), RunState::Going));
+    assert_eq!((stats.created, stats.deduplicated, stats.replaced, stats.rejected), (1, 2, 1, 1));
+    assert_eq!((stats.responses(), stats.error.as_deref(), stats.state), (5, Some("no"), RunState::Running));
 }

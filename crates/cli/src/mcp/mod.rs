@@ -38,7 +38,7 @@ impl ServerHandler for McpServer {
 pub async fn serve(backend: Guarded, allow_changes: bool) -> Result<u8, Error> {
     let mut tools = McpServer::read_tools();
     if allow_changes {
-        backend.allow(WriteAccess::Always);
+        backend.set_write_access(WriteAccess::Always);
         tools += McpServer::change_tools();
     }
     let server = McpServer { backend: Arc::new(backend), tools };

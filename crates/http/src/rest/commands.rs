@@ -1,6 +1,6 @@
 //! `POST /commands/{cmd}`: runs a protocol command by name, for clients that cannot reach the TCP port.
 
-use crate::guard::Right;
+use crate::guard::Access;
 use crate::rest::body::read;
 use crate::rest::call::{Call, JsonResponse};
 use crate::rest::{READ_ONLY, Rest, param, respond, unavailable};
@@ -45,12 +45,12 @@ const READ_COMMANDS: &[&str] = &[
 
 pub async fn run(
     State(rest): State<Arc<Rest>>,
-    Extension(access): Extension<Right>,
+    Extension(access): Extension<Access>,
     params: RawPathParams,
     request: Request,
 ) -> Response {
     let cmd = param(&params, "cmd").to_owned();
-    if access == Right::Look && !READ_COMMANDS.contains(&&*cmd) {
+    if access == Access::ReadOnly && !READ_COMMANDS.contains(&&*cmd) {
         return respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY));
     }
     if matches!(&*cmd, "PULL" | "PULLB") {

@@ -15,9 +15,9 @@ impl Default for Cors {
 
 /// The policy would let any website use a broker that has no tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OpenToAll;
+pub struct CorsError;
 
-impl std::fmt::Display for OpenToAll {
+impl std::fmt::Display for CorsError {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(
             "CORS_ALLOW_ORIGIN contains * or null, which allows any website. Set AUTH_TOKENS, or list specific origins.",
@@ -25,7 +25,7 @@ impl std::fmt::Display for OpenToAll {
     }
 }
 
-impl std::error::Error for OpenToAll {}
+impl std::error::Error for CorsError {}
 
 impl Cors {
     /// Reads `CORS_ALLOW_ORIGIN`, a comma-separated list or `*`, through `lookup`. `is_open` means that the broker has no
@@ -33,7 +33,7 @@ impl Cors {
     ///
     /// # Errors
     /// The broker has no tokens and the value includes `*` or `null`.
-    pub fn read(lookup: impl Fn(&str) -> Option<String>, is_open: bool) -> Result<Cors, OpenToAll> {
+    pub fn read(lookup: impl Fn(&str) -> Option<String>, is_open: bool) -> Result<Cors, CorsError> {
         let value = lookup("CORS_ALLOW_ORIGIN").unwrap_or_default();
         let cors = match value.trim() {
             "*" => Cors::Any,
@@ -42,7 +42,7 @@ impl Cors {
                 Cors::Origins(origins.filter(|origin| !origin.is_empty()).map(str::to_owned).collect())
             }
         };
-        if is_open && cors.matches("null") { Err(OpenToAll) } else { Ok(cors) }
+        if is_open && cors.matches("null") { Err(CorsError) } else { Ok(cors) }
     }
 
     /// Returns whether an origin is allowed. If the last token was removed at runtime, `*` and `null` no longer apply.

@@ -18,15 +18,15 @@ pub mod routes;
 mod views;
 mod websocket;
 
-use crate::guard::{Guard, Right, bearer};
+use crate::guard::{Access, Guard, bearer};
 use crate::listener::Connection;
-use crate::remote_access::Outside;
+use crate::remote_access::RemoteAccess;
 use crate::rest::body::read_json;
 use crate::rest::call::{Body, JsonResponse};
 use crate::rest::events::Hub;
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::VIEWS;
-use crate::server::Rules;
+use crate::server::HttpConfig;
 use axum::Router;
 use axum::body::Body as HttpBody;
 use axum::extract::{RawPathParams, Request, State};
@@ -48,7 +48,7 @@ const READ_ONLY: &str = "This broker's HTTP API is read-only";
 pub struct Rest {
     pub guard: Arc<Guard>,
     pub broker: BrokerHandle,
-    pub rules: Rules,
+    pub rules: HttpConfig,
     hub: Arc<Hub>,
     /// One permit per byte of the large bodies that are being read or executed.
     bodies: Semaphore,
@@ -58,7 +58,7 @@ pub struct Rest {
 
 impl Rest {
     #[must_use]
-    pub fn new(guard: Arc<Guard>, broker: BrokerHandle, rules: Rules) -> Rest {
+    pub fn new(guard: Arc<Guard>, broker: BrokerHandle, rules: HttpConfig) -> Rest {
         let hub = Arc::new(Hub::new(broker.clone()));
         let (bodies, sockets) = (Semaphore::new(body::ALL_BYTES_MAX), Arc::new(Semaphore::new(websocket::SOCKETS_MAX)));
         Rest { guard, broker, rules, hub, bodies, sockets }
@@ -77,19 +77,19 @@ impl Rest {
     }
 
     /// Returns the request's access level, or `None` if it needs a valid token.
-    fn request_access(&self, headers: &HeaderMap) -> Option<Right> {
+    fn request_access(&self, headers: &HeaderMap) -> Option<Access> {
         let token = Rest::request_token(headers);
         let web_ui_access = token.and_then(|token| self.guard.token_access(token));
         // The broker's last token can be removed at runtime. That must not open the API to other machines.
-        let may_be_open = self.guard.remote_access() == Outside::Closed || !self.broker.lets_in(None);
-        let client_access = (self.broker.lets_in(token) && may_be_open).then_some(Right::Change);
+        let may_be_open = self.guard.remote_access() == RemoteAccess::Disabled || !self.broker.lets_in(None);
+        let client_access = (self.broker.lets_in(token) && may_be_open).then_some(Access::ReadWrite);
         let access = web_ui_access.or(client_access)?;
-        Some(if self.rules.read_only { Right::Look } else { access })
+        Some(if self.rules.read_only { Access::ReadOnly } else { access })
     }
 
     /// Returns whether a health check may include details: the caller is local or has a token.
     fn may_see_details(&self, headers: &HeaderMap, connection: Option<&Connection>) -> bool {
-        let is_local = self.guard.remote_access() != Outside::Proxy && connection.is_none_or(Connection::is_local);
+        let is_local = self.guard.remote_access() != RemoteAccess::Proxy && connection.is_none_or(Connection::is_local);
         is_local || self.request_access(headers).is_some()
     }
 }
@@ -134,16 +134,20 @@ async fn guarded(State(rest): State<Arc<Rest>>, mut request: Request, next: Next
     // `/commands/` checks each command itself.
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD) || path.starts_with("/commands/");
     let by_url = || {
-        ingest::has_url_token(&rest, &request).then_some(if rest.rules.read_only { Right::Look } else { Right::Change })
+        ingest::has_url_token(&rest, &request).then_some(if rest.rules.read_only {
+            Access::ReadOnly
+        } else {
+            Access::ReadWrite
+        })
     };
-    let access = rest.request_access(headers).or_else(by_url).or(is_probe.then_some(Right::Look));
+    let access = rest.request_access(headers).or_else(by_url).or(is_probe.then_some(Access::ReadOnly));
     let mut response =
         if !rest.guard.has_allowed_host(headers) || !allowed || headers.get_all(ORIGIN).iter().count() > 1 {
             respond(StatusCode::FORBIDDEN, &JsonResponse::error("This origin or host is not allowed"))
         } else if request.method() == Method::OPTIONS {
             preflight()
         } else if let Some(access) = access {
-            if access == Right::Change || is_read {
+            if access == Access::ReadWrite || is_read {
                 request.extensions_mut().insert(access);
                 next.run(request).await
             } else {

@@ -1,6 +1,6 @@
 //! Warnings about a JSON request that are added to its response: unknown fields and rounded numbers (docs/http.md).
 
-use onceover_inspect::compose::unknown_fields::{as_map, ignored_in_dedup, unknown};
+use onceover_inspect::compose::unknown_fields::{as_map, ignored_in_dedup, unknown_names};
 use onceover_wire::decode::{is_push_field, is_rule_field};
 use onceover_wire::long_integer::for_each_rounded;
 use onceover_wire::msgpack::{Map, Raw, Value};
@@ -42,14 +42,15 @@ fn is_in_payload(path: &str) -> bool {
 
 fn ignored(command: Map<'_>) -> BTreeSet<String> {
     match command.get("cmd").map(Raw::value) {
-        Some(Value::Str(b"PUSH")) => unknown(command, is_push_field).chain(ignored_in_dedup(command)).collect(),
+        Some(Value::Str(b"PUSH")) => unknown_names(command, is_push_field).chain(ignored_in_dedup(command)).collect(),
         Some(Value::Str(b"PUSHB")) => {
-            let in_batch = unknown(command, |name| matches!(name, "cmd" | "reqId" | "queue" | "jobs"));
-            let in_adds = jobs(command).flat_map(|(_, add)| unknown(add, is_batch_field).chain(ignored_in_dedup(add)));
+            let in_batch = unknown_names(command, |name| matches!(name, "cmd" | "reqId" | "queue" | "jobs"));
+            let in_adds =
+                jobs(command).flat_map(|(_, add)| unknown_names(add, is_batch_field).chain(ignored_in_dedup(add)));
             in_batch.chain(in_adds).collect()
         }
         Some(Value::Str(b"Cron")) => ignored_in_dedup(command).into_iter().collect(),
-        Some(Value::Str(b"SetDeduplicationRule")) => unknown(command, is_rule_field).collect(),
+        Some(Value::Str(b"SetDeduplicationRule")) => unknown_names(command, is_rule_field).collect(),
         _ => BTreeSet::new(),
     }
 }
@@ -57,7 +58,8 @@ fn ignored(command: Map<'_>) -> BTreeSet<String> {
 /// Returns whether an add looks like a bare payload, which would create a job without data: it has no `data`, and most of its
 /// fields are unknown. A few known ones prove nothing, since many events have a `name` or a `timestamp`.
 pub fn is_bare_payload(add: Map<'_>) -> bool {
-    add.get("data").is_none() && 2 * unknown(add, |name| name == "attempts" || is_batch_field(name)).count() > add.len()
+    add.get("data").is_none()
+        && 2 * unknown_names(add, |name| name == "attempts" || is_batch_field(name)).count() > add.len()
 }
 
 /// Returns the adds of a batch with their positions.

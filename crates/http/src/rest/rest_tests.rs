@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::guard::Tokens;
-use crate::remote_access::Opening;
+use crate::remote_access::ListenConfig;
 use crate::rest::cors::Cors;
 use axum::http::header::HOST;
 use axum::http::request;
@@ -22,8 +22,9 @@ fn fixture(tokens: &[&str], cors: Cors, read_only: bool) -> Fixture {
     config.auth_tokens = tokens.iter().map(|token| (*token).to_owned()).collect();
     let broker = Broker::open(config).unwrap();
     let page = Tokens { read_write: "page token".to_owned(), read_only: "read-only token".to_owned() };
-    let guard = Arc::new(Guard::new(page, Outside::Closed).unwrap());
-    let rest = Arc::new(Rest::new(guard, broker.handle(), Rules { opening: Opening::default(), cors, read_only }));
+    let guard = Arc::new(Guard::new(page, RemoteAccess::Disabled).unwrap());
+    let rest =
+        Arc::new(Rest::new(guard, broker.handle(), HttpConfig { listen: ListenConfig::default(), cors, read_only }));
     Fixture { router: router(Arc::clone(&rest)), rest, _broker: broker }
 }
 

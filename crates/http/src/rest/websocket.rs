@@ -3,7 +3,7 @@
 //! Commands reach the broker through an in-process connection, so ordering, job ownership and limits are the same as over TCP.
 //! A client that reads slowly misses events, but never responses.
 
-use crate::guard::Right;
+use crate::guard::Access;
 use crate::listener::Connection;
 use crate::rest::call::{JsonResponse, encode_frame, next_response};
 use crate::rest::events::Frame;
@@ -66,7 +66,7 @@ const EVENTS: &[(&str, &str)] = &[
 pub async fn all(
     State(rest): State<Arc<Rest>>,
     connection: Option<Extension<Connection>>,
-    Extension(access): Extension<Right>,
+    Extension(access): Extension<Access>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
@@ -78,7 +78,7 @@ pub async fn for_queue(
     State(rest): State<Arc<Rest>>,
     params: RawPathParams,
     connection: Option<Extension<Connection>>,
-    Extension(access): Extension<Right>,
+    Extension(access): Extension<Access>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
@@ -90,7 +90,7 @@ fn open(
     rest: &Arc<Rest>,
     queue: Option<String>,
     connection: Option<Extension<Connection>>,
-    (access, headers): (Right, &HeaderMap),
+    (access, headers): (Access, &HeaderMap),
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Response {
     let refuse = |status, text: &str| respond(status, &JsonResponse::error(text));
@@ -104,7 +104,7 @@ fn open(
     let Ok(permit) = Arc::clone(&rest.sockets).try_acquire_owned() else {
         return refuse(StatusCode::SERVICE_UNAVAILABLE, &format!("Too many WebSockets (max {SOCKETS_MAX})"));
     };
-    let broker = if access == Right::Look {
+    let broker = if access == Access::ReadOnly {
         None
     } else {
         match rest.broker.connect_inside(connection.ends, &rest.client_token(headers)) {

@@ -1,7 +1,7 @@
 //! Retries, promotes, removes and replays jobs.
 
 use crate::actions::{ActionError, Report, SkipReason};
-use crate::jobs::bulk::{BulkAction, were};
+use crate::jobs::bulk::{BulkAction, count_with_verb};
 use crate::query::limits::REMOTE_BATCH_SIZE;
 use crate::text::decision::replay_sentence;
 use crate::text::words::visible;
@@ -90,9 +90,9 @@ pub fn summary(report: &Report<Job>, change: JobChange) -> String {
         JobChange::Promote => BulkAction::Promote,
         JobChange::Remove => BulkAction::Remove,
     };
-    let mut text = action.sentence(report.applied.len() as u64);
+    let mut text = action.message(report.applied.len() as u64);
     if !report.skipped.is_empty() {
-        text += &format!(" {} skipped.", were(report.skipped.len() as u64));
+        text += &format!(" {} skipped.", count_with_verb(report.skipped.len() as u64));
     }
     text += &report.unknown_note("job");
     if let Some(error) = &report.error {

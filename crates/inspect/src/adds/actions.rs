@@ -3,8 +3,8 @@
 use crate::api::request::NewAdd;
 use crate::api::view::{ActionResult, RefusalCode};
 use crate::compose;
-use crate::query::core_access::{Outcome, done, down, read_core, refused, reply_of};
-use crate::query::data::{can_replay, whole_data};
+use crate::query::core_access::{Outcome, broker_error, check_reply, done, read_core, refused};
+use crate::query::data::{can_replay, full_payload};
 use crate::text::decision::sentence;
 use crate::text::notes;
 use onceover_broker::observe::add_log::AddEntry;
@@ -27,7 +27,7 @@ pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
 }
 
 fn add_for_replay(core: &CoreView<'_>, entry: &AddEntry) -> Result<Add, (RefusalCode, String)> {
-    let data = whole_data(core, entry);
+    let data = full_payload(core, entry);
     let status = can_replay(entry, data.is_some());
     match (entry.decided(), status.reason) {
         (Some(record), None) => Ok(Add { data, ..as_sent(record.add.clone()) }),
@@ -46,14 +46,14 @@ pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd) -> Outcome {
 
 /// Clears the add log without changing jobs or keys.
 pub async fn clear_log(broker: &BrokerHandle) -> Outcome {
-    broker.clear_log().map_err(|error| down(broker, &error))?;
+    broker.clear_log().map_err(|error| broker_error(broker, &error))?;
     // The core handles messages in order, so this read completes after the log is cleared.
     read_core(broker, |_| done("Cleared the add log. Jobs and keys were not changed.".to_owned())).await
 }
 
 async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcome {
     let Answered { reply, add_seq: seq, .. } = broker.begin(Command::Push { add, replay_of }).await;
-    let reply = reply_of(broker, reply)?;
+    let reply = check_reply(broker, reply)?;
     let explain = move |core: &CoreView<'_>| {
         let record = core.activity.get(seq?)?.decided()?;
         let rounded = record.add.rounded().map(|rounded| format!(" {}", notes::rounded(rounded)));

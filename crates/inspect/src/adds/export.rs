@@ -4,10 +4,10 @@
 //! The export is split into chunks bounded in entries and bytes, so that neither the core nor the UI holds the whole
 //! log as text.
 
-use crate::adds::row::{client, row};
+use crate::adds::row::{client_label, row};
 use crate::adds::search::{Search, parse_query};
-use crate::api::request::{AddsQuery, ExportAdds, ExportFormat};
-use crate::api::view::{AddRow, ApiError, ExportPart, IdKind};
+use crate::api::request::{AddsQuery, ExportFormat, ExportRequest};
+use crate::api::view::{AddRow, ApiError, ExportChunk, IdKind};
 use crate::compose::{draft, send};
 use crate::payload;
 use crate::query::core_access::run_search;
@@ -41,11 +41,11 @@ const CSV_COLUMNS: [&str; 17] = [
 ];
 
 /// Returns the next chunk of the export. The chunk is shorter if the search reaches its time limit.
-pub async fn export(broker: &BrokerHandle, request: &ExportAdds) -> Result<ExportPart, ApiError> {
+pub async fn export(broker: &BrokerHandle, request: &ExportRequest) -> Result<ExportChunk, ApiError> {
     Ok(format_chunk(run_search(broker, start_search(request)?, Search::step, Search::is_done).await?, request))
 }
 
-fn start_search(request: &ExportAdds) -> Result<Search, ApiError> {
+fn start_search(request: &ExportRequest) -> Result<Search, ApiError> {
     // An export reports no totals, so only the cursor's sequence number matters.
     let after = request.after.map(|seq| format!("{seq}.0.0"));
     let query = AddsQuery { after, limit: CHUNK_ROWS_MAX, since: None, grouped: false, ..request.query.clone() };
@@ -53,9 +53,9 @@ fn start_search(request: &ExportAdds) -> Result<Search, ApiError> {
 }
 
 /// Formats a chunk. Runs off the core thread.
-fn format_chunk(search: Search, request: &ExportAdds) -> ExportPart {
+fn format_chunk(search: Search, request: &ExportRequest) -> ExportChunk {
     let (entries, next) = search.into_entries();
-    let mut chunk = ExportPart { text: String::new(), rows: 0, next: None };
+    let mut chunk = ExportChunk { text: String::new(), rows: 0, next: None };
     if request.format == ExportFormat::Csv && request.after.is_none() {
         // Spreadsheets need the byte order mark to detect UTF-8. They cannot parse a time zone suffix, so the header
         // names the zone.
@@ -91,7 +91,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
     let decided = entry.decided();
     put("seq", json!(row.seq));
     put("at", json!(format_timestamp(entry.at())));
-    put("client", json!(client(&entry.source)));
+    put("client", json!(client_label(&entry.source)));
     put("queue", json!(row.queue));
     put("name", json!(row.name));
     put("jobId", json!(decided.and_then(|record| record.add.custom_id.as_ref().map(ToString::to_string))));

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::payload::parse;
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use serde_json::{Value as Json, json};
 
 fn diff(lost: &str, kept: &str) -> Option<String> {
@@ -35,13 +35,13 @@ fn lists_differing_fields() {
     assert_eq!(diff(r#"{"a": 1.0, "b": 2}"#, r#"{"b": 2, "a": 1}"#), None, "number format and field order are ignored");
 }
 
-fn newest_row(bench: &Bench) -> Json {
-    bench.ask(json!({ "type": "adds", "limit": 1 }))["rows"][0].clone()
+fn newest_row(bench: &TestBroker) -> Json {
+    bench.call(json!({ "type": "adds", "limit": 1 }))["rows"][0].clone()
 }
 
 #[test]
 fn row_describes_discarded_payload() {
-    let bench = Bench::new("lost");
+    let bench = TestBroker::new("lost");
     bench.add(json!({ "dataText": r#"{"plan": "old"}"# }));
     assert_eq!(newest_row(&bench)["lost"], Json::Null);
     bench.add(json!({ "dataText": r#"{"plan": "old"}"# }));
@@ -53,7 +53,7 @@ fn row_describes_discarded_payload() {
     assert_eq!(newest_row(&bench)["lost"], r#"plan "new" ("old" runs)"#);
     let id = newest_row(&bench)["jobId"].clone();
     for action in ["failJob", "removeJob"] {
-        assert_eq!(bench.ask(json!({ "type": action, "id": id }))["ok"], true);
+        assert_eq!(bench.call(json!({ "type": action, "id": id }))["ok"], true);
     }
     assert_eq!(newest_row(&bench)["lost"], r#"{"plan": "new"}"#, "the existing job was removed");
 

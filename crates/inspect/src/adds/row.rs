@@ -1,12 +1,12 @@
 //! Filter fields, list rows and the detail view of add log entries. Pagination is in `search.rs`.
 
-use crate::api::view::{AddDetail, AddRow, ApiError, BulkPlace, IdKind};
+use crate::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
 use crate::payload::{self, Needle};
-use crate::query::core_access::{no_add, read_core};
-use crate::query::data::{can_replay, job_data, searched, shown, whole_data};
-use crate::query::filter::{Fields, Kind, Row, id_has_word, id_is};
+use crate::query::core_access::{add_not_found, read_core};
+use crate::query::data::{can_replay, full_payload, job_data, payload_text, search_payload};
+use crate::query::filter::{Fields, Kind, Row, id_has_word, id_matches};
 use crate::query::limits::PREVIEW_CHARS_MAX;
-use crate::text::options::asked;
+use crate::text::options::requested;
 use crate::text::{decision, words};
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -26,7 +26,7 @@ pub enum Field {
     Decision,
     Client,
     Size,
-    Took,
+    Latency,
     Age,
     Added,
     Replay,
@@ -43,13 +43,13 @@ pub const FIELDS: Fields<Field> = &[
     ("decision", Kind::Text, Field::Decision),
     ("client", Kind::Text, Field::Client),
     ("size", Kind::Number, Field::Size),
-    ("latency", Kind::Duration, Field::Took),
-    ("took", Kind::Duration, Field::Took),
+    ("latency", Kind::Duration, Field::Latency),
+    ("took", Kind::Duration, Field::Latency),
     ("age", Kind::Duration, Field::Age),
     ("replay", Kind::Number, Field::Replay),
     ("run", Kind::Number, Field::Run),
-    ("time", Kind::Moment, Field::Added),
-    ("added", Kind::Moment, Field::Added),
+    ("time", Kind::Timestamp, Field::Added),
+    ("added", Kind::Timestamp, Field::Added),
 ];
 
 fn decision_code(entry: &AddEntry) -> DecisionCode {
@@ -74,17 +74,17 @@ impl Row<Field> for FilterRow<'_> {
             Field::Id => any_id_matches(entry, predicate),
             Field::Decision => words::decision_is(decision_code(entry), predicate),
             Field::Client => {
-                let label = client(&entry.source);
+                let label = client_label(&entry.source);
                 predicate(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| predicate(name))
             }
-            Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,
+            Field::Size | Field::Latency | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }
     }
 
     fn number(&self, field: Field) -> Option<i64> {
         match field {
             Field::Size => i64::try_from(self.entry.data_bytes).ok(),
-            Field::Took => i64::try_from(self.entry.took_us / 1_000).ok(),
+            Field::Latency => i64::try_from(self.entry.took_us / 1_000).ok(),
             Field::Added => Some(self.entry.at().0),
             Field::Age => Some(self.now.since(self.entry.at()).0),
             Field::Replay => self.entry.decided()?.replay_of.and_then(|seq| i64::try_from(seq).ok()),
@@ -104,7 +104,7 @@ impl Row<Field> for FilterRow<'_> {
             || entry
                 .decided()
                 .and_then(|record| record.add.data.as_ref())
-                .is_some_and(|data| searched(data, word, self.budget))
+                .is_some_and(|data| search_payload(data, word, self.budget))
     }
 }
 
@@ -120,7 +120,7 @@ fn any_id_matches(entry: &AddEntry, predicate: &mut dyn FnMut(&str) -> bool) -> 
     match &entry.add {
         LoggedAdd::Decided(record) => {
             let ids = [record.add.custom_id.as_ref(), record.decision.job.as_ref()];
-            ids.into_iter().flatten().any(|id| id_is(id, predicate))
+            ids.into_iter().flatten().any(|id| id_matches(id, predicate))
         }
         LoggedAdd::Refused(refused) => refused.add.custom_id.as_deref().is_some_and(predicate),
     }
@@ -137,7 +137,7 @@ fn id_contains_word(entry: &AddEntry, word: &Needle) -> bool {
 }
 
 /// Returns a label for the sender of an add, such as a process and connection, `UI` or `scheduler`.
-pub fn client(source: &AddSource) -> String {
+pub fn client_label(source: &AddSource) -> String {
     match source {
         AddSource::Client(_) | AddSource::Http | AddSource::Earlier(_) => source.label(),
         AddSource::App => "UI".to_owned(),
@@ -148,7 +148,7 @@ pub fn client(source: &AddSource) -> String {
 /// Builds a list row. Long IDs and keys are elided in the middle to keep pages small.
 pub fn short_row(entry: &AddEntry) -> AddRow {
     let row = row(entry);
-    let (id, job) = (words::ends(&row.id_text), row.job_id.as_deref().and_then(words::ends));
+    let (id, job) = (words::elide_middle(&row.id_text), row.job_id.as_deref().and_then(words::elide_middle));
     let cut = id.is_some() || job.is_some();
     AddRow { id_text: id.unwrap_or(row.id_text), job_id: job.or(row.job_id), cut, ..row }
 }
@@ -158,7 +158,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
     let base = AddRow {
         seq: entry.seq,
         at: entry.at().0,
-        client: client(&entry.source),
+        client: client_label(&entry.source),
         queue: entry.queue().unwrap_or_default().to_owned(),
         name: job_name(entry).unwrap_or_default().to_owned(),
         id_kind: IdKind::None,
@@ -205,7 +205,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
                     .as_ref()
                     .map_or_else(String::new, |data| payload::line(data, PREVIEW_CHARS_MAX)),
                 replay_of: record.replay_of,
-                bulk: record.bulk.map(|(index, total)| BulkPlace { index, total }),
+                bulk: record.bulk.map(|(index, total)| BulkPosition { index, total }),
                 ..base
             }
         }
@@ -225,8 +225,8 @@ fn identity(record: &AddRecord) -> (IdKind, String) {
 }
 
 /// Returns the detail view of an add, or `NotFound` if it is no longer in the log.
-pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<AddDetail, ApiError> {
-    read_core(broker, move |core| read_snapshot(core, seq)).await?.map(detail).ok_or_else(|| no_add(seq))
+pub async fn get_detail(broker: &BrokerHandle, seq: u64) -> Result<AddDetail, ApiError> {
+    read_core(broker, move |core| read_snapshot(core, seq)).await?.map(detail).ok_or_else(|| add_not_found(seq))
 }
 
 /// The data for a detail view, copied from the core thread.
@@ -241,7 +241,7 @@ struct AddSnapshot {
 /// Copies an entry and its payloads. Runs on the core thread.
 fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let entry = core.activity.get(seq)?.clone();
-    let data = whole_data(core, &entry);
+    let data = full_payload(core, &entry);
     let differs = entry.decided().filter(|record| record.decision.facts.data_differs);
     let owner = differs.and_then(|record| record.decision.owner.as_ref());
     let owner_data = owner.and_then(|owner| job_data(core, owner.key));
@@ -253,9 +253,9 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
     let AddSnapshot { revision, now, entry, data, owner_data } = snapshot;
     let row = row(&entry);
     let record = entry.decided();
-    let (key_before, key_after) = record.map_or((None, None), decision::faces);
+    let (key_before, key_after) = record.map_or((None, None), decision::key_states);
     let asked = match &entry.add {
-        LoggedAdd::Decided(record) => asked(&record.add, record.bulk.is_some()),
+        LoggedAdd::Decided(record) => requested(&record.add, record.bulk.is_some()),
         LoggedAdd::Refused(_) => Vec::new(),
     };
     let available_data = data.as_ref().or(record.and_then(|record| record.add.data.as_ref()));
@@ -269,8 +269,8 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
         ),
         key_before,
         key_after,
-        data: available_data.map(|data| shown(data, entry.data_bytes)),
-        owner_data: owner_data.map(|data| shown(&data, data.len())),
+        data: available_data.map(|data| payload_text(data, entry.data_bytes)),
+        owner_data: owner_data.map(|data| payload_text(&data, data.len())),
         answered: format_response(&entry),
         can: vec![can_replay(&entry, data.is_some())],
         row,

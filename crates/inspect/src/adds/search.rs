@@ -6,7 +6,7 @@
 
 use crate::adds::lost;
 use crate::adds::row::{FIELDS, Field, FilterRow, short_row};
-use crate::api::request::{AddsChip, AddsQuery, Exactly};
+use crate::api::request::{AddsChip, AddsQuery, ExactMatch};
 use crate::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, ApiErrorCode};
 use crate::query::core_access::run_search;
 use crate::query::filter::Filter;
@@ -66,7 +66,7 @@ pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
     let invalid = || ApiError { code: ApiErrorCode::BadRequest, message };
     let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(invalid)).transpose()?;
     Ok(ParsedQuery {
-        filter: filter(query)?,
+        filter: build_filter(query)?,
         mark: chip_mark(query.chip),
         after,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
@@ -77,11 +77,11 @@ pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
 }
 
 /// Builds the filter from a query's filter text and exact match. The chip is applied separately.
-pub fn filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
+pub fn build_filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
     let filter = Filter::parse(&query.filter, FIELDS)?;
     Ok(match &query.exactly {
-        Some(Exactly::Key { queue, key }) => filter.with_exactly(Field::Key, key).with_exactly(Field::Queue, queue),
-        Some(Exactly::Job { id }) => filter.with_exactly(Field::Id, id),
+        Some(ExactMatch::Key { queue, key }) => filter.with_exact(Field::Key, key).with_exact(Field::Queue, queue),
+        Some(ExactMatch::Job { id }) => filter.with_exact(Field::Id, id),
         None => filter,
     })
 }

@@ -1,7 +1,7 @@
 //! Tests for pagination, filtering and grouping of the add log.
 
 use super::*;
-use crate::testing::{Bench, spec};
+use crate::testing::{TestBroker, spec};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use serde_json::{Value, json};
@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 /// Starts a broker with `count` adds. Every fifth add uses the same key, so all but the first of those are
 /// deduplicated.
-fn broker_with_adds(name: &str, count: usize) -> Bench {
-    let bench = Bench::new(name);
+fn broker_with_adds(name: &str, count: usize) -> TestBroker {
+    let bench = TestBroker::new(name);
     let handle = bench.broker.as_ref().unwrap().handle();
     let add = |index: usize| {
         let dedup_key = index.is_multiple_of(5).then(|| Arc::from("k"));
@@ -18,15 +18,16 @@ fn broker_with_adds(name: &str, count: usize) -> Bench {
         let name = Arc::from(if index == 0 { "first" } else { "other" });
         Add { dedup_key, ..Add::new(JobSpec { name, ..spec(ttl) }) }
     };
-    bench.wait(handle.act(Command::PushBulk { adds: (0..count).map(add).collect() })).unwrap();
+    bench.block_on(handle.act(Command::PushBulk { adds: (0..count).map(add).collect() })).unwrap();
     bench
 }
 
 /// Returns the sequence numbers from all pages of a query, and the first page.
-fn collect_pages(bench: &Bench, chip: &str, filter: &str, limit: usize) -> (Vec<u64>, Value) {
+fn collect_pages(bench: &TestBroker, chip: &str, filter: &str, limit: usize) -> (Vec<u64>, Value) {
     let (mut seqs, mut after, mut first) = (Vec::new(), Value::Null, Value::Null);
     loop {
-        let page = bench.ask(json!({ "type": "adds", "chip": chip, "filter": filter, "after": after, "limit": limit }));
+        let page =
+            bench.call(json!({ "type": "adds", "chip": chip, "filter": filter, "after": after, "limit": limit }));
         let rows = page["rows"].as_array().unwrap();
         assert!(rows.len() <= limit);
         seqs.extend(rows.iter().map(|row| row["seq"].as_u64().unwrap()));
@@ -65,11 +66,11 @@ fn pages_cover_all_matches_for_any_chip_and_filter() {
         }
     }
     for (filter, newer) in [("", 20), ("queue:q", 20), ("decision:existing", 4)] {
-        let page = bench.ask(json!({ "type": "adds", "filter": filter, "since": 480, "limit": 0 }));
+        let page = bench.call(json!({ "type": "adds", "filter": filter, "since": 480, "limit": 0 }));
         assert_eq!((&page["newer"], page["rows"].as_array().unwrap().len()), (&json!(newer), 0), "{filter:?}");
     }
     for after in ["", "7", "1.2.x"] {
-        let error = bench.refused(json!({ "type": "adds", "after": after, "limit": 5 }));
+        let error = bench.call_err(json!({ "type": "adds", "after": after, "limit": 5 }));
         assert_eq!(error.message, "after: invalid cursor for this list");
     }
 }
@@ -83,7 +84,7 @@ fn search_resumes_in_steps_and_reports_progress() {
         Search::new(parse_query(&serde_json::from_value(query).unwrap()).unwrap())
     };
     let step = |search: Search| {
-        let search = bench.wait(handle.view(|core| search.step(core))).unwrap();
+        let search = bench.block_on(handle.view(|core| search.step(core))).unwrap();
         (search.is_done(), serde_json::to_value(search.into_page()).unwrap())
     };
     let (done, first) = step(search(&Value::Null));
@@ -98,7 +99,7 @@ fn search_resumes_in_steps_and_reports_progress() {
 #[test]
 fn repeated_adds_form_an_expandable_group() {
     let bench = broker_with_adds("add-groups", 500);
-    let page = bench.ask(json!({ "type": "adds", "limit": 100, "grouped": true }));
+    let page = bench.call(json!({ "type": "adds", "limit": 100, "grouped": true }));
     let rows = page["rows"].as_array().unwrap();
     let counted: u64 = rows.iter().map(|row| row["group"]["count"].as_u64().unwrap()).sum();
     assert_eq!(counted, 500, "every add is in one row");
@@ -110,7 +111,7 @@ fn repeated_adds_form_an_expandable_group() {
     let (mut after, mut add_count) = (Value::Null, 0);
     loop {
         let request = json!({ "type": "adds", "limit": 30, "within": group["firstSeq"], "after": after });
-        let page = bench.ask(request);
+        let page = bench.call(request);
         for row in page["rows"].as_array().unwrap() {
             assert_eq!((&row["decision"], &row["group"]), (&json!("existing.key"), &Value::Null));
             add_count += 1;
@@ -122,41 +123,42 @@ fn repeated_adds_form_an_expandable_group() {
     }
     assert_eq!(add_count, group["count"].as_u64().unwrap());
 
-    let filtered = bench.ask(json!({ "type": "adds", "limit": 1, "grouped": true, "filter": "decision:existing.key" }));
+    let filtered =
+        bench.call(json!({ "type": "adds", "limit": 1, "grouped": true, "filter": "decision:existing.key" }));
     assert_eq!(filtered["rows"].as_array().unwrap().len(), 1);
     assert_eq!(filtered["total"].as_u64().unwrap(), deduplicated.len() as u64);
     let first = rows.last().unwrap()["group"]["firstSeq"].clone();
-    let newer = bench.ask(json!({ "type": "adds", "limit": 0, "grouped": true, "since": first }))["newer"].clone();
+    let newer = bench.call(json!({ "type": "adds", "limit": 0, "grouped": true, "since": first }))["newer"].clone();
     assert_eq!(newer.as_u64().unwrap(), rows.len() as u64 - 1);
 }
 
 #[test]
 fn exact_match_is_literal_and_case_sensitive() {
-    let bench = Bench::new("exactly-adds");
+    let bench = TestBroker::new("exactly-adds");
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}", "user*"] {
         bench.add(json!({ "dedupId": key, "dataText": "1" }));
         bench.add(json!({ "dedupId": key, "dataText": "2" }));
     }
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}", "user*"] {
         let exactly = json!({ "by": "key", "queue": "q", "key": key });
-        let page = bench.ask(json!({ "type": "adds", "exactly": exactly, "chip": "dataDiffers", "limit": 5 }));
+        let page = bench.call(json!({ "type": "adds", "exactly": exactly, "chip": "dataDiffers", "limit": 5 }));
         assert_eq!((&page["total"], &page["rows"][0]["idText"]), (&json!(1), &json!(key)));
         let other_queue = json!({ "by": "key", "queue": "Q", "key": key });
-        assert_eq!(bench.ask(json!({ "type": "adds", "exactly": other_queue, "limit": 5 }))["total"], 0);
+        assert_eq!(bench.call(json!({ "type": "adds", "exactly": other_queue, "limit": 5 }))["total"], 0);
     }
 }
 
 #[test]
 fn reused_id_is_not_flagged_if_its_job_never_completed() {
-    let bench = Bench::new("again");
+    let bench = TestBroker::new("again");
     let order = json!({ "dedupId": null, "ttlMs": null, "jobId": "order-1" });
     bench.add(order.clone());
     bench.pull();
     let handle = bench.broker.as_ref().unwrap().handle();
     let id = onceover_engine::model::ids::JobId::parse("order-1");
-    bench.wait(handle.act(Command::Job(JobCommand::RemoveJob { id }))).unwrap();
+    bench.block_on(handle.act(Command::Job(JobCommand::RemoveJob { id }))).unwrap();
     bench.add(order.clone());
-    let page = bench.ask(json!({ "type": "adds", "chip": "mayRunTwice", "limit": 5 }));
+    let page = bench.call(json!({ "type": "adds", "chip": "mayRunTwice", "limit": 5 }));
     assert_eq!(
         (&page["total"], &page["counts"]["mayRunTwice"]),
         (&json!(0), &json!(0)),
@@ -166,13 +168,13 @@ fn reused_id_is_not_flagged_if_its_job_never_completed() {
 
 #[test]
 fn long_ids_are_elided_in_rows_but_not_in_details() {
-    let bench = Bench::new("long-ids");
+    let bench = TestBroker::new("long-ids");
     let key = format!("{}-the-end", "k".repeat(100_000));
     let sent = bench.add(json!({ "dedupId": key }));
-    let page = bench.ask(json!({ "type": "adds", "limit": 5 }));
+    let page = bench.call(json!({ "type": "adds", "limit": 5 }));
     let row = &page["rows"][0];
     assert!(row["cut"] == true && row["idText"].as_str().unwrap().ends_with("-the-end"));
     assert!(page.to_string().len() < 4_000, "{}", page.to_string().len());
-    let detail = bench.ask(json!({ "type": "add", "seq": sent["seq"] }));
+    let detail = bench.call(json!({ "type": "add", "seq": sent["seq"] }));
     assert_eq!((&detail["row"]["idText"], &detail["row"]["cut"]), (&json!(key), &json!(false)));
 }

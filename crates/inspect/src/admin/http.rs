@@ -11,10 +11,10 @@ pub trait HttpHost: Send + Sync {
     fn addr(&self) -> Option<SocketAddr>;
 
     /// Returns the web UI's link, which contains a secret.
-    fn page_link(&self) -> Option<String>;
+    fn web_ui_link(&self) -> Option<String>;
 
     /// Starts or stops the server. The error is a message for the user.
-    fn switch(&self, on: bool) -> Result<(), String>;
+    fn set_enabled(&self, on: bool) -> Result<(), String>;
 }
 
 /// Starts or stops the HTTP API and saves the choice for the next start.
@@ -23,7 +23,7 @@ pub fn switch(settings: &Settings, on: bool) -> ActionResult {
         let text = "This setting can be changed only at startup. Use --no-ui.";
         return refused(RefusalCode::NotPossible, text.to_owned());
     };
-    if let Err(error) = host.switch(on) {
+    if let Err(error) = host.set_enabled(on) {
         return refused(RefusalCode::NotPossible, error);
     }
     let message = match host.addr() {

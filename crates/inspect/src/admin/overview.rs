@@ -1,10 +1,10 @@
 //! The broker's status, address and navigation counts. The overview is also available without a running broker, so that
 //! the UI can explain what went wrong.
 
-use crate::adds::row::client;
+use crate::adds::row::client_label;
 use crate::admin::clients;
 use crate::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
-use crate::jobs::row::counts_of;
+use crate::jobs::row::total_count;
 use crate::keys::health::Health;
 use crate::text::words::duration;
 use onceover_broker::common::clock::Jump;
@@ -22,7 +22,7 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Describes a broker that failed to start, for display in the UI.
 #[derive(Clone, Debug)]
-pub struct Closed {
+pub struct StartupFailure {
     /// The cause, its consequence and the next step.
     pub message: String,
     /// The address that the broker would have listened on.
@@ -34,10 +34,10 @@ pub struct Closed {
 }
 
 /// Builds the fields that come from the core. Runs on the core thread. Without `health`, the key alert count is zero.
-pub fn of_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
+pub fn from_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
     let newest = core.connections.newest().map(|client| client.label());
     let newest_adds = || core.activity.iter().take(RECENT_ADDS_SEARCHED);
-    let newest_add = || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client(&entry.source));
+    let newest_add = || newest_adds().find(|entry| is_from_client(entry)).map(|entry| client_label(&entry.source));
     let totals = core.engine.totals();
     Overview {
         revision: core.revision,
@@ -49,11 +49,11 @@ pub fn of_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
             adds: core.activity.newest_seq(),
             logged: core.activity.len() as u64,
             keys: core.engine.keys_len() as u64,
-            jobs: counts_of(core.engine.counts(None)),
+            jobs: total_count(core.engine.counts(None)),
             schedules: core.engine.schedules().count() as u64,
             queues: core.engine.queues().len() as u64,
             clients: clients::count(core),
-            attention: health.map_or(0, |health| health.causes().len()),
+            attention: health.map_or(0, |health| health.alert_groups().len()),
         },
         adds_per_s: core.adds_per_s(),
         connections: u32::try_from(core.connections.len()).unwrap_or(u32::MAX),
@@ -64,7 +64,7 @@ pub fn of_core(core: &CoreView<'_>, health: Option<&Health>) -> Overview {
         last_client: newest.or_else(newest_add),
         first_add_seq: core.activity.oldest_seq(),
         notices: core.notices.iter().map(notice).collect(),
-        ..blank()
+        ..placeholder()
     }
 }
 
@@ -148,12 +148,12 @@ fn state(status: BrokerStatus) -> (BrokerState, Option<SocketAddr>) {
 }
 
 /// Builds the overview of a broker that has stopped.
-pub fn of_ended(broker: &BrokerHandle) -> Overview {
-    with_handle(Overview { revision: *broker.changes().borrow(), now: broker.now().0, ..blank() }, broker)
+pub fn from_stopped_broker(broker: &BrokerHandle) -> Overview {
+    with_handle(Overview { revision: *broker.changes().borrow(), now: broker.now().0, ..placeholder() }, broker)
 }
 
 /// Builds the overview of a broker that failed to start.
-pub fn of_closed(failure: &Closed) -> Overview {
+pub fn from_startup_failure(failure: &StartupFailure) -> Overview {
     let remedy = "Fix the problem, then restart Onceover.".to_owned();
     Overview {
         now: failure.at,
@@ -162,12 +162,12 @@ pub fn of_closed(failure: &Closed) -> Overview {
         port: failure.addr.port(),
         data_file: Some(failure.data_file.clone()),
         started_at: failure.at,
-        ..blank()
+        ..placeholder()
     }
 }
 
 /// Returns an overview with placeholder values.
-pub fn blank() -> Overview {
+pub fn placeholder() -> Overview {
     Overview {
         revision: 0,
         now: 0,

@@ -1,7 +1,7 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, JobState, QueueConfigured, RefusalCode};
-use crate::query::core_access::{Done, Outcome, act, act_for, done, read_core, refused};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, JobState, RefusalCode};
+use crate::query::core_access::{CommandResult, Outcome, act, act_with_reply, done, read_core, refused};
 use crate::text::words::{code, plural};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{ChunkedCommand, Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
@@ -31,8 +31,8 @@ async fn run_on_queue(
         return Ok(refusal);
     }
     let result = match act(broker, command(name)).await? {
-        Done::Yes => done(message),
-        Done::No(text) => refused(RefusalCode::NotPossible, text),
+        CommandResult::Applied => done(message),
+        CommandResult::Rejected(text) => refused(RefusalCode::NotPossible, text),
     };
     Ok(result)
 }
@@ -56,12 +56,13 @@ pub async fn drain(broker: &BrokerHandle, queue: String) -> Outcome {
     if let Some(refusal) = refuse_if_missing(broker, &name).await? {
         return Ok(refusal);
     }
-    let result = match act_for(broker, Command::Chunked(ChunkedCommand::Drain { queue: Arc::clone(&name) })).await? {
-        Ok(Reply::Count(0)) => done(format!("{} has no waiting jobs. Nothing was removed.", code(&name))),
-        Ok(Reply::Count(jobs)) => done(format!("Drained {}: {} removed.", code(&name), plural(jobs, "job"))),
-        Ok(_) => done(format!("Drained {}.", code(&name))),
-        Err(text) => refused(RefusalCode::NotPossible, text),
-    };
+    let result =
+        match act_with_reply(broker, Command::Chunked(ChunkedCommand::Drain { queue: Arc::clone(&name) })).await? {
+            Ok(Reply::Count(0)) => done(format!("{} has no waiting jobs. Nothing was removed.", code(&name))),
+            Ok(Reply::Count(jobs)) => done(format!("Drained {}: {} removed.", code(&name), plural(jobs, "job"))),
+            Ok(_) => done(format!("Drained {}.", code(&name))),
+            Err(text) => refused(RefusalCode::NotPossible, text),
+        };
     Ok(result)
 }
 
@@ -74,7 +75,7 @@ pub async fn clean(broker: &BrokerHandle, queue: String, state: JobState, older_
     }
     let grace = Millis(i64::try_from(older_than_ms).unwrap_or(i64::MAX));
     let command = Command::Chunked(ChunkedCommand::Clean { queue: Arc::clone(&name), grace, state, limit: usize::MAX });
-    let result = match act_for(broker, command).await? {
+    let result = match act_with_reply(broker, command).await? {
         Ok(Reply::Cleaned(jobs)) if jobs.is_empty() => done("No jobs are that old. Nothing was removed.".to_owned()),
         Ok(Reply::Cleaned(jobs)) => {
             done(format!("Cleaned {}: {} removed.", code(&name), plural(jobs.len() as u64, "job")))
@@ -100,8 +101,8 @@ fn clean_state(state: JobState) -> Result<CleanState, ApiError> {
 }
 
 /// Sets the queue's stall and dead letter options. `dead_max` must be at least 1.
-pub async fn configure(broker: &BrokerHandle, request: QueueConfigured) -> Outcome {
-    let QueueConfigured { queue, config } = request;
+pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcome {
+    let ConfigureQueue { queue, config } = request;
     if config.dead_max == 0 {
         let message = "config.deadMax: must be at least 1".to_owned();
         return Err(ApiError { code: ApiErrorCode::BadRequest, message });
@@ -129,8 +130,10 @@ pub async fn configure(broker: &BrokerHandle, request: QueueConfigured) -> Outco
     let dead_letter_result =
         act(broker, Command::Dead(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
     let result = match (stall_result, dead_letter_result) {
-        (Done::Yes, Done::Yes) => done(format!("Saved the settings for {}.", code(&name))),
-        (Done::No(text), _) | (_, Done::No(text)) => refused(RefusalCode::NotPossible, text),
+        (CommandResult::Applied, CommandResult::Applied) => done(format!("Saved the settings for {}.", code(&name))),
+        (CommandResult::Rejected(text), _) | (_, CommandResult::Rejected(text)) => {
+            refused(RefusalCode::NotPossible, text)
+        }
     };
     Ok(result)
 }

@@ -1,11 +1,11 @@
 //! Reads and changes queue and group limits, using the same commands that clients use.
 
 use crate::admin::queue_actions::refuse_if_missing;
-use crate::api::request::{GroupPause, LimitChange, OfQueue};
+use crate::api::request::{GroupPause, LimitChange, QueueRef};
 use crate::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
-use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
+use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
 use crate::query::limits::GROUPS_SHOWN_MAX;
-use crate::text::words::{code, left, plural, span};
+use crate::text::words::{code, exact_duration, plural, remaining_time};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand, LimitCommand};
 use onceover_engine::api::view::GroupView;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 const MAX_SAFE_INTEGER: u64 = 9_007_199_254_740_991;
 
 /// Returns the limits of a queue and its groups.
-pub async fn view(broker: &BrokerHandle, OfQueue { queue }: OfQueue) -> Result<GroupsView, ApiError> {
+pub async fn view(broker: &BrokerHandle, QueueRef { queue }: QueueRef) -> Result<GroupsView, ApiError> {
     read_core(broker, move |core| groups(core, &queue)).await
 }
 
@@ -49,12 +49,13 @@ fn period(duration: Millis) -> String {
         60_000 => "minute".to_owned(),
         3_600_000 => "hour".to_owned(),
         86_400_000 => "day".to_owned(),
-        _ => span(duration),
+        _ => exact_duration(duration),
     }
 }
 
 fn row(group: &GroupView, now: Timestamp) -> GroupRow {
-    let rate_limited = group.settings.held_until.map(|end| format!("rate-limited for {}", left(end.since(now))));
+    let rate_limited =
+        group.settings.held_until.map(|end| format!("rate-limited for {}", remaining_time(end.since(now))));
     let rate = group.settings.rate.map(|rate| format!("{} per {}", rate.max, period(rate.duration)));
     let concurrency = group.settings.concurrency.map(|limit| format!("{limit} at a time"));
     GroupRow {
@@ -97,7 +98,7 @@ pub async fn change(broker: &BrokerHandle, change: LimitChange) -> Outcome {
         None => LimitCommand::ClearConcurrency { queue: queue() },
     };
     for command in [rate_command, concurrency_command] {
-        if let Done::No(text) = act(broker, Command::Limit(command)).await? {
+        if let CommandResult::Rejected(text) = act(broker, Command::Limit(command)).await? {
             return Ok(refused(RefusalCode::NotPossible, text));
         }
     }
@@ -132,8 +133,8 @@ pub async fn pause_group(broker: &BrokerHandle, request: GroupPause) -> Outcome 
     };
     let command = Command::Group(GroupCommand::Of { queue: name, group: Arc::from(group), about });
     let result = match act(broker, command).await? {
-        Done::Yes => done(message),
-        Done::No(text) => refused(RefusalCode::NotPossible, text),
+        CommandResult::Applied => done(message),
+        CommandResult::Rejected(text) => refused(RefusalCode::NotPossible, text),
     };
     Ok(result)
 }

@@ -2,7 +2,7 @@
 
 use crate::admin::{queue_limits, rules};
 use crate::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
-use crate::jobs::row::counts_of;
+use crate::jobs::row::total_count;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::Millis;
@@ -25,7 +25,7 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
     // Clients that pull without registering are counted by their parked pulls.
     let workers = u32::try_from(registered.max(queue.parked)).unwrap_or(u32::MAX);
     let idle = waiting > 0 && workers == 0 && queue.counts.active == 0;
-    let jobs = counts_of(queue.counts);
+    let jobs = total_count(queue.counts);
     let note = match (queue.paused, idle) {
         (true, _) => Some("paused"),
         (false, true) => Some("no workers"),

@@ -1,8 +1,8 @@
 //! Reads and changes deduplication rules, using the same commands that clients use.
 
-use crate::api::request::{BrokerAction, Request, RuleAsked, RuleUse};
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RuleInForce};
-use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
+use crate::api::request::{BrokerAction, Request, RuleOptions, SetRule};
+use crate::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode};
+use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
 use crate::text::rule::sentence;
 use crate::text::words::code;
 use onceover_broker::{BrokerHandle, CoreView};
@@ -12,8 +12,8 @@ use onceover_engine::time::Millis;
 use std::sync::Arc;
 
 /// Converts a requested rule to the engine's type and validates it. The error names the invalid field.
-pub fn parse(queue: &str, spec: RuleAsked, dry_run: bool) -> Result<DeduplicationRule, ApiError> {
-    let RuleAsked { same, ttl_ms, extend, replace } = spec;
+pub fn parse(queue: &str, spec: RuleOptions, dry_run: bool) -> Result<DeduplicationRule, ApiError> {
+    let RuleOptions { same, ttl_ms, extend, replace } = spec;
     let same = same.map(|fields| fields.into_iter().map(Into::into).collect());
     let ttl = ttl_ms.map(|ttl| Millis(i64::try_from(ttl).unwrap_or(i64::MAX)));
     let rule = DeduplicationRule { queue: queue.into(), same, ttl, extend, replace, mark: dry_run };
@@ -21,8 +21,8 @@ pub fn parse(queue: &str, spec: RuleAsked, dry_run: bool) -> Result<Deduplicatio
 }
 
 /// Converts a rule to the form used in requests.
-pub fn to_spec(rule: &DeduplicationRule) -> RuleAsked {
-    RuleAsked {
+pub fn to_spec(rule: &DeduplicationRule) -> RuleOptions {
+    RuleOptions {
         same: rule.same.as_ref().map(|same| same.iter().map(ToString::to_string).collect()),
         ttl_ms: rule.ttl.map(|ttl| ttl.0.unsigned_abs()),
         extend: rule.extend,
@@ -31,13 +31,13 @@ pub fn to_spec(rule: &DeduplicationRule) -> RuleAsked {
 }
 
 /// Converts a rule for display in the queue list.
-pub fn to_view(rule: &DeduplicationRule) -> RuleInForce {
-    RuleInForce { rule: to_spec(rule), mark: rule.mark, text: sentence(rule) }
+pub fn to_view(rule: &DeduplicationRule) -> ActiveRule {
+    ActiveRule { rule: to_spec(rule), mark: rule.mark, text: sentence(rule) }
 }
 
 /// Sets or removes a queue's rule. The result includes a request that undoes the change.
-pub async fn change(broker: &BrokerHandle, request: RuleUse) -> Outcome {
-    let RuleUse { queue, rule, mark: dry_run } = request;
+pub async fn change(broker: &BrokerHandle, request: SetRule) -> Outcome {
+    let SetRule { queue, rule, mark: dry_run } = request;
     let name: Arc<str> = queue.as_str().into();
     let rule = rule.map(|rule| parse(&queue, rule, dry_run)).transpose()?;
     let queue_name = Arc::clone(&name);
@@ -52,11 +52,11 @@ pub async fn change(broker: &BrokerHandle, request: RuleUse) -> Outcome {
         (Some(_), _) => format!("The {} rule is now enforced.", code(&queue)),
     };
     let command = rule.map_or(RuleCommand::Remove { queue: name }, |rule| RuleCommand::Set(Arc::new(rule)));
-    if let Done::No(text) = act(broker, Command::Rule(command)).await? {
+    if let CommandResult::Rejected(text) = act(broker, Command::Rule(command)).await? {
         return Ok(refused(RefusalCode::NotPossible, text));
     }
     let dry_run = previous.as_ref().is_some_and(|previous| previous.mark);
-    let undo = RuleUse { queue, rule: previous.as_deref().map(to_spec), mark: dry_run };
+    let undo = SetRule { queue, rule: previous.as_deref().map(to_spec), mark: dry_run };
     Ok(ActionResult { undo: Some(Box::new(Request::BrokerAction(BrokerAction::UseRule(undo)))), ..done(message) })
 }
 

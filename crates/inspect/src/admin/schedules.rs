@@ -3,8 +3,8 @@
 use crate::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
 use crate::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
 use crate::payload::Needle;
-use crate::query::core_access::{Outcome, act_for, done, read_core, refused};
-use crate::text::words::{code, span};
+use crate::query::core_access::{Outcome, act_with_reply, done, read_core, refused};
+use crate::text::words::{code, exact_duration};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
@@ -85,7 +85,7 @@ fn bad_cursor() -> ApiError {
 fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
     let rule = &*schedule.rule;
     let (pattern, words, zone) = match &rule.timing {
-        Timing::Every(every) => (None, format!("Every {}", span(*every)), None),
+        Timing::Every(every) => (None, format!("Every {}", exact_duration(*every)), None),
         Timing::Calendar(pattern) => {
             let zone = pattern.zone().unwrap_or(local_zone);
             (Some(pattern.text().to_string()), pattern.words(), Some(zone))
@@ -128,7 +128,7 @@ pub async fn act(broker: &BrokerHandle, request: ScheduleAct) -> Outcome {
         ScheduleVerb::Run => ScheduleCommand::RunNow { name },
         ScheduleVerb::Delete => ScheduleCommand::Delete { name },
     };
-    let result = match act_for(broker, Command::Schedule(command)).await? {
+    let result = match act_with_reply(broker, Command::Schedule(command)).await? {
         Ok(Reply::Schedule(ScheduleReply::One(schedule))) => {
             done(match schedule.last.as_ref().map(|last| last.outcome) {
                 Some(RunOutcome::Collapsed) => {

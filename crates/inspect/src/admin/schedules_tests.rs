@@ -1,7 +1,7 @@
 //! Tests listing, running and deleting schedules.
 
 use super::*;
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use onceover_engine::api::command::SaveSchedule;
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::Rule;
@@ -9,7 +9,7 @@ use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
 use serde_json::{Value, json};
 
-fn save(bench: &Bench, name: &str, timing: Timing, timezone: Option<&str>, key: Option<&str>) {
+fn save(bench: &TestBroker, name: &str, timing: Timing, timezone: Option<&str>, key: Option<&str>) {
     let rare = RareOptions { schedule: Some(name.into()), ..RareOptions::default() };
     let rule = Rule {
         name: name.into(),
@@ -24,24 +24,24 @@ fn save(bench: &Bench, name: &str, timing: Timing, timezone: Option<&str>, key: 
     };
     let save = SaveSchedule { rule: Arc::new(rule), data: None, immediately: false, takes_back: false };
     let request = Command::Schedule(ScheduleCommand::Save(Box::new(save)));
-    bench.wait(bench.broker.as_ref().unwrap().handle().act(request)).unwrap();
+    bench.block_on(bench.broker.as_ref().unwrap().handle().act(request)).unwrap();
 }
 
-fn list(bench: &Bench, filter: &str) -> Value {
-    bench.ask(json!({ "type": "schedules", "filter": filter, "limit": 200 }))
+fn list(bench: &TestBroker, filter: &str) -> Value {
+    bench.call(json!({ "type": "schedules", "filter": filter, "limit": 200 }))
 }
 
 #[test]
 fn intervals_use_the_common_duration_format() {
     let cases = [(86_400_000, "1d"), (5_400_000, "1h 30m"), (30_000, "30s"), (1_500, "1.5s"), (7_200_000, "2h")];
     for (millis, text) in cases {
-        assert_eq!(span(Millis(millis)), text);
+        assert_eq!(exact_duration(Millis(millis)), text);
     }
 }
 
 #[test]
 fn a_schedule_is_listed_run_and_deleted() {
-    let bench = Bench::new("schedules");
+    let bench = TestBroker::new("schedules");
     assert_eq!((&list(&bench, "")["all"], &list(&bench, "")["rows"]), (&json!(0), &json!([])));
     let nightly = Timing::Calendar(Pattern::parse("0 8 * * mon", Some("Asia/Tokyo")).unwrap());
     save(&bench, "nightly", nightly, Some("Asia/Tokyo"), Some("cron:nightly"));
@@ -57,7 +57,7 @@ fn a_schedule_is_listed_run_and_deleted() {
     assert_eq!(list(&bench, "report")["total"], 3, "by queue");
     assert_eq!((&found["rows"][0]["executions"], &found["rows"][0]["limit"]), (&json!(0), &json!(7)));
 
-    let act = |act: &str| bench.ask(json!({ "type": "actOnSchedule", "name": "nightly", "act": act }));
+    let act = |act: &str| bench.call(json!({ "type": "actOnSchedule", "name": "nightly", "act": act }));
     let ran = act("run");
     assert_eq!((&ran["ok"], &ran["message"]), (&json!(true), &json!("Ran `nightly` and added a job to `reports`.")));
     assert_eq!(
@@ -74,14 +74,14 @@ fn a_schedule_is_listed_run_and_deleted() {
 
 #[test]
 fn pagination_returns_each_schedule_once_in_every_order() {
-    let bench = Bench::new("schedule-pages");
+    let bench = TestBroker::new("schedule-pages");
     for index in 0..450 {
         save(&bench, &format!("s{index:03}"), Timing::Every(Millis(1_000_000 - 1_000 * (index / 2))), None, None);
     }
     let read_all_pages = |sort: &str, reverse: bool| {
         let (mut names, mut after, mut pages) = (Vec::new(), Value::Null, 0);
         loop {
-            let page = bench.ask(json!({ "type": "schedules", "filter": "", "sort": sort, "reverse": reverse, "after": after, "limit": 200 }));
+            let page = bench.call(json!({ "type": "schedules", "filter": "", "sort": sort, "reverse": reverse, "after": after, "limit": 200 }));
             names.extend(page["rows"].as_array().unwrap().iter().map(|row| row["name"].as_str().unwrap().to_owned()));
             pages += 1;
             assert_eq!((&page["total"], &page["all"]), (&json!(450), &json!(450)));
@@ -100,5 +100,5 @@ fn pagination_returns_each_schedule_once_in_every_order() {
         forward.reverse();
         assert_eq!(forward, backward, "{sort}");
     }
-    bench.refused(json!({ "type": "schedules", "after": "x" }));
+    bench.call_err(json!({ "type": "schedules", "after": "x" }));
 }

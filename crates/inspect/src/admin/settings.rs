@@ -1,6 +1,6 @@
 //! Settings that the UI shows and changes: the listening address, tokens, the database and read-only mode.
 //!
-//! Most changes take effect immediately. If the host program supplies a [`Keeper`] callback, they are also saved
+//! Most changes take effect immediately. If the host program supplies a [`SaveSettings`] callback, they are also saved
 //! for the next start.
 
 use crate::admin::http::{self, HttpHost};
@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 /// Settings changed in the UI, saved for the next start. `None` means that a setting was never changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default, deny_unknown_fields)]
-pub struct Kept {
+pub struct SavedSettings {
     /// The IP address to listen on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host: Option<IpAddr>,
@@ -45,7 +45,7 @@ pub struct Kept {
 }
 
 /// Saves the settings for the next start, or returns the reason why it could not.
-pub type Keeper = Arc<dyn Fn(&Kept) -> Result<(), String> + Send + Sync>;
+pub type SaveSettings = Arc<dyn Fn(&SavedSettings) -> Result<(), String> + Send + Sync>;
 
 /// The settings of one host program, the desktop app or `onceoverd`. Clones share the same state.
 #[derive(Clone, Default)]
@@ -58,8 +58,8 @@ struct Inner {
     locked: bool,
     /// Settings given by flag or environment variable, which override saved values.
     pinned: Vec<String>,
-    saved: Mutex<Kept>,
-    on_save: Option<Keeper>,
+    saved: Mutex<SavedSettings>,
+    on_save: Option<SaveSettings>,
     /// Weak to avoid a cycle: the server holds an inspector, which holds these settings.
     http: OnceLock<Weak<dyn HttpHost>>,
 }
@@ -67,13 +67,13 @@ struct Inner {
 impl Settings {
     /// Creates settings that are not saved. If `locked` is set, read-only mode is on and cannot be turned off.
     #[must_use]
-    pub fn fixed(locked: bool) -> Settings {
+    pub fn transient(locked: bool) -> Settings {
         Settings(Arc::new(Inner { read_only: AtomicBool::new(locked), locked, ..Inner::default() }))
     }
 
     /// Creates settings that are saved on every change. `pinned` names those given by flag or environment variable.
     #[must_use]
-    pub fn keeping(saved: Kept, pinned: Vec<String>, on_save: Keeper) -> Settings {
+    pub fn persistent(saved: SavedSettings, pinned: Vec<String>, on_save: SaveSettings) -> Settings {
         let read_only = AtomicBool::new(saved.read_only.unwrap_or(false));
         let inner = Inner {
             read_only,
@@ -87,7 +87,7 @@ impl Settings {
     }
 
     /// Registers the HTTP server. Only the first call has an effect.
-    pub fn served_by(&self, http: Weak<dyn HttpHost>) {
+    pub fn set_http_host(&self, http: Weak<dyn HttpHost>) {
         let _ = self.0.http.set(http);
     }
 
@@ -111,12 +111,12 @@ impl Settings {
 
     /// Returns a copy of the settings to use at the next start.
     #[must_use]
-    pub fn kept(&self) -> Kept {
+    pub fn saved(&self) -> SavedSettings {
         self.lock_saved().clone()
     }
 
     /// Applies and saves a change, if the settings are persistent. Returns a warning if saving failed.
-    pub(crate) fn save(&self, change: impl FnOnce(&mut Kept)) -> Option<String> {
+    pub(crate) fn save(&self, change: impl FnOnce(&mut SavedSettings)) -> Option<String> {
         let on_save = self.0.on_save.as_ref()?;
         let mut saved = self.lock_saved();
         change(&mut saved);
@@ -126,7 +126,7 @@ impl Settings {
     }
 
     /// Ignores poisoning: each field is replaced in one assignment, so a panic cannot leave it half written.
-    fn lock_saved(&self) -> MutexGuard<'_, Kept> {
+    fn lock_saved(&self) -> MutexGuard<'_, SavedSettings> {
         self.0.saved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -138,7 +138,7 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
     };
     let (revision, now, data_bytes, dedup_window) = read_core(broker, read).await?;
     let addr = address(broker);
-    let saved = settings.kept();
+    let saved = settings.saved();
     let tokens = broker.auth_tokens();
     Ok(SettingsView {
         revision,
@@ -161,7 +161,7 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
         read_only: settings.read_only(),
         read_only_locked: settings.0.locked,
         http_url: settings.http_url(),
-        page_link: settings.http_host().filter(|_| settings.is_persistent()).and_then(|host| host.page_link()),
+        page_link: settings.http_host().filter(|_| settings.is_persistent()).and_then(|host| host.web_ui_link()),
         kept: settings.is_persistent(),
         pinned: settings.0.pinned.clone(),
     })

@@ -1,30 +1,33 @@
 //! Tests changing settings on a running broker.
 
 use super::*;
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use serde_json::{Value, json};
 
-fn change(bench: &Bench, change: Value) -> Value {
-    bench.ask(json!({ "type": "changeSetting", "change": change }))
+fn change(bench: &TestBroker, change: Value) -> Value {
+    bench.call(json!({ "type": "changeSetting", "change": change }))
 }
 
 /// Returns a bench with persistent settings, and the storage that they are saved to.
-fn persistent_bench(name: &str) -> (Bench, Arc<Mutex<Kept>>) {
-    let mut bench = Bench::new(name);
-    let storage = Arc::new(Mutex::new(Kept::default()));
+fn persistent_bench(name: &str) -> (TestBroker, Arc<Mutex<SavedSettings>>) {
+    let mut bench = TestBroker::new(name);
+    let storage = Arc::new(Mutex::new(SavedSettings::default()));
     let target = Arc::clone(&storage);
-    let on_save: Keeper = Arc::new(move |saved: &Kept| {
+    let on_save: SaveSettings = Arc::new(move |saved: &SavedSettings| {
         *target.lock().unwrap() = saved.clone();
         Ok(())
     });
-    bench.inspector =
-        bench.inspector.clone().with_settings(Settings::keeping(Kept::default(), vec!["port".to_owned()], on_save));
+    bench.inspector = bench.inspector.clone().with_settings(Settings::persistent(
+        SavedSettings::default(),
+        vec!["port".to_owned()],
+        on_save,
+    ));
     (bench, storage)
 }
 
 #[test]
 fn invalid_values_name_the_field() {
-    let bench = Bench::new("settings-bad");
+    let bench = TestBroker::new("settings-bad");
     let table = [
         (json!({ "setting": "address", "host": "nowhere", "port": 1 }), "host: must be an IP address or localhost"),
         (json!({ "setting": "address", "host": "127.0.0.1", "port": 0 }), "port: must be between 1 and 65535"),
@@ -35,7 +38,7 @@ fn invalid_values_name_the_field() {
         ),
     ];
     for (setting, message) in table {
-        assert_eq!(bench.refused(json!({ "type": "changeSetting", "change": setting })).message, message);
+        assert_eq!(bench.call_err(json!({ "type": "changeSetting", "change": setting })).message, message);
     }
     let open = change(&bench, json!({ "setting": "address", "host": "0.0.0.0", "port": 47_013 }));
     assert_eq!((&open["ok"], open["message"].as_str().unwrap().contains("token")), (&json!(false), true), "{open}");
@@ -50,7 +53,7 @@ fn address_and_tokens_change_at_runtime_and_are_saved() {
     let moved = change(&bench, json!({ "setting": "address", "host": "localhost", "port": port }));
     assert_eq!(moved["message"], format!("Listening for clients on 127.0.0.1:{port}. Existing connections stay open."));
     assert_eq!(change(&bench, json!({ "setting": "tokens", "tokens": ["one", "two"] }))["ok"], true);
-    let view = bench.ask(json!({ "type": "settings" }));
+    let view = bench.call(json!({ "type": "settings" }));
     assert_eq!((&view["port"], &view["authTokens"]), (&json!(port), &json!(["one", "two"])));
     assert_eq!((&view["kept"], &view["pinned"], &view["loopback"]), (&json!(true), &json!(["port"]), &json!(true)));
     let saved = saved.lock().unwrap();
@@ -70,23 +73,23 @@ fn switching_databases_works_and_an_invalid_file_changes_nothing() {
     let refused = change(&bench, json!({ "setting": "data", "data": { "kind": "file", "path": notes } }));
     assert_eq!(refused["ok"], false);
     assert!(refused["message"].as_str().unwrap().starts_with("Nothing was changed. "), "{refused}");
-    assert_eq!(bench.ask(json!({ "type": "overview" }))["counts"]["jobs"], 1);
+    assert_eq!(bench.call(json!({ "type": "overview" }))["counts"]["jobs"], 1);
 
     let other = bench.folder.join("other");
     assert_eq!(
         change(&bench, json!({ "setting": "data", "data": { "kind": "file", "path": other.join("x.db") } }))["ok"],
         true
     );
-    assert_eq!(bench.ask(json!({ "type": "overview" }))["counts"]["jobs"], 0);
+    assert_eq!(bench.call(json!({ "type": "overview" }))["counts"]["jobs"], 0);
     assert_eq!(saved.lock().unwrap().data_file.as_deref().and_then(|file| file.file_name()).unwrap(), "x.db");
     assert_eq!(change(&bench, json!({ "setting": "data", "data": { "kind": "temporary" } }))["ok"], true);
-    assert_eq!(bench.ask(json!({ "type": "settings" }))["data"], "temporary");
+    assert_eq!(bench.call(json!({ "type": "settings" }))["data"], "temporary");
     assert_eq!(saved.lock().unwrap().data_file.as_deref().and_then(|file| file.file_name()).unwrap(), "x.db");
 }
 
 #[test]
 fn restore_and_reset_preserve_the_previous_database() {
-    let bench = Bench::new("settings-backup");
+    let bench = TestBroker::new("settings-backup");
     bench.add(json!({}));
     let backup = bench.folder.join("monday.db");
     let backed_up = change(&bench, json!({ "setting": "backUp", "path": backup }));
@@ -95,7 +98,7 @@ fn restore_and_reset_preserve_the_previous_database() {
     assert!(again["ok"] == false && again["message"].as_str().unwrap().contains("monday.db"), "{again}");
     bench.add(json!({ "queue": "later" }));
 
-    let jobs = |bench: &Bench| bench.ask(json!({ "type": "overview" }))["counts"]["jobs"].clone();
+    let jobs = |bench: &TestBroker| bench.call(json!({ "type": "overview" }))["counts"]["jobs"].clone();
     let previous_database = |result: &Value| {
         let text = result["message"].as_str().unwrap().to_owned();
         let path = text.split('`').nth(1).unwrap_or_else(|| panic!("no path in {text}")).to_owned();
@@ -116,42 +119,42 @@ fn restore_and_reset_preserve_the_previous_database() {
 
 #[test]
 fn an_emptied_workspace_has_no_queues() {
-    let bench = Bench::new("settings-empty");
+    let bench = TestBroker::new("settings-empty");
     bench.add(json!({}));
     bench.add(json!({ "queue": "r" }));
     let emptied = change(&bench, json!({ "setting": "empty" }));
     assert_eq!(emptied["message"], "Cleared the database: removed 2 queues, including all jobs and keys.");
-    assert_eq!(bench.ask(json!({ "type": "queues" }))["rows"], json!([]));
+    assert_eq!(bench.call(json!({ "type": "queues" }))["rows"], json!([]));
 }
 
 #[test]
 fn read_only_mode_refuses_every_action_except_turning_it_off() {
-    let bench = Bench::new("settings-look");
+    let bench = TestBroker::new("settings-look");
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": true }))["ok"], true);
-    assert_eq!(bench.ask(json!({ "type": "overview" }))["readOnly"], true);
-    let refused = bench.refused(json!({ "type": "pauseQueue", "queue": "q" }));
+    assert_eq!(bench.call(json!({ "type": "overview" }))["readOnly"], true);
+    let refused = bench.call_err(json!({ "type": "pauseQueue", "queue": "q" }));
     assert_eq!(
         (refused.code, refused.message.as_str()),
         (ApiErrorCode::ReadOnly, "Cannot make changes in read-only mode.")
     );
     for setting in ["empty", "backUp", "restore", "startAfresh"] {
         let change = json!({ "setting": setting, "path": "/tmp/none.db" });
-        let refused = bench.refused(json!({ "type": "changeSetting", "change": change }));
+        let refused = bench.call_err(json!({ "type": "changeSetting", "change": change }));
         assert_eq!(refused.code, ApiErrorCode::ReadOnly, "{setting}");
     }
     assert_eq!(change(&bench, json!({ "setting": "readOnly", "on": false }))["ok"], true);
     bench.add(json!({}));
 
-    let mut locked = Bench::new("settings-locked");
-    locked.inspector = locked.inspector.clone().with_settings(Settings::fixed(true));
+    let mut locked = TestBroker::new("settings-locked");
+    locked.inspector = locked.inspector.clone().with_settings(Settings::transient(true));
     let result = change(&locked, json!({ "setting": "readOnly", "on": false }));
     assert_eq!(
-        (&result["ok"], locked.ask(json!({ "type": "settings" }))["readOnlyLocked"].clone()),
+        (&result["ok"], locked.call(json!({ "type": "settings" }))["readOnlyLocked"].clone()),
         (&json!(false), json!(true))
     );
-    assert_eq!(locked.refused(json!({ "type": "pauseQueue", "queue": "q" })).code, ApiErrorCode::ReadOnly);
+    assert_eq!(locked.call_err(json!({ "type": "pauseQueue", "queue": "q" })).code, ApiErrorCode::ReadOnly);
     locked.broker.as_ref().unwrap().handle().set_auth_tokens(&["secret".to_owned()]).unwrap();
-    let view = locked.ask(json!({ "type": "settings" }));
+    let view = locked.call(json!({ "type": "settings" }));
     assert_eq!(
         (&view["authTokenCount"], &view["authTokens"]),
         (&json!(1), &json!([])),
@@ -165,8 +168,8 @@ fn startup_only_settings_are_saved_or_refused() {
     let later = change(&bench, json!({ "setting": "dedupWindow", "window": "untilDone" }));
     assert_eq!(later["message"], "Saved. The change takes effect after a restart.");
     assert_eq!(saved.lock().unwrap().dedup_window, Some(DedupWindow::UntilDone));
-    let view = bench.ask(json!({ "type": "settings" }));
+    let view = bench.call(json!({ "type": "settings" }));
     assert_eq!((&view["dedupWindow"], &view["dedupWindowNext"]), (&json!("ttl"), &json!("untilDone")));
-    let transient = Bench::new("settings-forgetful");
+    let transient = TestBroker::new("settings-forgetful");
     assert_eq!(change(&transient, json!({ "setting": "dedupWindow", "window": "untilDone" }))["ok"], false);
 }

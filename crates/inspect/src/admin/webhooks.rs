@@ -2,7 +2,7 @@
 
 use crate::api::request::{NewWebhook, WebhookAct, WebhookVerb};
 use crate::api::view::{ApiError, RefusalCode, WebhookRow, WebhooksView};
-use crate::query::core_access::{Outcome, act_for, done, read_core, refused};
+use crate::query::core_access::{Outcome, act_with_reply, done, read_core, refused};
 use bytes::BytesMut;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, WebhookCommand};
@@ -49,7 +49,7 @@ pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
     write_json(&mut frame, &fields);
     let result = match decode(&frame).result {
         Err(error) => refused(RefusalCode::Rejected, error.text),
-        Ok(Request::Engine(command)) => match act_for(broker, command).await? {
+        Ok(Request::Engine(command)) => match act_with_reply(broker, command).await? {
             Ok(_) => done("Added the webhook.".to_owned()),
             Err(text) => refused(RefusalCode::Rejected, text),
         },
@@ -66,7 +66,7 @@ pub async fn act(broker: &BrokerHandle, action: WebhookAct) -> Outcome {
         WebhookVerb::Disable => (WebhookCommand::SetEnabled { id, enabled: false }, "Disabled the webhook."),
         WebhookVerb::Remove => (WebhookCommand::Remove { id }, "Removed the webhook."),
     };
-    let result = match act_for(broker, Command::Webhook(command)).await? {
+    let result = match act_with_reply(broker, Command::Webhook(command)).await? {
         Ok(_) => done(text.to_owned()),
         Err(_) => refused(RefusalCode::Gone, "This webhook no longer exists.".to_owned()),
     };

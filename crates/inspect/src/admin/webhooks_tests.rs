@@ -1,21 +1,21 @@
 //! Tests adding, enabling, disabling and removing webhooks.
 
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use serde_json::{Value, json};
 
-fn rows(bench: &Bench) -> Vec<Value> {
-    bench.ask(json!({"type": "webhooks"}))["rows"].as_array().unwrap().clone()
+fn rows(bench: &TestBroker) -> Vec<Value> {
+    bench.call(json!({"type": "webhooks"}))["rows"].as_array().unwrap().clone()
 }
 
-fn add(bench: &Bench, url: &str, events: Value) -> Value {
-    bench.ask(
+fn add(bench: &TestBroker, url: &str, events: Value) -> Value {
+    bench.call(
         json!({"type": "addWebhook", "url": url, "events": events, "queue": "q", "secret": "hidden in plain sight"}),
     )
 }
 
 #[test]
 fn webhook_is_added_disabled_enabled_and_removed() {
-    let bench = Bench::new("webhooks");
+    let bench = TestBroker::new("webhooks");
     assert_eq!(add(&bench, "http://127.0.0.1:9/hook", json!(["job.failed"]))["ok"], true);
     let listed = rows(&bench);
     let [row] = &listed[..] else { panic!("{listed:?}") };
@@ -25,7 +25,7 @@ fn webhook_is_added_disabled_enabled_and_removed() {
     );
     assert_eq!((&row["signed"], &row["enabled"], &row["lastError"]), (&json!(true), &json!(true), &json!(null)));
     assert!(!row.to_string().contains("hidden"), "{row}");
-    let act = |act: &str| bench.ask(json!({"type": "actOnWebhook", "id": row["id"], "act": act}));
+    let act = |act: &str| bench.call(json!({"type": "actOnWebhook", "id": row["id"], "act": act}));
     assert_eq!(act("disable")["ok"], true);
     assert_eq!(rows(&bench)[0]["enabled"], false);
     assert_eq!(act("enable")["ok"], true);
@@ -36,7 +36,7 @@ fn webhook_is_added_disabled_enabled_and_removed() {
 
 #[test]
 fn invalid_fields_return_the_protocol_errors() {
-    let bench = Bench::new("webhooks-bad");
+    let bench = TestBroker::new("webhooks-bad");
     let texts = [
         add(&bench, "", json!(["job.failed"])),
         add(&bench, "ftp://h/", json!(["job.failed"])),

@@ -1,9 +1,9 @@
 //! Checks the local broker for alerts periodically and reports them to the UI, webhooks and the host program.
 
-use crate::alerts::watch::{Vitals, Watch};
-use crate::api::view::{ActionResult, Alert, AlertCause, AttentionCode, RefusalCode};
-use crate::query::attention::{KeyInspector, has_worker};
+use crate::alerts::monitor::{AlertMonitor, QueueMetrics};
+use crate::api::view::{ActionResult, Alert, AlertCause, KeyAlertCode, RefusalCode};
 use crate::query::core_access::{done, refused};
+use crate::query::key_alerts::{KeyInspector, has_worker};
 use crate::text::words::plural;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlarm};
 use onceover_engine::api::view::QueueView;
@@ -16,24 +16,24 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Only the keys of this many recent adds are checked. Those are the keys that block jobs, and scanning a million keys
 /// would delay clients.
 const RECENT_ADDS_CHECKED: usize = 500;
-const STUCK: [AttentionCode; 3] = [AttentionCode::OwnerMissing, AttentionCode::OwnerEnded, AttentionCode::Starving];
+const STUCK: [KeyAlertCode; 3] = [KeyAlertCode::OwnerMissing, KeyAlertCode::OwnerEnded, KeyAlertCode::Starving];
 
 /// Notifies the user of a new alert.
-pub type Announce = fn(title: &str, text: &str);
+pub type Notifier = fn(title: &str, text: &str);
 
 /// Alert state, shared by all clones of an inspector.
 #[derive(Clone, Default)]
-pub struct Alerts(Arc<Mutex<Watch>>);
+pub struct Alerts(Arc<Mutex<AlertMonitor>>);
 
 impl Alerts {
     /// Starts periodic checks, which run until the broker stops.
-    pub fn watch(&self, broker: &BrokerHandle, notify: Announce) {
+    pub fn watch(&self, broker: &BrokerHandle, notify: Notifier) {
         let (alerts, handle) = (self.clone(), broker.clone());
         broker.repeat(CHECK_INTERVAL, move || alerts.clone().check(handle.clone(), notify));
     }
 
     pub fn all(&self) -> Vec<Alert> {
-        self.lock().alarms()
+        self.lock().alerts()
     }
 
     pub async fn mute(&self, broker: &BrokerHandle, cause: AlertCause, muted: bool) -> ActionResult {
@@ -45,7 +45,7 @@ impl Alerts {
         done(message)
     }
 
-    async fn check(self, broker: BrokerHandle, notify: Announce) {
+    async fn check(self, broker: BrokerHandle, notify: Notifier) {
         let (before, shared) = (self.all(), self.clone());
         let snapshot = broker.view(move |core| {
             // The database may have been replaced. Reload on the core thread, so that stale data cannot overwrite a
@@ -56,8 +56,8 @@ impl Alerts {
             (core.now.0, queue_metrics(core))
         });
         let Ok((now, queues)) = snapshot.await else { return };
-        queues.iter().for_each(|metrics| self.lock().count_from_zero(&metrics.queue));
-        let raised = self.lock().look(now, queues);
+        queues.iter().for_each(|metrics| self.lock().register_new_queue(&metrics.queue));
+        let raised = self.lock().observe(now, queues);
         for (cause, queues) in raised {
             let more = if queues.len() > 1 {
                 format!(" Also affects {}.", plural(queues.len() as u64 - 1, "other queue"))
@@ -74,21 +74,21 @@ impl Alerts {
     }
 
     /// Ignores poisoning, because the next check repairs any state left by a panic.
-    fn lock(&self) -> MutexGuard<'_, Watch> {
+    fn lock(&self) -> MutexGuard<'_, AlertMonitor> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn queue_metrics(core: &CoreView<'_>) -> Vec<Vitals> {
+fn queue_metrics(core: &CoreView<'_>) -> Vec<QueueMetrics> {
     let (ready_since, stuck): (HashMap<_, _>, _) = (core.engine.ready_since().collect(), stuck_keys(core));
     let to_metrics = |queue: &QueueView| {
         let (totals, ready) = (core.engine.totals_of(&queue.name), queue.counts.waiting + queue.counts.prioritized);
-        Vitals {
+        QueueMetrics {
             queue: queue.name.to_string(),
             ready,
             ready_since: ready_since.get(&queue.name).map(|since| since.0),
             has_worker: has_worker(core, queue),
-            taken: totals.pulled,
+            pulled: totals.pulled,
             failed: totals.failed,
             stuck_keys: stuck.get(&queue.id).copied().unwrap_or_default(),
         }

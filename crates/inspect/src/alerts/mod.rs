@@ -1,4 +1,4 @@
 //! Alerts about queues that need attention (docs/history.md, "Alerts").
 
 pub(crate) mod local;
-pub(crate) mod watch;
+pub(crate) mod monitor;

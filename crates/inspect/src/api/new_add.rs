@@ -28,7 +28,7 @@ pub struct NewAdd {
     /// Higher priorities run first. Within a group, lower priorities run first.
     pub priority: Option<i32>,
     pub attempts: Option<u32>,
-    pub backoff: Option<BackoffAsked>,
+    pub backoff: Option<BackoffOptions>,
     pub timeout_ms: Option<u64>,
     /// The job is dropped if no worker pulls it within this time.
     pub job_ttl_ms: Option<u64>,
@@ -59,14 +59,14 @@ pub struct NewAdd {
     pub remove_dependency_on_failure: bool,
     pub continue_parent_on_failure: bool,
     pub ignore_dependency_on_failure: bool,
-    pub repeat: Option<RepeatAsked>,
+    pub repeat: Option<RepeatOptions>,
 }
 
 /// The delay before a retry. Sent as a number if `kind` is absent, and as an object otherwise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct BackoffAsked {
+pub struct BackoffOptions {
     #[serde(default)]
     pub kind: Option<BackoffKind>,
     pub delay_ms: u64,
@@ -84,7 +84,7 @@ pub enum BackoffKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct RepeatAsked {
+pub struct RepeatOptions {
     /// The interval from completion to the next run. If absent, `pattern` applies.
     pub every_ms: Option<u64>,
     /// A cron expression.

@@ -85,7 +85,7 @@ pub struct WorkerSpec {
 pub struct ScriptStep {
     /// Time since the start of the run.
     pub at_ms: u32,
-    pub act: ScriptAct,
+    pub act: ScriptAction,
     /// Shown next to the step in the log.
     #[serde(default)]
     pub note: Option<String>,
@@ -95,7 +95,7 @@ pub struct ScriptStep {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
-pub enum ScriptAct {
+pub enum ScriptAction {
     /// Adds a job with the payload `{"v": n}`.
     Add {
         /// The payload version, starting at 1.
@@ -108,7 +108,7 @@ pub enum ScriptAct {
         queue: Option<String>,
     },
     Work {
-        what: WorkerMove,
+        what: WorkerAction,
         /// The zero-based lane, or absent for all lanes.
         #[serde(default)]
         lane: Option<u8>,
@@ -119,7 +119,7 @@ pub enum ScriptAct {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub enum WorkerMove {
+pub enum WorkerAction {
     PickUp,
     /// Completes the worker's oldest active job.
     Complete,

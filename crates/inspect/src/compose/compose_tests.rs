@@ -1,7 +1,7 @@
 //! Tests of the composer against a broker: drafts, dry runs, runs over TCP and log exports.
 
 use crate::api::view::ApiErrorCode;
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Payload;
 use serde_json::{Value, json};
@@ -19,31 +19,31 @@ fn build_request(kind: &str, add: &Value, overrides: Value) -> Value {
     request
 }
 
-fn logged_payload(bench: &Bench, seq: u64) -> Payload {
+fn logged_payload(bench: &TestBroker, seq: u64) -> Payload {
     let broker = bench.broker.as_ref().unwrap().handle();
-    let data = bench.wait(broker.view(move |core| core.activity.get(seq)?.decided()?.add.data.clone()));
+    let data = bench.block_on(broker.view(move |core| core.activity.get(seq)?.decided()?.add.data.clone()));
     data.unwrap().unwrap()
 }
 
 /// Adds a job with a raw MessagePack payload, which may hold values that JSON cannot express.
-fn add_raw(bench: &Bench, data: &[u8]) {
+fn add_raw(bench: &TestBroker, data: &[u8]) {
     let add =
         crate::compose::send::add(&crate::api::request::NewAdd { queue: "q".into(), ..Default::default() }, Some(data))
             .unwrap();
     let broker = bench.broker.as_ref().unwrap().handle();
-    bench.wait(broker.act(Command::Push { add, replay_of: None })).unwrap();
+    bench.block_on(broker.act(Command::Push { add, replay_of: None })).unwrap();
 }
 
 #[test]
 fn editing_preserves_the_encoding_of_unchanged_values() {
-    let bench = Bench::new("edit");
+    let bench = TestBroker::new("edit");
     add_raw(&bench, NON_JSON_PAYLOAD);
-    let draft = bench.ask(json!({ "type": "draft", "seq": 1 }))["add"].clone();
-    let text = bench.ask(json!({ "type": "addData", "seq": 1 }))["text"].as_str().unwrap().to_owned();
-    assert!(bench.ask(build_request("sendAdd", &draft, json!({ "dataText": text })))["ok"].as_bool().unwrap());
+    let draft = bench.call(json!({ "type": "draft", "seq": 1 }))["add"].clone();
+    let text = bench.call(json!({ "type": "addData", "seq": 1 }))["text"].as_str().unwrap().to_owned();
+    assert!(bench.call(build_request("sendAdd", &draft, json!({ "dataText": text })))["ok"].as_bool().unwrap());
     assert_eq!(&*logged_payload(&bench, 2), NON_JSON_PAYLOAD);
     let changed = text.replace("\"n\": 1", "\"n\": 2");
-    bench.ask(build_request("sendAdd", &draft, json!({ "dataText": changed })));
+    bench.call(build_request("sendAdd", &draft, json!({ "dataText": changed })));
     let mut expected = b"\x83\xa1n\x02".to_vec();
     expected.extend(&NON_JSON_PAYLOAD[12..]);
     assert_eq!(&*logged_payload(&bench, 3), expected);
@@ -51,19 +51,19 @@ fn editing_preserves_the_encoding_of_unchanged_values() {
 
 #[test]
 fn dry_run_predicts_the_decision_without_side_effects() {
-    let bench = Bench::new("dry");
+    let bench = TestBroker::new("dry");
     let add = json!({ "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "1" });
-    let first = bench.ask(build_request("dryRun", &add, json!({})));
+    let first = bench.call(build_request("dryRun", &add, json!({})));
     assert_eq!(
         (&first["decision"], &first["why"]),
         (&json!("created"), &json!("Created: no job held key `k` in `q`."))
     );
-    assert_eq!(bench.ask(json!({ "type": "adds" }))["total"], json!(0), "a dry run is not logged");
-    bench.ask(build_request("sendAdd", &add, json!({})));
-    let again = bench.ask(build_request("dryRun", &add, json!({ "dataText": "2", "extend": true })));
+    assert_eq!(bench.call(json!({ "type": "adds" }))["total"], json!(0), "a dry run is not logged");
+    bench.call(build_request("sendAdd", &add, json!({})));
+    let again = bench.call(build_request("dryRun", &add, json!({ "dataText": "2", "extend": true })));
     assert_eq!((&again["decision"], &again["facts"][0]["label"]), (&json!("extended"), &json!("payload discarded")));
-    let sent = bench.ask(build_request("sendAdd", &add, json!({ "dataText": "2", "extend": true })));
-    let row = bench.ask(json!({ "type": "add", "seq": sent["seq"] }))["row"].clone();
+    let sent = bench.call(build_request("sendAdd", &add, json!({ "dataText": "2", "extend": true })));
+    let row = bench.call(json!({ "type": "add", "seq": sent["seq"] }))["row"].clone();
     assert_eq!((&row["decision"], &row["facts"][0]["label"]), (&again["decision"], &again["facts"][0]["label"]));
     let invalid = [
         (json!({ "queue": "" }), "queue", "Queue name is required"),
@@ -81,7 +81,7 @@ fn dry_run_predicts_the_decision_without_side_effects() {
         ),
     ];
     for (change, field, message) in invalid {
-        let result = bench.ask(build_request("dryRun", &add, change));
+        let result = bench.call(build_request("dryRun", &add, change));
         assert_eq!((result["field"].as_str(), result["why"].as_str()), (Some(field), Some(message)));
         assert_eq!(result["chip"], json!("rejected"));
     }
@@ -89,8 +89,8 @@ fn dry_run_predicts_the_decision_without_side_effects() {
 
 #[test]
 fn command_text_is_parsed_or_rejected() {
-    let bench = Bench::new("read");
-    let read = |text: &str| bench.ask(json!({ "type": "readAdd", "text": text, "origin": 7 }));
+    let bench = TestBroker::new("read");
+    let read = |text: &str| bench.call(json!({ "type": "readAdd", "text": text, "origin": 7 }));
     let good = read(
         "{\"cmd\": \"PUSH\", \"queue\": \"q\", \"dedup\": {\"key\": \"k\", \"ttl\": 5}, \"data\": {\"n\": 9007199254740993}, \"prio\": 1}",
     );
@@ -115,10 +115,10 @@ fn command_text_is_parsed_or_rejected() {
 }
 
 /// Waits for the most recent run to finish and returns it.
-fn wait_for_run(bench: &Bench) -> Value {
+fn wait_for_run(bench: &TestBroker) -> Value {
     let start = Instant::now();
     loop {
-        let run = bench.ask(json!({ "type": "run" }))["run"].clone();
+        let run = bench.call(json!({ "type": "run" }))["run"].clone();
         if run["going"] == json!(false) {
             return run;
         }
@@ -129,19 +129,19 @@ fn wait_for_run(bench: &Bench) -> Value {
 
 #[test]
 fn a_thousand_adds_over_sixteen_connections_make_one_job() {
-    let bench = Bench::new("run");
+    let bench = TestBroker::new("run");
     let broker = bench.broker.as_ref().unwrap().handle();
     let add = json!({ "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "{\"n\": 1}" });
     let run = |times: u32, connections: u32, overrides: Value| {
         let add = build_request("", &add, overrides);
         json!({ "type": "startRun", "add": add, "times": times, "gapMs": 0, "connections": connections })
     };
-    let not_listening = bench.ask(run(1, 1, json!({})));
+    let not_listening = bench.call(run(1, 1, json!({})));
     assert_eq!(not_listening["message"], json!("The broker is not accepting client connections, so nothing was sent."));
     broker.listen(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
-    bench.ask(build_request("sendAdd", &add, json!({ "dedupId": "other", "tags": ["a"] })));
-    let origin = bench.ask(json!({ "type": "draft", "seq": 1 }))["add"].clone();
-    let started = bench.ask(run(1_000, 16, build_request("", &origin, json!({ "dedupId": "k" }))));
+    bench.call(build_request("sendAdd", &add, json!({ "dedupId": "other", "tags": ["a"] })));
+    let origin = bench.call(json!({ "type": "draft", "seq": 1 }))["add"].clone();
+    let started = bench.call(run(1_000, 16, build_request("", &origin, json!({ "dedupId": "k" }))));
     assert_eq!(started["message"], json!("Sending 1,000 adds over 16 connections."));
     let run_1 = wait_for_run(&bench);
     assert_eq!(
@@ -149,11 +149,11 @@ fn a_thousand_adds_over_sixteen_connections_make_one_job() {
         (&json!(1), &json!(999), &json!(0)),
         "{run_1}"
     );
-    let found = bench.ask(json!({ "type": "adds", "filter": "run:1", "limit": 1 }));
+    let found = bench.call(json!({ "type": "adds", "filter": "run:1", "limit": 1 }));
     assert_eq!(found["total"], json!(1_000));
     assert_eq!(found["rows"][0]["replayOf"], json!(1), "a row of a run points to its origin");
-    let (sent, first) = (found["rows"][0]["seq"].clone(), bench.ask(json!({ "type": "add", "seq": 1 })));
-    let replayed = bench.ask(json!({ "type": "add", "seq": sent }));
+    let (sent, first) = (found["rows"][0]["seq"].clone(), bench.call(json!({ "type": "add", "seq": 1 })));
+    let replayed = bench.call(json!({ "type": "add", "seq": sent }));
     let options = |add: &Value| {
         add["asked"]
             .as_array()
@@ -165,44 +165,44 @@ fn a_thousand_adds_over_sixteen_connections_make_one_job() {
     };
     assert_eq!(options(&replayed), options(&first));
     assert_eq!(&*logged_payload(&bench, 1), &*logged_payload(&bench, 2));
-    let bad = bench.ask(run(1, 1, json!({ "attempts": 0 })));
+    let bad = bench.call(run(1, 1, json!({ "attempts": 0 })));
     assert_eq!((&bad["ok"], &bad["message"]), (&json!(false), &json!("maxAttempts must be at least 1")));
     for (request, text) in [
         (run(0, 1, json!({})), "times: must be between 1 and 1000"),
         (run(1, 17, json!({})), "connections: must be between 1 and 16"),
     ] {
-        assert_eq!(bench.refused(request).message, text);
+        assert_eq!(bench.call_err(request).message, text);
     }
 }
 
 #[test]
 fn runs_are_exclusive_and_can_be_stopped() {
-    let bench = Bench::new("stop");
+    let bench = TestBroker::new("stop");
     bench.broker.as_ref().unwrap().handle().listen(SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let slow = json!({ "type": "startRun", "add": { "queue": "q" }, "times": 3, "gapMs": 60_000, "connections": 1 });
-    assert_eq!(bench.ask(slow.clone())["ok"], json!(true));
-    assert_eq!(bench.ask(slow)["message"], json!("Run 1 is still sending. Stop it, or wait for it to finish."));
+    assert_eq!(bench.call(slow.clone())["ok"], json!(true));
+    assert_eq!(bench.call(slow)["message"], json!("Run 1 is still sending. Stop it, or wait for it to finish."));
     let start = Instant::now();
-    while bench.ask(json!({ "type": "run" }))["run"]["answered"] == json!(0) {
+    while bench.call(json!({ "type": "run" }))["run"]["answered"] == json!(0) {
         assert!(start.elapsed() < Duration::from_secs(60));
         std::thread::sleep(Duration::from_millis(5));
     }
-    assert_eq!(bench.ask(json!({ "type": "stopRun", "id": 1 }))["ok"], json!(true));
+    assert_eq!(bench.call(json!({ "type": "stopRun", "id": 1 }))["ok"], json!(true));
     let sentence = wait_for_run(&bench)["sentence"].as_str().unwrap().to_owned();
     assert!(sentence.starts_with("Stopped after 1 of 3 adds: 1 created, 0 deduplicated, 0 rejected in "), "{sentence}");
-    assert_eq!(bench.ask(json!({ "type": "stopRun", "id": 1 }))["ok"], json!(false));
+    assert_eq!(bench.call(json!({ "type": "stopRun", "id": 1 }))["ok"], json!(false));
 }
 
 #[test]
 fn log_can_be_exported_and_cleared() {
-    let bench = Bench::new("export");
+    let bench = TestBroker::new("export");
     for n in 0..450 {
         bench.add(json!({ "dedupId": format!("k{}", n % 300), "dataText": format!("{{\"n\": {n}}}"), "priority": 2 }));
     }
     add_raw(&bench, NON_JSON_PAYLOAD);
     let (mut lines, mut after) = (Vec::new(), Value::Null);
     loop {
-        let chunk = bench.ask(json!({
+        let chunk = bench.call(json!({
             "type": "exportAdds", "query": { "chip": "all", "filter": "" }, "format": "ndjson", "after": after
         }));
         let text = chunk["text"].as_str().unwrap();
@@ -225,19 +225,19 @@ fn log_can_be_exported_and_cleared() {
     );
     assert_eq!(row["options"]["dedup"], json!({ "key": "k149", "ttl": 60_000 }));
     let csv_request = json!({ "type": "exportAdds", "query": { "chip": "collapsed", "filter": "key:k1" }, "format": "csv", "after": null });
-    let table = bench.ask(csv_request)["text"].as_str().unwrap().to_owned();
+    let table = bench.call(csv_request)["text"].as_str().unwrap().to_owned();
     assert_eq!(table.matches("\r\n").count(), 2, "{table}");
     assert!(table.starts_with("\u{feff}seq,at (UTC),client,"));
-    assert_eq!(bench.ask(json!({ "type": "clearLog" }))["ok"], json!(true));
-    assert_eq!(bench.ask(json!({ "type": "adds" }))["total"], json!(0));
-    assert_eq!(bench.ask(json!({ "type": "jobs" }))["total"], json!(301), "jobs are kept");
+    assert_eq!(bench.call(json!({ "type": "clearLog" }))["ok"], json!(true));
+    assert_eq!(bench.call(json!({ "type": "adds" }))["total"], json!(0));
+    assert_eq!(bench.call(json!({ "type": "jobs" }))["total"], json!(301), "jobs are kept");
     let broker = bench.broker.as_ref().unwrap().handle();
-    let add = crate::testing::keyed(None);
-    bench.wait(broker.act(Command::Push { add, replay_of: None })).unwrap();
+    let add = crate::testing::keyed_add(None);
+    bench.block_on(broker.act(Command::Push { add, replay_of: None })).unwrap();
     assert_eq!(
-        bench.ask(json!({ "type": "adds", "limit": 1 }))["rows"][0]["seq"],
+        bench.call(json!({ "type": "adds", "limit": 1 }))["rows"][0]["seq"],
         json!(452),
         "sequence numbers are not reused"
     );
-    assert_eq!(bench.refused(json!({ "type": "addData", "seq": 1 })).code, ApiErrorCode::NotFound);
+    assert_eq!(bench.call_err(json!({ "type": "addData", "seq": 1 })).code, ApiErrorCode::NotFound);
 }

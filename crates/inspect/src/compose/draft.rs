@@ -1,6 +1,6 @@
 //! Converts an engine add back to the composer's options, so that sending the unchanged draft produces the same add.
 
-use crate::api::new_add::{BackoffAsked, BackoffKind, NewAdd, RepeatAsked};
+use crate::api::new_add::{BackoffKind, BackoffOptions, NewAdd, RepeatOptions};
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, RareOptions, Repeat};
@@ -71,17 +71,17 @@ fn copy_rare_options(draft: &mut NewAdd, source: &RareOptions) {
     draft.repeat = source.repeat.as_ref().map(repeat);
 }
 
-fn backoff(source: Backoff) -> BackoffAsked {
+fn backoff(source: Backoff) -> BackoffOptions {
     let kind = if source.fixed { BackoffKind::Fixed } else { BackoffKind::Exponential };
-    BackoffAsked { kind: source.as_object.then_some(kind), delay_ms: millis(source.delay) }
+    BackoffOptions { kind: source.as_object.then_some(kind), delay_ms: millis(source.delay) }
 }
 
-fn repeat(source: &Repeat) -> RepeatAsked {
+fn repeat(source: &Repeat) -> RepeatOptions {
     let (every_ms, pattern) = match &source.timing {
         Timing::Every(every) => (Some(millis(*every)), None),
         Timing::Calendar(pattern) => (None, Some(pattern)),
     };
-    RepeatAsked {
+    RepeatOptions {
         every_ms,
         pattern: pattern.map(|pattern| pattern.text().to_string()),
         tz: pattern.and_then(|pattern| Some(pattern.zone()?.to_string())),

@@ -2,14 +2,14 @@
 
 use super::*;
 use crate::compose::send;
-use crate::testing::Dice;
+use crate::testing::Rng;
 use onceover_engine::model::job_spec::{Group, JobSpec};
 use onceover_engine::time::Timestamp;
 use onceover_engine::time::calendar::Pattern;
 use std::sync::Arc;
 
-impl Dice {
-    fn maybe<T>(&mut self, value: impl FnOnce(&mut Dice) -> T) -> Option<T> {
+impl Rng {
+    fn maybe<T>(&mut self, value: impl FnOnce(&mut Rng) -> T) -> Option<T> {
         if self.flip() { Some(value(self)) } else { None }
     }
 
@@ -22,7 +22,7 @@ impl Dice {
     }
 }
 
-fn random_backoff(rng: &mut Dice) -> Backoff {
+fn random_backoff(rng: &mut Rng) -> Backoff {
     let delay = rng.millis();
     if rng.flip() {
         Backoff { delay, ..Backoff::default() }
@@ -31,12 +31,12 @@ fn random_backoff(rng: &mut Dice) -> Backoff {
     }
 }
 
-fn random_rare_options(rng: &mut Dice) -> RareOptions {
+fn random_rare_options(rng: &mut Rng) -> RareOptions {
     let mut rare = RareOptions {
         tags: (0..rng.below(3)).map(|at| format!("tag \u{e9} {at}")).collect(),
-        timeout: rng.maybe(Dice::millis),
-        ttl: rng.maybe(Dice::millis),
-        stall_timeout: rng.maybe(Dice::millis),
+        timeout: rng.maybe(Rng::millis),
+        ttl: rng.maybe(Rng::millis),
+        stall_timeout: rng.maybe(Rng::millis),
         timestamp: rng.maybe(|rng| Timestamp(rng.below(1 << 50) as i64 - (1 << 49))),
         stack_trace_limit: rng.maybe(|rng| rng.below(100) as u32),
         keep_logs: rng.maybe(|rng| rng.below(100) as f64 / 4.0),
@@ -59,7 +59,7 @@ fn random_rare_options(rng: &mut Dice) -> RareOptions {
             timing,
             limit: rng.maybe(|rng| rng.below(9)),
             count: rng.below(3),
-            immediately: rng.maybe(Dice::flip),
+            immediately: rng.maybe(Rng::flip),
             start: rng.maybe(|rng| Timestamp(rng.below(9_000) as i64)),
             end: rng.maybe(|rng| Timestamp(rng.below(9_000) as i64)),
             offset: Millis(rng.below(50) as i64 - 25),
@@ -74,7 +74,7 @@ fn random_rare_options(rng: &mut Dice) -> RareOptions {
 }
 
 /// Generates a random add that a client could send.
-fn random_add(rng: &mut Dice, data: &[u8]) -> Add {
+fn random_add(rng: &mut Rng, data: &[u8]) -> Add {
     let rare = rng.maybe(random_rare_options).filter(|rare| *rare != RareOptions::default());
     let grouped = rare.as_ref().is_some_and(|rare| rare.group.is_some());
     let repeats = rare.as_ref().is_some_and(|rare| rare.repeat.is_some());
@@ -94,7 +94,7 @@ fn random_add(rng: &mut Dice, data: &[u8]) -> Add {
         name: Arc::from("name \u{1f600}"),
         dedup: dedup.unwrap_or_default(),
         priority: rng.below(2_000_000) as i32 - if grouped { 0 } else { 1_000_000 },
-        delay: rng.maybe(Dice::millis).unwrap_or_default(),
+        delay: rng.maybe(Rng::millis).unwrap_or_default(),
         max_attempts: 1 + rng.below(1_000) as u32,
         backoff: rng.maybe(random_backoff).unwrap_or_default(),
         lifo: rng.flip(),
@@ -110,7 +110,7 @@ fn random_add(rng: &mut Dice, data: &[u8]) -> Add {
 fn random_options_round_trip_through_a_draft() {
     let data: &[u8] = &[0x81, 0xa1, b'n', 0xcf, 0, 0x20, 0, 0, 0, 0, 0, 1];
     for seed in 0..20_000 {
-        let add = random_add(&mut Dice(seed), data);
+        let add = random_add(&mut Rng(seed), data);
         let round_tripped = send::add(&options(&add), Some(data));
         assert_eq!(round_tripped, Ok(add), "seed {seed}");
     }

@@ -32,7 +32,7 @@ pub fn simulate(core: &CoreView<'_>, add: &Add) -> Simulation {
 /// Describes what is lost when a new job reuses the ID of a finished job.
 fn replacement_note(job: &Job) -> String {
     let id = short_id(&job.id);
-    match (job.failure(), query::job_errors::errors(job).len() as u64) {
+    match (job.failure(), query::job_errors::attempt_errors(job).len() as u64) {
         (Some(_), 0) => format!("The new job will replace the failed job {id}."),
         (Some(_), errors) => {
             format!("The new job will replace the failed job {id} and its {}.", plural(errors, "error"))

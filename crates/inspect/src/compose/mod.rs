@@ -7,11 +7,11 @@ pub(crate) mod send;
 pub mod unknown_fields;
 
 use crate::api::new_add::NewAdd;
-use crate::api::view::{AddRead, ApiError, DraftView, DryRun, Text};
+use crate::api::view::{ApiError, DraftView, DryRun, ParsedAdd, Text};
 use crate::compose::send::OPTIONS;
 use crate::payload;
-use crate::query::core_access::{no_add, not_found, read_core};
-use crate::query::data::{can_replay, whole_data};
+use crate::query::core_access::{add_not_found, not_found, read_core};
+use crate::query::data::{can_replay, full_payload};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
@@ -27,13 +27,13 @@ const DATA_TEXT_BYTES_MAX: usize = 30 * 1024 * 1024;
 /// Returns a logged add as a draft, or `NotFound` if it is no longer in the log or cannot be replayed.
 pub async fn draft(broker: &BrokerHandle, seq: u64) -> Result<DraftView, ApiError> {
     let found = read_core(broker, move |core| read_draft(core, seq)).await?;
-    found.ok_or_else(|| no_add(seq))?.map_err(not_found)
+    found.ok_or_else(|| add_not_found(seq))?.map_err(not_found)
 }
 
 /// Returns `None` if the add is not in the log, and an error if it cannot be replayed.
 fn read_draft(core: &CoreView<'_>, seq: u64) -> Option<Result<DraftView, String>> {
     let entry = core.activity.get(seq)?;
-    let status = can_replay(entry, whole_data(core, entry).is_some());
+    let status = can_replay(entry, full_payload(core, entry).is_some());
     let draft = match (entry.decided(), status.reason) {
         (Some(record), None) => Ok(DraftView {
             revision: core.revision,
@@ -80,14 +80,14 @@ pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<T
 }
 
 /// Parses the JSON text of a PUSH command into a draft, and lists the fields that the decoder ignores.
-pub fn read(text: &str, origin: Option<u64>) -> AddRead {
-    let base = AddRead { revision: 0, add: None, error: None, ignored: Vec::new() };
+pub fn parse_command(text: &str, origin: Option<u64>) -> ParsedAdd {
+    let base = ParsedAdd { revision: 0, add: None, error: None, ignored: Vec::new() };
     let command = match payload::parse_exact(text, None) {
         Ok(command) => command,
-        Err(error) => return AddRead { error: Some(error.to_string().replace("The data is", "This is")), ..base },
+        Err(error) => return ParsedAdd { error: Some(error.to_string().replace("The data is", "This is")), ..base },
     };
     let Ok(Value::Map(fields)) = Raw::parse(&command).map(Raw::value) else {
-        return AddRead { error: Some("The command must be an object.".to_owned()), ..base };
+        return ParsedAdd { error: Some("The command must be an object.".to_owned()), ..base };
     };
     let names = fields.iter().map(|(name, _)| String::from_utf8_lossy(&name).into_owned());
     let mut ignored: Vec<String> =
@@ -103,9 +103,9 @@ pub fn read(text: &str, origin: Option<u64>) -> AddRead {
         Ok(add) => {
             let data_text = add.data.as_deref().and_then(|data| payload::edit(&exact_payload(&add, data)));
             let data_text = Some(data_text.unwrap_or_default());
-            AddRead { add: Some(NewAdd { origin, data_text, ..draft::options(&add) }), ignored, ..base }
+            ParsedAdd { add: Some(NewAdd { origin, data_text, ..draft::options(&add) }), ignored, ..base }
         }
-        Err(error) => AddRead { error: Some(error), ignored, ..base },
+        Err(error) => ParsedAdd { error: Some(error), ignored, ..base },
     }
 }
 
@@ -150,7 +150,7 @@ pub async fn resolve_payload(
 /// Returns the payload of a logged add with long integers as they were sent, or the reason it is unavailable.
 fn original_payload(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, String> {
     let Some(entry) = core.activity.get(seq) else { return Err(format!("Add #{seq} is no longer in the add log.")) };
-    let data = whole_data(core, entry);
+    let data = full_payload(core, entry);
     let status = can_replay(entry, data.is_some());
     let exact = entry.decided().zip(data).map(|(record, data)| Payload::from(exact_payload(&record.add, &data)));
     status.reason.map_or(Ok(exact), Err)
@@ -158,7 +158,7 @@ fn original_payload(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, St
 
 /// Parses the edited payload of a job. Values that are unchanged from `base` keep their encoding, and blank text means
 /// no payload. Fails if the text is invalid JSON or too large, or if an integer would be rounded.
-pub fn typed(text: &str, base: Option<&[u8]>) -> Result<Option<Payload>, String> {
+pub fn parse_job_data(text: &str, base: Option<&[u8]>) -> Result<Option<Payload>, String> {
     let Some(exact) = parse_exact(text, base)? else { return Ok(None) };
     let mut rounded = None;
     for_each_rounded(&exact, &mut |_, sent, _| {

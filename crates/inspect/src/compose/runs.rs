@@ -6,7 +6,7 @@ use crate::compose::{self, send};
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::text::words::{count, duration, plural};
 use onceover_broker::BrokerHandle;
-use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunFigures, RunPlan, RunState};
+use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunPlan, RunState, RunStats};
 use onceover_engine::time::Millis;
 use std::time::Duration;
 
@@ -62,24 +62,24 @@ pub async fn view(broker: &BrokerHandle) -> Result<RunView, ApiError> {
     Ok(RunView { revision, run: broker.run().as_ref().map(progress) })
 }
 
-fn progress(stats: &RunFigures) -> RunProgress {
+fn progress(stats: &RunStats) -> RunProgress {
     RunProgress {
         id: stats.mark.run,
         origin: stats.mark.origin,
-        going: stats.state == RunState::Going,
+        going: stats.state == RunState::Running,
         times: stats.times,
-        answered: stats.answered(),
+        answered: stats.responses(),
         created: stats.created,
         replaced: stats.replaced,
-        returned: stats.returned,
+        returned: stats.deduplicated,
         rejected: stats.rejected,
-        took_ms: u64::try_from(stats.took.as_millis()).unwrap_or(u64::MAX),
+        took_ms: u64::try_from(stats.elapsed.as_millis()).unwrap_or(u64::MAX),
         sentence: sentence(stats),
         error: stats.error.clone(),
     }
 }
 
-fn sentence(stats: &RunFigures) -> String {
+fn sentence(stats: &RunStats) -> String {
     let number = |number: u32| count(u64::from(number));
     let replaced = match stats.replaced {
         0 => String::new(),
@@ -88,13 +88,13 @@ fn sentence(stats: &RunFigures) -> String {
     let counts = format!(
         "{} created, {replaced}{} deduplicated, {} rejected",
         number(stats.created),
-        number(stats.returned),
+        number(stats.deduplicated),
         number(stats.rejected)
     );
-    let took = duration(Millis(i64::try_from(stats.took.as_millis()).unwrap_or(i64::MAX)));
-    let (answered, times) = (number(stats.answered()), plural(u64::from(stats.times), "add"));
+    let took = duration(Millis(i64::try_from(stats.elapsed.as_millis()).unwrap_or(i64::MAX)));
+    let (answered, times) = (number(stats.responses()), plural(u64::from(stats.times), "add"));
     match stats.state {
-        RunState::Going => format!("{answered} of {times}: {counts}."),
+        RunState::Running => format!("{answered} of {times}: {counts}."),
         RunState::Done => format!("{times}: {counts} in {took}."),
         RunState::Stopped => format!("Stopped after {answered} of {times}: {counts} in {took}."),
         RunState::Failed => format!("Failed after {answered} of {times}: {counts} in {took}."),

@@ -1,7 +1,7 @@
 //! Encodes a composed add as a PUSH frame and decodes it with the decoder used for clients. As a result, the UI can
 //! create only jobs that a client could create, and reports the same errors.
 
-use crate::api::new_add::{BackoffAsked, BackoffKind, NewAdd, RepeatAsked};
+use crate::api::new_add::{BackoffKind, BackoffOptions, NewAdd, RepeatOptions};
 use bytes::BytesMut;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Add;
@@ -110,8 +110,8 @@ fn write_scheduling(map: &mut MapWriter<'_>, new: &NewAdd) {
     }
     match new.backoff {
         None => {}
-        Some(BackoffAsked { kind: None, delay_ms }) => put_u64(map, "backoff", Some(delay_ms)),
-        Some(BackoffAsked { kind: Some(kind), delay_ms }) => {
+        Some(BackoffOptions { kind: None, delay_ms }) => put_u64(map, "backoff", Some(delay_ms)),
+        Some(BackoffOptions { kind: Some(kind), delay_ms }) => {
             let mut map = map.map("backoff");
             map.str(
                 "type",
@@ -127,7 +127,7 @@ fn write_scheduling(map: &mut MapWriter<'_>, new: &NewAdd) {
     put_u64(map, "ttl", new.job_ttl_ms);
     put_u64(map, "stallTimeout", new.stall_timeout_ms);
     if let Some(repeat) = &new.repeat {
-        let RepeatAsked { every_ms, pattern, tz, immediately, start_date, end_date, limit, count, offset_ms, job_id } =
+        let RepeatOptions { every_ms, pattern, tz, immediately, start_date, end_date, limit, count, offset_ms, job_id } =
             repeat;
         let mut map = map.map("repeat");
         put_u64(&mut map, "every", *every_ms);

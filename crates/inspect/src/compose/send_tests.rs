@@ -25,7 +25,7 @@ fn options_reach_the_engine_add() {
         extend: true,
         priority: Some(-5),
         delay_ms: Some(10),
-        backoff: Some(BackoffAsked { kind: Some(BackoffKind::Fixed), delay_ms: 5 }),
+        backoff: Some(BackoffOptions { kind: Some(BackoffKind::Fixed), delay_ms: 5 }),
         ..minimal_add()
     };
     let add = add(&draft, Some(&parse("{\"n\": 9007199254740993}", None).unwrap())).unwrap();

@@ -8,12 +8,12 @@ use onceover_wire::msgpack::{Map, Raw, Value};
 pub fn ignored_in_dedup(add: Map<'_>) -> Vec<String> {
     let mut given = ["dedup", "deduplication"].into_iter().filter_map(|name| Some((name, as_map(add.get(name)?)?)));
     let Some((option, fields)) = given.next() else { return Vec::new() };
-    let nested = unknown(fields, is_dedup_field).map(|name| format!("{option}.{name}"));
+    let nested = unknown_names(fields, is_dedup_field).map(|name| format!("{option}.{name}"));
     nested.chain(given.map(|(name, _)| name.to_owned())).collect()
 }
 
 /// Returns the names of the fields that `is_known` rejects.
-pub fn unknown(fields: Map<'_>, is_known: fn(&str) -> bool) -> impl Iterator<Item = String> {
+pub fn unknown_names(fields: Map<'_>, is_known: fn(&str) -> bool) -> impl Iterator<Item = String> {
     fields.iter().filter_map(move |(name, _)| {
         let name = String::from_utf8_lossy(&name);
         (!is_known(&name)).then(|| name.into_owned())

@@ -3,10 +3,10 @@
 //! They are computed from retained jobs and the add log, so every entry leads to rows that the user can open.
 
 use crate::api::request::HotspotsQuery;
-use crate::api::view::{AbsorbingKey, ApiError, ErrorGroup, HotspotsView, SlowName};
-use crate::query::attention::ended_at;
+use crate::api::view::{ApiError, DuplicatedKey, ErrorGroup, HotspotsView, SlowName};
 use crate::query::core_access::read_core;
-use crate::query::job_errors::error;
+use crate::query::job_errors::last_error_message;
+use crate::query::key_alerts::finish_time;
 use crate::query::limits::LOG_STEP_MAX;
 use crate::text::words::plural;
 use onceover_broker::observe::add_log::Mark;
@@ -29,11 +29,11 @@ const ERROR_CHARS_MAX: usize = 200;
 const TIMED_NAMES_MAX: usize = 1_000;
 
 /// A finished job from any backend.
-pub struct EndedJob<'a> {
+pub struct FinishedJob<'a> {
     pub queue: &'a str,
     pub name: &'a str,
     pub started_at: Option<i64>,
-    pub ended_at: i64,
+    pub finished_at: i64,
     pub failed: bool,
     /// The error of the last failed attempt.
     pub error: Option<&'a str>,
@@ -64,15 +64,15 @@ impl Hotspots {
         }
     }
 
-    pub fn take_job(&mut self, job: &EndedJob<'_>) {
-        if !self.matches_query(job.queue, job.ended_at) {
+    pub fn record_job(&mut self, job: &FinishedJob<'_>) {
+        if !self.matches_query(job.queue, job.finished_at) {
             return;
         }
         self.jobs += 1;
         let names = entry_or_default(&mut self.run_times, job.queue);
         if let Some(started) = job.started_at.filter(|_| names.len() < TIMED_NAMES_MAX || names.contains_key(job.name))
         {
-            entry_or_default(names, job.name).record(Millis(job.ended_at - started));
+            entry_or_default(names, job.name).record(Millis(job.finished_at - started));
         }
         let Some(error) = job.error else { return };
         let example: String = error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX).collect();
@@ -91,7 +91,7 @@ impl Hotspots {
         }
     }
 
-    pub fn take_absorbed(&mut self, queue: &str, key: &str, at: i64) {
+    pub fn record_duplicate(&mut self, queue: &str, key: &str, at: i64) {
         if self.matches_query(queue, at) {
             self.adds += 1;
             *entry_or_default(entry_or_default(&mut self.deduplicated, queue), key) += 1;
@@ -108,7 +108,7 @@ impl Hotspots {
                 p95: run_time.percentile(95)?.0,
             })
         });
-        let keys = flatten(self.deduplicated).map(|(queue, key, absorbed)| AbsorbingKey { queue, key, absorbed });
+        let keys = flatten(self.deduplicated).map(|(queue, key, absorbed)| DuplicatedKey { queue, key, absorbed });
         let (jobs, adds) = (plural(self.jobs, "finished job"), plural(self.adds, "deduplicated add"));
         HotspotsView {
             errors: top_rows(self.errors.into_values(), |group| group.jobs),
@@ -126,7 +126,7 @@ impl Hotspots {
     /// Scans one page of the local broker's jobs and returns the query for the next page.
     fn scan_jobs(mut self, core: &CoreView<'_>, query: JobsQuery) -> (Hotspots, Option<JobsQuery>) {
         let page = core.engine.jobs_page(&query, core.now, &mut |job| {
-            self.take_job(&finished_job(job));
+            self.record_job(&finished_job(job));
             Look::Pass
         });
         (self, page.next.map(|next| JobsQuery { after: Some(next), ..query }))
@@ -138,7 +138,7 @@ impl Hotspots {
         for add in core.activity.marked_before(Mark::Collapsed, cursor).take(LOG_STEP_MAX) {
             last = Some(add.seq);
             if let Some((queue, key)) = add.queue().zip(add.key()) {
-                self.take_absorbed(queue, key, add.at().0);
+                self.record_duplicate(queue, key, add.at().0);
             }
         }
         (self, last)
@@ -162,14 +162,14 @@ pub async fn view(broker: &BrokerHandle, query: HotspotsQuery) -> Result<Hotspot
     Ok(hotspots.view())
 }
 
-fn finished_job(job: &Job) -> EndedJob<'_> {
-    EndedJob {
+fn finished_job(job: &Job) -> FinishedJob<'_> {
+    FinishedJob {
         queue: &job.spec.queue,
         name: &job.spec.name,
         started_at: job.started_at.map(|at| at.0),
-        ended_at: ended_at(job).0,
+        finished_at: finish_time(job).0,
         failed: job.failure().is_some(),
-        error: error(job),
+        error: last_error_message(job),
     }
 }
 

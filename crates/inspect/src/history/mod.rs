@@ -1,4 +1,4 @@
 //! The History screen: charts and hotspots.
 
-pub(crate) mod curves;
+pub(crate) mod charts;
 pub(crate) mod hotspots;

@@ -5,7 +5,7 @@ use crate::compose;
 use crate::jobs::allowed::{
     edit_refusal, fail_refusal, promote_refusal, remove_refusal, retry_refusal, return_refusal,
 };
-use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
+use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
 use crate::query::data::job_data;
 use crate::text::words::short_id;
 use onceover_broker::{BrokerHandle, CoreView};
@@ -22,8 +22,8 @@ pub async fn retry(broker: &BrokerHandle, id: String) -> Outcome {
     let job = JobId::parse(&id);
     let label = short_id(&job);
     let result = match act(broker, Command::Job(JobCommand::RetryJob { id: job.clone() })).await? {
-        Done::Yes => ActionResult { job_id: Some(id), ..done(format!("Job {label} is waiting again.")) },
-        Done::No(text) => read_core(broker, move |core| retry_refused(core, &job, &text)).await?,
+        CommandResult::Applied => ActionResult { job_id: Some(id), ..done(format!("Job {label} is waiting again.")) },
+        CommandResult::Rejected(text) => read_core(broker, move |core| retry_refused(core, &job, &text)).await?,
     };
     Ok(result)
 }
@@ -69,7 +69,7 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
     let job_id = job.clone();
     let base =
         read_core(broker, move |core| core.engine.job_by_id(&job_id).and_then(|job| job_data(core, job.key))).await?;
-    let data = match compose::typed(text, base.as_deref()) {
+    let data = match compose::parse_job_data(text, base.as_deref()) {
         Ok(data) => data,
         Err(message) => return Ok(refused(RefusalCode::Rejected, message)),
     };
@@ -80,11 +80,13 @@ pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version
         data,
     });
     let result = match act(broker, command).await? {
-        Done::Yes => ActionResult {
+        CommandResult::Applied => ActionResult {
             job_id: Some(id.to_owned()),
             ..done(format!("Updated the payload of job {}. No new job was added.", short_id(&job)))
         },
-        Done::No(text) => read_core(broker, move |core| edit_refused(core, &job, generation, &text)).await?,
+        CommandResult::Rejected(text) => {
+            read_core(broker, move |core| edit_refused(core, &job, generation, &text)).await?
+        }
     };
     Ok(result)
 }
@@ -150,8 +152,8 @@ async fn run_command(
     check: RefusalCheck,
 ) -> Outcome {
     let result = match act(broker, command).await? {
-        Done::Yes => ActionResult { job_id: Some(id.to_string()), ..done(message) },
-        Done::No(text) => {
+        CommandResult::Applied => ActionResult { job_id: Some(id.to_string()), ..done(message) },
+        CommandResult::Rejected(text) => {
             let refusal = move |core: &CoreView<'_>| match core.engine.job_by_id(&id) {
                 None => job_gone(&id),
                 Some(job) => {

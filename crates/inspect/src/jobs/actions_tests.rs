@@ -1,11 +1,11 @@
 //! Tests for single and bulk job actions, sent as UI requests.
 
 use crate::api::view::ApiErrorCode;
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use serde_json::{Value, json};
 
-fn job(bench: &Bench, id: &str) -> Value {
-    bench.ask(json!({ "type": "job", "id": id }))
+fn job(bench: &TestBroker, id: &str) -> Value {
+    bench.call(json!({ "type": "job", "id": id }))
 }
 
 fn action_status<'a>(job: &'a Value, action: &str) -> &'a Value {
@@ -21,24 +21,24 @@ fn edit(job: &Value, text: &str) -> Value {
 
 #[test]
 fn payload_edit_is_refused_after_a_concurrent_change() {
-    let bench = Bench::new("edit");
+    let bench = TestBroker::new("edit");
     bench.add(json!({ "jobId": "a", "dataText": "{\"n\": 9007199254740993}" }));
     let detail = job(&bench, "a");
     assert_eq!(action_status(&detail, "edit")["allowed"], true);
-    let text = bench.ask(json!({ "type": "jobData", "id": "a" }));
+    let text = bench.call(json!({ "type": "jobData", "id": "a" }));
     assert_eq!((&text["text"], &text["complete"]), (&json!("{\n  \"n\": 9007199254740993\n}"), &json!(true)));
-    let bad = bench.ask(edit(&detail, "{\"n\": "));
+    let bad = bench.call(edit(&detail, "{\"n\": "));
     assert_eq!((&bad["ok"], &bad["code"]), (&json!(false), &json!("rejected")));
     assert!(bad["message"].as_str().unwrap().starts_with("The data is not valid JSON: "), "{bad}");
-    assert_eq!(bench.ask(edit(&detail, "{\"n\": 2}"))["ok"], true);
+    assert_eq!(bench.call(edit(&detail, "{\"n\": 2}"))["ok"], true);
     assert_eq!(job(&bench, "a")["data"]["text"], "{\n  \"n\": 2\n}");
 
-    let stale = bench.ask(edit(&detail, "{\"n\": 3}"));
+    let stale = bench.call(edit(&detail, "{\"n\": 3}"));
     assert_eq!((&stale["ok"], &stale["code"]), (&json!(false), &json!("changed")));
     assert_eq!(stale["message"], "Nothing was saved. The payload of job a has changed since it was loaded.");
     let detail = job(&bench, "a");
     bench.pull();
-    let started = bench.ask(edit(&detail, "{\"n\": 3}"));
+    let started = bench.call(edit(&detail, "{\"n\": 3}"));
     assert_eq!(
         started["message"],
         "Nothing was saved. The job is active. A payload can be edited only before the job starts."
@@ -48,20 +48,20 @@ fn payload_edit_is_refused_after_a_concurrent_change() {
         "The job is active. A payload can be edited only before the job starts."
     );
     assert_eq!(
-        bench.ask(edit(&json!({ "row": { "id": "b" }, "generation": 1, "dataMark": "0" }), "1"))["code"],
+        bench.call(edit(&json!({ "row": { "id": "b" }, "generation": 1, "dataMark": "0" }), "1"))["code"],
         "gone"
     );
 }
 
 #[test]
 fn job_data_is_returned_without_truncation() {
-    let bench = Bench::new("whole");
+    let bench = TestBroker::new("whole");
     let data = json!({ "text": "ä".repeat(120_000) });
     bench.add(json!({ "jobId": "a", "dataText": data.to_string() }));
     let detail = job(&bench, "a");
     assert_eq!((&detail["data"]["complete"], &detail["raw"]["complete"]), (&json!(false), &json!(false)));
     let full_text = |part: &str| {
-        let text = bench.ask(json!({ "type": "jobData", "id": "a", "part": part }));
+        let text = bench.call(json!({ "type": "jobData", "id": "a", "part": part }));
         assert_eq!(text["complete"], true);
         text["text"].as_str().unwrap().to_owned()
     };
@@ -73,7 +73,7 @@ fn job_data_is_returned_without_truncation() {
 
 #[test]
 fn failing_an_active_job_clears_its_holder() {
-    let bench = Bench::new("fail");
+    let bench = TestBroker::new("fail");
     bench.add(json!({ "jobId": "a" }));
     bench.pull();
     let active = job(&bench, "a");
@@ -81,21 +81,21 @@ fn failing_an_active_job_clears_its_holder() {
         (&active["row"]["holder"]["name"], &active["row"]["holder"]["leaseMs"]),
         (&json!("worker-1"), &json!(30_000))
     );
-    assert_eq!(bench.ask(json!({ "type": "removeJob", "id": "a" }))["code"], "notPossible");
-    let failed = bench.ask(json!({ "type": "failJob", "id": "a" }));
+    assert_eq!(bench.call(json!({ "type": "removeJob", "id": "a" }))["code"], "notPossible");
+    let failed = bench.call(json!({ "type": "failJob", "id": "a" }));
     assert_eq!((&failed["ok"], &failed["message"]), (&json!(true), &json!("Marked job `a` as failed.")));
     let detail = job(&bench, "a");
     assert_eq!(
         (&detail["row"]["state"], &detail["row"]["holder"], &detail["row"]["reason"]),
         (&json!("failed"), &Value::Null, &json!("unknown"))
     );
-    let again = bench.ask(json!({ "type": "failJob", "id": "a" }));
+    let again = bench.call(json!({ "type": "failJob", "id": "a" }));
     assert_eq!(again["message"], "The job is failed. Only waiting and active jobs can be failed.");
 }
 
 #[test]
 fn job_returns_to_waiting_after_its_worker_disconnects() {
-    let bench = Bench::new("return");
+    let bench = TestBroker::new("return");
     bench.add(json!({ "jobId": "a" }));
     assert_eq!(
         action_status(&job(&bench, "a"), "return")["reason"],
@@ -105,20 +105,20 @@ fn job_returns_to_waiting_after_its_worker_disconnects() {
     bench.pull();
     let active = job(&bench, "a");
     assert!(active["row"]["holder"]["goneSince"].is_i64());
-    assert_eq!(bench.ask(json!({ "type": "returnJob", "id": "a" }))["message"], "Job `a` is waiting again.");
+    assert_eq!(bench.call(json!({ "type": "returnJob", "id": "a" }))["message"], "Job `a` is waiting again.");
     assert_eq!(job(&bench, "a")["row"]["state"], "waiting");
 }
 
 #[test]
 fn bulk_action_reports_skipped_jobs() {
-    let bench = Bench::new("bulk");
+    let bench = TestBroker::new("bulk");
     for index in 0..1_200 {
         bench.add(json!({ "jobId": format!("job-{index}"), "dedupId": null, "ttlMs": null, "delayMs": 60_000 }));
     }
     bench.add(json!({ "jobId": "ready", "dedupId": null, "ttlMs": null }));
     bench.pull();
     let all = json!({ "by": "matching", "queue": "q", "state": null, "filter": "" });
-    let preview = bench.ask(json!({ "type": "jobsPreview", "action": "remove", "jobs": all }));
+    let preview = bench.call(json!({ "type": "jobsPreview", "action": "remove", "jobs": all }));
     assert_eq!(
         (&preview["total"], &preview["possible"], &preview["note"]),
         (&json!(1_201), &json!(1_200), &Value::Null)
@@ -126,19 +126,19 @@ fn bulk_action_reports_skipped_jobs() {
     assert_eq!((&preview["counts"]["delayed"], &preview["counts"]["active"]), (&json!(1_200), &json!(1)));
     assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
 
-    let promoted = bench.ask(json!({ "type": "bulkJobs", "action": "promote", "jobs": { "by": "ids", "ids": ["job-7", "ready", "nobody"] } }));
+    let promoted = bench.call(json!({ "type": "bulkJobs", "action": "promote", "jobs": { "by": "ids", "ids": ["job-7", "ready", "nobody"] } }));
     assert_eq!(promoted["message"], "Promoted 1 job. 2 were skipped.");
     let reasons: Vec<&Value> =
         promoted["leftAlone"].as_array().unwrap().iter().map(|skipped| &skipped["reason"]).collect();
     assert_eq!(reasons, ["The job is active. Only delayed jobs can be run now.", "Job `nobody` no longer exists."]);
 
-    let removed = bench.ask(json!({ "type": "bulkJobs", "action": "remove", "jobs": all }));
+    let removed = bench.call(json!({ "type": "bulkJobs", "action": "remove", "jobs": all }));
     assert_eq!((&removed["ok"], &removed["message"]), (&json!(true), &json!("Removed 1,200 jobs. 1 was skipped.")));
     assert_eq!(removed["leftAlone"][0]["id"], "ready");
-    assert_eq!(bench.ask(json!({ "type": "jobs", "queue": "q", "limit": 10 }))["counts"]["all"], 1);
-    let retried = bench.ask(json!({ "type": "bulkJobs", "action": "retry", "jobs": all }));
+    assert_eq!(bench.call(json!({ "type": "jobs", "queue": "q", "limit": 10 }))["counts"]["all"], 1);
+    let retried = bench.call(json!({ "type": "bulkJobs", "action": "retry", "jobs": all }));
     assert_eq!((&retried["ok"], &retried["message"]), (&json!(false), &json!("Retried 0 jobs. 1 was skipped.")));
-    let refused = bench.refused(json!({ "type": "bulkJobs", "action": "pause", "jobs": all }));
+    let refused = bench.call_err(json!({ "type": "bulkJobs", "action": "pause", "jobs": all }));
     assert_eq!(
         (refused.code, refused.message.as_str()),
         (ApiErrorCode::BadRequest, "action: must be retry, remove or promote")
@@ -147,7 +147,7 @@ fn bulk_action_reports_skipped_jobs() {
 
 #[test]
 fn job_links_to_the_add_that_created_it() {
-    let bench = Bench::new("made-by");
+    let bench = TestBroker::new("made-by");
     bench.add(json!({}));
     let second = bench.add(json!({}));
     let detail = job(&bench, second["jobId"].as_str().unwrap());
@@ -156,22 +156,23 @@ fn job_links_to_the_add_that_created_it() {
 
 #[test]
 fn a_queue_is_drained_cleaned_and_obliterated() {
-    let bench = Bench::new("queue");
+    let bench = TestBroker::new("queue");
     for id in ["a", "b", "c"] {
         bench.add(json!({ "jobId": id, "dedupId": null, "ttlMs": null }));
     }
     bench.pull();
-    bench.ask(json!({ "type": "failJob", "id": "a" }));
-    let drained = bench.ask(json!({ "type": "drainQueue", "queue": "q" }));
+    bench.call(json!({ "type": "failJob", "id": "a" }));
+    let drained = bench.call(json!({ "type": "drainQueue", "queue": "q" }));
     assert_eq!(drained["message"], "Drained `q`: 2 jobs removed.");
-    let too_recent = bench.ask(json!({ "type": "cleanQueue", "queue": "q", "state": "failed", "olderThanMs": 60_000 }));
+    let too_recent =
+        bench.call(json!({ "type": "cleanQueue", "queue": "q", "state": "failed", "olderThanMs": 60_000 }));
     assert_eq!(too_recent["message"], "No jobs are that old. Nothing was removed.");
-    let cleaned = bench.ask(json!({ "type": "cleanQueue", "queue": "q", "state": "failed", "olderThanMs": 0 }));
+    let cleaned = bench.call(json!({ "type": "cleanQueue", "queue": "q", "state": "failed", "olderThanMs": 0 }));
     assert_eq!(cleaned["message"], "Cleaned `q`: 1 job removed.");
-    let invalid = bench.refused(json!({ "type": "cleanQueue", "queue": "q", "state": "active", "olderThanMs": 0 }));
+    let invalid = bench.call_err(json!({ "type": "cleanQueue", "queue": "q", "state": "active", "olderThanMs": 0 }));
     assert_eq!(invalid.message, "state: must be completed, failed, waiting, prioritized or delayed");
     bench.add(json!({}));
-    assert_eq!(bench.ask(json!({ "type": "obliterateQueue", "queue": "q" }))["ok"], true);
-    assert_eq!(bench.ask(json!({ "type": "queues" }))["rows"], json!([]));
-    assert_eq!(bench.ask(json!({ "type": "drainQueue", "queue": "q" }))["code"], "gone");
+    assert_eq!(bench.call(json!({ "type": "obliterateQueue", "queue": "q" }))["ok"], true);
+    assert_eq!(bench.call(json!({ "type": "queues" }))["rows"], json!([]));
+    assert_eq!(bench.call(json!({ "type": "drainQueue", "queue": "q" }))["code"], "gone");
 }

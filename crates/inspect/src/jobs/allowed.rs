@@ -3,8 +3,8 @@
 
 use crate::api::view::{Action, ActionStatus};
 use crate::jobs::detail::creating_add;
-use crate::query::attention::KeyInspector;
-use crate::query::data::{can_replay, whole_data};
+use crate::query::data::{can_replay, full_payload};
+use crate::query::key_alerts::KeyInspector;
 use crate::text::words::{self, short_id};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::{Job, StoredState};
@@ -73,7 +73,7 @@ pub fn return_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
 
 fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match creating_add(core, job) {
-        Some(entry) => can_replay(entry, whole_data(core, entry).is_some()).reason,
+        Some(entry) => can_replay(entry, full_payload(core, entry).is_some()).reason,
         None => Some("The job's add is no longer in the add log.".to_owned()),
     }
 }

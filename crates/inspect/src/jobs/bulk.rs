@@ -1,14 +1,14 @@
 //! Bulk job actions and their previews. Jobs that do not allow the action are skipped and reported with a reason; the
 //! other changes are not rolled back.
 
-use crate::api::request::{JobsChosen, JobsQuery};
+use crate::api::request::{JobSelection, JobsQuery};
 use crate::api::view::{Action, ActionResult, ApiError, ApiErrorCode, JobCounts, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::{promote_refusal, remove_refusal, retry_refusal};
-use crate::jobs::row::{self, MatchAll, Question};
-use crate::query::attention::KeyInspector;
+use crate::jobs::row::{self, MatchAll, ParsedQuery};
 use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::query::limits::{BULK_AT_ONCE, BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::key_alerts::KeyInspector;
+use crate::query::limits::{BULK_BATCH_SIZE, BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::text::words::{count, plural};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
@@ -27,11 +27,11 @@ pub enum BulkAction {
 /// The parsed form of a request's job selection.
 pub enum Selection {
     Ids(Vec<String>),
-    Matching(Box<Question>),
+    Matching(Box<ParsedQuery>),
 }
 
 impl BulkAction {
-    pub fn of(action: Action) -> Result<BulkAction, ApiError> {
+    pub fn from_action(action: Action) -> Result<BulkAction, ApiError> {
         match action {
             Action::Retry => Ok(BulkAction::Retry),
             Action::Remove => Ok(BulkAction::Remove),
@@ -46,7 +46,7 @@ impl BulkAction {
             | Action::Return
             | Action::Drain
             | Action::Clean
-            | Action::Obliterate => Err(bad("action: must be retry, remove or promote")),
+            | Action::Obliterate => Err(bad_request("action: must be retry, remove or promote")),
         }
     }
 
@@ -67,7 +67,7 @@ impl BulkAction {
     }
 
     /// Formats the result message, such as "Retried 3 jobs."
-    pub fn sentence(self, jobs: u64) -> String {
+    pub fn message(self, jobs: u64) -> String {
         let jobs = plural(jobs, "job");
         match self {
             BulkAction::Retry => format!("Retried {jobs}."),
@@ -77,20 +77,20 @@ impl BulkAction {
     }
 }
 
-pub fn parse_selection(jobs: JobsChosen) -> Result<Selection, ApiError> {
+pub fn parse_selection(jobs: JobSelection) -> Result<Selection, ApiError> {
     match jobs {
-        JobsChosen::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
-            Err(bad(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))))
+        JobSelection::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
+            Err(bad_request(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))))
         }
-        JobsChosen::Ids { ids } => Ok(Selection::Ids(ids)),
-        JobsChosen::Matching { queue, state, filter, exactly } => {
+        JobSelection::Ids { ids } => Ok(Selection::Ids(ids)),
+        JobSelection::Matching { queue, state, filter, exactly } => {
             let query = JobsQuery { queue, state, filter, exactly, after: None, limit: 0 };
-            Ok(Selection::Matching(Box::new(row::question(&query)?)))
+            Ok(Selection::Matching(Box::new(row::parse_query(&query)?)))
         }
     }
 }
 
-pub fn bad(message: &str) -> ApiError {
+pub fn bad_request(message: &str) -> ApiError {
     ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() }
 }
 
@@ -113,8 +113,8 @@ async fn resolve(broker: &BrokerHandle, selection: Selection) -> Result<(Vec<Job
 }
 
 /// Returns what the action would do, without changing anything.
-pub async fn preview(broker: &BrokerHandle, action: Action, jobs: JobsChosen) -> Result<JobsPreview, ApiError> {
-    let (action, jobs) = (BulkAction::of(action)?, parse_selection(jobs)?);
+pub async fn preview(broker: &BrokerHandle, action: Action, jobs: JobSelection) -> Result<JobsPreview, ApiError> {
+    let (action, jobs) = (BulkAction::from_action(action)?, parse_selection(jobs)?);
     let (ids, more) = resolve(broker, jobs).await?;
     read_core(broker, move |core| build_preview(core, action, &ids, more)).await
 }
@@ -151,15 +151,15 @@ fn counts(core: &CoreView<'_>, found: &[&Job]) -> JobCounts {
     counts
 }
 
-pub async fn act(broker: &BrokerHandle, action: Action, jobs: JobsChosen) -> Outcome {
-    run(broker, BulkAction::of(action)?, parse_selection(jobs)?).await
+pub async fn apply(broker: &BrokerHandle, action: Action, jobs: JobSelection) -> Outcome {
+    run(broker, BulkAction::from_action(action)?, parse_selection(jobs)?).await
 }
 
 async fn run(broker: &BrokerHandle, action: BulkAction, selection: Selection) -> Outcome {
     let (ids, _) = resolve(broker, selection).await?;
     let mut changed = 0_u64;
     let mut refused_ids = Vec::new();
-    for batch in ids.chunks(BULK_AT_ONCE) {
+    for batch in ids.chunks(BULK_BATCH_SIZE) {
         // Send the whole batch before awaiting the first reply, so that its commands share a commit.
         let pending: Vec<_> = batch.iter().map(|id| broker.begin(action.command(id.clone()))).collect();
         for (id, response) in batch.iter().zip(pending) {
@@ -173,8 +173,8 @@ async fn run(broker: &BrokerHandle, action: BulkAction, selection: Selection) ->
     let skipped_count = refused_ids.len() as u64;
     let skipped = read_core(broker, move |core| skipped_rows(core, action, &refused_ids)).await?;
     let message = match skipped_count {
-        0 => action.sentence(changed),
-        skipped_count => format!("{} {} skipped.", action.sentence(changed), were(skipped_count)),
+        0 => action.message(changed),
+        skipped_count => format!("{} {} skipped.", action.message(changed), count_with_verb(skipped_count)),
     };
     let result =
         if changed == 0 && skipped_count > 0 { refused(RefusalCode::NotPossible, message) } else { done(message) };
@@ -182,7 +182,7 @@ async fn run(broker: &BrokerHandle, action: BulkAction, selection: Selection) ->
 }
 
 /// Formats `1 was` or `3 were`.
-pub fn were(number: u64) -> String {
+pub fn count_with_verb(number: u64) -> String {
     format!("{} {}", count(number), if number == 1 { "was" } else { "were" })
 }
 
@@ -196,6 +196,6 @@ fn skipped_rows(core: &CoreView<'_>, action: BulkAction, ids: &[JobId]) -> Vec<S
 }
 
 fn partial_failure(action: BulkAction, changed: u64, error: &str) -> ActionResult {
-    let message = format!("{} The action then stopped with an error: {error}", action.sentence(changed));
+    let message = format!("{} The action then stopped with an error: {error}", action.message(changed));
     refused(RefusalCode::NotPossible, message)
 }

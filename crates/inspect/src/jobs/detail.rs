@@ -4,14 +4,14 @@ use crate::api::request::JobPart;
 use crate::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
 use crate::jobs::allowed;
 use crate::jobs::family::family;
-use crate::jobs::life::life_spans;
+use crate::jobs::lifecycle::life_spans;
 use crate::jobs::record::record;
 use crate::jobs::row::row;
 use crate::payload;
-use crate::query::attention::{KeyInspector, ended_at};
 use crate::query::core_access::{not_found, read_core};
-use crate::query::data::{job_data, shown};
-use crate::query::job_errors::errors;
+use crate::query::data::{job_data, payload_text};
+use crate::query::job_errors::attempt_errors;
+use crate::query::key_alerts::{KeyInspector, finish_time};
 use crate::query::limits::{JOB_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
 use crate::text::options::options;
 use crate::text::words;
@@ -22,7 +22,7 @@ use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
 
-pub async fn open(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
+pub async fn get(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
     let missing = job_not_found(&id);
     read_core(broker, move |core| find(core, &id)).await?.ok_or(missing)
 }
@@ -56,9 +56,9 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
         add_seq: creating_add(core, job).map(|entry| entry.seq),
         progress: progress(job),
         raw: truncated_record(core, job, data.as_deref(), result.as_deref()),
-        data: data.as_deref().map_or_else(empty_text, |data| shown(data, data.len())),
-        result: result.as_deref().map(|result| shown(result, result.len())),
-        errors: errors(job),
+        data: data.as_deref().map_or_else(empty_text, |data| payload_text(data, data.len())),
+        result: result.as_deref().map(|result| payload_text(result, result.len())),
+        errors: attempt_errors(job),
         timeline: timeline(core, job),
         logs: job.rare().map_or_else(Vec::new, |rare| rare.logs.iter().map(log_line).collect()),
         not_loaded: Vec::new(),
@@ -90,8 +90,8 @@ pub fn full_text(core: &CoreView<'_>, id: &str, part: JobPart, plain: bool) -> O
 
 /// Returns the job's record, truncated to `TEXT_BYTES_MAX`.
 fn truncated_record(core: &CoreView<'_>, job: &Job, data: Option<&[u8]>, result: Option<&[u8]>) -> Text {
-    let mut text = record(core, job, data, result, |bytes| shown(bytes, bytes.len()).text);
-    let is_truncated = |bytes: &[u8]| !shown(bytes, bytes.len()).complete;
+    let mut text = record(core, job, data, result, |bytes| payload_text(bytes, bytes.len()).text);
+    let is_truncated = |bytes: &[u8]| !payload_text(bytes, bytes.len()).complete;
     let complete = text.len() <= TEXT_BYTES_MAX && !data.is_some_and(is_truncated) && !result.is_some_and(is_truncated);
     text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
     let bytes = data.map_or(0, <[u8]>::len) + result.map_or(0, <[u8]>::len);
@@ -118,7 +118,7 @@ fn times(core: &CoreView<'_>, job: &Job) -> Vec<TimeEntry> {
         ("runs", Some(job.run_at).filter(|_| delayed)),
         ("started", job.started_at),
         ("last heartbeat", Some(job.last_heartbeat).filter(|_| has_heartbeat)),
-        ("finished", (!job.is_live()).then(|| ended_at(job))),
+        ("finished", (!job.is_live()).then(|| finish_time(job))),
     ];
     let present = times.into_iter().filter_map(|(label, at)| Some((label, at?)));
     present.map(|(label, at)| TimeEntry { label: label.to_owned(), at: at.0 }).collect()

@@ -3,7 +3,7 @@
 use super::*;
 
 fn split_match(text: &str, word: &str) -> Option<(String, String, String)> {
-    let found = around("data", text, &Needle::new(word).unwrap())?;
+    let found = excerpt_around("data", text, &Needle::new(word).unwrap())?;
     Some((found.before, found.word, found.after))
 }
 

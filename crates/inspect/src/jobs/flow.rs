@@ -2,9 +2,9 @@
 
 use crate::api::view::{ApiError, FlowJob, FlowView, JobState};
 use crate::jobs::detail::job_not_found;
-use crate::jobs::life::first_line;
+use crate::jobs::lifecycle::first_line;
 use crate::query::core_access::read_core;
-use crate::query::job_errors::error;
+use crate::query::job_errors::last_error_message;
 use crate::query::limits::FLOW_JOBS_MAX;
 use crate::text::words::{code, count, plural, state_view};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -32,13 +32,13 @@ impl<N: Clone + Eq + Hash> Tree<N> {
     }
 
     /// Returns the next job to read, or `None` if the tree is complete or full.
-    pub fn wanted(&self) -> Option<N> {
+    pub fn next_job(&self) -> Option<N> {
         self.queue.front().filter(|_| self.jobs.len() < self.max_jobs).map(|(name, _)| name.clone())
     }
 
     /// Adds the next job and queues its children. `optional` means that its parent no longer waits for it, whatever its
     /// state.
-    pub fn take(&mut self, job: FlowJob, optional: bool, children: impl IntoIterator<Item = N>) {
+    pub fn push(&mut self, job: FlowJob, optional: bool, children: impl IntoIterator<Item = N>) {
         let index = self.jobs.len();
         if let Some((_, parent)) = self.queue.pop_front() {
             self.jobs[parent].children.push(index as u32);
@@ -49,7 +49,7 @@ impl<N: Clone + Eq + Hash> Tree<N> {
         self.queue.extend(unvisited.map(|name| (name, index)));
     }
 
-    pub fn view(mut self) -> FlowView {
+    pub fn into_view(mut self) -> FlowView {
         // For each job, the failed or missing job at or below it that blocks it.
         let mut blockers: Vec<Option<usize>> = vec![None; self.jobs.len()];
         for index in (0..self.jobs.len()).rev() {
@@ -98,7 +98,7 @@ pub async fn view(broker: &BrokerHandle, id: String) -> Result<FlowView, ApiErro
     let missing = job_not_found(&id);
     let read =
         move |core: &CoreView<'_>| Some(build_tree(core, root(core, core.engine.job_by_id(&JobId::parse(&id))?)));
-    Ok(read_core(broker, read).await?.ok_or(missing)?.view())
+    Ok(read_core(broker, read).await?.ok_or(missing)?.into_view())
 }
 
 fn root<'a>(core: &CoreView<'a>, job: &'a Job) -> &'a Job {
@@ -120,11 +120,15 @@ fn build_tree(core: &CoreView<'_>, root: &Job) -> Tree<JobId> {
                 awaited.extend(core.engine.waits_for(job.key));
                 let state = state_view(Some(job.state_name(core.now)));
                 let children = job.children_ids().iter().chain(job.depends_on()).cloned();
-                tree.take(node(id.to_string(), &job.spec.name, &job.spec.queue, state, error(job)), optional, children);
+                tree.push(
+                    node(id.to_string(), &job.spec.name, &job.spec.queue, state, last_error_message(job)),
+                    optional,
+                    children,
+                );
             }
-            None => tree.take(node(id.to_string(), "", "", JobState::Gone, None), optional, []),
+            None => tree.push(node(id.to_string(), "", "", JobState::Gone, None), optional, []),
         }
-        next = tree.wanted();
+        next = tree.next_job();
     }
     tree
 }

@@ -3,7 +3,7 @@
 //! Nil fields are omitted. The payload and result are inserted as text, so numbers are not rounded.
 
 use crate::payload::quoted;
-use crate::query::job_errors::error;
+use crate::query::job_errors::last_error_message;
 use crate::text::options::options;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
@@ -55,7 +55,7 @@ pub fn record(
     if let Some(result) = result {
         fields.push(("returnvalue".to_owned(), nested(result)));
     }
-    if let Some(error) = error(job) {
+    if let Some(error) = last_error_message(job) {
         fields.push(("failedReason".to_owned(), quoted(error)));
     }
     json_object(&fields)

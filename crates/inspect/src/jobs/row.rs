@@ -2,15 +2,15 @@
 //!
 //! The engine defines the order: active, ready, delayed, waiting-children, failed, completed.
 
-use crate::api::request::{Exactly, JobsQuery};
+use crate::api::request::{ExactMatch, JobsQuery};
 use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
-use crate::jobs::found;
+use crate::jobs::excerpt;
 use crate::payload::Needle;
-use crate::query::attention::{KeyInspector, ended_at};
 use crate::query::core_access::run_search;
-use crate::query::data::searched;
-use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_is};
-use crate::query::job_errors::error;
+use crate::query::data::search_payload;
+use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches};
+use crate::query::job_errors::last_error_message;
+use crate::query::key_alerts::{KeyInspector, finish_time};
 use crate::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use crate::query::worker::worker;
 use crate::text::words::{self, count};
@@ -40,7 +40,7 @@ pub enum Field {
     /// Time since the job failed permanently.
     Failed,
     Added,
-    Ended,
+    Finished,
 }
 
 const FIELDS: Fields<Field> = &[
@@ -56,17 +56,17 @@ const FIELDS: Fields<Field> = &[
     ("age", Kind::Duration, Field::Age),
     ("reason", Kind::Text, Field::Reason),
     ("failed", Kind::Duration, Field::Failed),
-    ("added", Kind::Moment, Field::Added),
-    ("finished", Kind::Moment, Field::Ended),
-    ("ended", Kind::Moment, Field::Ended),
+    ("added", Kind::Timestamp, Field::Added),
+    ("finished", Kind::Timestamp, Field::Finished),
+    ("ended", Kind::Timestamp, Field::Finished),
 ];
 
 /// Returns a page of jobs. The page may be partial if the search reaches `SEARCH_TIME_MAX`.
 pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, ApiError> {
-    Ok(run_search(broker, Search::new(question(query)?), Search::step, Search::is_done).await?.page())
+    Ok(run_search(broker, Search::new(parse_query(query)?), Search::step, Search::is_done).await?.page())
 }
 
-pub struct Question {
+pub struct ParsedQuery {
     pub(crate) filter: Filter<Field>,
     page: EngineQuery,
     /// Number of jobs scanned so far, including by earlier pages.
@@ -74,7 +74,7 @@ pub struct Question {
 }
 
 /// Validates a query's state, cursor and filter.
-pub fn question(query: &JobsQuery) -> Result<Question, ApiError> {
+pub fn parse_query(query: &JobsQuery) -> Result<ParsedQuery, ApiError> {
     let bad_request = |message: &str| ApiError { code: ApiErrorCode::BadRequest, message: message.to_owned() };
     if query.state == Some(JobState::Gone) {
         return Err(bad_request("state: gone applies only to key owners, not to jobs"));
@@ -93,20 +93,20 @@ pub fn question(query: &JobsQuery) -> Result<Question, ApiError> {
         after,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
     };
-    Ok(Question { filter: filter(query)?, page, scanned })
+    Ok(ParsedQuery { filter: parse_filter(query)?, page, scanned })
 }
 
 /// Parses the query's filter and exact match. The caller applies `queue` and `state`.
-pub fn filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
+pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
     let filter = Filter::parse(&query.filter, FIELDS)?;
     Ok(match &query.exactly {
-        Some(Exactly::Key { queue, key }) => filter.with_exactly(Field::Key, key).with_exactly(Field::Queue, queue),
-        Some(Exactly::Job { id }) => filter.with_exactly(Field::Id, id),
+        Some(ExactMatch::Key { queue, key }) => filter.with_exact(Field::Key, key).with_exact(Field::Queue, queue),
+        Some(ExactMatch::Job { id }) => filter.with_exact(Field::Id, id),
         None => filter,
     })
 }
 
-impl Question {
+impl ParsedQuery {
     fn scan(&self, core: &CoreView<'_>, page: &EngineQuery) -> EnginePage {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         core.engine.jobs_page(page, core.now, &mut |job| match budget.get() {
@@ -118,13 +118,13 @@ impl Question {
 
 /// An incremental search for one page of jobs. Each step does bounded work, so the core can serve clients in between.
 pub struct Search {
-    query: Question,
+    query: ParsedQuery,
     result: Option<JobsPage>,
 }
 
 impl Search {
     #[must_use]
-    pub fn new(query: Question) -> Search {
+    pub fn new(query: ParsedQuery) -> Search {
         Search { query, result: None }
     }
 
@@ -135,14 +135,14 @@ impl Search {
             None => empty_page(core, &self.query),
         };
         let found = self.query.scan(core, &self.query.page);
-        let Question { page: remaining, scanned, filter } = &mut self.query;
+        let ParsedQuery { page: remaining, scanned, filter } = &mut self.query;
         *scanned += found.scanned as u64;
         remaining.limit -= found.jobs.len();
         page.next = found.next.as_ref().map(|next| format!("{scanned}:{next}"));
         remaining.after = found.next;
         let jobs = found.jobs.iter().filter_map(|key| core.engine.job_by_key(*key));
         let jobs: Vec<&Job> = jobs.collect();
-        let matches = jobs.iter().map(|job| found::find_match(core, job, filter.words()));
+        let matches = jobs.iter().map(|job| excerpt::find_match(core, job, filter.words()));
         let rows = rows(core, jobs.iter().copied()).into_iter().zip(matches);
         page.rows.extend(rows.map(|(row, found)| JobRow { found, ..row }));
         let total = core.engine.listed_len(remaining.queue.as_deref(), remaining.state) as u64;
@@ -167,10 +167,10 @@ impl Search {
 }
 
 /// Returns a page with counts but no rows. Matches are counted only as far as one step reaches.
-fn empty_page(core: &CoreView<'_>, query: &Question) -> JobsPage {
+fn empty_page(core: &CoreView<'_>, query: &ParsedQuery) -> JobsPage {
     let page = &query.page;
     let counts = chip_counts(core.engine.counts(page.queue.as_deref()));
-    let unfiltered = page.state.map_or(counts.all, |state| count_of(&counts, words::state_view(Some(state))));
+    let unfiltered = page.state.map_or(counts.all, |state| count_in_state(&counts, words::state_view(Some(state))));
     let (total, counted) = if query.filter.is_empty() {
         (unfiltered, true)
     } else {
@@ -185,7 +185,7 @@ fn empty_page(core: &CoreView<'_>, query: &Question) -> JobsPage {
         next: None,
         total,
         counted,
-        hidden: counts_of(core.engine.counts(None)).saturating_sub(total),
+        hidden: total_count(core.engine.counts(None)).saturating_sub(total),
         counts,
         note: None,
     }
@@ -193,7 +193,7 @@ fn empty_page(core: &CoreView<'_>, query: &Question) -> JobsPage {
 
 /// An incremental search for all matching jobs, up to a limit.
 pub struct MatchAll {
-    query: Question,
+    query: ParsedQuery,
     pub jobs: Vec<Generation>,
     /// Whether more jobs may match.
     pub more: bool,
@@ -201,7 +201,7 @@ pub struct MatchAll {
 
 impl MatchAll {
     #[must_use]
-    pub fn new(mut query: Question, max: usize) -> MatchAll {
+    pub fn new(mut query: ParsedQuery, max: usize) -> MatchAll {
         query.page = EngineQuery { after: None, limit: max, ..query.page };
         MatchAll { query, jobs: Vec::new(), more: true }
     }
@@ -225,7 +225,7 @@ impl MatchAll {
 /// Returns the counts for the state chips. Ready jobs in a paused queue count as waiting.
 fn chip_counts(counts: reply::JobCounts) -> JobCounts {
     JobCounts {
-        all: counts_of(counts),
+        all: total_count(counts),
         waiting: counts.waiting + counts.paused,
         prioritized: counts.prioritized,
         delayed: counts.delayed,
@@ -236,12 +236,12 @@ fn chip_counts(counts: reply::JobCounts) -> JobCounts {
     }
 }
 
-pub fn counts_of(counts: reply::JobCounts) -> u64 {
+pub fn total_count(counts: reply::JobCounts) -> u64 {
     let live = counts.waiting + counts.paused + counts.prioritized + counts.delayed + counts.active;
     live + counts.waiting_children + counts.completed + counts.failed
 }
 
-pub fn count_of(counts: &JobCounts, state: JobState) -> u64 {
+pub fn count_in_state(counts: &JobCounts, state: JobState) -> u64 {
     match state {
         JobState::Waiting => counts.waiting,
         JobState::Prioritized => counts.prioritized,
@@ -268,12 +268,12 @@ impl Row<Field> for FilterRow<'_> {
         match field {
             Field::Queue => matches(&job.spec.queue),
             Field::State => matches(job.state_name(self.now).as_str()),
-            Field::Id => id_is(&job.id, matches),
+            Field::Id => id_matches(&job.id, matches),
             Field::Name => matches(&job.spec.name),
             Field::Key => job.dedup_key.as_ref().is_some_and(|key| matches(key)),
-            Field::Error => error(job).is_some_and(matches),
+            Field::Error => last_error_message(job).is_some_and(matches),
             Field::Reason => job.failure().is_some_and(|failure| matches(failure.reason.as_str())),
-            Field::Attempts | Field::Priority | Field::Age | Field::Added | Field::Ended | Field::Failed => false,
+            Field::Attempts | Field::Priority | Field::Age | Field::Added | Field::Finished | Field::Failed => false,
         }
     }
 
@@ -282,7 +282,7 @@ impl Row<Field> for FilterRow<'_> {
             Field::Attempts => Some(i64::from(attempts_made(self.job))),
             Field::Priority => Some(i64::from(self.job.priority)),
             Field::Added => Some(self.job.created_at.0),
-            Field::Ended => (!self.job.is_live()).then(|| ended_at(self.job).0),
+            Field::Finished => (!self.job.is_live()).then(|| finish_time(self.job).0),
             Field::Age => Some(self.now.since(self.job.created_at).0),
             Field::Failed => self.job.failure().map(|failure| self.now.since(failure.entered_at).0),
             Field::Queue | Field::State | Field::Id | Field::Name | Field::Key | Field::Error | Field::Reason => None,
@@ -295,9 +295,9 @@ impl Row<Field> for FilterRow<'_> {
         matches(&job.spec.name)
             || matches(&job.spec.queue)
             || job.dedup_key.as_ref().is_some_and(|key| matches(key))
-            || error(job).is_some_and(matches)
+            || last_error_message(job).is_some_and(matches)
             || id_has_word(&job.id, word)
-            || matches!(&job.data, Blob::InMemory(data) if searched(data, word, self.budget))
+            || matches!(&job.data, Blob::InMemory(data) if search_payload(data, word, self.budget))
     }
 }
 
@@ -329,8 +329,8 @@ pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobR
         created_at: Some(job.created_at.0),
         run_at: (state == JobState::Delayed).then_some(job.run_at.0),
         started_at: job.started_at.map(|at| at.0),
-        finished_at: (!job.is_live()).then(|| ended_at(job).0),
-        error: error(job).and_then(|error| error.lines().next()).map(str::to_owned),
+        finished_at: (!job.is_live()).then(|| finish_time(job).0),
+        error: last_error_message(job).and_then(|error| error.lines().next()).map(str::to_owned),
         stalls: job.stall_count,
         holder: holder(core, inspector, job),
         reason: job.failure().map(|failure| failure.reason.as_str().to_owned()),

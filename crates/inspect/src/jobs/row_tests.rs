@@ -1,25 +1,25 @@
 //! Tests for job searches, including those that take several steps.
 
 use super::*;
-use crate::testing::{Bench, spec};
+use crate::testing::{TestBroker, spec};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use serde_json::{Value, json};
 
 #[test]
 fn large_search_runs_in_steps_and_reports_progress() {
-    let bench = Bench::new("steps");
+    let bench = TestBroker::new("steps");
     let named =
         |index: usize| JobSpec { name: Arc::from(if index == 24_999 { "last" } else { "other" }), ..spec(None) };
     let adds = (0..25_000).map(|index| Add::new(named(index)));
     let handle = bench.broker.as_ref().unwrap().handle();
-    bench.wait(handle.act(Command::PushBulk { adds: adds.collect() })).unwrap();
+    bench.block_on(handle.act(Command::PushBulk { adds: adds.collect() })).unwrap();
     let query = |after: &Value| {
         let query = json!({ "queue": null, "state": null, "filter": "name:last", "after": after, "limit": 5 });
-        Search::new(question(&serde_json::from_value(query).unwrap()).unwrap())
+        Search::new(parse_query(&serde_json::from_value(query).unwrap()).unwrap())
     };
     let step = |search: Search| {
-        let search = bench.wait(handle.view(|core| search.step(core))).unwrap();
+        let search = bench.block_on(handle.view(|core| search.step(core))).unwrap();
         (search.is_done(), serde_json::to_value(search.page()).unwrap())
     };
     let (done, first) = step(query(&Value::Null));
@@ -31,23 +31,24 @@ fn large_search_runs_in_steps_and_reports_progress() {
     assert_eq!((done, &third["note"], &third["next"]), (true, &Value::Null, &Value::Null));
     assert_eq!(third["rows"][0]["name"], "last");
     // A request runs as many steps as its time limit allows, so a slow machine needs several requests.
-    let fetch = |after: &Value| bench.ask(json!({ "type": "jobs", "filter": "name:last", "after": after, "limit": 5 }));
+    let fetch =
+        |after: &Value| bench.call(json!({ "type": "jobs", "filter": "name:last", "after": after, "limit": 5 }));
     let mut page = fetch(&Value::Null);
     while !page["next"].is_null() {
         page = fetch(&page["next"]);
     }
     assert_eq!((&page["rows"][0]["name"], &page["note"]), (&json!("last"), &Value::Null));
-    let page = bench.ask(json!({ "type": "jobs", "limit": 5 }));
+    let page = bench.call(json!({ "type": "jobs", "limit": 5 }));
     assert_eq!((&page["total"], page["rows"].as_array().unwrap().len()), (&json!(25_000), 5));
     assert_eq!(
-        bench.refused(json!({ "type": "jobs", "after": "nonsense", "limit": 5 })).message,
+        bench.call_err(json!({ "type": "jobs", "after": "nonsense", "limit": 5 })).message,
         "after: invalid cursor for this list"
     );
 }
 
 #[test]
 fn multi_word_search_finds_large_jobs() {
-    let bench = Bench::new("words");
+    let bench = TestBroker::new("words");
     let long = "x".repeat(300_000);
     for index in 0..40 {
         let text = json!({ "at": index, "city": "Lisbon", "long": long, "street": "Rua do Ouro" }).to_string();
@@ -56,7 +57,7 @@ fn multi_word_search_finds_large_jobs() {
     let search_all = |filter: &str| {
         let (mut found, mut after, mut first) = (0, Value::Null, Value::Null);
         loop {
-            let page = bench.ask(json!({ "type": "jobs", "filter": filter, "after": after, "limit": 7 }));
+            let page = bench.call(json!({ "type": "jobs", "filter": filter, "after": after, "limit": 7 }));
             found += page["rows"].as_array().unwrap().len();
             after = page["next"].clone();
             if first.is_null() {
@@ -78,26 +79,26 @@ fn multi_word_search_finds_large_jobs() {
     assert_eq!(first["rows"][0]["found"], excerpt);
 
     let matching = json!({ "by": "matching", "queue": null, "state": null, "filter": "Lisbon Rua" });
-    let preview = bench.ask(json!({ "type": "jobsPreview", "action": "remove", "jobs": matching }));
+    let preview = bench.call(json!({ "type": "jobsPreview", "action": "remove", "jobs": matching }));
     assert_eq!(preview["total"], 40);
-    let removed = bench.ask(json!({ "type": "bulkJobs", "action": "remove", "jobs": matching }));
+    let removed = bench.call(json!({ "type": "bulkJobs", "action": "remove", "jobs": matching }));
     assert_eq!(removed["message"], "Removed 40 jobs.");
 }
 
 #[test]
 fn exact_match_selects_one_key_or_id() {
-    let bench = Bench::new("exactly-jobs");
+    let bench = TestBroker::new("exactly-jobs");
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}"] {
         bench.add(json!({ "dedupId": key, "jobId": key }));
     }
     for key in ["pay-aB1", "pay-Ab1", "{\"user\":42}"] {
         for exactly in [json!({ "by": "key", "queue": "q", "key": key }), json!({ "by": "job", "id": key })] {
-            let page = bench.ask(json!({ "type": "jobs", "exactly": exactly, "limit": 5 }));
+            let page = bench.call(json!({ "type": "jobs", "exactly": exactly, "limit": 5 }));
             assert_eq!((&page["total"], &page["rows"][0]["id"]), (&json!(1), &json!(key)));
             let matching = json!({ "by": "matching", "queue": null, "state": null, "filter": "", "exactly": exactly });
-            let preview = bench.ask(json!({ "type": "jobsPreview", "action": "remove", "jobs": matching }));
+            let preview = bench.call(json!({ "type": "jobsPreview", "action": "remove", "jobs": matching }));
             assert_eq!(preview["total"], 1, "a bulk action selects only the exact match");
         }
     }
-    assert_eq!(bench.ask(json!({ "type": "jobs", "filter": "key:PAY-AB1", "limit": 5 }))["total"], 2);
+    assert_eq!(bench.call(json!({ "type": "jobs", "filter": "key:PAY-AB1", "limit": 5 }))["total"], 2);
 }

@@ -1,11 +1,11 @@
 //! Actions on a single key. Each command carries the owner or generation that the user saw, so a key that has changed
 //! since is not affected. Bulk actions are in `bulk.rs`.
 
-use crate::api::request::{BrokerAction, KeyRef, KeyWindow, QueueAction, Request};
+use crate::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode};
-use crate::query::core_access::{Done, Outcome, act, done, read_core, refused};
-use crate::query::limits::WINDOW_MS_MAX;
-use crate::text::words::{ago, code, left, short_id, span};
+use crate::query::core_access::{CommandResult, Outcome, act, done, read_core, refused};
+use crate::query::limits::KEY_TTL_MS_MAX;
+use crate::text::words::{ago, code, exact_duration, remaining_time, short_id};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand, WindowChange};
 use onceover_engine::model::ids::{Generation, JobId};
@@ -48,7 +48,7 @@ fn validate(key: KeyRef) -> Result<KeyRef, ApiError> {
 pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     let key = validate(key)?;
     let result = match act(broker, key.release()).await? {
-        Done::Yes => {
+        CommandResult::Applied => {
             let message = format!("Released {}.", code(&key.key));
             let job_id = Some(key.owner_id.clone());
             ActionResult {
@@ -57,7 +57,7 @@ pub async fn release(broker: &BrokerHandle, key: KeyRef) -> Outcome {
                 ..done(message)
             }
         }
-        Done::No(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
+        CommandResult::Rejected(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
     };
     Ok(result)
 }
@@ -81,14 +81,14 @@ pub fn change_refused(core: &CoreView<'_>, key: &KeyRef, text: String) -> Action
 pub async fn restore(broker: &BrokerHandle, key: KeyRef) -> Outcome {
     let key = validate(key)?;
     let result = match act(broker, key.restore()).await? {
-        Done::Yes => {
+        CommandResult::Applied => {
             let owner = short_id(&JobId::parse(&key.owner_id));
             ActionResult {
                 job_id: Some(key.owner_id),
                 ..done(format!("Key {} is held by job {owner} again.", code(&key.key)))
             }
         }
-        Done::No(text) => read_core(broker, move |core| restore_refused(core, &key, &text)).await?,
+        CommandResult::Rejected(text) => read_core(broker, move |core| restore_refused(core, &key, &text)).await?,
     };
     Ok(result)
 }
@@ -105,12 +105,12 @@ pub fn restore_refused(core: &CoreView<'_>, key: &KeyRef, text: &str) -> ActionR
 }
 
 /// Changes or removes a key's TTL. The result includes an undo request.
-pub async fn set_window(broker: &BrokerHandle, request: KeyWindow) -> Outcome {
+pub async fn set_ttl(broker: &BrokerHandle, request: KeyTtl) -> Outcome {
     let out_of_range = |field: &str| ApiError {
         code: ApiErrorCode::BadRequest,
         message: format!("{field}: must be between 1ms and 365 days from now"),
     };
-    if request.ttl_ms.is_some_and(|ttl| !(1..=WINDOW_MS_MAX).contains(&ttl)) {
+    if request.ttl_ms.is_some_and(|ttl| !(1..=KEY_TTL_MS_MAX).contains(&ttl)) {
         return Err(out_of_range("ttlMs"));
     }
     let key =
@@ -123,7 +123,7 @@ pub async fn set_window(broker: &BrokerHandle, request: KeyWindow) -> Outcome {
     .await?;
     let ttl = request.ttl_ms.map(Millis);
     let until = request.expires_at.map(Timestamp).or(ttl.map(|ttl| now.plus(ttl)));
-    if until.is_some_and(|until| until.since(now).0 > WINDOW_MS_MAX) {
+    if until.is_some_and(|until| until.since(now).0 > KEY_TTL_MS_MAX) {
         return Err(out_of_range("expiresAt"));
     }
     let change = WindowChange {
@@ -135,22 +135,22 @@ pub async fn set_window(broker: &BrokerHandle, request: KeyWindow) -> Outcome {
         until,
     };
     let result = match act(broker, Command::Key(KeyCommand::SetKeyWindow(change))).await? {
-        Done::Yes => {
+        CommandResult::Applied => {
             let undo = previous.map(|(ttl, until)| {
                 Box::new(Request::BrokerAction(BrokerAction::SetKeyWindow(key.ttl_request(ttl, until))))
             });
             let job_id = Some(key.owner_id.clone());
             ActionResult { job_id, undo, ..done(ttl_message(&key.key, ttl, until, now)) }
         }
-        Done::No(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
+        CommandResult::Rejected(text) => read_core(broker, move |core| change_refused(core, &key, text)).await?,
     };
     Ok(result)
 }
 
 impl KeyRef {
-    fn ttl_request(&self, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyWindow {
+    fn ttl_request(&self, ttl: Option<Millis>, until: Option<Timestamp>) -> KeyTtl {
         let KeyRef { queue, key, owner_id, generation } = self.clone();
-        KeyWindow {
+        KeyTtl {
             queue,
             key,
             owner_id,
@@ -164,9 +164,9 @@ impl KeyRef {
 fn ttl_message(key: &str, ttl: Option<Millis>, until: Option<Timestamp>, now: Timestamp) -> String {
     match (ttl, until) {
         (Some(ttl), Some(until)) if until == now.plus(ttl) => {
-            format!("Key {} now expires in {}.", code(key), span(ttl))
+            format!("Key {} now expires in {}.", code(key), exact_duration(ttl))
         }
-        (_, Some(until)) => format!("Key {} is held for another {}.", code(key), left(until.since(now))),
+        (_, Some(until)) => format!("Key {} is held for another {}.", code(key), remaining_time(until.since(now))),
         (_, None) => format!("Key {} no longer has a TTL. It is held until its job finishes.", code(key)),
     }
 }

@@ -1,25 +1,25 @@
 //! Tests for releasing keys, changing TTLs and listing key alerts.
 
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use onceover_engine::api::command::{Command, KeyCommand};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
-fn refs(bench: &Bench, numbers: std::ops::Range<usize>) -> Vec<Value> {
+fn refs(bench: &TestBroker, numbers: std::ops::Range<usize>) -> Vec<Value> {
     let key_ref = |n| {
-        let row = bench.ask(json!({ "type": "key", "queue": "q", "key": format!("k{n}") }))["row"].clone();
+        let row = bench.call(json!({ "type": "key", "queue": "q", "key": format!("k{n}") }))["row"].clone();
         json!({ "queue": "q", "key": row["key"], "ownerId": row["ownerId"], "generation": row["generation"] })
     };
     numbers.map(key_ref).collect()
 }
 
-fn key_count(bench: &Bench) -> u64 {
-    bench.ask(json!({ "type": "overview" }))["counts"]["keys"].as_u64().unwrap()
+fn key_count(bench: &TestBroker) -> u64 {
+    bench.call(json!({ "type": "overview" }))["counts"]["keys"].as_u64().unwrap()
 }
 
 #[test]
 fn bulk_release_skips_changed_keys_and_can_be_undone() {
-    let bench = Bench::new("bulk-release");
+    let bench = TestBroker::new("bulk-release");
     for n in 0..1_000 {
         bench.add(json!({ "dedupId": format!("k{n}"), "ttlMs": 600_000 }));
     }
@@ -27,12 +27,12 @@ fn bulk_release_skips_changed_keys_and_can_be_undone() {
     for n in 0..10 {
         bench.add(json!({ "dedupId": format!("k{}", n * 7), "ttlMs": 600_000, "replace": true }));
     }
-    let preview = bench.ask(json!({ "type": "keysPreview", "keys": { "by": "refs", "keys": loaded } }));
+    let preview = bench.call(json!({ "type": "keysPreview", "keys": { "by": "refs", "keys": loaded } }));
     assert_eq!((&preview["changed"], &preview["groups"][0]["keys"]), (&json!(10), &json!(990)));
     assert_eq!(preview["groups"][0]["owners"], "990 owners are waiting");
     assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
 
-    let released = bench.ask(json!({ "type": "releaseKeys", "keys": loaded, "leaveOutActive": false }));
+    let released = bench.call(json!({ "type": "releaseKeys", "keys": loaded, "leaveOutActive": false }));
     assert_eq!(released["message"], "Released 990 keys. 10 had changed and were skipped.");
     let skipped = released["leftAlone"].as_array().unwrap();
     assert_eq!(skipped.len(), 10);
@@ -40,70 +40,70 @@ fn bulk_release_skips_changed_keys_and_can_be_undone() {
     assert!(skipped[1]["reason"].as_str().unwrap().contains("it is now held by job …"));
     assert_eq!(key_count(&bench), 10);
 
-    let restored = bench.ask(released["undo"].clone());
+    let restored = bench.call(released["undo"].clone());
     assert_eq!(restored["message"], "990 keys are held again.");
     assert_eq!(key_count(&bench), 1_000);
-    let twice = bench.ask(released["undo"].clone());
+    let twice = bench.call(released["undo"].clone());
     assert_eq!((&twice["ok"], twice["leftAlone"].as_array().unwrap().len()), (&json!(false), 100));
 }
 
 #[test]
 fn bulk_release_can_skip_active_owners() {
-    let bench = Bench::new("bulk-active");
+    let bench = TestBroker::new("bulk-active");
     bench.add(json!({ "dedupId": "k0" }));
     bench.pull();
     bench.add(json!({ "dedupId": "k1" }));
     bench.add(json!({ "dedupId": "k2", "delayMs": 60_000 }));
     let all = json!({ "by": "matching", "filter": "queue:q", "chip": "all" });
-    let preview = bench.ask(json!({ "type": "keysPreview", "keys": all }));
+    let preview = bench.call(json!({ "type": "keysPreview", "keys": all }));
     let states: Vec<&str> =
         preview["groups"].as_array().unwrap().iter().map(|g| g["state"].as_str().unwrap()).collect();
     assert_eq!((states, &preview["active"]), (vec!["waiting", "delayed", "active"], &json!(1)));
-    let released = bench.ask(json!({ "type": "releaseKeys", "keys": preview["keys"], "leaveOutActive": true }));
+    let released = bench.call(json!({ "type": "releaseKeys", "keys": preview["keys"], "leaveOutActive": true }));
     assert_eq!(released["message"], "Released 2 keys. 1 with an active owner was skipped.");
-    assert_eq!(bench.ask(json!({ "type": "key", "queue": "q", "key": "k0" }))["row"]["ownerState"], "active");
+    assert_eq!(bench.call(json!({ "type": "key", "queue": "q", "key": "k0" }))["row"]["ownerState"], "active");
 }
 
 #[test]
 fn ttl_change_can_be_undone() {
-    let bench = Bench::new("window");
+    let bench = TestBroker::new("window");
     bench.add(json!({ "ttlMs": 60_000 }));
-    let before = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
-    let mut change = bench.key("setKeyWindow");
+    let before = bench.call(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
+    let mut change = bench.key_action("setKeyWindow");
     change["ttlMs"] = json!(3_600_000);
-    let changed = bench.ask(change.clone());
+    let changed = bench.call(change.clone());
     assert_eq!(changed["message"], "Key `k` now expires in 1h.");
-    let after = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
+    let after = bench.call(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
     assert_eq!(after["ttlMs"], 3_600_000);
-    bench.ask(changed["undo"].clone());
-    let undone = bench.ask(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
+    bench.call(changed["undo"].clone());
+    let undone = bench.call(json!({ "type": "key", "queue": "q", "key": "k" }))["row"].clone();
     assert_eq!((&undone["ttlMs"], &undone["expiresAt"]), (&before["ttlMs"], &before["expiresAt"]));
 
     let mut without_ttl = change.clone();
     without_ttl["ttlMs"] = Value::Null;
-    assert_eq!(bench.ask(without_ttl)["message"], "Key `k` no longer has a TTL. It is held until its job finishes.");
+    assert_eq!(bench.call(without_ttl)["message"], "Key `k` no longer has a TTL. It is held until its job finishes.");
     let mut stale = change.clone();
     stale["generation"] = json!(99);
-    assert_eq!(bench.ask(stale)["code"], "changed");
+    assert_eq!(bench.call(stale)["code"], "changed");
     for (field, value) in [("ttlMs", json!(0)), ("ttlMs", json!(-5)), ("expiresAt", json!(99_999_999_999_999_i64))] {
         let mut bad = change.clone();
         bad[field] = value;
-        assert!(bench.refused(bad).message.starts_with(field));
+        assert!(bench.call_err(bad).message.starts_with(field));
     }
 }
 
 #[test]
 fn alerts_are_grouped_and_sorted_by_severity() {
-    let bench = Bench::new("attention");
+    let bench = TestBroker::new("attention");
     bench.add(json!({ "dedupId": "healthy" }));
     bench.add(json!({ "dedupId": "lost", "dataText": "1" }));
     bench.add(json!({ "dedupId": "lost", "dataText": "2" }));
     bench.add(json!({ "dedupId": "twin" }));
     let broker = bench.broker.as_ref().unwrap().handle();
     let (queue, key): (Arc<str>, Arc<str>) = (Arc::from("q"), Arc::from("twin"));
-    bench.wait(broker.act(Command::Key(KeyCommand::RemoveDeduplicationKey { queue, key }))).unwrap();
+    bench.block_on(broker.act(Command::Key(KeyCommand::RemoveDeduplicationKey { queue, key }))).unwrap();
     bench.add(json!({ "dedupId": "twin" }));
-    let view = bench.ask(json!({ "type": "attention" }));
+    let view = bench.call(json!({ "type": "attention" }));
     let groups = |view: &Value| -> Vec<(String, u64, String)> {
         let text = |value: &Value| value.as_str().unwrap().to_owned();
         let groups = view["causes"].as_array().unwrap().iter();
@@ -120,10 +120,10 @@ fn alerts_are_grouped_and_sorted_by_severity() {
         bench.add(json!({ "dedupId": key, "dataText": "1" }));
         bench.add(json!({ "dedupId": key, "dataText": "2" }));
     }
-    let view = bench.ask(json!({ "type": "attention" }));
+    let view = bench.call(json!({ "type": "attention" }));
     assert_eq!(groups(&view), [twin, lost("`q`: 6 duplicates had a different payload", 3)]);
     assert_eq!(
-        bench.ask(json!({ "type": "overview" }))["counts"]["attention"],
+        bench.call(json!({ "type": "overview" }))["counts"]["attention"],
         2,
         "alert groups are counted, not keys"
     );

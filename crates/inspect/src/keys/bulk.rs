@@ -1,15 +1,15 @@
 //! Bulk key release, with its preview and undo. Keys that have changed since they were loaded are skipped and reported
 //! with a reason; the other releases are not rolled back.
 
-use crate::api::request::{KeyRef, KeysChosen, KeysQuery, QueueAction, Request};
+use crate::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, ApiErrorCode, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::actions::{self, change_refused, restore_refused};
 use crate::keys::health::HealthCache;
-use crate::keys::row::{self, HeldKey, Question};
+use crate::keys::row::{self, HeldKey, ParsedQuery};
 use crate::keys::search::MatchAll;
-use crate::query::attention::KeyInspector;
 use crate::query::core_access::{Outcome, done, read_core, refused};
-use crate::query::limits::{BULK_AT_ONCE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use crate::query::key_alerts::KeyInspector;
+use crate::query::limits::{BULK_BATCH_SIZE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::text::words::{count, plural, state_view, state_word};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
@@ -22,21 +22,21 @@ use std::collections::BTreeMap;
 /// The parsed form of a request's key selection.
 pub enum Selection {
     Refs(Vec<KeyRef>),
-    Matching(Box<Question>),
+    Matching(Box<ParsedQuery>),
 }
 
-fn parse_selection(keys: KeysChosen) -> Result<Selection, ApiError> {
+fn parse_selection(keys: KeySelection) -> Result<Selection, ApiError> {
     match keys {
-        KeysChosen::Refs { keys } => Ok(Selection::Refs(bounded(keys)?)),
-        KeysChosen::Matching { filter, chip } => {
+        KeySelection::Refs { keys } => Ok(Selection::Refs(check_limit(keys)?)),
+        KeySelection::Matching { filter, chip } => {
             let query = KeysQuery { filter, chip, ..KeysQuery::default() };
-            Ok(Selection::Matching(Box::new(row::question(&query)?)))
+            Ok(Selection::Matching(Box::new(row::parse_query(&query)?)))
         }
     }
 }
 
 /// Rejects more than [`BULK_KEYS_MAX`] keys.
-pub fn bounded(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
+pub fn check_limit(keys: Vec<KeyRef>) -> Result<Vec<KeyRef>, ApiError> {
     match keys.len() {
         0..=BULK_KEYS_MAX => Ok(keys),
         _ => Err(ApiError {
@@ -54,7 +54,7 @@ fn unchanged_entry<'a>(core: &CoreView<'a>, key_ref: &KeyRef) -> Option<&'a KeyE
 }
 
 /// Returns what the release would do, without changing anything.
-pub async fn preview(broker: &BrokerHandle, keys: KeysChosen, health: &HealthCache) -> Result<KeysPreview, ApiError> {
+pub async fn preview(broker: &BrokerHandle, keys: KeySelection, health: &HealthCache) -> Result<KeysPreview, ApiError> {
     let query = match parse_selection(keys)? {
         Selection::Refs(keys) => {
             return read_core(broker, move |core| {
@@ -96,7 +96,7 @@ fn build_preview(core: &CoreView<'_>, entries: &[&KeyEntry], keys: Vec<KeyRef>, 
         now: core.now.0,
         changed: (keys.len() - entries.len()) as u64,
         active: by_state.get(&risk(Some(JobState::Active))).map_or(0, |(_, keys)| *keys),
-        groups: by_state.into_values().map(|(state, keys)| group(state, keys)).collect(),
+        groups: by_state.into_values().map(|(state, keys)| describe_owners(state, keys)).collect(),
         sample: entries.iter().take(SAMPLE_ROWS).map(row).collect(),
         keys,
         note: more
@@ -130,7 +130,7 @@ fn risk(state: Option<JobState>) -> u8 {
 }
 
 /// Describes the owners in this state, and what the next add does after the release.
-pub fn group(state: Option<JobState>, keys: u64) -> KeyGroup {
+pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
     let owners = plural(keys, "owner");
     let are = if keys == 1 { "is" } else { "are" };
     let have = if keys == 1 { "has" } else { "have" };
@@ -166,7 +166,7 @@ async fn run(
     command: fn(&KeyRef) -> Command,
 ) -> (Vec<KeyRef>, Vec<(KeyRef, String)>, Option<String>) {
     let (mut changed, mut refused) = (Vec::new(), Vec::new());
-    for batch in keys.chunks(BULK_AT_ONCE) {
+    for batch in keys.chunks(BULK_BATCH_SIZE) {
         // Send the whole batch before awaiting the first reply, so that its commands share a commit.
         let pending: Vec<_> = batch.iter().map(|key| broker.begin(command(key))).collect();
         for (key, response) in batch.iter().zip(pending) {
@@ -181,7 +181,7 @@ async fn run(
 }
 
 /// The result of a bulk release.
-pub struct Released<'a> {
+pub struct ReleaseSummary<'a> {
     pub keys: u64,
     /// Keys skipped because their owners were active.
     pub active: u64,
@@ -191,9 +191,9 @@ pub struct Released<'a> {
     pub error: Option<&'a str>,
 }
 
-impl Released<'_> {
+impl ReleaseSummary<'_> {
     pub fn message(&self) -> String {
-        let Released { keys, active, changed, error } = *self;
+        let ReleaseSummary { keys, active, changed, error } = *self;
         let mut message = format!("Released {}.", plural(keys, "key"));
         if active > 0 {
             message.push_str(&format!(" {} with an active owner {} skipped.", count(active), were(active)));
@@ -209,7 +209,7 @@ impl Released<'_> {
 }
 
 /// Formats the result message of a bulk restore.
-pub fn restored(keys: u64, failed: u64, error: Option<&str>) -> String {
+pub fn restore_message(keys: u64, failed: u64, error: Option<&str>) -> String {
     let mut message = format!("{} {} held again.", plural(keys, "key"), if keys == 1 { "is" } else { "are" });
     if failed > 0 {
         message.push_str(&format!(" {} could not be restored.", count(failed)));
@@ -221,7 +221,7 @@ pub fn restored(keys: u64, failed: u64, error: Option<&str>) -> String {
 }
 
 pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool) -> Outcome {
-    let mut keys = bounded(keys)?;
+    let mut keys = check_limit(keys)?;
     let mut active = 0;
     if skip_active {
         let requested = keys.len();
@@ -234,11 +234,12 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool
     }
     let (released, changed, error) = run(broker, &keys, KeyRef::release).await;
     let summary =
-        Released { keys: released.len() as u64, active, changed: changed.len() as u64, error: error.as_deref() };
+        ReleaseSummary { keys: released.len() as u64, active, changed: changed.len() as u64, error: error.as_deref() };
     let message = summary.message();
     let skipped = read_core(broker, move |core| {
-        let to_row =
-            |(key_ref, text): &(KeyRef, String)| left(key_ref, change_refused(core, key_ref, text.clone()).message);
+        let to_row = |(key_ref, text): &(KeyRef, String)| {
+            skipped_row(key_ref, change_refused(core, key_ref, text.clone()).message)
+        };
         changed.iter().take(SKIPPED_ROWS_MAX).map(to_row).collect()
     })
     .await?;
@@ -256,11 +257,12 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
     if keys.len() == 1 {
         return actions::restore(broker, keys.remove(0)).await;
     }
-    let (succeeded, failed, error) = run(broker, &bounded(keys)?, KeyRef::restore).await;
+    let (succeeded, failed, error) = run(broker, &check_limit(keys)?, KeyRef::restore).await;
     let total = succeeded.len() as u64;
-    let message = restored(total, failed.len() as u64, error.as_deref());
+    let message = restore_message(total, failed.len() as u64, error.as_deref());
     let skipped = read_core(broker, move |core| {
-        let to_row = |(key_ref, text): &(KeyRef, String)| left(key_ref, restore_refused(core, key_ref, text).message);
+        let to_row =
+            |(key_ref, text): &(KeyRef, String)| skipped_row(key_ref, restore_refused(core, key_ref, text).message);
         failed.iter().take(SKIPPED_ROWS_MAX).map(to_row).collect()
     })
     .await?;
@@ -275,7 +277,7 @@ fn is_active(core: &CoreView<'_>, entry: &KeyEntry) -> bool {
     core.engine.job_by_key(entry.owner).is_some_and(|job| job.state_name(core.now) == JobState::Active)
 }
 
-pub fn left(key_ref: &KeyRef, reason: String) -> Skipped {
+pub fn skipped_row(key_ref: &KeyRef, reason: String) -> Skipped {
     Skipped { id: key_ref.key.clone(), queue: key_ref.queue.clone(), reason }
 }
 

@@ -4,8 +4,8 @@ use crate::api::view::{Action, ActionStatus, ApiError, KeyDetail};
 use crate::keys::job_ids;
 use crate::keys::release::{self, preview};
 use crate::keys::row::{HeldKey, row};
-use crate::query::attention::KeyInspector;
 use crate::query::core_access::{not_found, read_core};
+use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
 use crate::query::worker::worker;
 use crate::text::words::code;
@@ -17,12 +17,12 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
 
 /// Returns the details of a held key or of an unfinished job's custom ID.
-pub async fn open(broker: &BrokerHandle, queue: String, key: String) -> Result<KeyDetail, ApiError> {
-    let missing = no_key(&key);
+pub async fn get(broker: &BrokerHandle, queue: String, key: String) -> Result<KeyDetail, ApiError> {
+    let missing = key_not_found(&key);
     read_core(broker, move |core| find(core, &queue, &key)).await?.ok_or(missing)
 }
 
-pub fn no_key(key: &str) -> ApiError {
+pub fn key_not_found(key: &str) -> ApiError {
     not_found(format!("Key {} is no longer held by any job.", code(key)))
 }
 
@@ -54,7 +54,7 @@ fn action_statuses(
     add: Option<&AddEntry>,
 ) -> Vec<ActionStatus> {
     let key_status = |action| ActionStatus { action, allowed: refusal.is_none(), reason: refusal.map(str::to_owned) };
-    let replay = |entry| query::data::can_replay(entry, query::data::whole_data(core, entry).is_some());
+    let replay = |entry| query::data::can_replay(entry, query::data::full_payload(core, entry).is_some());
     let mut statuses =
         vec![key_status(Action::Release), key_status(Action::Window), add.map_or_else(replay_unavailable, replay)];
     let owner_actions = [Action::Retry, Action::Remove, Action::Return, Action::Promote];

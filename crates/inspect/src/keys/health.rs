@@ -5,10 +5,10 @@
 //! change.
 
 use crate::api::view::ApiError;
-use crate::keys::causes::AlertGroups;
+use crate::keys::alert_groups::AlertGroups;
 use crate::keys::row::is_hot;
-use crate::query::attention::{Codes, KeyInspector};
 use crate::query::core_access::read_core;
+use crate::query::key_alerts::{AlertCodes, KeyInspector};
 use crate::query::limits::KEY_STEP_MAX;
 use crate::query::paging::Rank;
 use onceover_broker::{BrokerHandle, CoreView};
@@ -33,8 +33,8 @@ pub struct Health {
     finished_at: i64,
     revision: u64,
     /// Contains only keys that have an alert.
-    codes: HashMap<EntryId, Codes>,
-    causes: AlertGroups,
+    codes: HashMap<EntryId, AlertCodes>,
+    alert_groups: AlertGroups,
     hot: HashSet<EntryId>,
     /// The keys in `codes`, ordered by severity, then by expiry.
     worst_first: Vec<(i64, i64, EntryId)>,
@@ -43,12 +43,12 @@ pub struct Health {
 }
 
 /// Returns a key's position in the alert order: most severe first, then earliest expiry.
-pub fn urgency(entry: &KeyEntry, codes: Codes) -> (i64, i64) {
+pub fn urgency(entry: &KeyEntry, codes: AlertCodes) -> (i64, i64) {
     (-i64::from(codes.rank()), entry.expires_at().map_or(i64::MAX, |expiry| expiry.0))
 }
 
 impl Health {
-    pub fn codes(&self, entry: &KeyEntry) -> Codes {
+    pub fn codes(&self, entry: &KeyEntry) -> AlertCodes {
         self.codes.get(&entry.entry).copied().unwrap_or_default()
     }
 
@@ -57,8 +57,8 @@ impl Health {
         self.hot.contains(&entry.entry)
     }
 
-    pub fn causes(&self) -> &AlertGroups {
-        &self.causes
+    pub fn alert_groups(&self) -> &AlertGroups {
+        &self.alert_groups
     }
 
     /// Returns the keys that have an alert, in alert order.
@@ -66,7 +66,7 @@ impl Health {
         let rank = |(severity, expiry, entry): (i64, i64, EntryId)| Rank {
             numbers: (severity, expiry),
             texts: ("", ""),
-            own: entry.0,
+            tiebreaker: entry.0,
         };
         self.worst_first.iter().map(move |item| (rank(*item), item.2))
     }
@@ -104,7 +104,7 @@ impl Scan {
             self.health.stale_at = self.health.stale_at.into_iter().chain(changes_at).min();
             if !codes.is_empty() {
                 self.health.codes.insert(entry.entry, codes);
-                self.health.causes.record(entry, codes);
+                self.health.alert_groups.record(entry, codes);
                 let (severity, expiry) = urgency(entry, codes);
                 self.health.worst_first.push((severity, expiry, entry.entry));
             }

@@ -4,9 +4,9 @@
 
 use crate::api::request::KeysSort;
 use crate::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage};
-use crate::keys::row::{Field, Question, strategy};
+use crate::keys::row::{Field, ParsedQuery, strategy};
 use crate::payload::Needle;
-use crate::query::filter::{Row, id_is};
+use crate::query::filter::{Row, id_matches};
 use crate::query::limits::JOB_ID_SCAN_MAX;
 use crate::query::paging::Rank;
 use crate::text::words;
@@ -23,11 +23,11 @@ struct JobIdRow<'a> {
 
 /// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the
 /// order is newest first.
-pub fn page(core: &CoreView<'_>, query: &Question, counts: KeyCounts) -> KeysPage {
+pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> KeysPage {
     let newest_first = !query.page.reverse && sorts_newest_first(query.sort);
     let after = query.page.after.as_ref().filter(|_| newest_first).map(|sort_key| {
         let (created_at, _) = sort_key.numbers();
-        (Timestamp(created_at.saturating_neg()), Generation(sort_key.own()))
+        (Timestamp(created_at.saturating_neg()), Generation(sort_key.tiebreaker()))
     });
     let in_order = newest_first && query.filter.is_empty();
     let scan_limit = if in_order { query.page.limit + 1 } else { JOB_ID_SCAN_MAX };
@@ -38,7 +38,7 @@ pub fn page(core: &CoreView<'_>, query: &Question, counts: KeyCounts) -> KeysPag
     let rows: Vec<(Rank<'_>, &JobIdRow<'_>)> =
         accepted.map(|candidate| (candidate.rank(query.sort), candidate)).collect();
     let total = if query.filter.is_empty() { counts.job_ids } else { rows.len() as u64 };
-    let (rows, next) = query.page.cut(rows);
+    let (rows, next) = query.page.select(rows);
     KeysPage {
         revision: core.revision,
         now: core.now.0,
@@ -72,7 +72,7 @@ impl JobIdRow<'_> {
             KeysSort::Attention | KeysSort::TimeLeft | KeysSort::Collapsed | KeysSort::LastDecision => newest,
             KeysSort::Extended | KeysSort::Replaced | KeysSort::Strategy => newest,
         };
-        Rank { numbers: (number, 0), texts, own: self.job.key.0 }
+        Rank { numbers: (number, 0), texts, tiebreaker: self.job.key.0 }
     }
 }
 
@@ -80,10 +80,10 @@ impl Row<Field> for JobIdRow<'_> {
     fn text(&self, field: Field, matches: &mut dyn FnMut(&str) -> bool) -> bool {
         match field {
             Field::Queue => matches(&self.job.spec.queue),
-            Field::Key | Field::Owner => id_is(&self.job.id, matches),
+            Field::Key | Field::Owner => id_matches(&self.job.id, matches),
             Field::State => matches(self.job.state_name(self.now).as_str()),
-            Field::Strategy | Field::Attention | Field::Left => false,
-            Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
+            Field::Strategy | Field::Alert | Field::TimeLeft => false,
+            Field::Age | Field::Deduplicated | Field::Extended | Field::Replaced => false,
         }
     }
 
@@ -91,7 +91,7 @@ impl Row<Field> for JobIdRow<'_> {
         match field {
             Field::Age => Some(self.now.since(self.job.created_at).0),
             Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy => None,
-            Field::Attention | Field::Left | Field::Collapsed | Field::Extended | Field::Replaced => None,
+            Field::Alert | Field::TimeLeft | Field::Deduplicated | Field::Extended | Field::Replaced => None,
         }
     }
 

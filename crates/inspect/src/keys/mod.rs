@@ -1,8 +1,8 @@
 //! Deduplication key lists, details and actions for the local broker.
 
 pub(crate) mod actions;
+pub(crate) mod alert_groups;
 pub(crate) mod bulk;
-pub(crate) mod causes;
 pub(crate) mod detail;
 pub(crate) mod health;
 mod job_ids;

@@ -40,7 +40,7 @@ impl<'a> SortFields<'a> {
             KeysSort::Strategy => ((0, expiry), (strategy(), "")),
             KeysSort::LastDecision => ((-self.last_add_at, 0), ("", "")),
         };
-        Rank { numbers, texts, own: self.id }
+        Rank { numbers, texts, tiebreaker: self.id }
     }
 }
 

@@ -1,9 +1,9 @@
 //! Previews the effect of releasing a key, based on the state of its owner.
 
 use crate::api::view::{ApiError, ReleasePreview};
-use crate::keys::detail::{job_by_custom_id, no_key};
-use crate::query::attention::KeyInspector;
+use crate::keys::detail::{job_by_custom_id, key_not_found};
 use crate::query::core_access::read_core;
+use crate::query::key_alerts::KeyInspector;
 use crate::query::worker::worker;
 use crate::text::key::release_effect;
 use crate::text::words::{code, short_id, state_view};
@@ -15,7 +15,7 @@ use onceover_engine::time::Timestamp;
 
 /// Previews the release of a key or of an unfinished job's custom ID.
 pub async fn view(broker: &BrokerHandle, queue: String, key: String) -> Result<ReleasePreview, ApiError> {
-    let missing = no_key(&key);
+    let missing = key_not_found(&key);
     read_core(broker, move |core| find(core, &queue, &key)).await?.ok_or(missing)
 }
 

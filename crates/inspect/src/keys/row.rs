@@ -3,12 +3,12 @@
 //! `search.rs` builds pages, `job_ids.rs` lists custom job IDs, and `detail.rs` returns a single key.
 
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
-use crate::api::view::{ApiError, EndedKey, KeyKind, KeyRow, LastDecision, Strategy};
+use crate::api::view::{ApiError, KeyKind, KeyRow, LastDecision, ReleasedKey, Strategy};
 use crate::keys::health;
 use crate::keys::order::SortFields;
 use crate::payload::Needle;
-use crate::query::attention::{Codes, KeyInspector, code_word};
-use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_is};
+use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches};
+use crate::query::key_alerts::{AlertCodes, KeyInspector, code_name};
 use crate::query::limits::PAGE_ROWS_MAX;
 use crate::query::paging::{Page, Rank, SortKey};
 use crate::text::words;
@@ -35,10 +35,10 @@ pub enum Field {
     Owner,
     State,
     Strategy,
-    Attention,
-    Left,
+    Alert,
+    TimeLeft,
     Age,
-    Collapsed,
+    Deduplicated,
     Extended,
     Replaced,
 }
@@ -50,18 +50,18 @@ const FIELDS: Fields<Field> = &[
     ("id", Kind::Id, Field::Owner),
     ("state", Kind::Text, Field::State),
     ("strategy", Kind::Text, Field::Strategy),
-    ("alert", Kind::Text, Field::Attention),
-    ("attention", Kind::Text, Field::Attention),
-    ("left", Kind::Duration, Field::Left),
+    ("alert", Kind::Text, Field::Alert),
+    ("attention", Kind::Text, Field::Alert),
+    ("left", Kind::Duration, Field::TimeLeft),
     ("age", Kind::Duration, Field::Age),
-    ("deduplicated", Kind::Number, Field::Collapsed),
-    ("absorbed", Kind::Number, Field::Collapsed),
-    ("collapsed", Kind::Number, Field::Collapsed),
+    ("deduplicated", Kind::Number, Field::Deduplicated),
+    ("absorbed", Kind::Number, Field::Deduplicated),
+    ("collapsed", Kind::Number, Field::Deduplicated),
     ("extended", Kind::Number, Field::Extended),
     ("replaced", Kind::Number, Field::Replaced),
 ];
 
-pub struct Question {
+pub struct ParsedQuery {
     pub filter: Filter<Field>,
     pub chip: KeysChip,
     pub sort: KeysSort,
@@ -69,13 +69,13 @@ pub struct Question {
 }
 
 /// Validates a query's cursor and filter.
-pub fn question(query: &KeysQuery) -> Result<Question, ApiError> {
+pub fn parse_query(query: &KeysQuery) -> Result<ParsedQuery, ApiError> {
     let page = Page {
         after: query.after.as_deref().map(SortKey::parse).transpose()?,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
         reverse: query.reverse,
     };
-    Ok(Question { filter: Filter::parse(&query.filter, FIELDS)?, chip: query.chip, sort: query.sort, page })
+    Ok(ParsedQuery { filter: Filter::parse(&query.filter, FIELDS)?, chip: query.chip, sort: query.sort, page })
 }
 
 /// A key with the context needed to filter, sort and display it. The owner is looked up only on demand.
@@ -83,14 +83,14 @@ pub struct HeldKey<'a> {
     pub core: &'a CoreView<'a>,
     pub entry: &'a KeyEntry,
     pub queue: &'a str,
-    pub codes: Codes,
+    pub codes: AlertCodes,
 }
 
 /// Returns the keys released in the last few seconds, newest first, so that the UI can briefly show why a row
 /// disappears.
-pub fn recently_released(core: &CoreView<'_>) -> Vec<EndedKey> {
+pub fn recently_released(core: &CoreView<'_>) -> Vec<ReleasedKey> {
     let recent = core.engine.freed_lately().take_while(|freed| core.now.since(freed.at) <= RELEASED_VISIBLE_FOR);
-    let to_view = |freed: &FreedKey| EndedKey {
+    let to_view = |freed: &FreedKey| ReleasedKey {
         queue: core.engine.queue_name(freed.entry.queue).to_string(),
         key: freed.entry.key.to_string(),
         generation: freed.owner.0,
@@ -137,7 +137,7 @@ impl<'a> HeldKey<'a> {
             replaced: stats.replaced,
         };
         let owner_state = || state_rank(self.owner().map(|job| job.state_name(self.core.now)));
-        fields.rank(sort, || health::urgency(entry, self.codes), owner_state, || strategy_word(strategy(self.owner())))
+        fields.rank(sort, || health::urgency(entry, self.codes), owner_state, || strategy_name(strategy(self.owner())))
     }
 }
 
@@ -146,26 +146,26 @@ impl Row<Field> for HeldKey<'_> {
         match field {
             Field::Queue => matches(self.queue),
             Field::Key => matches(&self.entry.key),
-            Field::Owner => id_is(&self.entry.owner_id, matches),
+            Field::Owner => id_matches(&self.entry.owner_id, matches),
             Field::State => matches(self.owner().map_or("gone", |job| job.state_name(self.core.now).as_str())),
             Field::Strategy => match strategy(self.owner()) {
-                Strategy::Plain => matches("default") || matches(strategy_word(Strategy::Plain)),
-                other => matches(strategy_word(other)),
+                Strategy::Plain => matches("default") || matches(strategy_name(Strategy::Plain)),
+                other => matches(strategy_name(other)),
             },
-            Field::Attention => self.codes.iter().any(|code| matches(code_word(code))),
-            Field::Left | Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
+            Field::Alert => self.codes.iter().any(|code| matches(code_name(code))),
+            Field::TimeLeft | Field::Age | Field::Deduplicated | Field::Extended | Field::Replaced => false,
         }
     }
 
     fn number(&self, field: Field) -> Option<i64> {
         let stats = self.entry.stats();
         match field {
-            Field::Left => self.time_left().map(|left| left.0),
+            Field::TimeLeft => self.time_left().map(|left| left.0),
             Field::Age => Some(self.core.now.since(self.entry.registered_at).0),
-            Field::Collapsed => i64::try_from(stats.collapsed).ok(),
+            Field::Deduplicated => i64::try_from(stats.collapsed).ok(),
             Field::Extended => i64::try_from(stats.extended).ok(),
             Field::Replaced => i64::try_from(stats.replaced).ok(),
-            Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy | Field::Attention => None,
+            Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy | Field::Alert => None,
         }
     }
 
@@ -196,7 +196,7 @@ pub fn strategy(owner: Option<&Job>) -> Strategy {
 }
 
 /// Returns the strategy's name in filters.
-pub fn strategy_word(strategy: Strategy) -> &'static str {
+pub fn strategy_name(strategy: Strategy) -> &'static str {
     match strategy {
         Strategy::Plain => "plain",
         Strategy::Extend => "extend",
@@ -224,7 +224,7 @@ pub fn row(inspector: &KeyInspector<'_>, held: &HeldKey<'_>) -> KeyRow {
         extended: entry.stats().extended,
         replaced: entry.stats().replaced,
         last_decision: entry.stats().last.map(|last| last_decision(core, last)),
-        attention: inspector.words(entry, owner, *codes),
+        attention: inspector.alerts(entry, owner, *codes),
         holder: None,
     }
 }

@@ -7,9 +7,9 @@ use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{ApiError, KeyCounts, KeysPage};
 use crate::keys::health::{Health, HealthCache};
 use crate::keys::job_ids;
-use crate::keys::row::{EXPIRING, HeldKey, Question, question, recently_released, row};
-use crate::query::attention::KeyInspector;
+use crate::keys::row::{EXPIRING, HeldKey, ParsedQuery, parse_query, recently_released, row};
 use crate::query::core_access::read_core;
+use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::KEY_STEP_MAX;
 use crate::query::paging::SortKey;
 use onceover_broker::{BrokerHandle, CoreView};
@@ -19,7 +19,7 @@ use onceover_engine::time::Timestamp;
 use std::sync::Arc;
 
 pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache) -> Result<KeysPage, ApiError> {
-    let mut search = Search::new(question(query)?, health.get(broker).await?);
+    let mut search = Search::new(parse_query(query)?, health.get(broker).await?);
     loop {
         search = read_core(broker, move |core| search.step(core)).await?;
         if let Some(page) = search.page {
@@ -30,7 +30,7 @@ pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache
 
 /// An incremental search for one page of keys.
 pub struct Search {
-    query: Question,
+    query: ParsedQuery,
     health: Arc<Health>,
     /// The last key scanned.
     cursor: Option<EntryId>,
@@ -44,7 +44,7 @@ pub struct Search {
 
 impl Search {
     #[must_use]
-    pub fn new(query: Question, health: Arc<Health>) -> Search {
+    pub fn new(query: ParsedQuery, health: Arc<Health>) -> Search {
         Search { query, health, cursor: None, rows: Vec::new(), more: false, total: 0, page: None }
     }
 
@@ -82,7 +82,7 @@ impl Search {
     }
 
     fn read_index(&mut self, core: &CoreView<'_>) {
-        let Question { sort, page, .. } = &self.query;
+        let ParsedQuery { sort, page, .. } = &self.query;
         let by_alert = *sort == KeysSort::Attention;
         let fetch_limit = page.limit + 1;
         if by_alert {
@@ -90,11 +90,11 @@ impl Search {
                 page.after.as_ref().is_none_or(|after| rank.is_after(after))
                     && core.engine.key_by_entry(*entry).is_some()
             });
-            self.rows.extend(alerted.take(fetch_limit).map(|(rank, entry)| (rank.place(), entry)));
+            self.rows.extend(alerted.take(fetch_limit).map(|(rank, entry)| (rank.to_sort_key(), entry)));
         }
         // If the cursor is at a key with an alert, the keys without alerts start from the beginning.
         let from = page.after.as_ref().and_then(|after| match (by_alert, after.numbers()) {
-            (true, (0, end)) | (false, (end, _)) => Some((Timestamp(end), EntryId(after.own()))),
+            (true, (0, end)) | (false, (end, _)) => Some((Timestamp(end), EntryId(after.tiebreaker()))),
             (true, _) => None,
         });
         let from = from.map(|(end, entry)| (Some(end).filter(|end| end.0 != i64::MAX), entry));
@@ -102,7 +102,7 @@ impl Search {
         let rest = rest.filter(|entry| !by_alert || self.health.codes(entry).is_empty());
         for entry in rest.take(fetch_limit.saturating_sub(self.rows.len())) {
             let held = HeldKey { core, entry, queue: "", codes: Default::default() };
-            self.rows.push((held.rank(*sort).place(), entry.entry));
+            self.rows.push((held.rank(*sort).to_sort_key(), entry.entry));
         }
         self.more = self.rows.len() > page.limit;
         self.rows.truncate(page.limit);
@@ -124,9 +124,9 @@ impl Search {
             }
         }
         self.total += rows.len() as u64;
-        let (rows, next) = self.query.page.cut(rows);
-        self.rows.extend(rows.into_iter().map(|(rank, entry)| (rank.place(), entry)));
-        self.more |= self.query.page.keep(&mut self.rows) || next.is_some();
+        let (rows, next) = self.query.page.select(rows);
+        self.rows.extend(rows.into_iter().map(|(rank, entry)| (rank.to_sort_key(), entry)));
+        self.more |= self.query.page.sort_and_truncate(&mut self.rows) || next.is_some();
         scanned < KEY_STEP_MAX
     }
 
@@ -179,7 +179,7 @@ fn matches_chip(chip: KeysChip, held: &HeldKey<'_>, health: &Health) -> bool {
 
 /// An incremental search for all matching keys, up to a limit.
 pub struct MatchAll {
-    query: Question,
+    query: ParsedQuery,
     health: Arc<Health>,
     cursor: Option<EntryId>,
     max: usize,
@@ -192,7 +192,7 @@ pub struct MatchAll {
 
 impl MatchAll {
     #[must_use]
-    pub fn new(query: Question, health: Arc<Health>, max: usize) -> MatchAll {
+    pub fn new(query: ParsedQuery, health: Arc<Health>, max: usize) -> MatchAll {
         MatchAll { query, health, cursor: None, max, keys: Vec::new(), more: false, done: false }
     }
 

@@ -33,7 +33,7 @@ impl Needle {
     }
 
     /// Returns the byte range of the first match.
-    pub fn place_in(&self, text: &str) -> Option<std::ops::Range<usize>> {
+    pub fn find_in(&self, text: &str) -> Option<std::ops::Range<usize>> {
         self.pattern.find(text.as_bytes()).map(|found| found.range())
     }
 

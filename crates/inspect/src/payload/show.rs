@@ -2,7 +2,7 @@
 //! angle brackets, so that they are not mistaken for strings.
 
 use super::FLOAT32;
-use crate::text::hidden::marked;
+use crate::text::hidden::flag_hidden;
 use crate::text::words::count;
 use onceover_wire::long_integer;
 use onceover_wire::moment::{MOMENT, parts};
@@ -183,7 +183,7 @@ impl Printer {
 /// Appends a JSON string. Invisible characters and those that affect the following text are escaped too.
 pub fn quote(out: &mut String, text: &str) {
     out.push('"');
-    for (character, hidden) in marked(text) {
+    for (character, hidden) in flag_hidden(text) {
         match character {
             '"' => out.push_str("\\\""),
             '\\' => out.push_str("\\\\"),

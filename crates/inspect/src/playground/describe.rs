@@ -1,7 +1,7 @@
 //! Descriptions of a lane's strategy and of which payloads ran.
 
 use crate::api::scenario::{LaneSpec, LaneStrategy};
-use crate::text::words::span;
+use crate::text::words::exact_duration;
 use onceover_engine::time::Millis;
 use std::collections::BTreeSet;
 
@@ -20,10 +20,10 @@ pub fn title(lane: &LaneSpec) -> String {
     }
     .to_owned();
     if let Some(ttl) = lane.ttl_ms {
-        title.push_str(&format!(", TTL {}", span(Millis(i64::from(ttl)))));
+        title.push_str(&format!(", TTL {}", exact_duration(Millis(i64::from(ttl)))));
     }
     if lane.delay_ms > 0 {
-        title.push_str(&format!(", delay {}", span(Millis(i64::from(lane.delay_ms)))));
+        title.push_str(&format!(", delay {}", exact_duration(Millis(i64::from(lane.delay_ms)))));
     }
     title
 }

@@ -5,7 +5,7 @@
 
 use super::describe;
 use super::timeline::{Snapshot, Timeline};
-use crate::api::scenario::{LaneSpec, LaneStrategy, WorkerMove, WorkerSpec};
+use crate::api::scenario::{LaneSpec, LaneStrategy, WorkerAction, WorkerSpec};
 use crate::api::view::{LaneView, PlayLine};
 use crate::payload;
 use crate::text::words;
@@ -126,18 +126,18 @@ impl Lane {
     }
 
     /// Performs a manual worker action.
-    pub fn work(&mut self, now: Timestamp, action: WorkerMove) {
+    pub fn work(&mut self, now: Timestamp, action: WorkerAction) {
         let first = self.assignments.iter().position(Assignment::is_alive);
         match (action, first) {
-            (WorkerMove::PickUp, _) => {
+            (WorkerAction::PickUp, _) => {
                 if !self.pull(now) {
                     self.timeline.log(now, "No job is ready to be pulled.".to_owned());
                 }
             }
-            (WorkerMove::Complete, Some(index)) => self.finish(now, index, false),
-            (WorkerMove::Fail, Some(index)) => self.finish(now, index, true),
-            (WorkerMove::Kill, Some(index)) => self.kill(now, index),
-            (WorkerMove::Complete | WorkerMove::Fail | WorkerMove::Kill, None) => {
+            (WorkerAction::Complete, Some(index)) => self.finish(now, index, false),
+            (WorkerAction::Fail, Some(index)) => self.finish(now, index, true),
+            (WorkerAction::Kill, Some(index)) => self.kill(now, index),
+            (WorkerAction::Complete | WorkerAction::Fail | WorkerAction::Kill, None) => {
                 self.timeline.log(now, "No worker is running a job.".to_owned());
             }
         }

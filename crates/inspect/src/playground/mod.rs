@@ -10,7 +10,7 @@ mod scenario;
 mod session;
 mod timeline;
 
-use crate::api::request::PlaygroundAct;
+use crate::api::request::PlaygroundAction;
 use crate::api::scenario::Scenario;
 use crate::api::view::{ApiError, ApiErrorCode, PlaygroundView, ScenariosView};
 use limits::{FILE_BYTES_MAX, SESSION_IDLE_MAX, SESSION_NAME_MAX, SESSIONS_MAX};
@@ -27,7 +27,7 @@ pub struct Playgrounds {
 
 impl Playgrounds {
     /// Applies an action to the named session, creating it if necessary, and returns its state.
-    pub fn act(&self, name: &str, act: PlaygroundAct, now: Instant) -> Result<PlaygroundView, ApiError> {
+    pub fn act(&self, name: &str, act: PlaygroundAction, now: Instant) -> Result<PlaygroundView, ApiError> {
         if name.is_empty() || name.len() > SESSION_NAME_MAX {
             return Err(bad_request(format!("session: must be 1 to {SESSION_NAME_MAX} characters long")));
         }
@@ -38,7 +38,7 @@ impl Playgrounds {
         let session = sessions.entry(name.to_owned()).or_insert_with(|| Session::new(default_scenario(), 1, now));
         session.catch_up(now);
         let since = match act {
-            PlaygroundAct::Look { since } => since.filter(|_| !is_new),
+            PlaygroundAction::Look { since } => since.filter(|_| !is_new),
             act => {
                 apply(session, act, now).map_err(bad_request)?;
                 None
@@ -58,41 +58,41 @@ fn default_scenario() -> Scenario {
     scenario::builtin().swap_remove(0)
 }
 
-fn apply(session: &mut Session, act: PlaygroundAct, now: Instant) -> Result<(), String> {
+fn apply(session: &mut Session, act: PlaygroundAction, now: Instant) -> Result<(), String> {
     match act {
-        PlaygroundAct::Look { .. } => Ok(()),
-        PlaygroundAct::Load { scenario } => {
+        PlaygroundAction::Look { .. } => Ok(()),
+        PlaygroundAction::Load { scenario } => {
             scenario.validate().map_err(|error| format!("scenario.{error}"))?;
             load(session, scenario, now);
             Ok(())
         }
-        PlaygroundAct::Open { text } if text.len() > FILE_BYTES_MAX => {
+        PlaygroundAction::Open { text } if text.len() > FILE_BYTES_MAX => {
             Err(format!("Invalid scenario: the file is larger than {} KiB.", FILE_BYTES_MAX / 1024))
         }
-        PlaygroundAct::Open { text } => {
+        PlaygroundAction::Open { text } => {
             load(session, scenario::parse(&text)?, now);
             Ok(())
         }
-        PlaygroundAct::Run => {
+        PlaygroundAction::Run => {
             session.run(now);
             Ok(())
         }
-        PlaygroundAct::Pause => {
+        PlaygroundAction::Pause => {
             session.pause();
             Ok(())
         }
-        PlaygroundAct::Step => {
+        PlaygroundAction::Step => {
             session.step();
             Ok(())
         }
-        PlaygroundAct::Reset => {
+        PlaygroundAction::Reset => {
             session.reset(now);
             Ok(())
         }
-        PlaygroundAct::Speed { speed } => session.set_speed(speed),
-        PlaygroundAct::Add { v, key, queue } => session.add(v, key, queue, now),
-        PlaygroundAct::Work { lane, what } => session.work(lane, what, now),
-        PlaygroundAct::SetWorker { worker } => session.set_worker(worker),
+        PlaygroundAction::Speed { speed } => session.set_speed(speed),
+        PlaygroundAction::Add { v, key, queue } => session.add(v, key, queue, now),
+        PlaygroundAction::Work { lane, what } => session.work(lane, what, now),
+        PlaygroundAction::SetWorker { worker } => session.set_worker(worker),
     }
 }
 

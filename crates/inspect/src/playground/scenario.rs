@@ -6,7 +6,7 @@ use super::limits::{
     ADDS_MAX, DELAY_OR_TTL_MS, KEY_CHARS_MAX, LANES_MAX, LEASE_MS, LENGTH_MS_MAX, TEXT_CHARS_MAX, TEXT_LINES_MAX,
     TITLE_CHARS_MAX, WORK_MS,
 };
-use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAct, ScriptStep, WorkerSpec};
+use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
 use crate::compose::send::check_queue;
 use std::ops::RangeInclusive;
 
@@ -103,13 +103,13 @@ impl ScriptStep {
             return Err(format!("note: must be at most {TEXT_CHARS_MAX} characters"));
         }
         match &self.act {
-            ScriptAct::Add { v, key, queue } => {
+            ScriptAction::Add { v, key, queue } => {
                 validate_add(*v, key.as_deref(), queue.as_deref()).map_err(|error| format!("act.{error}"))
             }
-            ScriptAct::Work { lane: Some(lane), .. } if usize::from(*lane) >= lanes => {
+            ScriptAction::Work { lane: Some(lane), .. } if usize::from(*lane) >= lanes => {
                 Err(format!("act.lane: must be between 0 and {}", lanes - 1))
             }
-            ScriptAct::Work { .. } => Ok(()),
+            ScriptAction::Work { .. } => Ok(()),
         }
     }
 }

@@ -7,9 +7,9 @@
 use super::lane::Lane;
 use super::limits::{ADDS_MAX, AUTO_PAUSE_MS, LENGTH_MS_MAX, LINES_MAX, POLL_GAP_MAX, SPEEDS, STEP_MS_MAX};
 use super::scenario::validate_add;
-use crate::api::scenario::{Scenario, ScriptAct, ScriptStep, WorkerMove, WorkerSpec};
+use crate::api::scenario::{Scenario, ScriptAction, ScriptStep, WorkerAction, WorkerSpec};
 use crate::api::view::{PlayClock, PlayLine, PlayRun, PlaygroundView};
-use crate::text::words::span;
+use crate::text::words::exact_duration;
 use onceover_engine::time::{Millis, Timestamp};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -123,7 +123,7 @@ impl Session {
         }
         match self.end() {
             Some(end) => self.finish(end),
-            None => self.note = Some(format!("No events in the next {}.", span(Millis(STEP_MS_MAX)))),
+            None => self.note = Some(format!("No events in the next {}.", exact_duration(Millis(STEP_MS_MAX)))),
         }
     }
 
@@ -155,16 +155,16 @@ impl Session {
         if self.adds >= ADDS_MAX {
             return Err(format!("This run has reached the limit of {ADDS_MAX} adds. Reset it to continue."));
         }
-        self.act_manually(ScriptAct::Add { v, key, queue }, at);
+        self.act_manually(ScriptAction::Add { v, key, queue }, at);
         Ok(())
     }
 
     /// Performs a manual worker action in one lane, or in all lanes if `lane` is `None`.
-    pub fn work(&mut self, lane: Option<u8>, what: WorkerMove, at: Instant) -> Result<(), String> {
+    pub fn work(&mut self, lane: Option<u8>, what: WorkerAction, at: Instant) -> Result<(), String> {
         if lane.is_some_and(|lane| usize::from(lane) >= self.lanes.len()) {
             return Err(format!("lane: must be between 0 and {}", self.lanes.len() - 1));
         }
-        self.act_manually(ScriptAct::Work { what, lane }, at);
+        self.act_manually(ScriptAction::Work { what, lane }, at);
         Ok(())
     }
 
@@ -200,7 +200,7 @@ impl Session {
         self.base_revision + self.lanes.iter().map(Lane::revision).sum::<u64>()
     }
 
-    fn act_manually(&mut self, act: ScriptAct, at: Instant) {
+    fn act_manually(&mut self, act: ScriptAction, at: Instant) {
         if self.clock != PlayClock::Paused || self.note.is_some() {
             self.set_clock(PlayClock::Running, None);
             self.polled_at = at;
@@ -210,20 +210,20 @@ impl Session {
         self.collect_lines();
     }
 
-    fn act(&mut self, act: ScriptAct, note: Option<String>) {
+    fn act(&mut self, act: ScriptAction, note: Option<String>) {
         let now = Timestamp(self.now);
         if let Some(note) = &note {
             self.push_line(PlayLine { n: 0, t: self.now, lane: None, chip: None, text: note.clone() });
         }
         match &act {
-            ScriptAct::Add { v, key, queue } => {
+            ScriptAction::Add { v, key, queue } => {
                 let key = key.as_deref().unwrap_or(&self.scenario.key);
                 let queue = queue.as_deref().unwrap_or(&self.scenario.queue);
                 self.lanes.iter_mut().for_each(|lane| lane.add(now, *v, queue, key));
                 self.adds += 1;
                 self.newest_v = self.newest_v.max(*v);
             }
-            ScriptAct::Work { what, lane } => {
+            ScriptAction::Work { what, lane } => {
                 let is_selected = |index: usize| lane.is_none_or(|lane| usize::from(lane) == index);
                 let lanes = self.lanes.iter_mut().enumerate().filter(|(index, _)| is_selected(*index));
                 lanes.for_each(|(_, lane)| lane.work(now, *what));
@@ -248,7 +248,10 @@ impl Session {
         if self.end() == Some(to) {
             self.finish(to);
         } else if to == i64::from(LENGTH_MS_MAX) {
-            let text = format!("This run has reached the time limit of {}. Reset it to start again.", span(Millis(to)));
+            let text = format!(
+                "This run has reached the time limit of {}. Reset it to start again.",
+                exact_duration(Millis(to))
+            );
             self.set_clock(PlayClock::Done, Some(text));
         }
     }

@@ -3,8 +3,8 @@ use super::limits::{ADDS_MAX, LINES_MAX, SESSION_IDLE_MAX, SESSIONS_MAX};
 use super::scenario::builtin;
 use super::session::Session;
 use super::{Playgrounds, scenarios};
-use crate::api::request::PlaygroundAct;
-use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, WorkerMove, WorkerSpec};
+use crate::api::request::PlaygroundAction;
+use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, WorkerAction, WorkerSpec};
 use crate::api::view::{ApiErrorCode, JobState, LaneEnding, PlayClock, PlayRun, PlaygroundView};
 use onceover_engine::model::key::DecisionCode;
 use std::time::{Duration, Instant};
@@ -20,15 +20,15 @@ struct Client {
 impl Client {
     fn new(scenario: Scenario) -> Client {
         let mut client = Client { playgrounds: Playgrounds::default(), at: Instant::now() };
-        client.act(PlaygroundAct::Load { scenario });
+        client.act(PlaygroundAction::Load { scenario });
         client
     }
 
-    fn act(&mut self, act: PlaygroundAct) -> PlaygroundView {
+    fn act(&mut self, act: PlaygroundAction) -> PlaygroundView {
         self.playgrounds.act("w", act, self.at).unwrap()
     }
 
-    fn expect_error(&mut self, act: PlaygroundAct) -> String {
+    fn expect_error(&mut self, act: PlaygroundAction) -> String {
         let error = self.playgrounds.act("w", act, self.at).unwrap_err();
         assert_eq!(error.code, ApiErrorCode::BadRequest);
         error.message
@@ -38,17 +38,17 @@ impl Client {
     fn wait(&mut self, ms: u32) -> PlaygroundView {
         for _ in 0..ms / 100 {
             self.at += 100 * MS;
-            self.act(PlaygroundAct::Look { since: None });
+            self.act(PlaygroundAction::Look { since: None });
         }
-        self.act(PlaygroundAct::Look { since: None })
+        self.act(PlaygroundAction::Look { since: None })
     }
 
     fn add(&mut self) -> PlaygroundView {
-        self.act(PlaygroundAct::Add { v: None, key: None, queue: None })
+        self.act(PlaygroundAction::Add { v: None, key: None, queue: None })
     }
 
-    fn work(&mut self, lane: Option<u8>, what: WorkerMove) -> PlaygroundView {
-        self.act(PlaygroundAct::Work { lane, what })
+    fn work(&mut self, lane: Option<u8>, what: WorkerAction) -> PlaygroundView {
+        self.act(PlaygroundAction::Work { lane, what })
     }
 }
 
@@ -96,9 +96,9 @@ fn one_add_reaches_all_lanes_at_the_same_instant() {
 fn hash_lane_distinguishes_payloads() {
     let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::Hash, None)]));
     for v in [1, 2, 1] {
-        client.act(PlaygroundAct::Add { v: Some(v), key: None, queue: None });
+        client.act(PlaygroundAction::Add { v: Some(v), key: None, queue: None });
     }
-    let view = client.act(PlaygroundAct::Look { since: None });
+    let view = client.act(PlaygroundAction::Look { since: None });
     let decisions: Vec<_> = run(&view).lanes[0].adds.iter().map(|add| add.decision).collect();
     assert_eq!(decisions, [DecisionCode::Created, DecisionCode::Created, DecisionCode::ExistingHash]);
 }
@@ -107,30 +107,30 @@ fn hash_lane_distinguishes_payloads() {
 fn manual_worker_pulls_completes_fails_and_crashes() {
     let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::None, None), lane(LaneStrategy::None, None)]));
     client.add();
-    let view = client.work(Some(0), WorkerMove::PickUp);
+    let view = client.work(Some(0), WorkerAction::PickUp);
     assert_eq!(
         (states(run(&view), 0), states(run(&view), 1)),
         (vec![Some(JobState::Active)], vec![Some(JobState::Waiting)])
     );
     assert_eq!((run(&view).lanes[0].held, run(&view).lanes[1].ready), (1, 1));
-    let view = client.work(Some(0), WorkerMove::Fail);
+    let view = client.work(Some(0), WorkerAction::Fail);
     assert_eq!(states(run(&view), 0), [Some(JobState::Delayed)]);
     assert!(run(&view).lines.iter().any(|line| line.text.contains("failed (attempt 1 of 3). Retrying in")));
     client.wait(1_500);
-    client.work(Some(0), WorkerMove::PickUp);
-    let view = client.work(Some(0), WorkerMove::Complete);
+    client.work(Some(0), WorkerAction::PickUp);
+    let view = client.work(Some(0), WorkerAction::Complete);
     assert_eq!(run(&view).lanes[0].jobs[0].end.as_ref().map(|end| end.how), Some(LaneEnding::Completed));
     assert_eq!(run(&view).lanes[0].figures.runs, 2);
-    client.work(Some(1), WorkerMove::PickUp);
+    client.work(Some(1), WorkerAction::PickUp);
     client.wait(6_000);
     // Heartbeats kept the job active beyond the initial lock duration.
-    let view = client.work(Some(1), WorkerMove::Kill);
+    let view = client.work(Some(1), WorkerAction::Kill);
     assert_eq!(states(run(&view), 1), [Some(JobState::Active)]);
     assert_eq!(run(&view).lanes[1].held, 0);
     let view = client.wait(10_000);
     assert_eq!(states(run(&view), 1), [Some(JobState::Waiting)]);
     assert!(run(&view).lines.iter().any(|line| line.text.ends_with("expired. The job is waiting again.")));
-    let view = client.work(Some(1), WorkerMove::Complete);
+    let view = client.work(Some(1), WorkerAction::Complete);
     assert_eq!(run(&view).lines.last().unwrap().text, "No worker is running a job.");
 }
 
@@ -169,50 +169,50 @@ fn poll_rate_does_not_affect_the_run() {
 fn the_clock_starts_stops_steps_and_runs_faster() {
     let mut client = Client::new(builtin().remove(0));
     assert_eq!(client.wait(1_000).t_ms, 0, "the run has not started");
-    client.act(PlaygroundAct::Run);
+    client.act(PlaygroundAction::Run);
     assert_eq!(client.wait(500).t_ms, 500);
-    let paused = client.act(PlaygroundAct::Pause);
+    let paused = client.act(PlaygroundAction::Pause);
     assert_eq!((paused.clock, client.wait(1_000).t_ms), (PlayClock::Paused, 500));
-    let stepped = client.act(PlaygroundAct::Step);
+    let stepped = client.act(PlaygroundAction::Step);
     assert_eq!((stepped.t_ms, stepped.clock), (750, PlayClock::Paused), "the second click");
-    assert_eq!(client.act(PlaygroundAct::Step).t_ms, 1_600, "the end of the first job");
-    client.act(PlaygroundAct::Speed { speed: 5 });
-    client.act(PlaygroundAct::Run);
+    assert_eq!(client.act(PlaygroundAction::Step).t_ms, 1_600, "the end of the first job");
+    client.act(PlaygroundAction::Speed { speed: 5 });
+    client.act(PlaygroundAction::Run);
     assert_eq!(client.wait(200).t_ms, 2_600);
     let done = client.wait(1_000);
     assert_eq!((done.clock, done.t_ms), (PlayClock::Done, 3_500));
-    let again = client.act(PlaygroundAct::Run);
+    let again = client.act(PlaygroundAction::Run);
     assert_eq!((again.clock, again.t_ms, again.speed, run(&again).lines.len()), (PlayClock::Running, 0, 5, 0));
     assert!(again.revision > done.revision);
-    assert_eq!(client.expect_error(PlaygroundAct::Speed { speed: 3 }), "speed: must be 1, 2 or 5");
+    assert_eq!(client.expect_error(PlaygroundAction::Speed { speed: 3 }), "speed: must be 1, 2 or 5");
 }
 
 #[test]
 fn clock_stops_without_polls() {
     let mut client = Client::new(builtin().remove(1));
-    client.act(PlaygroundAct::Run);
+    client.act(PlaygroundAction::Run);
     client.at += Duration::from_secs(60);
-    assert_eq!(client.act(PlaygroundAct::Look { since: None }).t_ms, 2_000);
+    assert_eq!(client.act(PlaygroundAction::Look { since: None }).t_ms, 2_000);
 }
 
 #[test]
 fn step_reports_when_no_events_are_pending() {
     let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::Plain, None)]));
     assert_eq!(
-        client.act(PlaygroundAct::Step).note.as_deref(),
+        client.act(PlaygroundAction::Step).note.as_deref(),
         Some("No events are pending. Press Space to add a job.")
     );
     client.add();
-    client.work(None, WorkerMove::PickUp);
-    client.act(PlaygroundAct::Pause);
-    let view = client.act(PlaygroundAct::Step);
+    client.work(None, WorkerAction::PickUp);
+    client.act(PlaygroundAction::Pause);
+    let view = client.act(PlaygroundAction::Step);
     assert!(view.note.is_some() && view.clock == PlayClock::Paused, "{view:?}");
 }
 
 #[test]
 fn run_continues_manually_after_the_script() {
     let mut client = Client::new(builtin().remove(0));
-    client.act(PlaygroundAct::Run);
+    client.act(PlaygroundAction::Run);
     assert_eq!(client.wait(4_000).clock, PlayClock::Done);
     let view = client.add();
     assert_eq!((view.clock, run(&view).newest_v), (PlayClock::Running, 2));
@@ -228,14 +228,14 @@ fn manual_actions_replay_as_a_script() {
         Client::new(manual_scenario(&[lane(LaneStrategy::Plain, None), lane(LaneStrategy::Replace, None)]));
     client.add();
     client.wait(300);
-    client.work(Some(1), WorkerMove::PickUp);
+    client.work(Some(1), WorkerAction::PickUp);
     client.wait(200);
     let view = client.add();
     let script = run(&view).played.clone();
     assert_eq!(script.iter().map(|step| step.at_ms).collect::<Vec<_>>(), [0, 300, 500]);
     let scenario = Scenario { script, length_ms: 500, ..run(&view).scenario.clone() };
     let mut again = Client::new(scenario);
-    again.act(PlaygroundAct::Run);
+    again.act(PlaygroundAction::Run);
     let repeated = again.wait(600);
     assert_eq!(run(&repeated).lanes, run(&view).lanes);
 }
@@ -245,10 +245,10 @@ fn poll_omits_an_unchanged_run() {
     let mut client = Client::new(manual_scenario(&[lane(LaneStrategy::Plain, None)]));
     let first = client.add();
     client.at += 100 * MS;
-    let same = client.act(PlaygroundAct::Look { since: Some(first.revision) });
+    let same = client.act(PlaygroundAction::Look { since: Some(first.revision) });
     assert_eq!((same.t_ms, same.run.is_none()), (100, true));
     client.add();
-    assert!(client.act(PlaygroundAct::Look { since: Some(first.revision) }).run.is_some());
+    assert!(client.act(PlaygroundAction::Look { since: Some(first.revision) }).run.is_some());
 }
 
 #[test]
@@ -259,13 +259,13 @@ fn a_run_is_bounded() {
     for _ in 0..ADDS_MAX {
         client.add();
     }
-    let text = client.expect_error(PlaygroundAct::Add { v: None, key: None, queue: None });
+    let text = client.expect_error(PlaygroundAction::Add { v: None, key: None, queue: None });
     assert_eq!(text, "This run has reached the limit of 200 adds. Reset it to continue.");
     for _ in 0..320 {
         client.at += Duration::from_secs(2);
-        client.act(PlaygroundAct::Look { since: None });
+        client.act(PlaygroundAction::Look { since: None });
     }
-    let view = client.act(PlaygroundAct::Look { since: None });
+    let view = client.act(PlaygroundAction::Look { since: None });
     assert_eq!((view.t_ms, view.clock), (600_000, PlayClock::Done));
     assert!(view.note.as_deref().unwrap().starts_with("This run has reached the time limit of 10m."));
     assert!(run(&view).lines.len() <= LINES_MAX && run(&view).lines_dropped > 0);
@@ -274,8 +274,8 @@ fn a_run_is_bounded() {
 #[test]
 fn sessions_are_isolated_and_the_oldest_is_evicted() {
     let (playgrounds, at) = (Playgrounds::default(), Instant::now());
-    let poll = || PlaygroundAct::Look { since: None };
-    let add = || PlaygroundAct::Add { v: None, key: None, queue: None };
+    let poll = || PlaygroundAction::Look { since: None };
+    let add = || PlaygroundAction::Add { v: None, key: None, queue: None };
     let newest = |name: &str, act, at| run(&playgrounds.act(name, act, at).unwrap()).newest_v;
     for number in 0..SESSIONS_MAX {
         newest(&number.to_string(), add(), at + u32::try_from(number).unwrap() * MS);
@@ -293,25 +293,30 @@ fn bad_requests_name_the_field() {
     let mut invalid = builtin().remove(0);
     invalid.lanes.clear();
     assert_eq!(
-        client.expect_error(PlaygroundAct::Load { scenario: invalid }),
+        client.expect_error(PlaygroundAction::Load { scenario: invalid }),
         "scenario.lanes: must have 1 to 3 entries"
     );
-    let add = |v, key: &str, queue: &str| PlaygroundAct::Add { v, key: Some(key.into()), queue: Some(queue.into()) };
+    let add = |v, key: &str, queue: &str| PlaygroundAction::Add { v, key: Some(key.into()), queue: Some(queue.into()) };
     assert_eq!(client.expect_error(add(Some(0), "k", "q")), "v: must be between 1 and 4294967295");
     assert_eq!(client.expect_error(add(None, "", "q")), "key: must not be empty");
     assert_eq!(client.expect_error(add(None, "k", "a b")), "queue: Queue name contains invalid characters");
-    let work = PlaygroundAct::Work { lane: Some(2), what: WorkerMove::PickUp };
+    let work = PlaygroundAction::Work { lane: Some(2), what: WorkerAction::PickUp };
     assert_eq!(client.expect_error(work), "lane: must be between 0 and 1");
     let worker = WorkerSpec { auto: true, duration_ms: 5, fail_every: 0, lease_ms: 5_000 };
     assert_eq!(
-        client.expect_error(PlaygroundAct::SetWorker { worker }),
+        client.expect_error(PlaygroundAction::SetWorker { worker }),
         "worker.durationMs: must be between 10 and 600000"
     );
-    let big = PlaygroundAct::Open { text: " ".repeat(300_000) };
+    let big = PlaygroundAction::Open { text: " ".repeat(300_000) };
     assert_eq!(client.expect_error(big), "Invalid scenario: the file is larger than 256 KiB.");
     for name in ["", &"x".repeat(65)] {
         assert!(
-            client.playgrounds.act(name, PlaygroundAct::Run, client.at).unwrap_err().message.starts_with("session: ")
+            client
+                .playgrounds
+                .act(name, PlaygroundAction::Run, client.at)
+                .unwrap_err()
+                .message
+                .starts_with("session: ")
         );
     }
 }

@@ -5,7 +5,7 @@
 
 use super::describe;
 use crate::api::view::{
-    Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneFigures, LaneJob, LaneKey, LaneSpan, PlayLine,
+    Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, PlayLine,
 };
 use crate::text::{decision, words};
 use onceover_engine::Engine;
@@ -122,11 +122,11 @@ impl Timeline {
         self.jobs.iter().any(|job| job.view.end.is_none())
     }
 
-    pub fn metrics(&self) -> LaneFigures {
+    pub fn metrics(&self) -> LaneTotals {
         let finished =
             |how| count(self.jobs.iter().filter(|job| job.view.end.as_ref().is_some_and(|end| end.how == how)));
         let added: Vec<u32> = self.adds.iter().map(|add| add.v).collect();
-        LaneFigures {
+        LaneTotals {
             jobs: count(self.jobs.iter()),
             runs: count(self.runs.iter()),
             absorbed: self.deduplicated,

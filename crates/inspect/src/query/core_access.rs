@@ -13,39 +13,39 @@ use std::time::Instant;
 pub type Outcome = Result<ActionResult, ApiError>;
 
 /// Converts the error for a query or command that got no response from the core.
-pub fn down(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
+pub fn broker_error(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {
     let is_stopped = matches!(broker.status(), BrokerStatus::Stopped | BrokerStatus::Failed { .. });
     let code = if is_stopped { ApiErrorCode::NotRunning } else { ApiErrorCode::Internal };
     ApiError { code, message: error.to_string() }
 }
 
 /// Whether the engine applied a command.
-pub enum Done {
-    Yes,
+pub enum CommandResult {
+    Applied,
     /// Contains the reason.
-    No(String),
+    Rejected(String),
 }
 
 /// Runs a command and discards its reply.
-pub async fn act(broker: &BrokerHandle, command: Command) -> Result<Done, ApiError> {
-    Ok(match act_for(broker, command).await? {
-        Ok(_) => Done::Yes,
-        Err(text) => Done::No(text),
+pub async fn act(broker: &BrokerHandle, command: Command) -> Result<CommandResult, ApiError> {
+    Ok(match act_with_reply(broker, command).await? {
+        Ok(_) => CommandResult::Applied,
+        Err(text) => CommandResult::Rejected(text),
     })
 }
 
 /// Runs a command and returns its reply, or the reason it was rejected.
-pub async fn act_for(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
-    reply_of(broker, broker.act(command).await)
+pub async fn act_with_reply(broker: &BrokerHandle, command: Command) -> Result<Result<Reply, String>, ApiError> {
+    check_reply(broker, broker.act(command).await)
 }
 
 /// Separates a reply from the reason for a rejection. Storage errors count as rejections.
-pub fn reply_of(broker: &BrokerHandle, reply: Result<Reply, BrokerDown>) -> Result<Result<Reply, String>, ApiError> {
+pub fn check_reply(broker: &BrokerHandle, reply: Result<Reply, BrokerDown>) -> Result<Result<Reply, String>, ApiError> {
     match reply {
         Ok(Reply::Rejected(reason)) => Ok(Err(reason.to_string())),
         Ok(reply) => Ok(Ok(reply)),
         Err(BrokerDown::Storage { message }) => Ok(Err(format!("Storage error: {message}"))),
-        Err(error) => Err(down(broker, &error)),
+        Err(error) => Err(broker_error(broker, &error)),
     }
 }
 
@@ -54,7 +54,7 @@ pub async fn read_core<T: Send + 'static>(
     broker: &BrokerHandle,
     query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
 ) -> Result<T, ApiError> {
-    broker.view(query).await.map_err(|error| down(broker, &error))
+    broker.view(query).await.map_err(|error| broker_error(broker, &error))
 }
 
 /// Calls `step` until the search is done or [`SEARCH_TIME_MAX`] has elapsed. The core serves clients between steps.
@@ -78,7 +78,7 @@ pub fn not_found(message: String) -> ApiError {
 }
 
 /// Returns the error for an add that was evicted from the add log.
-pub fn no_add(seq: u64) -> ApiError {
+pub fn add_not_found(seq: u64) -> ApiError {
     not_found(format!("Add #{seq} is no longer in the add log."))
 }
 

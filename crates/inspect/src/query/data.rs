@@ -15,14 +15,14 @@ use std::cell::Cell;
 ///
 /// The whole payload is searched even if it exceeds the budget; callers check the budget between rows. An empty payload
 /// costs one byte, so that the budget always runs out.
-pub fn searched(data: &Payload, word: &Needle, budget: &Cell<usize>) -> bool {
+pub fn search_payload(data: &Payload, word: &Needle, budget: &Cell<usize>) -> bool {
     budget.set(budget.get().saturating_sub(data.len().max(1)));
     payload::contains(data, word)
 }
 
 /// Returns an add's complete payload. If the log truncated it, reads it from the job that the add created, provided
 /// that job still exists.
-pub fn whole_data(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
+pub fn full_payload(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
     let record = entry.decided()?;
     if !entry.data_is_cut() {
         return record.add.data.clone();
@@ -41,7 +41,7 @@ pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
 }
 
 /// Formats a payload for display. `bytes` is its original size, which exceeds `data.len()` if it was truncated.
-pub fn shown(data: &[u8], bytes: usize) -> Text {
+pub fn payload_text(data: &[u8], bytes: usize) -> Text {
     let preview = payload::text(data, TEXT_BYTES_MAX);
     Text { text: preview.text, bytes: bytes as u64, complete: preview.complete && data.len() == bytes }
 }

@@ -27,7 +27,7 @@ pub enum Kind {
     /// A duration with a unit, compared like a number.
     Duration,
     /// A date with a time and time zone, compared like a number.
-    Moment,
+    Timestamp,
 }
 
 /// A table's filter fields: the name in the filter language, the comparison kind and the table's identifier.
@@ -51,7 +51,7 @@ pub trait Row<F> {
 }
 
 /// Applies `predicate` to the text of an ID without allocating, because one page can test thousands of IDs.
-pub fn id_is(id: &JobId, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
+pub fn id_matches(id: &JobId, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
     match id {
         JobId::Text(text) => predicate(text),
         JobId::Uuid(_) => {
@@ -65,7 +65,7 @@ pub fn id_is(id: &JobId, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
 pub fn id_has_word(id: &JobId, word: &Needle) -> bool {
     match id {
         JobId::Uuid(_) if !word.can_be_in_uuid() => false,
-        JobId::Uuid(_) | JobId::Text(_) => id_is(id, &mut |text| word.is_in(text.as_bytes())),
+        JobId::Uuid(_) | JobId::Text(_) => id_matches(id, &mut |text| word.is_in(text.as_bytes())),
     }
 }
 
@@ -118,7 +118,7 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
 
     /// Adds a term that requires `field` to equal `text` exactly. No character in `text` is special.
     #[must_use]
-    pub fn with_exactly(mut self, field: F, text: &str) -> Filter<F> {
+    pub fn with_exact(mut self, field: F, text: &str) -> Filter<F> {
         let condition = Condition::Text { field, any: vec![Pattern::Exact(text.to_owned())] };
         self.terms.insert(0, Term { negated: false, condition });
         self
@@ -299,7 +299,7 @@ fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<T
     let condition = match kind {
         Kind::Number => Condition::Number { field, any: compare(parse_number)? },
         Kind::Duration => Condition::Number { field, any: compare(parse_millis)? },
-        Kind::Moment => Condition::Number { field, any: compare(parse_timestamp)? },
+        Kind::Timestamp => Condition::Number { field, any: compare(parse_timestamp)? },
         Kind::Text | Kind::Id => Condition::Text {
             field,
             any: values.map(|value| Pattern::parse(value, match_suffix)).collect::<Result<_, _>>()?,

@@ -159,7 +159,7 @@ fn terms_generated_by_the_ui_match_only_their_key() {
     assert!(accepts("key:ABC", "abc") && !accepts("key:=ABC", "abc") && accepts("key:=abc", "abc"));
     assert!(accepts("key:=a*", "a*") && !accepts("key:=a*", "ab"));
     assert!(accepts(r#"key:*"y 5\" p"*"#, "key 5\" pipe") && accepts(r#""C:\my""#, r"C:\my"));
-    let exact = Filter::parse("", FIELDS).unwrap().with_exactly("key", "pay-aB1");
+    let exact = Filter::parse("", FIELDS).unwrap().with_exact("key", "pay-aB1");
     assert!(exact.accepts(&Key("pay-aB1")) && !exact.accepts(&Key("pay-Ab1")) && !exact.is_empty());
 }
 

@@ -4,7 +4,7 @@ use crate::api::view::JobError;
 use onceover_engine::model::job::Job;
 
 /// Returns the job's errors, newest first. Only the latest has a stack trace.
-pub fn errors(job: &Job) -> Vec<JobError> {
+pub fn attempt_errors(job: &Job) -> Vec<JobError> {
     let Some(rare) = job.rare() else { return Vec::new() };
     let stack = rare.stacktrace.join("\n");
     let attempts = rare.failed_attempts.iter().rev().enumerate().map(|(index, failed)| JobError {
@@ -15,7 +15,7 @@ pub fn errors(job: &Job) -> Vec<JobError> {
     });
     let mut errors: Vec<JobError> = attempts.collect();
     if errors.is_empty()
-        && let Some(message) = error(job)
+        && let Some(message) = last_error_message(job)
     {
         let at = job.failure().map(|failure| failure.entered_at.0);
         errors.push(JobError { attempt: job.attempts, at, message: message.to_owned(), stack });
@@ -24,7 +24,7 @@ pub fn errors(job: &Job) -> Vec<JobError> {
 }
 
 /// Returns the message of the job's latest failure.
-pub fn error(job: &Job) -> Option<&str> {
+pub fn last_error_message(job: &Job) -> Option<&str> {
     let final_error = job.failure().and_then(|failure| failure.error.as_deref());
     final_error.filter(|error| !error.is_empty()).or_else(|| job.failed_reason())
 }

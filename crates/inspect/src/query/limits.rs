@@ -32,7 +32,7 @@ pub const PROBLEMS_MAX: usize = 100;
 /// Jobs per bulk action (1 to 2s of core time, split into batches).
 pub const BULK_JOBS_MAX: usize = 10_000;
 /// Commands of a bulk action that are sent together so that they share a commit.
-pub const BULK_AT_ONCE: usize = 500;
+pub const BULK_BATCH_SIZE: usize = 500;
 /// Skipped jobs or keys listed in the result of a bulk action.
 pub const SKIPPED_ROWS_MAX: usize = 100;
 /// Jobs or keys shown in the preview of a bulk action.
@@ -44,9 +44,9 @@ pub const LEASES_SHOWN_MAX: usize = 100;
 /// Keys per bulk action. Matches the number of released keys that the engine retains for undo.
 pub const BULK_KEYS_MAX: usize = onceover_engine::model::limits::RELEASED_KEYS_MAX;
 /// Rows in the list of key alerts.
-pub const ATTENTION_ROWS_MAX: usize = 200;
+pub const KEY_ALERT_ROWS_MAX: usize = 200;
 /// Longest TTL that can be set manually, in milliseconds. Matches the limit for durations in an add.
-pub const WINDOW_MS_MAX: i64 = Millis::YEAR.0;
+pub const KEY_TTL_MS_MAX: i64 = Millis::YEAR.0;
 /// Groups shown with a queue's limits.
 pub const GROUPS_SHOWN_MAX: usize = 200;
 /// Keys cached per remote connection (about 60 MB). Stuck keys are cached even beyond this limit.

@@ -1,10 +1,10 @@
 //! Building blocks for queries: broker access, filters, pagination and key alerts.
 
-pub(crate) mod attention;
 pub(crate) mod core_access;
 pub(crate) mod data;
 pub(crate) mod filter;
 pub(crate) mod job_errors;
+pub(crate) mod key_alerts;
 pub(crate) mod limits;
 pub(crate) mod paging;
 pub(crate) mod worker;

@@ -10,7 +10,7 @@ use std::cmp::Ordering;
 pub struct Rank<'a> {
     pub numbers: (i64, i64),
     pub texts: (&'a str, &'a str),
-    pub own: u64,
+    pub tiebreaker: u64,
 }
 
 /// An owned [`Rank`]. A cursor is the serialized sort key of a page's last row.
@@ -26,9 +26,9 @@ impl Rank<'_> {
         *self > key.rank()
     }
 
-    pub fn place(&self) -> SortKey {
+    pub fn to_sort_key(self) -> SortKey {
         let (first, second) = self.texts;
-        SortKey { numbers: self.numbers, texts: (first.to_owned(), second.to_owned()), own: self.own }
+        SortKey { numbers: self.numbers, texts: (first.to_owned(), second.to_owned()), own: self.tiebreaker }
     }
 }
 
@@ -49,12 +49,12 @@ impl SortKey {
     }
 
     /// Returns the unique number that breaks ties between rows.
-    pub fn own(&self) -> u64 {
+    pub fn tiebreaker(&self) -> u64 {
         self.own
     }
 
     fn rank(&self) -> Rank<'_> {
-        Rank { numbers: self.numbers, texts: (&self.texts.0, &self.texts.1), own: self.own }
+        Rank { numbers: self.numbers, texts: (&self.texts.0, &self.texts.1), tiebreaker: self.own }
     }
 }
 
@@ -73,7 +73,7 @@ impl Page {
     }
 
     /// Sorts rows collected over several steps and truncates them to the limit. Returns whether any were dropped.
-    pub fn keep<T>(&self, rows: &mut Vec<(SortKey, T)>) -> bool {
+    pub fn sort_and_truncate<T>(&self, rows: &mut Vec<(SortKey, T)>) -> bool {
         rows.sort_unstable_by(|a, b| self.compare(&a.0.rank(), &b.0.rank()));
         let dropped = rows.len() > self.limit;
         rows.truncate(self.limit);
@@ -81,7 +81,7 @@ impl Page {
     }
 
     /// Returns the page's rows in order and, if more rows follow, the position to continue from.
-    pub fn cut<'a, T>(&self, mut rows: Vec<(Rank<'a>, T)>) -> (Vec<(Rank<'a>, T)>, Option<SortKey>) {
+    pub fn select<'a, T>(&self, mut rows: Vec<(Rank<'a>, T)>) -> (Vec<(Rank<'a>, T)>, Option<SortKey>) {
         if let Some(after) = &self.after {
             rows.retain(|(rank, _)| self.compare(rank, &after.rank()) == Ordering::Greater);
         }
@@ -91,7 +91,7 @@ impl Page {
         }
         rows.truncate(self.limit);
         rows.sort_unstable_by(|a, b| self.compare(&a.0, &b.0));
-        let next = rows.last().filter(|_| has_more).map(|(rank, _)| rank.place());
+        let next = rows.last().filter(|_| has_more).map(|(rank, _)| rank.to_sort_key());
         (rows, next)
     }
 }

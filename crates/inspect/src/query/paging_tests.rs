@@ -6,10 +6,13 @@ fn all_pages(numbers: &[i64], limit: usize, reverse: bool) -> Vec<i64> {
     let mut seen = Vec::new();
     let mut page = Page { after: None, limit, reverse };
     loop {
-        let rank =
-            |(index, number): (usize, &i64)| Rank { numbers: (*number, 0), texts: ("q", "k"), own: index as u64 };
+        let rank = |(index, number): (usize, &i64)| Rank {
+            numbers: (*number, 0),
+            texts: ("q", "k"),
+            tiebreaker: index as u64,
+        };
         let rows = numbers.iter().enumerate().map(|row| (rank(row), *row.1)).collect();
-        let (rows, next) = page.cut(rows);
+        let (rows, next) = page.select(rows);
         assert!(rows.len() <= limit);
         seen.extend(rows.iter().map(|(_, number)| *number));
         let Some(next) = next else { return seen };

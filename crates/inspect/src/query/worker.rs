@@ -1,7 +1,7 @@
 //! Identifies the worker of an active job.
 
 use crate::api::view::KeyWorker;
-use crate::query::attention::KeyInspector;
+use crate::query::key_alerts::KeyInspector;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 

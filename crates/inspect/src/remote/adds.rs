@@ -1,12 +1,12 @@
 //! Lists the cached adds of a remote connection.
 
 use crate::adds::row::Field;
-use crate::adds::search::filter;
+use crate::adds::search::build_filter;
 use crate::api::request::{AddsChip, AddsQuery};
 use crate::api::view::{AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, IdKind, Text};
 use crate::payload::{self, Needle};
-use crate::query::core_access::no_add;
-use crate::query::data::shown;
+use crate::query::core_access::add_not_found;
+use crate::query::data::payload_text;
 use crate::query::filter::Row;
 use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
 use crate::remote::cache::{Cache, KeyName, with_current_ttl};
@@ -28,7 +28,7 @@ struct AddItem<'a> {
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
-    let filter = filter(query)?;
+    let filter = build_filter(query)?;
     let bad =
         |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;
@@ -79,7 +79,7 @@ pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
 pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
     let (queue, job, is_duplicate) = {
         let cache = connection.cache();
-        let add = cache.log.get(seq).ok_or_else(|| no_add(seq))?;
+        let add = cache.log.get(seq).ok_or_else(|| add_not_found(seq))?;
         (add.queue.to_string(), add.job.clone(), is_deduplicated(code(&add.decision)))
     };
     let job = match job {
@@ -88,7 +88,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     };
     let data = job.map(|job| text(&job.job.data));
     let cache = connection.cache();
-    let add = cache.log.get(seq).ok_or_else(|| no_add(seq))?;
+    let add = cache.log.get(seq).ok_or_else(|| add_not_found(seq))?;
     let row = cache.add_row(&AddItem { seq, add, queue: cache.names.display(&add.queue), now: cache.now() });
     let recorded = add.data.as_ref().map(text);
     let (data, owner_data) = if is_duplicate { (recorded, data) } else { (data.or(recorded), None) };
@@ -113,7 +113,7 @@ pub fn text(value: &Content) -> Text {
         return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
     };
     match payload::parse(json, None) {
-        Ok(data) => Text { bytes: json.len() as u64, ..shown(&data, data.len()) },
+        Ok(data) => Text { bytes: json.len() as u64, ..payload_text(&data, data.len()) },
         Err(_) => {
             let end = json.floor_char_boundary(TEXT_BYTES_MAX);
             Text { text: json[..end].to_owned(), bytes: json.len() as u64, complete: end == json.len() }
@@ -169,7 +169,7 @@ impl Cache {
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
         let held = held.map(|held| with_current_ttl(&held.key, now));
         let is_stuck = held.as_ref().is_some_and(|key| key.verdict() == Verdict::Stuck);
-        let why = remote_sentence(&Add { held, data: None, ..add.clone() });
+        let why = remote_sentence(&Add { held_key: held, data: None, ..add.clone() });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {
             (Some(key), _) => (IdKind::Key, key.clone()),
@@ -233,7 +233,7 @@ impl Row<Field> for AddItem<'_> {
             Field::Id => add.job.as_ref().is_some_and(|job| is(job) || is(&qualified_id(self.queue, job))),
             Field::Decision => decision_is(code(&add.decision), is),
             Field::Client => add.client.as_deref().is_some_and(is),
-            Field::Size | Field::Took | Field::Age | Field::Added | Field::Replay | Field::Run => false,
+            Field::Size | Field::Latency | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }
     }
 
@@ -243,7 +243,7 @@ impl Row<Field> for AddItem<'_> {
             Field::Added => Some(self.add.at),
             Field::Age => Some(self.now.saturating_sub(self.add.at)),
             Field::Queue | Field::Key | Field::Id | Field::Name | Field::Decision | Field::Client => None,
-            Field::Took | Field::Replay | Field::Run => None,
+            Field::Latency | Field::Replay | Field::Run => None,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Derives a remote connection's alerts from its cache.
 
-use crate::alerts::watch::Vitals;
+use crate::alerts::monitor::QueueMetrics;
 use crate::api::view::{Alert, AlertCause};
 use crate::remote::cache::Cache;
 use onceover_backend::{JobState, Queue, QueueName, Verdict};
@@ -14,7 +14,7 @@ impl Cache {
         }
         let vitals = |queue: &Queue| {
             let count = |state| queue.counts.get(&state).copied().unwrap_or_default();
-            Vitals {
+            QueueMetrics {
                 queue: self.names.display(&queue.name).to_owned(),
                 ready: if queue.is_paused == Some(true) {
                     0
@@ -23,12 +23,12 @@ impl Cache {
                 },
                 ready_since: None,
                 has_worker: queue.workers.unwrap_or_default() + count(JobState::Active) > 0,
-                taken: count(JobState::Completed) + count(JobState::Failed),
+                pulled: count(JobState::Completed) + count(JobState::Failed),
                 failed: count(JobState::Failed),
                 stuck_keys: stuck.get(&queue.name).copied().unwrap_or_default(),
             }
         };
-        self.watch.look(self.now(), self.queues.values().map(vitals));
+        self.watch.observe(self.now(), self.queues.values().map(vitals));
     }
 
     pub fn alerts(&self) -> Vec<Alert> {
@@ -39,6 +39,6 @@ impl Cache {
             }
             AlertCause::StuckKeys | AlertCause::NoWorker => None,
         };
-        self.watch.alarms().into_iter().map(|alert| Alert { unknown: unknown(alert.cause), ..alert }).collect()
+        self.watch.alerts().into_iter().map(|alert| Alert { unknown: unknown(alert.cause), ..alert }).collect()
     }
 }

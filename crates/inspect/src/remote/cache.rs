@@ -1,6 +1,6 @@
 //! The keys, queues and adds that have been read from a remote server.
 
-use crate::alerts::watch::Watch;
+use crate::alerts::monitor::AlertMonitor;
 use crate::api::request::KeyRef;
 use crate::query::limits::{BULK_KEYS_MAX, REMOTE_KEYS_MAX};
 use crate::remote::log::Log;
@@ -109,7 +109,7 @@ pub struct Cache {
     pub capture_until: Option<Instant>,
     /// Why live capture stopped early.
     pub capture_error: Option<String>,
-    pub watch: Watch,
+    pub watch: AlertMonitor,
     last_id: u64,
 }
 
@@ -259,7 +259,7 @@ impl Cache {
         for mut add in adds {
             self.names.register(&add.queue);
             // The attached key is current, however old the add is.
-            if let Some(key) = add.held.take() {
+            if let Some(key) = add.held_key.take() {
                 self.insert_key(key);
             }
             if add.client.is_some() && self.log.replace(&add) {

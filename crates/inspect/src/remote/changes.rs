@@ -2,10 +2,10 @@
 
 use crate::actions::Report;
 use crate::actions::jobs::{self as actions, ActiveJobs};
-use crate::api::request::{JobsChosen, JobsQuery, ReplayJob};
+use crate::api::request::{JobSelection, JobsQuery, ReplayJob};
 use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped};
-use crate::jobs::bulk::{BulkAction, bad};
-use crate::jobs::row::filter;
+use crate::jobs::bulk::{BulkAction, bad_request};
+use crate::jobs::row::parse_filter;
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::connection::{Connection, locked};
@@ -20,7 +20,7 @@ use serde_json::Value;
 
 /// Applies an action to one job.
 pub async fn apply_one(connection: &Connection, action: Action, name: String) -> Result<ActionResult, ApiError> {
-    let result = apply(connection, action, JobsChosen::Ids { ids: vec![name.clone()] }).await?;
+    let result = apply(connection, action, JobSelection::Ids { ids: vec![name.clone()] }).await?;
     let message = match result.left_alone.first() {
         Some(skipped) => skipped.reason.clone(),
         None => result.message,
@@ -29,7 +29,7 @@ pub async fn apply_one(connection: &Connection, action: Action, name: String) ->
 }
 
 /// Applies an action to the selected jobs.
-pub async fn apply(connection: &Connection, action: Action, selection: JobsChosen) -> Result<ActionResult, ApiError> {
+pub async fn apply(connection: &Connection, action: Action, selection: JobSelection) -> Result<ActionResult, ApiError> {
     let change = job_change(action)?;
     let Matches { jobs, unsearched, .. } = find(connection, selection).await?;
     let report =
@@ -52,7 +52,7 @@ pub async fn apply(connection: &Connection, action: Action, selection: JobsChose
 }
 
 fn job_change(action: Action) -> Result<JobChange, ApiError> {
-    Ok(match BulkAction::of(action)? {
+    Ok(match BulkAction::from_action(action)? {
         BulkAction::Retry => JobChange::Retry,
         BulkAction::Remove => JobChange::Remove,
         BulkAction::Promote => JobChange::Promote,
@@ -69,7 +69,11 @@ pub fn require_write_access<T>(mut report: Report<T>) -> Result<Report<T>, ApiEr
 }
 
 /// Counts the selected jobs, and those that allow the action.
-pub async fn preview(connection: &Connection, action: Action, selection: JobsChosen) -> Result<JobsPreview, ApiError> {
+pub async fn preview(
+    connection: &Connection,
+    action: Action,
+    selection: JobSelection,
+) -> Result<JobsPreview, ApiError> {
     let change = job_change(action)?;
     let Matches { jobs, has_more, unsearched } = find(connection, selection).await?;
     let more = has_more
@@ -117,13 +121,13 @@ struct Matches {
 }
 
 /// Resolves a selection. A job from a cached list is used as it was displayed, so that a later change is detected.
-async fn find(connection: &Connection, selection: JobsChosen) -> Result<Matches, ApiError> {
+async fn find(connection: &Connection, selection: JobSelection) -> Result<Matches, ApiError> {
     let mut matches = Matches::default();
     let query = match selection {
-        JobsChosen::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
-            return Err(bad(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))));
+        JobSelection::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
+            return Err(bad_request(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))));
         }
-        JobsChosen::Ids { ids } => {
+        JobSelection::Ids { ids } => {
             for id in ids {
                 match cached_job(connection, &id) {
                     Some(job) => matches.jobs.push(job),
@@ -132,11 +136,11 @@ async fn find(connection: &Connection, selection: JobsChosen) -> Result<Matches,
             }
             return Ok(matches);
         }
-        JobsChosen::Matching { queue, state, filter, exactly } => {
+        JobSelection::Matching { queue, state, filter, exactly } => {
             JobsQuery { queue, state, filter, exactly, after: None, limit: 0 }
         }
     };
-    let filter = filter(&query)?;
+    let filter = parse_filter(&query)?;
     let mut pages = connection.backend.jobs(backend_query(connection, &query, &filter));
     while let Some(batch) = pages.next().await? {
         let cache = connection.cache();

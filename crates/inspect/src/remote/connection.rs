@@ -56,14 +56,14 @@ impl Connection {
 
     /// Prepares the connection for reuse: makes it read-only again and schedules a key scan.
     pub fn reopen(&self) {
-        self.backend.allow(WriteAccess::Denied);
+        self.backend.set_write_access(WriteAccess::Denied);
         if let Some(poller) = locked(&self.poller).as_mut() {
             poller.schedule_scan();
         }
     }
 
     /// Handles a request that targets this connection.
-    pub async fn answer(&self, request: Request) -> Result<Reply, ApiError> {
+    pub async fn handle(&self, request: Request) -> Result<Reply, ApiError> {
         let mut result = match request {
             Request::QueueQuery(query) => return self.query_queues(query).await,
             Request::QueueAction(action) => self.change_queues(action).await?,
@@ -152,7 +152,7 @@ impl Connection {
                 (WriteAccess::Until(until), format!("Changes are allowed for {}.", duration(Millis(ms))))
             }
         };
-        self.backend.allow(allowed);
+        self.backend.set_write_access(allowed);
         self.cache().revision += 1;
         done(message)
     }
@@ -193,12 +193,12 @@ impl Connection {
             alarms: cache.alerts(),
             ever_connected: true,
             place: Some(Box::new(view)),
-            ..overview::blank()
+            ..overview::placeholder()
         }
     }
 
     fn view(&self, cache: &Cache) -> ConnectionView {
-        let change_ms_left = match self.backend.allowed() {
+        let change_ms_left = match self.backend.write_access() {
             WriteAccess::Until(end) => {
                 Some(u64::try_from(end.saturating_duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX))
             }
@@ -207,7 +207,7 @@ impl Connection {
         ConnectionView {
             address: self.address.clone(),
             title: self.backend.title().to_owned(),
-            may_change: self.backend.allowed() != WriteAccess::Denied,
+            may_change: self.backend.write_access() != WriteAccess::Denied,
             change_ms_left,
             capabilities: self.backend.capabilities().into(),
             can: self.can(),

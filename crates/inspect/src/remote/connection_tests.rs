@@ -1,21 +1,21 @@
 //! Requests to a connection with a fake backend.
 
 use super::*;
-use crate::api::request::{BrokerAction, KeyRef, KeysChip, KeysChosen, KeysQuery};
+use crate::api::request::{BrokerAction, KeyRef, KeySelection, KeysChip, KeysQuery};
 use crate::api::view::{KeyRow, KeysPage, RefusalCode};
 use crate::remote::testing::{Content, Fake, NOW, add, key, queue};
 use onceover_backend::{Add, Decision, JobState};
 
 async fn keys(connection: &Connection, chip: KeysChip) -> KeysPage {
     let query = KeysQuery { chip, limit: 100, ..KeysQuery::default() };
-    match connection.answer(Request::QueueQuery(QueueQuery::Keys(query))).await {
+    match connection.handle(Request::QueueQuery(QueueQuery::Keys(query))).await {
         Ok(Reply::Keys(page)) => page,
         other => panic!("no page: {other:?}"),
     }
 }
 
 async fn run_action(connection: &Connection, request: Request) -> ActionResult {
-    match connection.answer(request).await {
+    match connection.handle(request).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
@@ -73,7 +73,7 @@ async fn a_release_needs_write_access_and_can_be_undone() {
     connection.poll().await;
     let target = reference(&keys(&connection, KeysChip::All).await.rows[0]);
     let refused = connection
-        .answer(Request::QueueAction(QueueAction::ReleaseKey(target.clone())))
+        .handle(Request::QueueAction(QueueAction::ReleaseKey(target.clone())))
         .await
         .expect_err("the connection is read-only");
     assert_eq!(refused.code, ApiErrorCode::LookingOnly);
@@ -95,9 +95,9 @@ async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
     let connection = fake.open();
     connection.poll().await;
     allow_changes(&connection).await;
-    let chosen = KeysChosen::Matching { filter: String::new(), chip: KeysChip::Attention };
+    let chosen = KeySelection::Matching { filter: String::new(), chip: KeysChip::Attention };
     let Ok(Reply::KeysPreview(preview)) =
-        connection.answer(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen })).await
+        connection.handle(Request::QueueQuery(QueueQuery::KeysPreview { keys: chosen })).await
     else {
         panic!("no preview");
     };
@@ -165,7 +165,7 @@ async fn unsupported_features_are_explained() {
     assert_eq!(view(&connection).pass.text, "No keys found.");
     assert_eq!(view(&connection).unknown.as_deref(), Some("Clients are not recorded."));
     let refused =
-        connection.answer(Request::BrokerAction(BrokerAction::ClearLog)).await.expect_err("the log is the broker's");
+        connection.handle(Request::BrokerAction(BrokerAction::ClearLog)).await.expect_err("the log is the broker's");
     assert_eq!(
         (refused.code, refused.message.as_str()),
         (ApiErrorCode::Refused, "This action is not supported on Somewhere.")

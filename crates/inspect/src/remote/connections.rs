@@ -40,13 +40,13 @@ impl Connections {
         let shared = Shared { opener: Some(opener), ..Shared::default() };
         let connections = Connections(Arc::new(shared));
         if let Some(address) = startup_address {
-            connections.begin_at(&address);
+            connections.set_startup_address(&address);
         }
         connections
     }
 
     /// Sets the address that the UI opens when it next requests the connections view.
-    pub fn begin_at(&self, address: &str) {
+    pub fn set_startup_address(&self, address: &str) {
         // Opening this placeholder reports what is wrong with the address, without showing it.
         let url = ServerUrl::parse(address);
         let redacted = url.as_ref().map_or_else(|_| INVALID.to_owned(), ServerUrl::to_string);
@@ -95,7 +95,7 @@ impl Connections {
     ///
     /// # Errors
     /// This process has not opened the address.
-    pub fn at(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
+    pub fn get(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
         locked(&self.0.open).get(address).cloned().ok_or_else(|| ApiError {
             code: ApiErrorCode::NotOpen,
             message: format!("No connection to {address} has been opened since Onceover started."),

@@ -37,17 +37,17 @@ async fn a_password_is_remembered_while_the_program_runs() {
     let connections = Connections::with_opener(opener, None);
     let refused = connections.open(request("shop", None), false).await.expect_err("a password is required");
     assert_eq!(refused.code, ApiErrorCode::Password);
-    assert_eq!(connections.at("shop").map(|_| ()).expect_err("it is not open").code, ApiErrorCode::NotOpen);
+    assert_eq!(connections.get("shop").map(|_| ()).expect_err("it is not open").code, ApiErrorCode::NotOpen);
     assert_eq!(
         connections.open(request("shop", Some("right")), false).await.map(|opened| opened.address),
         Ok("shop".to_owned())
     );
-    let Ok(open) = connections.at("shop") else { panic!("the connection is open") };
-    open.backend.allow(WriteAccess::Always);
+    let Ok(open) = connections.get("shop") else { panic!("the connection is open") };
+    open.backend.set_write_access(WriteAccess::Always);
     assert!(connections.open(request("shop", None), false).await.is_ok());
-    assert_eq!(open.backend.allowed(), WriteAccess::Denied, "a reopened connection is read-only");
+    assert_eq!(open.backend.write_access(), WriteAccess::Denied, "a reopened connection is read-only");
     assert!(connections.open(request("shop", Some("wrong")), false).await.is_err());
-    assert!(connections.at("shop").is_ok(), "a wrong password does not close the connection");
+    assert!(connections.get("shop").is_ok(), "a wrong password does not close the connection");
 }
 
 #[tokio::test]

@@ -19,17 +19,17 @@ pub async fn view(connection: &Connection, name: &str) -> Result<FlowView, ApiEr
     }
     let (mut tree, mut is_complete) = (Tree::new(REMOTE_FLOW_JOBS_MAX), !root.has_more_children);
     add_node(connection, &mut tree, root);
-    while let Some(name) = tree.wanted() {
+    while let Some(name) = tree.next_job() {
         match read_related(connection, &name).await? {
             Some(detail) => {
                 is_complete &= !detail.has_more_children;
                 add_node(connection, &mut tree, detail);
             }
             // Most likely removed when it completed.
-            None => tree.take(node(name, "", "", JobState::Gone, None), true, []),
+            None => tree.push(node(name, "", "", JobState::Gone, None), true, []),
         }
     }
-    let view = tree.view();
+    let view = tree.into_view();
     let note = view.note.or_else(|| {
         (!is_complete).then(|| "This flow is large, so only some child jobs are shown and counted.".to_owned())
     });
@@ -50,5 +50,5 @@ fn add_node(connection: &Connection, tree: &mut Tree<String>, detail: JobDetail)
     let (queue, state) = (cache.names.display(&job.queue), state(job.state));
     let may_fail = state == JobState::Failed && detail.may_fail;
     let error = job.error.as_ref().map(text_or_size);
-    tree.take(node(qualified_id(queue, &job.id), &job.name, queue, state, error.as_deref()), may_fail, detail.children);
+    tree.push(node(qualified_id(queue, &job.id), &job.name, queue, state, error.as_deref()), may_fail, detail.children);
 }

@@ -2,8 +2,8 @@
 
 use crate::api::request::{HistoryQuery, HotspotsQuery};
 use crate::api::view::{ApiError, HistoryView, HotspotsView};
-use crate::history::curves::{period, shown};
-use crate::history::hotspots::{EndedJob, Hotspots};
+use crate::history::charts::{build_view, period};
+use crate::history::hotspots::{FinishedJob, Hotspots};
 use crate::query::limits::{REMOTE_HISTORY_JOBS_MAX, REMOTE_HISTORY_QUEUES_MAX, REMOTE_ROW_BYTES_MAX};
 use crate::remote::adds::code;
 use crate::remote::cache::Cache;
@@ -56,7 +56,7 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
         curve.count(Timestamp(add.at), |tally| tally.count_adds(code(&add.decision), add.count));
     }
     let queues = cache.queues.keys().map(|queue| cache.names.display(queue).to_owned()).collect();
-    Ok(shown(&curve, now, queues, notes(&cache, &sample, uncounted)))
+    Ok(build_view(&curve, now, queues, notes(&cache, &sample, uncounted)))
 }
 
 pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
@@ -64,18 +64,18 @@ pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<H
     let (cache, mut hotspots) = (connection.cache(), Hotspots::new(query));
     for job in &sample.jobs {
         let error = job.error.as_ref().map(text_or_size);
-        hotspots.take_job(&EndedJob {
+        hotspots.record_job(&FinishedJob {
             queue: cache.names.display(&job.queue),
             name: &job.name,
             started_at: job.started_at,
-            ended_at: job.finished_at.unwrap_or_default(),
+            finished_at: job.finished_at.unwrap_or_default(),
             failed: job.state == JobState::Failed,
             error: error.as_deref(),
         });
     }
     for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(code(&add.decision))) {
         if let Some(key) = &add.key {
-            hotspots.take_absorbed(cache.names.display(&add.queue), key, add.at);
+            hotspots.record_duplicate(cache.names.display(&add.queue), key, add.at);
         }
     }
     Ok(hotspots.view())

@@ -6,7 +6,7 @@ use crate::api::view::{
     Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as ViewState, LifeSpan,
     LogLine, Named, NotLoaded, Text, TimeEntry, TimelineEntry,
 };
-use crate::jobs::life::{held_back, outcome, waited};
+use crate::jobs::lifecycle::{attempt_outcome, split_at_due, wait_span};
 use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
 use crate::remote::adds::{chip_of, text};
@@ -214,12 +214,12 @@ fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
     } else if !detail.children.is_empty() {
         vec![before(ViewState::WaitingChildren, "Waiting for children")]
     } else if delay > 0 || job.state == JobState::Delayed {
-        held_back(before(ViewState::Delayed, "Delayed"), from.saturating_add(delay), now)
+        split_at_due(before(ViewState::Delayed, "Delayed"), from.saturating_add(delay), now)
     } else {
-        vec![waited(from, to)]
+        vec![wait_span(from, to)]
     };
     if let Some(from) = job.started_at.filter(|_| has_run) {
-        let (state, text) = outcome(state(job.state), job.error.as_ref().map(text_or_size).as_deref());
+        let (state, text) = attempt_outcome(state(job.state), job.error.as_ref().map(text_or_size).as_deref());
         spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: detail.worker.clone() });
     }
     spans

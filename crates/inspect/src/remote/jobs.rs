@@ -1,9 +1,9 @@
 //! Lists and searches the jobs of a remote connection.
 
 use crate::api::request::JobsQuery;
-use crate::api::view::{ApiError, ApiErrorCode, Found, JobCounts, JobKey, JobRow, JobsPage, Strategy};
-use crate::jobs::found::around;
-use crate::jobs::row::{Field, count_of, filter};
+use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch, Strategy};
+use crate::jobs::excerpt::excerpt_around;
+use crate::jobs::row::{Field, count_in_state, parse_filter};
 use crate::payload::Needle;
 use crate::query::filter::{Filter, Row};
 use crate::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, SEARCH_TIME_MAX};
@@ -30,7 +30,7 @@ pub struct Search {
     /// Their data and errors are truncated.
     pub rows: Vec<Job>,
     /// For each row, where a searched word was found.
-    found: Vec<Option<Found>>,
+    found: Vec<Option<SearchMatch>>,
     scanned: u64,
     /// Jobs that were left out because a value that could match was not loaded.
     unsearched: u64,
@@ -43,7 +43,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
-    let filter = filter(query)?;
+    let filter = parse_filter(query)?;
     let mut search = search(connection, query, &filter);
     let started = Instant::now();
     while search.rows.len() <= from + limit && (limit > 0 || !filter.is_empty()) {
@@ -139,12 +139,14 @@ impl Cache {
         page: std::ops::Range<usize>,
     ) -> JobsPage {
         let counts = self.job_counts(query.queue.as_deref());
-        let available = query.state.map_or(counts.all, |state| count_of(&counts, state));
+        let available = query.state.map_or(counts.all, |state| count_in_state(&counts, state));
         let is_complete = search.rest.is_none();
         let total = if filter.is_empty() { available } else { search.rows.len() as u64 };
         let rows = search.rows.iter().zip(&search.found).skip(page.start).take(page.len());
-        let row =
-            |(job, found): (&Job, &Option<Found>)| JobRow { found: found.clone(), ..self.job_row(job, &Value::Null) };
+        let row = |(job, found): (&Job, &Option<SearchMatch>)| JobRow {
+            found: found.clone(),
+            ..self.job_row(job, &Value::Null)
+        };
         let rows: Vec<JobRow> = rows.map(row).collect();
         let end = page.start + rows.len();
         let is_stopped = !is_complete && search.rows.len() <= page.end && !filter.is_empty();
@@ -225,7 +227,7 @@ impl<'a> JobItem<'a> {
 }
 
 /// Returns an excerpt around a search word that the row does not otherwise show.
-fn match_excerpt(job: &Job, filter: &Filter<Field>, cache: &Cache) -> Option<Found> {
+fn match_excerpt(job: &Job, filter: &Filter<Field>, cache: &Cache) -> Option<SearchMatch> {
     let queue = cache.names.display(&job.queue);
     let is_visible = |word: &Needle| {
         [&job.name, &job.id].iter().any(|text| word.is_in(text.as_bytes())) || word.is_in(queue.as_bytes())
@@ -236,7 +238,7 @@ fn match_excerpt(job: &Job, filter: &Filter<Field>, cache: &Cache) -> Option<Fou
             ("error", job.error.as_ref().map(Content::known_text)),
             ("data", Some(job.data.known_text())),
         ];
-        fields.into_iter().find_map(|(field, text)| around(field, text?, word))
+        fields.into_iter().find_map(|(field, text)| excerpt_around(field, text?, word))
     })
 }
 
@@ -252,7 +254,7 @@ impl Row<Field> for JobItem<'_> {
             Field::Key => job.key.as_deref().is_some_and(is),
             Field::Error => job.error.as_ref().and_then(Content::text).is_some_and(is),
             Field::Reason | Field::Attempts | Field::Priority | Field::Age | Field::Failed => false,
-            Field::Added | Field::Ended => false,
+            Field::Added | Field::Finished => false,
         }
     }
 
@@ -261,7 +263,7 @@ impl Row<Field> for JobItem<'_> {
         match field {
             Field::Attempts => i64::try_from(self.job.attempts?).ok(),
             Field::Added => self.job.added_at,
-            Field::Ended => self.job.finished_at,
+            Field::Finished => self.job.finished_at,
             Field::Age => since(self.job.added_at),
             Field::Failed => since(self.job.finished_at.filter(|_| self.job.state == JobState::Failed)),
             Field::Priority | Field::Queue | Field::State | Field::Id => None,

@@ -1,7 +1,7 @@
 //! Job lists, details and actions on a fake backend.
 
 use super::*;
-use crate::api::request::{ConnectionRequest, JobsChosen, QueueAction, QueueQuery, ReplayJob, Request};
+use crate::api::request::{ConnectionRequest, JobSelection, QueueAction, QueueQuery, ReplayJob, Request};
 use crate::api::view::{Action, ActionResult, JobState as State, Reply};
 use crate::remote::testing::{Fake, NOW, queue};
 use onceover_backend::JobDetail;
@@ -49,7 +49,7 @@ async fn open() -> (Fake, Connection) {
     });
     let connection = fake.open();
     connection
-        .answer(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
+        .handle(Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms: None }))
         .await
         .expect("the connection is open");
     (fake, connection)
@@ -62,7 +62,7 @@ async fn listed(connection: &Connection, text: &str) -> JobsPage {
 }
 
 async fn done(connection: &Connection, request: Request) -> ActionResult {
-    match connection.answer(request).await {
+    match connection.handle(request).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }
@@ -91,7 +91,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
         );
     }
     assert_eq!(listed(&connection, "köln state:failed").await.note, None);
-    let jobs = JobsChosen::Matching { queue: None, state: None, filter: "-köln".to_owned(), exactly: None };
+    let jobs = JobSelection::Matching { queue: None, state: None, filter: "-köln".to_owned(), exactly: None };
     done(&connection, Request::QueueAction(QueueAction::BulkJobs { action: Action::Remove, jobs })).await;
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(2));
 }
@@ -100,7 +100,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
 async fn a_job_is_shown_in_full() {
     let (_, connection) = open().await;
     let name = listed(&connection, "id:2").await.rows[0].id.clone();
-    let Ok(Reply::Job(job)) = connection.answer(Request::QueueQuery(QueueQuery::Job { id: name })).await else {
+    let Ok(Reply::Job(job)) = connection.handle(Request::QueueQuery(QueueQuery::Job { id: name })).await else {
         panic!("no job")
     };
     assert_eq!(
@@ -114,9 +114,9 @@ async fn a_job_is_shown_in_full() {
 #[tokio::test]
 async fn ineligible_jobs_are_skipped() {
     let (fake, connection) = open().await;
-    let all = JobsChosen::Matching { queue: None, state: None, filter: String::new(), exactly: None };
+    let all = JobSelection::Matching { queue: None, state: None, filter: String::new(), exactly: None };
     let Ok(Reply::JobsPreview(preview)) = connection
-        .answer(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }))
+        .handle(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }))
         .await
     else {
         panic!("no preview")

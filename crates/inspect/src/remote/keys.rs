@@ -3,15 +3,15 @@
 use crate::actions::keys::{self as actions, DeferredAdd};
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
 use crate::api::view::{
-    ApiError, Attention, AttentionCode, EndedKey, JobState, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage,
-    ReleasePreview, Severity, Strategy,
+    ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyKind, KeyRow, KeysPage, ReleasePreview,
+    ReleasedKey, Severity, Strategy,
 };
-use crate::keys::detail::no_key;
+use crate::keys::detail::key_not_found;
 use crate::keys::order::{SortFields, descending};
-use crate::keys::row::{EXPIRING, Field, Question, question, strategy_word};
+use crate::keys::row::{EXPIRING, Field, ParsedQuery, parse_query, strategy_name};
 use crate::payload::Needle;
-use crate::query::attention::code_word;
 use crate::query::filter::Row;
+use crate::query::key_alerts::code_name;
 use crate::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use crate::query::paging::Rank;
 use crate::remote::adds;
@@ -39,7 +39,7 @@ pub struct KeyItem<'a> {
 
 /// Returns a page of keys, rereading its outdated rows unless there is an outage.
 pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
-    let parsed = question(query)?;
+    let parsed = parse_query(query)?;
     let outdated: Vec<Key> = {
         let cache = connection.cache();
         let (rows, _, _) = cache.sorted_page(&parsed);
@@ -85,12 +85,12 @@ pub async fn open(connection: &Connection, queue: &str, key: &str) -> Result<Key
         if let Some(name) = cache.names.find(queue).map(|queue| (queue.clone(), key.to_owned())) {
             cache.remove_key(&name, "no longer held");
         }
-        return Err(no_key(key));
+        return Err(key_not_found(key));
     };
     let name = key_name(&now);
     let mut cache = connection.cache();
     cache.insert_key(now.clone());
-    let row = cache.row(&name).ok_or_else(|| no_key(key))?;
+    let row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
     Ok(KeyDetail {
         revision: cache.revision,
         now: cache.now(),
@@ -120,8 +120,8 @@ fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
     }
 }
 
-fn freed_keys(cache: &Cache) -> Vec<EndedKey> {
-    let convert = |freed: &FreedKey| EndedKey {
+fn freed_keys(cache: &Cache) -> Vec<ReleasedKey> {
+    let convert = |freed: &FreedKey| ReleasedKey {
         queue: cache.names.display(&freed.name.0).to_owned(),
         key: freed.name.1.clone(),
         generation: freed.generation,
@@ -142,16 +142,16 @@ impl Cache {
     }
 
     /// Returns the matching keys, unsorted.
-    fn filtered(&self, parsed: &Question) -> impl Iterator<Item = KeyItem<'_>> {
+    fn filtered(&self, parsed: &ParsedQuery) -> impl Iterator<Item = KeyItem<'_>> {
         self.items().filter(|item| item.is_in(parsed.chip) && parsed.filter.accepts(item))
     }
 
     /// Returns the requested page, the cursor after it, and the total number of matches.
-    fn sorted_page(&self, parsed: &Question) -> (Vec<KeyItem<'_>>, Option<String>, u64) {
+    fn sorted_page(&self, parsed: &ParsedQuery) -> (Vec<KeyItem<'_>>, Option<String>, u64) {
         let rows: Vec<(Rank<'_>, KeyItem<'_>)> =
             self.filtered(parsed).map(|item| (item.rank(parsed.sort), item)).collect();
         let total = rows.len() as u64;
-        let (rows, next) = parsed.page.cut(rows);
+        let (rows, next) = parsed.page.select(rows);
         (rows.into_iter().map(|(_, item)| item).collect(), next.map(|last| last.cursor()), total)
     }
 
@@ -166,7 +166,7 @@ impl Cache {
     }
 
     /// Returns up to `max` matching keys, most urgent first, and whether there are more.
-    pub fn matching(&self, parsed: &Question, max: usize) -> (Vec<Key>, bool) {
+    pub fn matching(&self, parsed: &ParsedQuery, max: usize) -> (Vec<Key>, bool) {
         let mut keys: Vec<KeyItem<'_>> = self.filtered(parsed).collect();
         keys.sort_by(|a, b| a.rank(KeysSort::Attention).cmp(&b.rank(KeysSort::Attention)));
         (keys.iter().take(max).map(|item| item.held.key.clone()).collect(), keys.len() > max)
@@ -224,7 +224,7 @@ impl<'a> KeyItem<'a> {
             verdict => (verdict as i64, key.expires_at().unwrap_or(i64::MAX)),
         };
         let owner_state = || self.owner().map_or(i64::MAX, |owner| owner.state as i64);
-        fields.rank(sort, urgency, owner_state, || strategy_word(self.strategy()))
+        fields.rank(sort, urgency, owner_state, || strategy_name(self.strategy()))
     }
 
     fn row(&self) -> KeyRow {
@@ -252,11 +252,11 @@ impl<'a> KeyItem<'a> {
     }
 
     /// Returns the key's alert, if it is stuck or its owner has lost its worker.
-    fn attention(&self, key: &Key) -> Option<Attention> {
+    fn attention(&self, key: &Key) -> Option<KeyAlert> {
         let owner = self.owner()?;
         if key.verdict() != Verdict::Stuck {
-            return owner.abandoned.then(|| Attention {
-                code: AttentionCode::WorkerGone,
+            return owner.abandoned.then(|| KeyAlert {
+                code: KeyAlertCode::WorkerGone,
                 severity: Severity::Warn,
                 title: "Worker lost".to_owned(),
                 text: "The key's owner is active, but no worker is processing it. Any running worker will return the job to waiting within a minute."
@@ -270,8 +270,8 @@ impl<'a> KeyItem<'a> {
             0 => String::new(),
             adds => format!(" It has blocked {}.", plural(adds, "add")),
         };
-        Some(Attention {
-            code: if is_finished { AttentionCode::OwnerEnded } else { AttentionCode::OwnerMissing },
+        Some(KeyAlert {
+            code: if is_finished { KeyAlertCode::OwnerEnded } else { KeyAlertCode::OwnerMissing },
             severity: Severity::Error,
             title: "Stuck key".to_owned(),
             text: format!("{} The key never expires.{blocked}", holder(key)),
@@ -303,20 +303,20 @@ impl Row<Field> for KeyItem<'_> {
             Field::Key => is(&key.key),
             Field::Owner => self.owner().is_some_and(|owner| is(&owner.id)),
             Field::State => self.owner().is_some_and(|owner| is(owner.state.as_str())),
-            Field::Strategy => is(strategy_word(self.strategy())),
-            Field::Attention => self.attention(key).is_some_and(|alert| is(code_word(alert.code))),
-            Field::Left | Field::Age | Field::Collapsed | Field::Extended | Field::Replaced => false,
+            Field::Strategy => is(strategy_name(self.strategy())),
+            Field::Alert => self.attention(key).is_some_and(|alert| is(code_name(alert.code))),
+            Field::TimeLeft | Field::Age | Field::Deduplicated | Field::Extended | Field::Replaced => false,
         }
     }
 
     fn number(&self, field: Field) -> Option<i64> {
         match field {
-            Field::Left => self.remaining(),
+            Field::TimeLeft => self.remaining(),
             Field::Age => self.owner()?.added_at.map(|at| self.now.saturating_sub(at)),
-            Field::Collapsed => i64::try_from(self.stats.deduplicated).ok(),
+            Field::Deduplicated => i64::try_from(self.stats.deduplicated).ok(),
             Field::Extended => i64::try_from(self.stats.extended).ok(),
             Field::Replaced => i64::try_from(self.stats.replaced).ok(),
-            Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy | Field::Attention => None,
+            Field::Queue | Field::Key | Field::Owner | Field::State | Field::Strategy | Field::Alert => None,
         }
     }
 

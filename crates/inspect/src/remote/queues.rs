@@ -7,7 +7,7 @@ use crate::api::view::{
 use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
-use crate::text::words::span;
+use crate::text::words::exact_duration;
 use onceover_backend::{Backend, JobState, Queue, Schedule};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
@@ -107,7 +107,7 @@ fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
         queue: cache.names.display(&schedule.queue).to_owned(),
         job_name: schedule.name.clone().unwrap_or_default(),
         pattern: schedule.pattern.clone(),
-        words: every.map_or_else(String::new, |every| format!("Every {}", span(Millis(every)))),
+        words: every.map_or_else(String::new, |every| format!("Every {}", exact_duration(Millis(every)))),
         zone: schedule.time_zone.clone().unwrap_or_default(),
         own_zone: false,
         next_run: schedule.next_at.unwrap_or(i64::MAX),

@@ -2,10 +2,10 @@
 
 use crate::actions::keys::{self as actions, DeferredAdd, can_restore};
 use crate::actions::{Report, SkipReason};
-use crate::api::request::{KeyRef, KeysChosen, KeysQuery, QueueAction, Request};
+use crate::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, KeyGroup, KeysPreview, RefusalCode, Skipped};
-use crate::keys::bulk::{Released, bounded, group, left, restored};
-use crate::keys::row::question;
+use crate::keys::bulk::{ReleaseSummary, check_limit, describe_owners, restore_message, skipped_row};
+use crate::keys::row::parse_query;
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::cache::{Cache, generation, key_name};
@@ -19,16 +19,16 @@ use std::collections::{BTreeMap, HashSet};
 const HOUR_MS: i64 = 3_600_000;
 
 /// Previews the release of the selected keys.
-pub async fn preview(connection: &Connection, selection: KeysChosen) -> Result<KeysPreview, ApiError> {
+pub async fn preview(connection: &Connection, selection: KeySelection) -> Result<KeysPreview, ApiError> {
     let cache = connection.cache();
     let (keys, refs, more) = match selection {
-        KeysChosen::Refs { keys } => {
-            let refs = bounded(keys)?;
+        KeySelection::Refs { keys } => {
+            let refs = check_limit(keys)?;
             let keys = refs.iter().filter_map(|key| cache.unchanged(key)).map(|held| held.key.clone()).collect();
             (keys, refs, false)
         }
-        KeysChosen::Matching { filter, chip } => {
-            let parsed = question(&KeysQuery { filter, chip, ..KeysQuery::default() })?;
+        KeySelection::Matching { filter, chip } => {
+            let parsed = parse_query(&KeysQuery { filter, chip, ..KeysQuery::default() })?;
             let (keys, more) = cache.matching(&parsed, BULK_KEYS_MAX);
             let refs = keys.iter().map(|key| reference(&cache, key)).collect();
             (keys, refs, more)
@@ -80,7 +80,7 @@ fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
         None => format!("{} deferred with no owner", plural(keys, "add")),
         Some(JobState::OtherJob) => format!("{} {does} not reference {carries}", plural(keys, "owner")),
         Some(JobState::InNoList) => format!("{} {has} no state", plural(keys, "owner")),
-        Some(listed) => return group(state_name(state(listed)), keys),
+        Some(listed) => return describe_owners(state_name(state(listed)), keys),
     };
     let next = match owner {
         None => "deferred adds will be discarded".to_owned(),
@@ -141,14 +141,14 @@ pub async fn release_many(
     keys: Vec<KeyRef>,
     skip_active: bool,
 ) -> Result<ActionResult, ApiError> {
-    let mut keys = bounded(keys)?;
+    let mut keys = check_limit(keys)?;
     let requested = keys.len();
     if skip_active {
         let cache = connection.cache();
         keys.retain(|key| !cache.unchanged(key).is_some_and(|held| is_active(&held.key)));
     }
     let (report, mut skipped) = release(connection, &keys).await?;
-    let released = Released {
+    let released = ReleaseSummary {
         keys: report.applied.len() as u64,
         active: (requested - keys.len()) as u64,
         changed: skipped.len() as u64,
@@ -167,7 +167,8 @@ pub async fn release_many(
 
 /// Releases keys and updates the cache. The list of skipped keys includes those that the cache already knew to be stale.
 async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key>, Vec<Skipped>), ApiError> {
-    let stale = |cache: &Cache, key: &KeyRef| left(key, actions::stale_release_message(&key.key, cache.current(key)));
+    let stale =
+        |cache: &Cache, key: &KeyRef| skipped_row(key, actions::stale_release_message(&key.key, cache.current(key)));
     let (mut keys, mut skipped) = (Vec::new(), Vec::new());
     for key in refs {
         let cache = connection.cache();
@@ -185,7 +186,7 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
     let cache = connection.cache();
     skipped.extend(report.skipped.iter().map(|(key, reason)| match reason {
         SkipReason::Stale => stale(&cache, &reference(&cache, key)),
-        SkipReason::Refused(reason) => left(&reference(&cache, key), reason.clone()),
+        SkipReason::Refused(reason) => skipped_row(&reference(&cache, key), reason.clone()),
     }));
     Ok((report, skipped))
 }
@@ -206,10 +207,12 @@ async fn refresh(connection: &Connection, keys: Vec<Key>) {
 /// Restores keys that were recently released through this connection.
 pub async fn restore(connection: &Connection, refs: Vec<KeyRef>) -> Result<ActionResult, ApiError> {
     let (mut keys, mut skipped) = (Vec::new(), Vec::new());
-    for key in bounded(refs)? {
+    for key in check_limit(refs)? {
         match connection.cache().released(&key) {
             Some(released) => keys.push(released.clone()),
-            None => skipped.push(left(&key, "The key was not recently released from this connection.".to_owned())),
+            None => {
+                skipped.push(skipped_row(&key, "The key was not recently released from this connection.".to_owned()))
+            }
         }
     }
     let report = require_write_access(actions::restore(&connection.backend, &keys).await)?;
@@ -217,12 +220,12 @@ pub async fn restore(connection: &Connection, refs: Vec<KeyRef>) -> Result<Actio
     changed.extend(report.unknown.iter().map(|(key, _)| key.clone()));
     refresh(connection, changed).await;
     for (key, reason) in &report.skipped {
-        skipped.push(left(&reference(&connection.cache(), key), actions::restore_skip_message(key, reason)));
+        skipped.push(skipped_row(&reference(&connection.cache(), key), actions::restore_skip_message(key, reason)));
     }
     let error = report.error.as_ref().map(|error| error.message.as_str());
     let message = match &skipped[..] {
         [only] if report.applied.is_empty() && !report.has_failed() => only.reason.clone(),
-        _ => restored(report.applied.len() as u64, skipped.len() as u64, error) + &report.unknown_note("key"),
+        _ => restore_message(report.applied.len() as u64, skipped.len() as u64, error) + &report.unknown_note("key"),
     };
     let has_failed = report.applied.is_empty() || report.has_failed();
     let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };

@@ -4,7 +4,7 @@
 const FLAG: char = '\u{1f3f4}';
 
 /// Pairs each character with whether it must be replaced for display. Line breaks and tabs are not flagged.
-pub fn marked(text: &str) -> impl Iterator<Item = (char, bool)> {
+pub fn flag_hidden(text: &str) -> impl Iterator<Item = (char, bool)> {
     let mut before = '\0';
     text.char_indices().map(move |(at, character)| {
         let after = || text[at + character.len_utf8()..].chars().next();

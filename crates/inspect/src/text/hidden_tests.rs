@@ -3,7 +3,7 @@
 use super::*;
 
 fn shown(text: &str) -> String {
-    marked(text).map(|(character, hidden)| if hidden { '□' } else { character }).collect()
+    flag_hidden(text).map(|(character, hidden)| if hidden { '□' } else { character }).collect()
 }
 
 #[test]

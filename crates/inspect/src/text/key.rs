@@ -1,6 +1,6 @@
 //! Describes a key's owner, its remaining TTL and the effect of releasing it.
 
-use crate::text::words::{code, left, plural, visible};
+use crate::text::words::{code, plural, remaining_time, visible};
 use onceover_backend::{JobState, Key, Owner, Verdict};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
@@ -47,7 +47,7 @@ fn owner_notes(key: &Key, owner: &Owner) -> String {
 pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {
         (Verdict::LeftOver, _) => String::new(),
-        (_, Some(ttl)) => left(millis(ttl)),
+        (_, Some(ttl)) => remaining_time(millis(ttl)),
         (Verdict::Stuck, None) => "never expires".to_owned(),
         (_, None) => "no TTL".to_owned(),
     }
@@ -99,7 +99,7 @@ pub(crate) fn release_effect(
 ) -> String {
     let second = format!("The next add with key {key} creates a second job");
     let finished = |status: &str| {
-        let wait = time_left.map_or_else(String::new, |time| format!(" instead of after {}", left(time)));
+        let wait = time_left.map_or_else(String::new, |time| format!(" instead of after {}", remaining_time(time)));
         format!("Job {owner} {status}. The next add with key {key} creates a new job immediately{wait}.")
     };
     match state {

@@ -10,7 +10,7 @@ use onceover_engine::model::schedule::Timing;
 const ATTEMPTS_DEFAULT: u32 = 3;
 
 /// Lists an add's queue, name, ID and options. In a `bulk` add the ID is named `customId`.
-pub fn asked(add: &Add, bulk: bool) -> Vec<Named> {
+pub fn requested(add: &Add, bulk: bool) -> Vec<Named> {
     let spec = &add.spec;
     let mut list = List(vec![]);
     list.text("queue", &spec.queue);

@@ -1,6 +1,6 @@
 //! Describes a queue's deduplication rule.
 
-use crate::text::words::{code, span};
+use crate::text::words::{code, exact_duration};
 pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 
 /// Describes which adds the rule treats as duplicates, and what it does with them.
@@ -17,7 +17,7 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
     };
     let within = rule.ttl.map_or_else(
         || "as an unfinished job".to_owned(),
-        |ttl| format!("as an earlier add, within a TTL of {}", span(ttl)),
+        |ttl| format!("as an earlier add, within a TTL of {}", exact_duration(ttl)),
     );
     let action = match (rule.replace, rule.extend) {
         (true, _) => "replaces the waiting job",

@@ -1,7 +1,7 @@
 //! Formats IDs, durations, states and numbers. The rules match the UI's, so that a sentence agrees with the cell beside it.
 
 use crate::api::view::{Chip, JobState, Strategy};
-use crate::text::hidden::marked;
+use crate::text::hidden::flag_hidden;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::DedupRequest;
 use onceover_engine::model::job_state::JobState as EngineJobState;
@@ -28,11 +28,11 @@ pub fn short_id(id: &JobId) -> String {
 
 /// Formats user-supplied text as code, sanitized and shortened so that it cannot alter or crowd out the sentence.
 pub fn code(text: &str) -> String {
-    format!("`{}`", visible(&ends(text).unwrap_or_else(|| text.to_owned())))
+    format!("`{}`", visible(&elide_middle(text).unwrap_or_else(|| text.to_owned())))
 }
 
 /// Cuts out the middle of a very long text, such as a payload used as a key. Returns `None` if the text is short enough.
-pub fn ends(text: &str) -> Option<String> {
+pub fn elide_middle(text: &str) -> Option<String> {
     // A character takes at least one byte, so the characters of most texts need not be counted.
     if text.len() <= 2 * END_CHARS {
         return None;
@@ -52,7 +52,7 @@ pub fn visible(text: &str) -> String {
         _ if hidden => '\u{fffd}',
         other => other,
     };
-    marked(text).map(sanitize).collect()
+    flag_hidden(text).map(sanitize).collect()
 }
 
 /// Formats a duration with at most two units, rounded down: `850ms`, `2.4s`, `45s`, `10m`, `1h 5m`, `3d`. Never negative.
@@ -78,13 +78,13 @@ pub fn duration(millis: Millis) -> String {
 }
 
 /// Formats a remaining time, rounded up to whole seconds so that it never reads 0 too early.
-pub fn left(millis: Millis) -> String {
+pub fn remaining_time(millis: Millis) -> String {
     let seconds = millis.0.max(1).saturating_add(SECOND - 1) / SECOND;
     duration(Millis(seconds.saturating_mul(SECOND)))
 }
 
 /// Formats an age like [`ago`], but in milliseconds below one second: `22ms ago`.
-pub fn just_ago(millis: Millis) -> String {
+pub fn precise_ago(millis: Millis) -> String {
     if (0..SECOND).contains(&millis.0) { format!("{}ms ago", millis.0) } else { ago(millis) }
 }
 
@@ -97,7 +97,7 @@ pub fn ago(millis: Millis) -> String {
 }
 
 /// Formats a setting like [`duration`], but never rounds it: `500ms`, `1.5s`, `1,550ms`, `10m`, `3,601s`.
-pub fn span(millis: Millis) -> String {
+pub fn exact_duration(millis: Millis) -> String {
     let ms = millis.0;
     if (SECOND..MINUTE).contains(&ms) && ms % 100 == 0 && ms % SECOND != 0 {
         format!("{}.{}s", ms / SECOND, ms % SECOND / 100)

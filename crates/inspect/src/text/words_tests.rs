@@ -25,7 +25,7 @@ fn durations_have_at_most_two_parts_and_always_a_unit() {
 fn time_left_is_rounded_up() {
     let table = [(0, "1s"), (1, "1s"), (1_000, "1s"), (40_001, "41s"), (59_999, "1m"), (600_000, "10m")];
     for (ms, text) in table {
-        assert_eq!(left(Millis(ms)), text);
+        assert_eq!(remaining_time(Millis(ms)), text);
     }
 }
 
@@ -43,7 +43,7 @@ fn settings_read_as_people_write_them() {
         (86_460_000, "1,441m"),
     ];
     for (ms, text) in table {
-        assert_eq!(span(Millis(ms)), text);
+        assert_eq!(exact_duration(Millis(ms)), text);
     }
 }
 
@@ -70,12 +70,12 @@ fn direction_and_control_characters_are_shown() {
 #[test]
 fn long_texts_keep_both_ends() {
     let long = format!("{}{}", "ä".repeat(100_000), "b".repeat(200));
-    assert_eq!(ends(&long), Some(format!("{}…{}", "ä".repeat(200), "b".repeat(200))));
+    assert_eq!(elide_middle(&long), Some(format!("{}…{}", "ä".repeat(200), "b".repeat(200))));
     assert_eq!(code(&long).chars().count(), 403);
     for length in [0, 1, 399, 400] {
-        assert_eq!(ends(&"ä".repeat(length)), None);
+        assert_eq!(elide_middle(&"ä".repeat(length)), None);
     }
-    assert!(ends(&"ä".repeat(401)).is_some());
+    assert!(elide_middle(&"ä".repeat(401)).is_some());
 }
 
 #[test]

@@ -13,8 +13,8 @@ mod summary;
 use crate::admin::rules;
 use crate::api::request::WhatIfQuery;
 use crate::api::scenario::Scenario;
-use crate::api::view::{ApiError, WhatIfPart, WhatIfQueue, WhatIfView};
-use crate::query::core_access::{down, not_found};
+use crate::api::view::{ApiError, WhatIfField, WhatIfQueue, WhatIfView};
+use crate::query::core_access::{broker_error, not_found};
 use crate::query::limits::PAGE_ROWS_MAX;
 use crate::text::rule::sentence;
 use analysis::{Analysis, proposed_fields};
@@ -50,20 +50,20 @@ async fn analyze<T: Send + 'static>(
     let rule = query.rule.clone().map(|spec| rules::parse(&queue, spec, false)).transpose()?;
     let sample = read::sample(broker, queue, query.with_own).await?;
     let result = broker.aside(move || convert(&Analysis::new(sample, rule), &query)).await;
-    result.map_err(|error| down(broker, &error))
+    result.map_err(|error| broker_error(broker, &error))
 }
 
 fn build_view(analysis: &Analysis, queues: Vec<WhatIfQueue>, query: &WhatIfQuery) -> WhatIfView {
     let sample = &analysis.sample;
     let proposed = proposed_fields(&analysis.fields);
-    let fields = analysis.fields.named().map(|(name, field)| WhatIfPart {
+    let fields = analysis.fields.named().map(|(name, field)| WhatIfField {
         name: name.to_owned(),
         proposed: proposed.contains(&name),
         values: field.distinct_values() as u64,
         always_another: field.is_always_different(),
         tells_time: field.is_timestamp(),
     });
-    let fields: Vec<WhatIfPart> = fields.collect();
+    let fields: Vec<WhatIfField> = fields.collect();
     let is_chosen =
         |name: &str| analysis.rule.same.as_ref().is_none_or(|same| same.iter().any(|field| **field == *name));
     let blocking =
@@ -102,7 +102,7 @@ fn programs(sample: &Sample) -> Vec<String> {
         _ => false,
     };
     for run in sample.adds.chunk_by(same_client).filter(|run| !run[0].has_explicit_key) {
-        let label = crate::adds::row::client(&run[0].source);
+        let label = crate::adds::row::client_label(&run[0].source);
         let name = label.rsplit_once(" #").map_or(&*label, |(name, _)| name);
         *adds.entry(name.to_owned()).or_default() += run.len();
     }

@@ -1,8 +1,8 @@
 //! Copies a queue's adds and their job times out of the add log, so that they can be analyzed off the core thread.
 
 use crate::api::view::{ApiError, WhatIfQueue};
-use crate::query::attention::ended_at;
 use crate::query::core_access::run_search;
+use crate::query::key_alerts::finish_time;
 use crate::query::limits::LOG_STEP_MAX;
 use crate::whatif::simulate::JobTimes;
 use onceover_broker::observe::add_log::{AddEntry, AddSource};
@@ -204,5 +204,5 @@ fn is_rule_duplicate(record: &AddRecord) -> bool {
 }
 
 fn job_times(job: &Job) -> JobTimes {
-    JobTimes { started: job.started_at, finished: (!job.is_live()).then(|| ended_at(job)) }
+    JobTimes { started: job.started_at, finished: (!job.is_live()).then(|| finish_time(job)) }
 }

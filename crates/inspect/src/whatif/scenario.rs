@@ -3,8 +3,8 @@
 //! Time is scaled down so that the TTL is at most 10s. A gap between adds that exceeds the TTL is shortened, but still
 //! exceeds it.
 
-use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAct, ScriptStep, WorkerSpec};
-use crate::text::words::{code, duration, plural, span};
+use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
+use crate::text::words::{code, duration, exact_duration, plural};
 use crate::whatif::analysis::{Analysis, Group};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
@@ -38,7 +38,7 @@ pub fn build(analysis: &Analysis) -> Option<Scenario> {
         // Equal payloads share a version number.
         let same = adds[..index].iter().position(|previous| !analysis.fields.differ(*previous, *add));
         let v = u32::try_from(same.unwrap_or(index)).unwrap_or(u32::MAX).saturating_add(1);
-        let act = ScriptAct::Add { v, key: analysis.keys[*add].clone(), queue: None };
+        let act = ScriptAction::Add { v, key: analysis.keys[*add].clone(), queue: None };
         script.push(ScriptStep { at_ms, act, note: None });
     }
     let job_ms = analysis.estimate.time_to_finish.map_or(WORK_MS.0, |time| scale(time.0)).clamp(WORK_MS.0, WORK_MS.1);
@@ -84,7 +84,11 @@ fn description(analysis: &Analysis, adds: usize, is_scaled: bool) -> Vec<String>
     let queue = code(analysis.sample.queue());
     let mut summary = format!("{} to {queue}, in the order received.", plural(adds as u64, "add"));
     if let Some(ttl) = analysis.rule.ttl.filter(|_| is_scaled) {
-        summary.push_str(&format!(" The {} TTL is scaled down to {}.", span(ttl), duration(Millis(TTL_MS_MAX))));
+        summary.push_str(&format!(
+            " The {} TTL is scaled down to {}.",
+            exact_duration(ttl),
+            duration(Millis(TTL_MS_MAX))
+        ));
     }
     vec![summary, "The timeline shows which payloads run under the rule and which are discarded.".to_owned()]
 }

@@ -1,7 +1,7 @@
 //! Checks the simulation against an engine with the same rule, using random adds and random job start and finish times.
 
 use super::*;
-use crate::testing::Dice;
+use crate::testing::Rng;
 use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::api::effects::{AddRecord, Effects, Output};
 use onceover_engine::api::reply::Reply;
@@ -26,7 +26,7 @@ struct Log {
 
 impl Log {
     /// Generates a log in which jobs start in FIFO order and finish in any order.
-    fn random(dice: &mut Dice) -> Log {
+    fn random(dice: &mut Rng) -> Log {
         let (mut now, mut adds, mut pulled) = (Timestamp(1_000), Vec::<(Add, Timestamp, JobTimes)>::new(), 0);
         for _ in 0..STEPS {
             now = now.plus(Millis(1 + dice.below(GAP_MS).cast_signed()));
@@ -57,7 +57,7 @@ impl Log {
 }
 
 /// Generates an add from a small set of names and payloads. Field `a` is sometimes missing.
-fn random_add(dice: &mut Dice) -> Add {
+fn random_add(dice: &mut Rng) -> Add {
     let name = if dice.below(8) == 0 { "other" } else { "job" };
     let a = if dice.below(8) == 0 { String::new() } else { format!("\"a\": {},", dice.below(3)) };
     let data = crate::payload::parse(&format!("{{{a} \"b\": {{\"c\": {}}}}}", dice.below(2)), None).unwrap();
@@ -68,7 +68,7 @@ fn key(rule: &DeduplicationRule, add: &Add) -> Option<String> {
     rule_key(rule, &add.spec.name, add.data.as_deref()).ok()
 }
 
-fn random_rule(dice: &mut Dice) -> DeduplicationRule {
+fn random_rule(dice: &mut Rng) -> DeduplicationRule {
     let same = [None, Some(vec!["a"]), Some(vec!["b.c"]), Some(vec!["a", "b.c"])][dice.below(4) as usize].clone();
     let ttl = dice.flip().then(|| Millis(1 + dice.below(10 * GAP_MS).cast_signed()));
     let (extend, replace) = [(false, false), (ttl.is_some(), false), (false, true)][dice.below(3) as usize];
@@ -154,7 +154,7 @@ impl Reference {
 fn simulation_matches_the_engine() {
     let mut counts = [0; 5];
     for seed in 0..RUNS {
-        let dice = &mut Dice(seed);
+        let dice = &mut Rng(seed);
         let (log, rule) = (Log::random(dice), random_rule(dice));
         let window = if dice.flip() { DedupWindow::Ttl } else { DedupWindow::UntilDone };
         let predictions = simulate(&rule, window, &log.simulated_adds(&rule));

@@ -1,6 +1,6 @@
 //! Summarizes a "what if" analysis in sentences.
 
-use crate::text::words::{code, count, duration, plural, span};
+use crate::text::words::{code, count, duration, exact_duration, plural};
 use crate::whatif::analysis::Analysis;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DedupWindow;
@@ -37,7 +37,11 @@ pub fn headline(analysis: &Analysis, spoiled_by: &[String]) -> String {
         (None, _) => format!("none of the last {} adds are duplicates under this rule.", count(adds)),
         (Some(_), None) => "each job finished before its duplicate arrived. Set a TTL.".to_owned(),
         (Some(interval), Some(ttl)) => {
-            format!("no duplicate arrived within {}. The closest arrived after {}.", span(ttl), duration(interval))
+            format!(
+                "no duplicate arrived within {}. The closest arrived after {}.",
+                exact_duration(ttl),
+                duration(interval)
+            )
         }
     };
     format!("Nothing would change: {cause}")

@@ -1,11 +1,11 @@
 //! Tests "what if" analysis on the add log of a running broker.
 
-use crate::testing::Bench;
+use crate::testing::TestBroker;
 use serde_json::{Value, json};
 
 /// Sends timestamped adds without keys: one invoice four times with two different amounts, and another invoice once.
-fn add_invoices(bench: &Bench) {
-    let now = bench.ask(json!({ "type": "overview" }))["now"].as_i64().unwrap();
+fn add_invoices(bench: &TestBroker) {
+    let now = bench.call(json!({ "type": "overview" }))["now"].as_i64().unwrap();
     for (index, (invoice, amount)) in
         [("A-1", 10), ("A-1", 10), ("A-2", 5), ("A-1", 12), ("A-1", 12)].iter().enumerate()
     {
@@ -13,12 +13,12 @@ fn add_invoices(bench: &Bench) {
     }
 }
 
-fn add(bench: &Bench, data: &Value) {
+fn add(bench: &TestBroker, data: &Value) {
     bench.add(json!({ "queue": "invoices", "dedupId": null, "ttlMs": null, "dataText": data.to_string() }));
 }
 
-fn what_if(bench: &Bench, rule: Value) -> Value {
-    bench.ask(json!({ "type": "whatIf", "queue": "invoices", "rule": rule, "limit": 10 }))
+fn what_if(bench: &TestBroker, rule: Value) -> Value {
+    bench.call(json!({ "type": "whatIf", "queue": "invoices", "rule": rule, "limit": 10 }))
 }
 
 fn rule(same: Value, ttl_ms: Value) -> Value {
@@ -27,10 +27,10 @@ fn rule(same: Value, ttl_ms: Value) -> Value {
 
 #[test]
 fn proposed_rule_excludes_timestamp_fields() {
-    let bench = Bench::new("whatif-proposal");
+    let bench = TestBroker::new("whatif-proposal");
     add_invoices(&bench);
     bench.add(json!({}));
-    let view = bench.ask(json!({ "type": "whatIf", "limit": 10 }));
+    let view = bench.call(json!({ "type": "whatIf", "limit": 10 }));
     assert_eq!(
         (&view["queue"], &view["queues"][1]),
         (&json!("invoices"), &json!({ "name": "q", "adds": 1, "byRule": 0 }))
@@ -51,7 +51,7 @@ fn proposed_rule_excludes_timestamp_fields() {
 
 #[test]
 fn groups_with_discarded_payloads_come_first_and_show_the_difference() {
-    let bench = Bench::new("whatif-lost");
+    let bench = TestBroker::new("whatif-lost");
     add_invoices(&bench);
     let view = what_if(&bench, rule(json!(["invoice"]), json!(600_000)));
     assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
@@ -73,7 +73,7 @@ fn groups_with_discarded_payloads_come_first_and_show_the_difference() {
 
 #[test]
 fn explains_why_nothing_would_change() {
-    let bench = Bench::new("whatif-nothing");
+    let bench = TestBroker::new("whatif-nothing");
     let answer = |rule| what_if(&bench, rule)["answer"].clone();
     assert_eq!(
         answer(Value::Null),
@@ -86,16 +86,16 @@ fn explains_why_nothing_would_change() {
     add(&bench, &json!({ "invoice": "A-3" }));
     let view = what_if(&bench, rule(json!(["amount.net"]), json!(600_000)));
     assert_eq!(view["notes"][0], "1 add has no `amount.net`, so the rule would not apply.");
-    let error = bench.refused(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
+    let error = bench.call_err(json!({ "type": "whatIf", "queue": "invoices", "rule": rule(json!([]), Value::Null) }));
     assert_eq!(error.message, "rule.same must list at least one payload field; omit it to compare the entire payload");
 }
 
 #[test]
 fn adds_with_explicit_keys_are_included_on_request() {
-    let bench = Bench::new("whatif-own");
+    let bench = TestBroker::new("whatif-own");
     bench.add(json!({}));
     bench.add(json!({}));
-    let what_if = |with_own: bool| bench.ask(json!({ "type": "whatIf", "queue": "q", "withOwn": with_own }));
+    let what_if = |with_own: bool| bench.call(json!({ "type": "whatIf", "queue": "q", "withOwn": with_own }));
     assert_eq!(
         what_if(false)["answer"],
         "Every logged add for `q` already has a deduplication key or job ID, so a rule would not apply."
@@ -108,12 +108,12 @@ fn adds_with_explicit_keys_are_included_on_request() {
 
 #[test]
 fn playground_scenario_matches_the_simulation() {
-    let bench = Bench::new("whatif-scenario");
+    let bench = TestBroker::new("whatif-scenario");
     add_invoices(&bench);
     let request =
         json!({ "type": "whatIfScenario", "queue": "invoices", "rule": rule(json!(["invoice"]), json!(600_000)) });
-    let scenario = bench.ask(request);
-    let play = |act: Value| bench.ask(json!({ "type": "playground", "session": "s", "act": act }));
+    let scenario = bench.call(request);
+    let play = |act: Value| bench.call(json!({ "type": "playground", "session": "s", "act": act }));
     play(json!({ "do": "load", "scenario": scenario }));
     let finished = |_: &usize| play(json!({ "do": "step" }))["clock"] == "done";
     assert!((0..100).any(|index| finished(&index)), "the run must finish");

@@ -21,7 +21,7 @@ pub struct StartRun {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct ExportAdds {
+pub struct ExportRequest {
     /// Only the filter and the chip are used.
     pub query: AddsQuery,
     pub format: ExportFormat,

@@ -3,11 +3,11 @@
 //! An action identifies what the user saw, such as a key's owner and generation, and is refused if that has changed.
 
 use super::{
-    AddsQuery, ExportAdds, GroupPause, HistoryQuery, HotspotsQuery, JobPart, JobsChosen, JobsQuery, KeyRef, KeyWindow,
-    KeysChosen, KeysQuery, LimitChange, NewAdd, NewWebhook, OfQueue, OpenConnection, PlaygroundAct, ReplayJob, RuleUse,
-    ScheduleAct, SchedulesQuery, StartRun, WebhookAct, WhatIfQuery,
+    AddsQuery, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart, JobSelection, JobsQuery, KeyRef,
+    KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook, OpenConnection, PlaygroundAction, QueueRef,
+    ReplayJob, ScheduleAct, SchedulesQuery, SetRule, StartRun, WebhookAct, WhatIfQuery,
 };
-use crate::api::view::{Action, AlertCause, JobState, QueueConfigured, SettingChange};
+use crate::api::view::{Action, AlertCause, ConfigureQueue, JobState, SettingChange};
 use serde::{Deserialize, Serialize};
 
 /// A read that the local broker and every remote connection answer.
@@ -28,7 +28,7 @@ pub enum QueueQuery {
     /// Returns a `ReleasePreview`: the effect of releasing the key now.
     ReleasePreview { queue: String, key: String },
     /// Returns a `KeysPreview`: the effect of releasing these keys now.
-    KeysPreview { keys: KeysChosen },
+    KeysPreview { keys: KeySelection },
     /// Returns a `JobsPage`.
     Jobs(JobsQuery),
     /// Returns a `JobDetail`.
@@ -42,7 +42,7 @@ pub enum QueueQuery {
         plain: bool,
     },
     /// Returns a `JobsPreview`. `action` is `retry`, `remove` or `promote`.
-    JobsPreview { action: Action, jobs: JobsChosen },
+    JobsPreview { action: Action, jobs: JobSelection },
     /// Returns the `FlowView` of the flow that contains this job.
     Flow { id: String },
     /// Returns a `HistoryView`.
@@ -73,7 +73,7 @@ pub enum QueueAction {
     /// Makes a delayed job ready to run now.
     PromoteJob { id: String },
     /// Applies `retry`, `remove` or `promote` to each job independently.
-    BulkJobs { action: Action, jobs: JobsChosen },
+    BulkJobs { action: Action, jobs: JobSelection },
     /// Mutes or unmutes the alerts with this cause.
     #[serde(rename = "muteAlarm")]
     MuteAlert { cause: AlertCause, muted: bool },
@@ -97,7 +97,7 @@ pub enum BrokerQuery {
     /// Returns the `RunView` of the latest load run.
     Run,
     /// Returns an `ExportPart` of the add log.
-    ExportAdds(ExportAdds),
+    ExportAdds(ExportRequest),
     /// Returns a logged add as a `DraftView` for the composer.
     Draft { seq: u64 },
     /// Returns the `AttentionView`, most severe first.
@@ -108,7 +108,7 @@ pub enum BrokerQuery {
     /// Returns a playground `Scenario` that compares sample adds with and without the rule.
     WhatIfScenario(WhatIfQuery),
     /// Returns a queue's `GroupsView`.
-    Groups(OfQueue),
+    Groups(QueueRef),
     /// Returns a `ClientsView`.
     Clients,
     /// Returns a `WebhooksView`.
@@ -123,7 +123,7 @@ pub enum BrokerQuery {
 #[serde(tag = "type", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum BrokerAction {
     /// Changes a key's TTL. Refused if the owner or its generation has changed.
-    SetKeyWindow(KeyWindow),
+    SetKeyWindow(KeyTtl),
     /// Sends a logged add again with the same options.
     ReplayAdd {
         seq: u64,
@@ -159,7 +159,7 @@ pub enum BrokerAction {
         queue: String,
     },
     /// Removes a queue's waiting and delayed jobs.
-    DrainQueue(OfQueue),
+    DrainQueue(QueueRef),
     /// Removes old jobs in the state `completed`, `failed`, `waiting`, `prioritized` or `delayed`.
     CleanQueue {
         queue: String,
@@ -167,11 +167,11 @@ pub enum BrokerAction {
         older_than_ms: u64,
     },
     /// Removes a queue with all its jobs and keys, including active jobs.
-    ObliterateQueue(OfQueue),
+    ObliterateQueue(QueueRef),
     /// Changes a queue's settings for stalled jobs and dead letters.
-    ConfigureQueue(QueueConfigured),
+    ConfigureQueue(ConfigureQueue),
     /// Sets, replaces or removes a queue's deduplication rule.
-    UseRule(RuleUse),
+    UseRule(SetRule),
     ChangeLimits(LimitChange),
     PauseGroup(GroupPause),
     ActOnSchedule(ScheduleAct),
@@ -221,5 +221,5 @@ pub enum AppRequest {
     /// Returns the built-in scenarios as a `ScenariosView`.
     Scenarios,
     /// Acts on a playground session and returns its `PlaygroundView`. An unknown `session` (1 to 64 characters) is created.
-    Playground { session: String, act: PlaygroundAct },
+    Playground { session: String, act: PlaygroundAction },
 }

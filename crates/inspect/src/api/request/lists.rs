@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub enum Exactly {
+pub enum ExactMatch {
     Key { queue: String, key: String },
     Job { id: String },
 }
@@ -20,7 +20,7 @@ pub enum Exactly {
 pub struct AddsQuery {
     /// Words, `field:value` and `-field:value`, with `*` as a wildcard.
     pub filter: String,
-    pub exactly: Option<Exactly>,
+    pub exactly: Option<ExactMatch>,
     pub chip: AddsChip,
     pub after: Option<String>,
     /// With 0, only the counts are returned.
@@ -114,7 +114,7 @@ pub struct JobsQuery {
     pub queue: Option<String>,
     pub state: Option<JobState>,
     pub filter: String,
-    pub exactly: Option<Exactly>,
+    pub exactly: Option<ExactMatch>,
     pub after: Option<String>,
     pub limit: u32,
 }
@@ -123,7 +123,7 @@ pub struct JobsQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub enum JobsChosen {
+pub enum JobSelection {
     Ids {
         ids: Vec<String>,
     },
@@ -133,7 +133,7 @@ pub enum JobsChosen {
         state: Option<JobState>,
         filter: String,
         #[serde(default)]
-        exactly: Option<Exactly>,
+        exactly: Option<ExactMatch>,
     },
 }
 
@@ -152,7 +152,7 @@ pub struct KeyRef {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct KeyWindow {
+pub struct KeyTtl {
     pub queue: String,
     pub key: String,
     pub owner_id: String,
@@ -167,7 +167,7 @@ pub struct KeyWindow {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "by", rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub enum KeysChosen {
+pub enum KeySelection {
     Refs {
         keys: Vec<KeyRef>,
     },

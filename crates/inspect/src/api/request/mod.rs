@@ -15,19 +15,20 @@ pub(crate) mod schedules;
 pub(crate) mod webhooks;
 
 pub use crate::api::new_add::NewAdd;
-pub use compose::{ExportAdds, ExportFormat, StartRun};
+pub use compose::{ExportFormat, ExportRequest, StartRun};
 pub use envelope::{Envelope, Request};
 pub use groups::{AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery};
 pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
-pub use limits::{GroupPause, LimitChange, OfQueue};
+pub use limits::{GroupPause, LimitChange, QueueRef};
 pub use lists::{
-    AddsChip, AddsQuery, Exactly, JobsChosen, JobsQuery, KeyRef, KeyWindow, KeysChip, KeysChosen, KeysQuery, KeysSort,
+    AddsChip, AddsQuery, ExactMatch, JobSelection, JobsQuery, KeyRef, KeySelection, KeyTtl, KeysChip, KeysQuery,
+    KeysSort,
 };
-pub use rules::{RuleAsked, RuleUse, WhatIfQuery};
+pub use rules::{RuleOptions, SetRule, WhatIfQuery};
 pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
 pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
-pub use crate::api::scenario::{Scenario, WorkerMove, WorkerSpec};
+pub use crate::api::scenario::{Scenario, WorkerAction, WorkerSpec};
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
@@ -74,7 +75,7 @@ pub enum JobPart {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub enum PlaygroundAct {
+pub enum PlaygroundAction {
     /// Returns the current state without changing it.
     Look {
         /// If the session is still at this revision, the response omits `run`.
@@ -111,7 +112,7 @@ pub enum PlaygroundAct {
     Work {
         /// The zero-based lane, or absent for all lanes.
         lane: Option<u8>,
-        what: WorkerMove,
+        what: WorkerAction,
     },
     /// Changes the worker's settings without restarting the run.
     SetWorker {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct RuleAsked {
+pub struct RuleOptions {
     /// Payload fields that must match, such as `invoice` or `customer.id`. If absent, the entire payload is compared.
     pub same: Option<Vec<String>>,
     /// If absent, a key is held until its job finishes.
@@ -18,10 +18,10 @@ pub struct RuleAsked {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct RuleUse {
+pub struct SetRule {
     pub queue: String,
     /// If absent, the queue's rule is removed and its keys are released. Jobs are kept.
-    pub rule: Option<RuleAsked>,
+    pub rule: Option<RuleOptions>,
     /// Dry run: every add still creates a job, and duplicates are marked in the add log.
     pub mark: bool,
 }
@@ -34,7 +34,7 @@ pub struct WhatIfQuery {
     /// Defaults to the queue with the most adds that a rule would apply to.
     pub queue: Option<String>,
     /// Defaults to the suggested rule.
-    pub rule: Option<RuleAsked>,
+    pub rule: Option<RuleOptions>,
     /// Includes adds that have their own key or job ID, although a rule never applies to them.
     pub with_own: bool,
     /// The number of groups to skip.

@@ -82,7 +82,7 @@ pub struct AddRow {
     pub took_us: u64,
     /// The entry that this add replays.
     pub replay_of: Option<u64>,
-    pub bulk: Option<BulkPlace>,
+    pub bulk: Option<BulkPosition>,
     /// Whether `idText` and `jobId` are shortened in the middle. `AddDetail` has their full text.
     pub cut: bool,
     /// Set if the query groups adds. The other fields then describe the group's newest add.
@@ -103,7 +103,7 @@ pub struct AddGroup {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct BulkPlace {
+pub struct BulkPosition {
     /// Starts at 1.
     pub index: u32,
     pub total: u32,
@@ -131,8 +131,8 @@ pub struct AddDetail {
     /// The steps that led to the decision.
     pub steps: Vec<String>,
     /// The key before the add. Absent if the add had no key or the key was free.
-    pub key_before: Option<KeyFace>,
-    pub key_after: Option<KeyFace>,
+    pub key_before: Option<KeySnapshot>,
+    pub key_after: Option<KeySnapshot>,
     /// Absent if the payload was not retained.
     pub data: Option<Text>,
     /// The owner's payload, if it differs and is still available.
@@ -146,7 +146,7 @@ pub struct AddDetail {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct KeyFace {
+pub struct KeySnapshot {
     pub owner_id: String,
     pub owner_state: JobState,
     pub generation: u64,

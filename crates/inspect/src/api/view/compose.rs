@@ -22,7 +22,7 @@ pub struct DraftView {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct AddRead {
+pub struct ParsedAdd {
     pub revision: u64,
     /// Absent if the command is invalid.
     pub add: Option<NewAdd>,
@@ -93,7 +93,7 @@ pub struct RunProgress {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct ExportPart {
+pub struct ExportChunk {
     /// Complete lines, to be appended to the previous chunks.
     pub text: String,
     pub rows: u32,

@@ -50,7 +50,7 @@ pub struct HistoryPoint {
 pub struct HotspotsView {
     pub errors: Vec<ErrorGroup>,
     pub slowest: Vec<SlowName>,
-    pub keys: Vec<AbsorbingKey>,
+    pub keys: Vec<DuplicatedKey>,
     /// Describes the data that the results are based on.
     pub note: String,
 }
@@ -87,7 +87,7 @@ pub struct SlowName {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct AbsorbingKey {
+pub struct DuplicatedKey {
     pub queue: String,
     pub key: String,
     pub absorbed: u64,

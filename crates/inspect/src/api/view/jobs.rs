@@ -45,7 +45,7 @@ pub struct JobCounts {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct Found {
+pub struct SearchMatch {
     /// The field that matched: `key`, `error` or `data`.
     pub place: String,
     pub before: String,
@@ -82,7 +82,7 @@ pub struct JobRow {
     /// The protocol's failure reason for a dead letter.
     pub reason: Option<String>,
     /// Set if the search matched text that the row does not otherwise show.
-    pub found: Option<Found>,
+    pub found: Option<SearchMatch>,
     /// The payload's size, if it is too large to load with a list from a remote server.
     pub large_bytes: Option<u64>,
 }

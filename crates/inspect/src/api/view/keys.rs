@@ -18,14 +18,14 @@ pub struct KeysPage {
     /// The number of keys that the filter and chip exclude.
     pub hidden: u64,
     /// Keys that were released or expired in the last 3s, newest first, at most 200.
-    pub ended: Vec<EndedKey>,
+    pub ended: Vec<ReleasedKey>,
     pub counts: KeyCounts,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct EndedKey {
+pub struct ReleasedKey {
     pub queue: String,
     pub key: String,
     /// The generation of the last owner.
@@ -71,7 +71,7 @@ pub struct KeyRow {
     pub replaced: u64,
     pub last_decision: Option<LastDecision>,
     /// The key's alerts, most severe first.
-    pub attention: Vec<Attention>,
+    pub attention: Vec<KeyAlert>,
     /// Describes the owner and when the key will be released. Set only for remote connections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
@@ -118,8 +118,8 @@ pub struct LastDecision {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct Attention {
-    pub code: AttentionCode,
+pub struct KeyAlert {
+    pub code: KeyAlertCode,
     pub severity: Severity,
     pub title: String,
     /// The consequences, and whether the problem will resolve itself.
@@ -133,7 +133,7 @@ pub struct Attention {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-pub enum AttentionCode {
+pub enum KeyAlertCode {
     OwnerMissing,
     /// The owner has finished without releasing the key.
     OwnerEnded,
@@ -252,22 +252,22 @@ pub struct KeyGroup {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct AttentionView {
+pub struct KeyAlertsView {
     pub revision: u64,
     pub now: i64,
     /// The number of causes, including those that are not listed.
     pub total: u64,
     /// Most severe first, at most 200.
-    pub causes: Vec<AttentionCause>,
+    pub causes: Vec<KeyAlertGroup>,
 }
 
 /// One cause of key alerts in one queue.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct AttentionCause {
+pub struct KeyAlertGroup {
     /// The alert, or a summary if it affects several keys.
-    pub what: Attention,
+    pub what: KeyAlert,
     pub queue: String,
     pub keys: u64,
     /// The affected key that was acquired first.

@@ -25,37 +25,37 @@ use crate::api::request::Request;
 use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
-pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPlace, IdKind, KeyFace};
+pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot};
 pub use alerts::{Alert, AlertCause, AlertedQueue};
 pub use capabilities::{CapabilitiesView, Support};
-pub use compose::{AddRead, DraftView, DryRun, ExportPart, RunProgress, RunView};
+pub use compose::{DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
 pub use connections::{
     CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView, KeyScan,
     ParsedAddress, PollResult, StuckKeys,
 };
 pub use flow::{FlowJob, FlowView, LifeSpan};
-pub use history::{AbsorbingKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
+pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
-    Family, Found, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine,
-    NotLoaded, Relative, TimeEntry, TimelineEntry,
+    Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine, NotLoaded,
+    Relative, SearchMatch, TimeEntry, TimelineEntry,
 };
 pub use keys::{
-    Attention, AttentionCause, AttentionCode, AttentionView, EndedKey, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow,
-    KeyWorker, KeysPage, KeysPreview, LastDecision, ReleasePreview, Severity, Strategy,
+    KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,
+    KeysPage, KeysPreview, LastDecision, ReleasePreview, ReleasedKey, Severity, Strategy,
 };
 pub use limits::{GroupRow, GroupsView, QueueLimits, RateLimit};
 pub use playground::{
-    LaneAdd, LaneEnd, LaneEnding, LaneFigures, LaneJob, LaneKey, LaneSpan, LaneView, PlayClock, PlayLine, PlayRun,
+    LaneAdd, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, LaneView, PlayClock, PlayLine, PlayRun,
     PlaygroundView, ScenariosView,
 };
 pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};
 pub use system::{
-    BrokerState, ClientProcess, ClientRole, ClientsView, DedupWindow, Lease, NavCounts, Notice, Overview,
-    ProtocolProblem, QueueConfig, QueueConfigured, QueueRow, QueuesView, WorkerRow,
+    BrokerState, ClientProcess, ClientRole, ClientsView, ConfigureQueue, DedupWindow, Lease, NavCounts, Notice,
+    Overview, ProtocolProblem, QueueConfig, QueueRow, QueuesView, WorkerRow,
 };
 pub use webhooks::{WebhookRow, WebhooksView};
-pub use what_if::{RuleInForce, WhatIfAdd, WhatIfGroup, WhatIfPart, WhatIfQueue, WhatIfValue, WhatIfView};
+pub use what_if::{ActiveRule, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};
 
 /// Any response. It has no tag, because the request determines its type.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -64,10 +64,10 @@ pub enum Reply {
     Overview(Box<Overview>),
     Adds(AddsPage),
     Add(Box<AddDetail>),
-    AddRead(Box<AddRead>),
+    AddRead(Box<ParsedAdd>),
     DryRun(Box<DryRun>),
     Run(RunView),
-    Export(ExportPart),
+    Export(ExportChunk),
     Draft(Box<DraftView>),
     Keys(KeysPage),
     Key(Box<KeyDetail>),
@@ -89,7 +89,7 @@ pub enum Reply {
     Settings(Box<SettingsView>),
     JobsPreview(JobsPreview),
     KeysPreview(KeysPreview),
-    Attention(AttentionView),
+    Attention(KeyAlertsView),
     WhatIf(Box<WhatIfView>),
     Scenario(Box<Scenario>),
     Connections(ConnectionsView),

@@ -69,7 +69,7 @@ pub struct LaneView {
     pub jobs: Vec<LaneJob>,
     pub adds: Vec<LaneAdd>,
     pub keys: Vec<LaneKey>,
-    pub figures: LaneFigures,
+    pub figures: LaneTotals,
     /// The number of jobs that are ready to run.
     pub ready: u32,
     /// The number of jobs held by a live worker.
@@ -162,7 +162,7 @@ pub struct LaneKey {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct LaneFigures {
+pub struct LaneTotals {
     pub jobs: u32,
     /// The number of attempts started.
     pub runs: u32,

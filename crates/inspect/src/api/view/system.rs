@@ -150,7 +150,7 @@ pub struct QueueRow {
     pub limits: super::QueueLimits,
     /// A short warning, such as `no workers`.
     pub note: Option<String>,
-    pub rule: Option<super::RuleInForce>,
+    pub rule: Option<super::ActiveRule>,
     pub config: QueueConfig,
     pub can: Vec<ActionStatus>,
 }
@@ -181,7 +181,7 @@ pub struct QueueConfig {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct QueueConfigured {
+pub struct ConfigureQueue {
     pub queue: String,
     pub config: QueueConfig,
 }

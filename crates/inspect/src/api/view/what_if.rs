@@ -1,7 +1,7 @@
 //! The result of simulating a rule on the add log.
 
 use super::Chip;
-use crate::api::request::RuleAsked;
+use crate::api::request::RuleOptions;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -13,10 +13,10 @@ pub struct WhatIfView {
     pub queue: String,
     /// All queues in the log, sorted by the number of adds that a rule would apply to.
     pub queues: Vec<WhatIfQueue>,
-    pub rule: RuleAsked,
+    pub rule: RuleOptions,
     pub rule_text: String,
     /// The payload fields, in order of appearance.
-    pub parts: Vec<WhatIfPart>,
+    pub parts: Vec<WhatIfField>,
     /// The number of simulated adds.
     pub adds: u64,
     /// The number of jobs that they would have created.
@@ -49,8 +49,8 @@ pub struct WhatIfView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct RuleInForce {
-    pub rule: RuleAsked,
+pub struct ActiveRule {
+    pub rule: RuleOptions,
     /// Whether the rule is a dry run.
     pub mark: bool,
     pub text: String,
@@ -70,7 +70,7 @@ pub struct WhatIfQueue {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-pub struct WhatIfPart {
+pub struct WhatIfField {
     /// The field's path, as a rule specifies it.
     pub name: String,
     /// The number of distinct values.

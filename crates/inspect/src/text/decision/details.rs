@@ -1,6 +1,6 @@
 //! The steps, warnings and key states behind a decision of the local broker.
 
-use crate::api::view::{Fact, KeyFace};
+use crate::api::view::{Fact, KeySnapshot};
 use crate::text::decision::local::{Describer, initial_state};
 use crate::text::notes;
 use crate::text::words::{self, code, short_id, visible};
@@ -231,7 +231,7 @@ pub fn warns(record: &AddRecord) -> bool {
 }
 
 /// Returns the key before and after the add, each with its owner's state at that time if the decision recorded it.
-pub fn faces(record: &AddRecord) -> (Option<KeyFace>, Option<KeyFace>) {
+pub fn key_states(record: &AddRecord) -> (Option<KeySnapshot>, Option<KeySnapshot>) {
     let owner_of = |key: &KeySeen| record.decision.owner.as_ref().filter(|owner| owner.key == key.owner);
     let before = record.key_before.as_ref().map(|entry| face(entry, owner_of(entry).and_then(|owner| owner.state)));
     let after = record.key_after.as_ref().map(|entry| {
@@ -243,8 +243,8 @@ pub fn faces(record: &AddRecord) -> (Option<KeyFace>, Option<KeyFace>) {
     (before, after)
 }
 
-fn face(key: &KeySeen, state: Option<JobState>) -> KeyFace {
-    KeyFace {
+fn face(key: &KeySeen, state: Option<JobState>) -> KeySnapshot {
+    KeySnapshot {
         owner_id: key.owner_id.to_string(),
         owner_state: words::state_view(state),
         generation: key.owner.0,

@@ -4,7 +4,9 @@
 
 use crate::text::decision::phrases;
 use crate::text::notes::{rule_skipped, skip_cause};
-use crate::text::words::{self, ago, code, just_ago, left, plural, short_id, span, state_word, visible};
+use crate::text::words::{
+    self, ago, code, exact_duration, plural, precise_ago, remaining_time, short_id, state_word, visible,
+};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::ids::JobId;
@@ -32,7 +34,7 @@ pub fn short_sentence(record: &AddRecord) -> String {
 
 /// Describes for a row an add that was rejected with this error message.
 pub fn short_rejection(message: &str) -> String {
-    format!("Rejected: {}", visible(&words::ends(message).unwrap_or_else(|| message.to_owned())))
+    format!("Rejected: {}", visible(&words::elide_middle(message).unwrap_or_else(|| message.to_owned())))
 }
 
 /// Returns the state in which an admitted job starts.
@@ -163,7 +165,7 @@ impl<'a> Describer<'a> {
         let text = format!("Created: no job held {}. {}", self.key(), self.previous_owner(freed));
         match freed.would_end_at.filter(|end| *end > freed.at && freed.by != FreedBy::WindowEnded) {
             Some(end) => self.fit(
-                format!("{text}, {} before the key would have expired.", left(end.since(freed.at))),
+                format!("{text}, {} before the key would have expired.", remaining_time(end.since(freed.at))),
                 format!("{text}."),
             ),
             None => format!("{text}."),
@@ -188,7 +190,7 @@ impl<'a> Describer<'a> {
     /// Describes the reuse of a finished job's ID, which surprises users who treat the ID as a deduplication key.
     fn created_again(&self) -> String {
         let finished_at = self.record.decision.owner.as_ref().and_then(|owner| owner.ended_at);
-        let when = finished_at.map_or_else(|| "earlier".to_owned(), |at| just_ago(self.record.at.since(at)));
+        let when = finished_at.map_or_else(|| "earlier".to_owned(), |at| precise_ago(self.record.at.since(at)));
         let rule = match self.is_short {
             true => "An ID is free once its job finishes.",
             false => "A job ID deduplicates only until its job finishes.",
@@ -213,7 +215,7 @@ impl<'a> Describer<'a> {
     fn extended(&self) -> String {
         let (owner, rule, ttl) = (self.owner(), self.rule(), self.ttl());
         let reset = match self.remaining() {
-            Some(time) => format!("The TTL is reset from {} to {ttl}.", left(time)),
+            Some(time) => format!("The TTL is reset from {} to {ttl}.", remaining_time(time)),
             None => format!("The key now has a TTL of {ttl}."),
         };
         match (self.has_rule_key(), self.is_short) {
@@ -349,12 +351,12 @@ impl<'a> Describer<'a> {
 
     /// Formats the TTL that the add requested.
     pub fn ttl(&self) -> String {
-        self.record.add.spec.dedup.ttl.map_or_else(|| "its TTL".to_owned(), span)
+        self.record.add.spec.dedup.ttl.map_or_else(|| "its TTL".to_owned(), exact_duration)
     }
 
     /// Returns "with 41s remaining" or "without a TTL".
     pub fn ttl_status(&self, key: &KeySeen) -> String {
-        let remaining = key.window.end().map(|end| left(end.since(self.record.at)));
+        let remaining = key.window.end().map(|end| remaining_time(end.since(self.record.at)));
         remaining.map_or_else(|| "without a TTL".to_owned(), |time| format!("with {time} remaining"))
     }
 

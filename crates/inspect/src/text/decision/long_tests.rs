@@ -16,12 +16,12 @@ fn created() {
     let mut keyless = plain.clone();
     keyless.add.dedup_key = None;
     let zero = with_spec(plain.clone(), |spec| spec.dedup.ttl = Some(Millis(0)));
-    let taken_over = held(DecisionCode::Created, Some(EngineJobState::Completed), Some(30_000));
+    let taken_over = held_key_record(DecisionCode::Created, Some(EngineJobState::Completed), Some(30_000));
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
     let table = [
         (plain, "Created: no job held key `k` in `q`."),
-        (named(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
+        (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
         (keyless, "Created: the add has no deduplication key or job ID."),
         (
             zero,
@@ -41,7 +41,7 @@ fn created() {
 #[test]
 fn created_again_with_the_id_of_a_finished_job() {
     let again = |state, ago: Option<i64>| {
-        let mut record = named(record(decision(DecisionCode::CreatedAgain)), "order-1");
+        let mut record = with_job_id(record(decision(DecisionCode::CreatedAgain)), "order-1");
         record.add.dedup_key = None;
         let ended_at = ago.map(|ago| Timestamp(NOW.0 - ago));
         record.decision.owner = Some(OwnerSeen { ended_at, ..owner(Some(state)) });
@@ -89,11 +89,11 @@ fn created_with_a_key_that_became_free() {
     ];
     for (by, ago, unused, text) in table {
         assert_eq!(
-            sentence(&free(by, ago, unused)),
+            sentence(&freed_key_record(by, ago, unused)),
             format!("Created: no job held key `k`. The previous owner, job …a1b2c3, {text}.")
         );
     }
-    let mut twin = free(FreedBy::ReleasedByHand, 1_000, None);
+    let mut twin = freed_key_record(FreedBy::ReleasedByHand, 1_000, None);
     twin.decision.code = DecisionCode::CreatedTwin;
     twin.decision.owner = Some(owner(Some(EngineJobState::Waiting)));
     let text = "Created, but job …a1b2c3 is unfinished and also has key `k`. Earlier, that job had its key released manually. Both jobs can run.";
@@ -104,24 +104,24 @@ fn created_with_a_key_that_became_free() {
 fn deduplicated() {
     use DecisionCode as Code;
     let waiting = Some(EngineJobState::Waiting);
-    let mut elsewhere = named(held(Code::ExistingElsewhere, waiting, None), "order-1");
+    let mut elsewhere = with_job_id(held_key_record(Code::ExistingElsewhere, waiting, None), "order-1");
     elsewhere.decision.owner.as_mut().unwrap().id = JobId::parse("order-1");
     elsewhere.decision.elsewhere = Some(Arc::from("notifications"));
     let mut by_id = elsewhere.clone();
     by_id.decision.code = Code::ExistingJobId;
-    let mut hash = with_spec(held(Code::ExistingHash, waiting, None), |spec| spec.dedup.from_hash = true);
+    let mut hash = with_spec(held_key_record(Code::ExistingHash, waiting, None), |spec| spec.dedup.from_hash = true);
     hash.add.dedup_key = Some(Arc::from("9f2c"));
     let table = [
         (
-            held(Code::ExistingKey, waiting, Some(40_100)),
+            held_key_record(Code::ExistingKey, waiting, Some(40_100)),
             "Deduplicated: job …a1b2c3 (waiting) holds key `k` for another 41s.",
         ),
         (
-            held(Code::ExistingKey, Some(EngineJobState::Active), None),
+            held_key_record(Code::ExistingKey, Some(EngineJobState::Active), None),
             "Deduplicated: job …a1b2c3 (active) holds key `k` until it finishes.",
         ),
         (
-            held(Code::ExistingKey, None, Some(600_000)),
+            held_key_record(Code::ExistingKey, None, Some(600_000)),
             "Deduplicated: job …a1b2c3 no longer exists but holds key `k` for another 10m.",
         ),
         (by_id, "Deduplicated: job `order-1` (waiting) has the same job ID and has not finished."),
@@ -131,7 +131,7 @@ fn deduplicated() {
         ),
         (hash, "Deduplicated: job …a1b2c3 has the same payload hash, `9f2c`."),
         (
-            held(Code::ExtendedNoTtl, waiting, None),
+            held_key_record(Code::ExtendedNoTtl, waiting, None),
             "Deduplicated: job …a1b2c3 holds the key. `extend` had no effect because the add has no `ttl`.",
         ),
     ];
@@ -144,16 +144,16 @@ fn deduplicated() {
 fn extended_replaced_transferred_and_deferred() {
     use DecisionCode as Code;
     let (waiting, active) = (Some(EngineJobState::Waiting), Some(EngineJobState::Active));
-    let mut replaced = held(Code::Replaced, Some(EngineJobState::Delayed), None);
+    let mut replaced = held_key_record(Code::Replaced, Some(EngineJobState::Delayed), None);
     replaced.decision.owner.as_mut().unwrap().attempts = 1;
-    let moved = with_spec(held(Code::Moved, active, None), |spec| spec.delay = Millis(5));
+    let moved = with_spec(held_key_record(Code::Moved, active, None), |spec| spec.delay = Millis(5));
     let table = [
         (
-            held(Code::Extended, waiting, Some(12_400)),
+            held_key_record(Code::Extended, waiting, Some(12_400)),
             "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset from 13s to 1m.",
         ),
         (
-            held(Code::Extended, waiting, None),
+            held_key_record(Code::Extended, waiting, None),
             "Extended: job …a1b2c3 (waiting) keeps the key. The key now has a TTL of 1m.",
         ),
         (
@@ -165,11 +165,11 @@ fn extended_replaced_transferred_and_deferred() {
             "Key transferred: key `k` now belongs to job …d4e5f6 (delayed). Job …a1b2c3 is active and keeps running.",
         ),
         (
-            held(Code::NextHeld, active, None),
+            held_key_record(Code::NextHeld, active, None),
             "Deferred: job …a1b2c3 is active. This add becomes a job when the active job finishes.",
         ),
         (
-            held(Code::NextUpdated, active, None),
+            held_key_record(Code::NextUpdated, active, None),
             "Deferred: job …a1b2c3 is active. This add replaced an earlier deferred add, whose payload was discarded.",
         ),
     ];
@@ -188,11 +188,11 @@ fn rejected() {
     };
     let table = [
         (
-            held(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
+            held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
             "Rejected: job …a1b2c3 is active, and `extend` requires a job that is waiting to run. The TTL is reset to 1m anyway.",
         ),
         (
-            held(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
+            held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
             "Rejected: job …a1b2c3 cannot be replaced because unfinished jobs depend on it. Nothing was changed.",
         ),
         (refused(Code::RejectedInvalid), "exactly this"),
@@ -207,7 +207,7 @@ fn rejected() {
 
 #[test]
 fn steps_explain_the_decision() {
-    let both = with_spec(held(DecisionCode::Moved, Some(EngineJobState::Active), Some(41_000)), |spec| {
+    let both = with_spec(held_key_record(DecisionCode::Moved, Some(EngineJobState::Active), Some(41_000)), |spec| {
         (spec.dedup.extend, spec.dedup.replace) = (true, true);
     });
     assert_eq!(
@@ -219,7 +219,8 @@ fn steps_explain_the_decision() {
             "Job …d4e5f6 was created.",
         ]
     );
-    let by_id = named(held(DecisionCode::ExistingJobId, Some(EngineJobState::Waiting), None), "order-1");
+    let by_id =
+        with_job_id(held_key_record(DecisionCode::ExistingJobId, Some(EngineJobState::Waiting), None), "order-1");
     assert_eq!(
         steps(&by_id),
         [
@@ -236,7 +237,8 @@ fn steps_explain_the_decision() {
 
 #[test]
 fn facts_name_what_was_dropped() {
-    let mut record = named(held(DecisionCode::ExistingKey, Some(EngineJobState::Waiting), None), "order-1");
+    let mut record =
+        with_job_id(held_key_record(DecisionCode::ExistingKey, Some(EngineJobState::Waiting), None), "order-1");
     record.decision.facts =
         Facts { data_differs: true, options_dropped: true, key_not_taken: true, job_id_not_used: true };
     record.bulk = Some((3, 50));
@@ -260,9 +262,10 @@ fn facts_name_what_was_dropped() {
 
 #[test]
 fn the_key_before_and_after() {
-    let mut record = held(DecisionCode::Replaced, Some(EngineJobState::Waiting), Some(5_000));
-    record.key_after = Some(KeySeen { owner: record.decision.job_key.unwrap(), owner_id: new_id(), ..seen(None) });
-    let (before, after) = faces(&record);
+    let mut record = held_key_record(DecisionCode::Replaced, Some(EngineJobState::Waiting), Some(5_000));
+    record.key_after =
+        Some(KeySeen { owner: record.decision.job_key.unwrap(), owner_id: new_id(), ..key_snapshot(None) });
+    let (before, after) = key_states(&record);
     let (before, after) = (before.unwrap(), after.unwrap());
     assert_eq!((before.generation, before.owner_state, before.ttl_ms), (1, JobState::Waiting, Some(60_000)));
     assert_eq!((after.generation, after.owner_state, after.ttl_ms), (2, JobState::Waiting, None));

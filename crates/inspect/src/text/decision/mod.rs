@@ -8,7 +8,7 @@ mod local;
 mod phrases;
 mod remote;
 
-pub(crate) use details::{faces, facts, steps, warns};
+pub(crate) use details::{facts, key_states, steps, warns};
 pub use local::sentence;
 pub(crate) use local::{short_rejection, short_sentence};
 pub use remote::{remote_sentence, replay_sentence};

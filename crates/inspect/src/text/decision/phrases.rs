@@ -3,7 +3,7 @@
 //! Arguments are formatted noun phrases: a job is "job `7`" or "job `7` (waiting)", a key is "this key" or "key `k`", and a
 //! rule is "the `mail` rule".
 
-use crate::text::words::{MISSING, left};
+use crate::text::words::{MISSING, remaining_time};
 use onceover_engine::time::Millis;
 
 /// Returns a clause such as "job `7` (waiting) holds this key". `state` is `None` if the job no longer exists.
@@ -13,7 +13,8 @@ pub fn holds(job: &str, state: Option<&str>, key: &str) -> String {
 
 /// Describes an add that was deduplicated by a key. `remaining` is the key's remaining TTL, if it has one.
 pub fn deduplicated(rule: Option<&str>, holds: &str, remaining: Option<Millis>) -> String {
-    let period = remaining.map_or_else(|| "until it finishes".to_owned(), |time| format!("for another {}", left(time)));
+    let period = remaining
+        .map_or_else(|| "until it finishes".to_owned(), |time| format!("for another {}", remaining_time(time)));
     format!("Deduplicated{}: {holds} {period}.", by(rule))
 }
 

@@ -43,9 +43,10 @@ fn decision(add: &Add) -> String {
         Decision::ExistingJobId => phrases::duplicate_id(&job),
         Decision::ExistingKey => deduplicated(add, &job, &key),
         Decision::Extended => phrases::extended(None, &job, &key) + " The TTL was reset.",
-        Decision::Replaced => {
-            phrases::replaced(&add.removed.as_deref().map_or_else(|| "the delayed job".to_owned(), job_phrase), &job)
-        }
+        Decision::Replaced => phrases::replaced(
+            &add.replaced_job.as_deref().map_or_else(|| "the delayed job".to_owned(), job_phrase),
+            &job,
+        ),
         Decision::Deferred => phrases::deferred(&job),
         Decision::DeferredUpdated => phrases::deferred_again(&job, "was") + ".",
         Decision::Unknown => {
@@ -69,7 +70,7 @@ fn deduplicated(add: &Add, job: &str, key: &str) -> String {
             duration(Millis(until - add.at))
         );
     }
-    let Some(held) = &add.held else { return format!("Deduplicated: {job} held {key}.") };
+    let Some(held) = &add.held_key else { return format!("Deduplicated: {job} held {key}.") };
     let holds = match held.owner.as_ref().map(|owner| owner.state) {
         Some(JobState::OtherJob | JobState::InNoList) => format!("{job} still holds {key}"),
         state => phrases::holds(job, state.filter(|state| *state != JobState::Gone).map(JobState::as_str), key),

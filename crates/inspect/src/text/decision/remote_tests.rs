@@ -20,7 +20,7 @@ fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
         has_deferred_add: false,
         read_at: 0,
     };
-    Add { held: Some(held), ..add }
+    Add { held_key: Some(held), ..add }
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn every_other_decision_has_its_sentence() {
         (add(Decision::ExistingJobId), "Deduplicated: job `7` already has this ID."),
         (add(Decision::Extended), "Extended: job `7` keeps `order-42`. The TTL was reset."),
         (
-            Add { removed: Some("6".to_owned()), ..add(Decision::Replaced) },
+            Add { replaced_job: Some("6".to_owned()), ..add(Decision::Replaced) },
             "Replaced job `6` with job `7`, which has the new payload.",
         ),
         (

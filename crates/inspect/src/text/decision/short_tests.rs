@@ -21,7 +21,7 @@ fn check(table: impl IntoIterator<Item = (AddRecord, &'static str)>) {
 }
 
 fn by_id(code: DecisionCode, state: JobState, id: &str) -> AddRecord {
-    let mut record = named(held(code, Some(state), None), id);
+    let mut record = with_job_id(held_key_record(code, Some(state), None), id);
     record.add.dedup_key = None;
     record.decision.job = Some(JobId::parse(id));
     record.decision.owner.as_mut().unwrap().id = JobId::parse(id);
@@ -34,19 +34,19 @@ fn created() {
     let mut keyless = plain.clone();
     keyless.add.dedup_key = None;
     let zero = with_spec(plain.clone(), |spec| spec.dedup.ttl = Some(Millis(0)));
-    let taken_over = held(DecisionCode::Created, Some(JobState::Completed), Some(30_000));
+    let taken_over = held_key_record(DecisionCode::Created, Some(JobState::Completed), Some(30_000));
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
     let mut again = by_id(DecisionCode::CreatedAgain, JobState::Completed, "order-1");
     again.key_before = None;
     let ended_at = Some(Timestamp(NOW.0 - 22));
     again.decision.owner = Some(OwnerSeen { ended_at, ..owner(Some(JobState::Completed)) });
-    let mut with_id = named(plain.clone(), "order-1");
+    let mut with_id = with_job_id(plain.clone(), "order-1");
     with_id.decision.job = Some(JobId::parse("order-1"));
     check([
         (plain, "Created job …d4e5f6: no job held this key."),
         (with_id, "Created: no job held this key."),
-        (named(keyless.clone(), "order-1"), "Created: no job had this ID."),
+        (with_job_id(keyless.clone(), "order-1"), "Created: no job had this ID."),
         (keyless, "Created job …d4e5f6: the add has no deduplication key or job ID."),
         (zero, "Created job …d4e5f6: no job held this key. With a `ttl` of 0, the key stays free."),
         (taken_over, "Created job …d4e5f6: `replace` took this key from job …a1b2c3 (completed)."),
@@ -58,22 +58,22 @@ fn created() {
 #[test]
 fn created_with_a_key_that_became_free() {
     let twin = |by| {
-        let mut twin = free(by, 1_000, None);
+        let mut twin = freed_key_record(by, 1_000, None);
         twin.decision.code = DecisionCode::CreatedTwin;
         twin.decision.owner = Some(owner(Some(JobState::Waiting)));
         twin
     };
     check([
         (
-            free(FreedBy::Completed, 12_400, Some(41_000)),
+            freed_key_record(FreedBy::Completed, 12_400, Some(41_000)),
             "Created: no job held this key. Job …a1b2c3 completed 12s ago, 41s before the key would have expired.",
         ),
         (
-            free(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
+            freed_key_record(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
             "Created: no job held this key. Job …a1b2c3 had its key released by a client 12m 34s ago.",
         ),
         (
-            free(FreedBy::WindowEnded, 1_000, Some(0)),
+            freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)),
             "Created: no job held this key. Job …a1b2c3 lost the key when the TTL expired 1s ago.",
         ),
         (
@@ -95,20 +95,23 @@ fn deduplicated() {
     };
     check([
         (
-            held(Code::ExistingKey, waiting, Some(3_565_000)),
+            held_key_record(Code::ExistingKey, waiting, Some(3_565_000)),
             "Deduplicated: job …a1b2c3 (waiting) holds this key for another 59m 25s.",
         ),
         (
-            held(Code::ExistingKey, Some(JobState::Active), None),
+            held_key_record(Code::ExistingKey, Some(JobState::Active), None),
             "Deduplicated: job …a1b2c3 (active) holds this key until it finishes.",
         ),
         (
             by_id(Code::ExistingJobId, JobState::Active, "order-1"),
             "Deduplicated: a job with this ID already exists (active).",
         ),
-        (held(Code::ExistingHash, waiting, None), "Deduplicated: job …a1b2c3 (waiting) has the same payload hash."),
         (
-            held(Code::ExtendedNoTtl, waiting, None),
+            held_key_record(Code::ExistingHash, waiting, None),
+            "Deduplicated: job …a1b2c3 (waiting) has the same payload hash.",
+        ),
+        (
+            held_key_record(Code::ExtendedNoTtl, waiting, None),
             "Deduplicated: job …a1b2c3 (waiting) holds this key. `extend` has no effect without a `ttl`.",
         ),
         (
@@ -126,42 +129,42 @@ fn deduplicated() {
 fn extended_replaced_transferred_deferred_and_rejected() {
     use DecisionCode as Code;
     let (waiting, active) = (Some(JobState::Waiting), Some(JobState::Active));
-    let mut tried = held(Code::Replaced, Some(JobState::Delayed), None);
+    let mut tried = held_key_record(Code::Replaced, Some(JobState::Delayed), None);
     tried.decision.owner.as_mut().unwrap().attempts = 2;
     let mut refused = record(decision(Code::RejectedInvalid));
     refused.decision.refusal = Some("exactly `this`".to_owned());
     check([
         (
-            held(Code::Extended, waiting, Some(12_000)),
+            held_key_record(Code::Extended, waiting, Some(12_000)),
             "Extended: job …a1b2c3 (waiting) keeps this key. The TTL is reset from 12s to 1m.",
         ),
         (
-            held(Code::Extended, waiting, None),
+            held_key_record(Code::Extended, waiting, None),
             "Extended: job …a1b2c3 (waiting) keeps this key. The key now has a TTL of 1m.",
         ),
         (
-            held(Code::Replaced, Some(JobState::Delayed), None),
+            held_key_record(Code::Replaced, Some(JobState::Delayed), None),
             "Replaced job …a1b2c3 (delayed, never started) with job …d4e5f6, which has the new payload.",
         ),
         (tried, "Replaced job …a1b2c3 (delayed, 2 attempts) with job …d4e5f6, which has the new payload."),
         (
-            held(Code::Moved, active, None),
+            held_key_record(Code::Moved, active, None),
             "Key transferred to job …d4e5f6 (waiting). Job …a1b2c3 is active and keeps running.",
         ),
         (
-            held(Code::NextHeld, active, None),
+            held_key_record(Code::NextHeld, active, None),
             "Deferred: this add becomes a job when job …a1b2c3 (active) finishes, unless a newer add replaces it.",
         ),
         (
-            held(Code::NextUpdated, active, None),
+            held_key_record(Code::NextUpdated, active, None),
             "Deferred: job …a1b2c3 is active. This add replaced an earlier deferred add.",
         ),
         (
-            held(Code::RejectedExtend, active, None),
+            held_key_record(Code::RejectedExtend, active, None),
             "Rejected: job …a1b2c3 is active, but `extend` needs a waiting job. The TTL is reset to 1m anyway.",
         ),
         (
-            held(Code::RejectedDependents, waiting, None),
+            held_key_record(Code::RejectedDependents, waiting, None),
             "Rejected: job …a1b2c3 cannot be replaced because unfinished jobs depend on it.",
         ),
         (refused, "Rejected: exactly ˋthisˋ"),
@@ -171,7 +174,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
 #[test]
 fn long_ids_and_names_leave_room_for_the_sentence() {
     use DecisionCode as Code;
-    let mut returned = held(Code::ExistingKey, Some(JobState::Active), Some(600_000));
+    let mut returned = held_key_record(Code::ExistingKey, Some(JobState::Active), Some(600_000));
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
     assert_eq!(short_sentence(&returned), "Deduplicated: job `…2-00010559` (active) holds this key for another 10m.");
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-10559");

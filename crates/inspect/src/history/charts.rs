@@ -1,0 +1,62 @@
+//! Chart data for a period and for the preceding period.
+
+use crate::api::request::{HistoryPeriod, HistoryQuery};
+use crate::api::view::{ApiError, ApiErrorCode, HistoryPoint, HistoryView};
+use crate::query::core_access::read_core;
+use onceover_broker::{BrokerHandle, StoreError};
+use onceover_engine::model::history::{ALL_QUEUES, Curve, HISTORY_QUEUES_MAX, Period, Tally};
+use onceover_engine::time::Timestamp;
+
+/// Returns the chart data of the local broker.
+pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryView, ApiError> {
+    let read = read_core(broker, move |core| {
+        let curve = core.history(query.queue.as_deref().unwrap_or(ALL_QUEUES), period(query.period))?;
+        Ok((core.queues_since(curve.from)?, curve, core.now))
+    });
+    let storage_error = |error: StoreError| ApiError { code: ApiErrorCode::Internal, message: error.to_string() };
+    let (queues, curve, now) = read.await?.map_err(storage_error)?;
+    let note = (queues.len() >= HISTORY_QUEUES_MAX).then(|| {
+        format!(
+            "Per-queue charts are limited to {HISTORY_QUEUES_MAX} queues. The rest are counted only under All queues."
+        )
+    });
+    Ok(build_view(&curve, now, queues.into_iter().collect(), note.into_iter().collect()))
+}
+
+pub fn period(requested: HistoryPeriod) -> Period {
+    match requested {
+        HistoryPeriod::Hour => Period::HOUR,
+        HistoryPeriod::Day => Period::DAY,
+        HistoryPeriod::Week => Period::WEEK,
+        HistoryPeriod::Month => Period::MONTH,
+    }
+}
+
+/// Builds the chart data for any backend. `curve` holds the preceding period followed by the requested one.
+pub fn build_view(curve: &Curve, now: Timestamp, queues: Vec<String>, notes: Vec<String>) -> HistoryView {
+    let steps = curve.period.steps as usize;
+    let [(before, total_before), (points, total)] = [0, steps].map(|first| {
+        let mut sum = Tally::default();
+        curve.tallies[first..first + steps].iter().for_each(|tally| sum.add(tally));
+        let points = (first..first + steps).map(|step| point(curve.moment(step), &curve.tallies[step]));
+        (points.collect(), point(curve.moment(first), &sum))
+    });
+    HistoryView { now: now.0, queues, step_ms: curve.period.step.0, points, total, before, total_before, notes }
+}
+
+fn point(at: Timestamp, tally: &Tally) -> HistoryPoint {
+    HistoryPoint {
+        at: at.0,
+        created: tally.created,
+        absorbed: tally.absorbed,
+        replaced: tally.replaced,
+        rejected: tally.rejected,
+        completed: tally.completed,
+        failed: tally.failed,
+        waited_median: tally.waited.percentile(50).map(|ms| ms.0),
+        waited_p95: tally.waited.percentile(95).map(|ms| ms.0),
+        ran_median: tally.ran.percentile(50).map(|ms| ms.0),
+        ran_p95: tally.ran.percentile(95).map(|ms| ms.0),
+        oldest_wait: Some(tally.oldest_wait.0).filter(|ms| *ms > 0),
+    }
+}

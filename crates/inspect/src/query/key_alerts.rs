@@ -1,0 +1,312 @@
+//! Detects and describes problems with keys (docs/ui.md, "Keys").
+//!
+//! A scan computes alert codes for every key, so codes are cheap and have no text. Messages are built only for the rows
+//! that are displayed. Alerts are always ordered most severe first.
+
+use crate::api::view::{KeyAlert, KeyAlertCode, Severity};
+use crate::text::words::{code, duration, plural, short_id};
+use onceover_broker::CoreView;
+use onceover_engine::api::view::QueueView;
+use onceover_engine::model::ids::QueueId;
+use onceover_engine::model::job::{Delivery, Job};
+use onceover_engine::model::key::{DedupWindow, KeyEntry};
+use onceover_engine::model::limits::SWEEP_EVERY;
+use onceover_engine::time::{Millis, Timestamp};
+use std::sync::Arc;
+
+/// A worker that holds a lock is considered gone after this long without a heartbeat.
+const HEARTBEAT_TIMEOUT: Millis = Millis(20_000);
+/// How long a ready job with duplicates may wait before its queue is reported as paused or without workers.
+const READY_WAIT_MAX: Millis = Millis(30_000);
+/// A job that has never started is starving after more than this many replacements or extensions.
+const POSTPONEMENTS_MAX: u64 = 50;
+/// A key without a TTL is reported if its owner is scheduled further ahead than this.
+const LONG_HOLD: Millis = Millis(3_600_000);
+/// Number of stalls at which a job is reported.
+const LEASES_LOST_MIN: u32 = 2;
+
+/// All alert codes, most severe first.
+const CODES: [KeyAlertCode; 10] = [
+    KeyAlertCode::OwnerMissing,
+    KeyAlertCode::OwnerEnded,
+    KeyAlertCode::WorkerGone,
+    KeyAlertCode::LeaseLost,
+    KeyAlertCode::Twin,
+    KeyAlertCode::NoWorker,
+    KeyAlertCode::Starving,
+    KeyAlertCode::Paused,
+    KeyAlertCode::LongHold,
+    KeyAlertCode::DataLost,
+];
+
+/// Returns the position of `code` in order of severity. Lower is more severe.
+pub fn severity_index(code: KeyAlertCode) -> u32 {
+    let index = CODES.iter().position(|other| *other == code);
+    index.expect("CODES lists every code") as u32
+}
+
+/// A bit set of alert codes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AlertCodes(u16);
+
+impl AlertCodes {
+    fn insert_if(&mut self, code: KeyAlertCode, condition: bool) {
+        self.0 |= u16::from(condition) << severity_index(code);
+    }
+
+    pub fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
+    /// Iterates over the codes, most severe first.
+    pub fn iter(self) -> impl Iterator<Item = KeyAlertCode> {
+        CODES.into_iter().enumerate().filter(move |(index, _)| self.0 >> index & 1 == 1).map(|(_, code)| code)
+    }
+
+    /// Returns the highest severity in the set, from 1 (info) to 3 (error), or 0 if the set is empty.
+    pub fn rank(self) -> u8 {
+        match self.iter().next().map(severity) {
+            None => 0,
+            Some(Severity::Info) => 1,
+            Some(Severity::Warn) => 2,
+            Some(Severity::Error) => 3,
+        }
+    }
+}
+
+pub fn severity(code: KeyAlertCode) -> Severity {
+    match code {
+        KeyAlertCode::OwnerMissing | KeyAlertCode::OwnerEnded => Severity::Error,
+        KeyAlertCode::WorkerGone
+        | KeyAlertCode::LeaseLost
+        | KeyAlertCode::Twin
+        | KeyAlertCode::NoWorker
+        | KeyAlertCode::Starving => Severity::Warn,
+        KeyAlertCode::Paused | KeyAlertCode::LongHold | KeyAlertCode::DataLost => Severity::Info,
+    }
+}
+
+/// Returns the name of `code` as it appears in filters and JSON.
+pub fn code_name(code: KeyAlertCode) -> &'static str {
+    match code {
+        KeyAlertCode::OwnerMissing => "owner_missing",
+        KeyAlertCode::OwnerEnded => "owner_ended",
+        KeyAlertCode::WorkerGone => "worker_gone",
+        KeyAlertCode::LeaseLost => "lease_lost",
+        KeyAlertCode::Twin => "twin",
+        KeyAlertCode::NoWorker => "no_worker",
+        KeyAlertCode::Paused => "paused",
+        KeyAlertCode::Starving => "starving",
+        KeyAlertCode::LongHold => "long_hold",
+        KeyAlertCode::DataLost => "data_lost",
+    }
+}
+
+/// The queue state that key alerts depend on.
+#[derive(Clone, Debug)]
+pub struct QueueState {
+    pub name: Arc<str>,
+    pub paused: bool,
+    pub has_worker: bool,
+}
+
+/// Returns whether the queue has an active job, a waiting pull or a registered worker.
+pub fn has_worker(core: &CoreView<'_>, queue: &QueueView) -> bool {
+    queue.parked > 0
+        || queue.counts.active > 0
+        || core.engine.workers().any(|worker| worker.queues.contains(&queue.name))
+}
+
+/// Computes key alerts. Create one per request, so that each queue's state is read only once.
+pub struct KeyInspector<'a> {
+    core: &'a CoreView<'a>,
+    now: Timestamp,
+    dedup_window: DedupWindow,
+    /// Indexed by queue ID. The IDs are small and dense.
+    queues: Vec<Option<QueueState>>,
+}
+
+impl<'a> KeyInspector<'a> {
+    pub fn new(core: &'a CoreView<'a>) -> KeyInspector<'a> {
+        let engine = core.engine;
+        let mut queues: Vec<Option<QueueState>> = Vec::new();
+        for queue in engine.queues().into_iter().filter(|queue| queue.keys > 0) {
+            let has_worker = has_worker(core, &queue);
+            let index = queue.id.0 as usize;
+            if queues.len() <= index {
+                queues.resize(index + 1, None);
+            }
+            queues[index] = Some(QueueState { name: queue.name, paused: queue.paused, has_worker });
+        }
+        KeyInspector { core, now: core.now, dedup_window: engine.config().dedup_window, queues }
+    }
+
+    /// Returns the state of a key's queue. Panics if the queue has no keys.
+    pub fn queue(&self, queue: QueueId) -> &QueueState {
+        self.queues[queue.0 as usize].as_ref().expect("every queue with a key was loaded")
+    }
+
+    /// Returns the alerts that currently apply to a key.
+    pub fn codes(&self, entry: &KeyEntry, owner: Option<&Job>) -> AlertCodes {
+        let mut codes = AlertCodes::default();
+        let may_outlive = entry.expires_at().is_some() && self.dedup_window == DedupWindow::Ttl;
+        let queue = self.queue(entry.queue);
+        codes.insert_if(KeyAlertCode::OwnerMissing, owner.is_none() && !may_outlive);
+        codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0);
+        codes.insert_if(KeyAlertCode::Twin, self.has_twins(entry, queue));
+        let Some(job) = owner else { return codes };
+        codes.insert_if(KeyAlertCode::OwnerEnded, !job.is_live() && !may_outlive);
+        if !job.is_live() {
+            return codes;
+        }
+        let stats = entry.stats();
+        let ready = job.delivery.is_none() && job.run_at.is_due(self.now);
+        let waited_too_long = ready && stats.collapsed > 0 && self.now.since(job.run_at) >= READY_WAIT_MAX;
+        codes.insert_if(KeyAlertCode::WorkerGone, self.worker_left_at(job).is_some());
+        codes.insert_if(KeyAlertCode::LeaseLost, job.stall_count >= LEASES_LOST_MIN);
+        codes.insert_if(KeyAlertCode::NoWorker, waited_too_long && !queue.paused && !queue.has_worker);
+        codes.insert_if(KeyAlertCode::Paused, waited_too_long && queue.paused);
+        let postponed = stats.replaced.max(stats.extended) > POSTPONEMENTS_MAX;
+        codes.insert_if(KeyAlertCode::Starving, postponed && job.started_at.is_none());
+        let runs_late = job.delivery.is_none() && job.run_at.since(self.now) > LONG_HOLD;
+        codes.insert_if(KeyAlertCode::LongHold, entry.expires_at().is_none() && runs_late);
+        codes
+    }
+
+    /// Returns the earliest time at which the key's alerts can change without any other event.
+    pub fn changes_at(&self, entry: &KeyEntry, owner: Option<&Job>) -> Option<Timestamp> {
+        let job = owner.filter(|job| job.is_live())?;
+        let deadlines = match job.delivery.as_deref() {
+            Some(delivery) => {
+                let can_time_out = delivery.conn.is_some() && delivery.lock.is_some();
+                [can_time_out.then(|| job.last_heartbeat.plus(HEARTBEAT_TIMEOUT).plus(Millis(1))), None]
+            }
+            None => [
+                (entry.stats().collapsed > 0).then(|| job.run_at.plus(READY_WAIT_MAX)),
+                entry.expires_at().is_none().then(|| job.run_at.plus(Millis(-LONG_HOLD.0))),
+            ],
+        };
+        deadlines.into_iter().flatten().filter(|at| *at > self.now).min()
+    }
+
+    /// Returns whether other unfinished jobs have this key. Only a key that was once released can have any, so checking
+    /// that first avoids the search for most keys.
+    fn has_twins(&self, entry: &KeyEntry, queue: &QueueState) -> bool {
+        self.core.engine.freed(&queue.name, &entry.key).is_some() && !self.core.engine.twins(entry).is_empty()
+    }
+
+    /// Returns when an active job lost its worker. A connected worker without a lock does not have to send heartbeats.
+    pub fn worker_left_at(&self, job: &Job) -> Option<Timestamp> {
+        let delivery = job.delivery.as_deref()?;
+        if delivery.conn.is_none() {
+            return Some(delivery.conn_lost_at.unwrap_or(job.last_heartbeat));
+        }
+        let timed_out = self.now.since(job.last_heartbeat) > HEARTBEAT_TIMEOUT;
+        (timed_out && delivery.lock.is_some()).then_some(job.last_heartbeat)
+    }
+
+    /// Builds an alert with a message for each code, most severe first.
+    pub fn alerts(&self, entry: &KeyEntry, owner: Option<&Job>, codes: AlertCodes) -> Vec<KeyAlert> {
+        codes.iter().map(|alert_code| self.describe(alert_code, entry, owner)).collect()
+    }
+
+    fn describe(&self, alert_code: KeyAlertCode, entry: &KeyEntry, owner: Option<&Job>) -> KeyAlert {
+        let (key, queue) = (code(&entry.key), code(&self.queue(entry.queue).name));
+        let owner_id = short_id(&entry.owner_id);
+        let duplicates = format!("{} deduplicated while the job waited.", adds_were(entry.stats().collapsed));
+        let run_at = owner.map_or(entry.registered_at, |job| job.run_at);
+        let last_add = entry.stats().last.map_or(entry.registered_at, |last| last.at);
+        let (title, text, since) = match alert_code {
+            KeyAlertCode::OwnerMissing => (
+                "Key is held by a job that no longer exists".to_owned(),
+                "Adds with `extend` are rejected even though no job is queued. This is a broker bug. Release the key to fix it."
+                    .to_owned(),
+                entry.registered_at,
+            ),
+            KeyAlertCode::OwnerEnded => (
+                "Key is still held by a finished job".to_owned(),
+                format!("Job {owner_id} has finished. Release the key so that the next add creates a job."),
+                owner.map_or(entry.registered_at, finish_time),
+            ),
+            KeyAlertCode::WorkerGone => {
+                let since = owner.and_then(|job| self.worker_left_at(job)).unwrap_or(entry.registered_at);
+                ("Job is active, but its worker has disconnected".to_owned(), self.recovery_message(owner), since)
+            }
+            KeyAlertCode::LeaseLost => {
+                let (stalls, attempts_left) = owner.map_or((0, 0), |job| (job.stall_count, job.spec.max_attempts.saturating_sub(job.attempts)));
+                let text = format!("Attempts left before the job fails permanently: {attempts_left}.");
+                (format!("Job lost its worker {}", plural(u64::from(stalls), "time")), text, last_heartbeat(owner, entry))
+            }
+            KeyAlertCode::Twin => {
+                let others = self.core.engine.twins(entry);
+                let ids = others.iter().filter_map(|key| self.core.engine.job_by_key(*key)).map(|job| short_id(&job.id));
+                let ids: Vec<String> = ids.take(3).collect();
+                let text = format!("Only job {owner_id} holds the key, so {} can run at the same time.", ids.join(", "));
+                (format!("{} unfinished jobs have key {key}", others.len() + 1), text, entry.registered_at)
+            }
+            KeyAlertCode::NoWorker => (format!("No workers on {queue}"), duplicates, run_at),
+            KeyAlertCode::Paused => (format!("{queue} is paused"), duplicates, run_at),
+            KeyAlertCode::Starving => {
+                let (verb, times) = match entry.stats().replaced >= entry.stats().extended {
+                    true => ("Replaced", entry.stats().replaced),
+                    false => ("Extended", entry.stats().extended),
+                };
+                let title = format!("{verb} {} without running", plural(times, "time"));
+                (title, "Each new add postpones the job.".to_owned(), entry.registered_at)
+            }
+            KeyAlertCode::LongHold => {
+                let text = format!("The job is scheduled to run in {}.", duration(run_at.since(self.now)));
+                ("No TTL: key is held until its job finishes".to_owned(), text, entry.registered_at)
+            }
+            KeyAlertCode::DataLost => {
+                let count = entry.stats().data_differs;
+                let title = format!("{} had a different payload", plural(count, "duplicate"));
+                (title, "Discarded payloads are available only in the add log.".to_owned(), last_add)
+            }
+        };
+        let heals_at = match alert_code {
+            KeyAlertCode::WorkerGone => self.recovers_at(owner).map(|at| at.0),
+            _ => None,
+        };
+        KeyAlert { code: alert_code, severity: severity(alert_code), title, text, since: Some(since.0), heals_at }
+    }
+
+    fn recovers_at(&self, owner: Option<&Job>) -> Option<Timestamp> {
+        let job = owner?;
+        recovery_time(job, job.delivery.as_deref()?, self.core, &self.queue(job.queue).name)
+    }
+
+    fn recovery_message(&self, owner: Option<&Job>) -> String {
+        match self.recovers_at(owner) {
+            Some(at) => format!("The job recovers automatically in about {}.", duration(at.since(self.now))),
+            None => "The job will not recover automatically because stall detection is off for this queue.".to_owned(),
+        }
+    }
+}
+
+/// Estimates when a job that lost its worker recovers automatically, or returns `None` if it never does.
+///
+/// The next sweep finds an expired lock. A job without a lock depends on stall detection, which takes two sweeps.
+fn recovery_time(job: &Job, delivery: &Delivery, core: &CoreView<'_>, queue: &str) -> Option<Timestamp> {
+    if let Some(lock) = &delivery.lock {
+        return Some(lock.expires_at.plus(SWEEP_EVERY));
+    }
+    let stall = core.engine.queues().into_iter().find(|view| *view.name == *queue)?.stall;
+    let interval = job.spec.rare.as_ref().and_then(|rare| rare.stall_timeout).unwrap_or(stall.stall_interval);
+    stall.enabled.then(|| job.last_heartbeat.plus(interval).plus(SWEEP_EVERY).plus(SWEEP_EVERY))
+}
+
+/// Returns when the job completed or failed, falling back to its creation time.
+pub fn finish_time(job: &Job) -> Timestamp {
+    let failed = job.failure().map(|failure| failure.entered_at);
+    job.completed_at.or(failed).unwrap_or(job.created_at)
+}
+
+fn last_heartbeat(owner: Option<&Job>, entry: &KeyEntry) -> Timestamp {
+    owner.map_or(entry.registered_at, |job| job.last_heartbeat)
+}
+
+/// Formats a count as `1 add was` or `2 adds were`.
+pub fn adds_were(count: u64) -> String {
+    format!("{} {}", plural(count, "add"), if count == 1 { "was" } else { "were" })
+}
