@@ -37,7 +37,7 @@ const INTERRUPTED: u8 = 130;
 const MAIN: &str = "main";
 
 /// Notifies the UI that it should switch to another connection.
-const CONNECTION_EVENT: &str = "dispatchEvent(new Event('onceover-backend'))";
+const CONNECTION_EVENT: &str = "dispatchEvent(new Event('onceover-place'))";
 
 /// Runs the program until its window is closed.
 pub fn run() -> ExitCode {
