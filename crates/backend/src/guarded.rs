@@ -23,7 +23,7 @@ pub enum WriteAccess {
 
 /// A backend with these guarantees:
 ///
-/// - It is read-only until [`Guarded::allow`] is called.
+/// - It is read-only until [`Guarded::set_write_access`] is called.
 /// - A call that needs a missing [`Capability`] fails without reaching the backend.
 /// - Every call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`].
 /// - Changes reach the backend in batches of at most [`BATCH_SIZE`], each with its own timeout, and every item gets one outcome.

@@ -32,7 +32,7 @@ enum Target {
     Broker(onceover_client::Address),
 }
 
-/// Connects to a server. The connection is read-only until [`Guarded::allow`] is called.
+/// Connects to a server. The connection is read-only until [`Guarded::set_write_access`] is called.
 pub async fn open(url: &ServerUrl) -> Result<Guarded> {
     let backend: Arc<dyn Backend> = match target(url)? {
         Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),

@@ -87,7 +87,7 @@ impl Inspector {
         self
     }
 
-    /// Handles one request, given as the JSON of an [`Envelope`].
+    /// Handles one request, given as the JSON of an `Envelope`.
     pub async fn call(&self, request: Value) -> Result<Value, ApiError> {
         let Envelope { at, request } =
             Envelope::parse(&request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;

@@ -5,7 +5,7 @@
 //! is asked of it afterwards cannot fail for reasons of form.
 //!
 //! Texts are handed out as bytes. Whether they are UTF-8 is asked only where a request field is read, because payloads
-//! travel through the broker as they came. The writer is in [`write`], maps of request fields in `decode::fields`.
+//! travel through the broker as they came. The writer is in [`mod@write`], maps of request fields in `decode::fields`.
 
 pub mod read;
 pub mod write;

@@ -5,7 +5,7 @@ use onceover_engine::time::Timestamp;
 /// Seconds that a rate looks back.
 pub const RATE_SECONDS: usize = 5;
 
-/// How much happened per second, over the last [`RATE_SECONDS`] full seconds.
+/// How much happened per second, over the last `RATE_SECONDS` full seconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rate {
     second: i64,

@@ -1,7 +1,7 @@
 //! One turn of the broker: what arrived is applied, committed once, and only then answered.
 //!
 //! Guarantees: no reply and no event leaves before the commit of what it tells about. The file is taken before anything is
-//! changed, so that a file that another program writes to keeps no question waiting (see [`busy`]). When a commit fails, nothing
+//! changed, so that a file that another program writes to keeps no question waiting (see `busy`). When a commit fails, nothing
 //! of its turn happened: all its commands are answered with the storage error, all connections are closed as after a
 //! restart, and the engine is read back from the file. The core has no thread, no socket and no clock of its own, so a
 //! simulation can drive it; whoever drives it passes the time.

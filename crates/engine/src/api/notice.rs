@@ -2,7 +2,7 @@
 //! "Event streams").
 //!
 //! Nobody but such a dashboard reads them, so none is made unless somebody watches ([`Effects::watched`]). What follows from a
-//! command alone is reported in `rules/notify.rs`; other rules call [`Effects::notify`].
+//! command alone is reported in `rules/notify.rs`; other rules call `Effects::notify`.
 
 use crate::api::effects::Effects;
 use crate::model::ids::JobId;
