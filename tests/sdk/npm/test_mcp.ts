@@ -45,7 +45,7 @@ await looker.close();
 
 const changer = await assistant('--allow-changes');
 same(changer.tools, [...LOOKING, ...CHANGING].sort());
-match(await changer.ask('release_key', { queue: 'orders', key: 'order-42', owner: 'another' }), /^refused: The key is not held by job another/);
+match(await changer.ask('release_key', { queue: 'orders', key: 'order-42', owner: 'another' }), /^refused: Key order-42 is not held by job another/);
 same(await changer.ask('release_key', { queue: 'orders', key: 'order-42', owner: first }), 'Released.');
 const second = await add(40);
 match(await changer.ask('explain_key', { queue: 'orders', key: 'order-42' }), new RegExp(`Held by job ${second} `));

@@ -18,7 +18,12 @@
     { what: 'pickUp', label: 'Pull', keys: 'W', title: 'Pull the next job (W)' },
     { what: 'complete', label: 'Complete', keys: 'C', title: 'Complete the oldest active job (C)' },
     { what: 'fail', label: 'Fail', keys: 'F', title: 'Fail the oldest active job (F)' },
-    { what: 'kill', label: 'Crash worker', keys: '', title: 'Crash the worker. Its job stays active until the lock expires.' },
+    {
+      what: 'kill',
+      label: 'Crash worker',
+      keys: '',
+      title: 'Crash the worker. Its job stays active until the lock expires.',
+    },
   ];
   const TAKES = [100, 300, 500, 800, 1_200, 1_500, 3_000, 5_000, 10_000];
   const LEASES = [2_000, 4_000, 5_000, 10_000, 30_000];

@@ -49,7 +49,7 @@
   }
 </script>
 
-{#snippet face(name: string, key: KeyFace | null, testid: string)}
+{#snippet face(name: string, key: KeySnapshot | null, testid: string)}
   <div
     class="face"
     data-testid={testid}

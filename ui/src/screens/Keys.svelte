@@ -82,7 +82,8 @@
   const actions = $derived(actionsFor(chip === 'jobIds'));
 
   function reasonOf(row: KeyRow, page: KeysPage): string | undefined {
-    const isIt = (key: ReleasedKey) => key.key === row.key && key.queue === row.queue && key.generation === row.generation;
+    const isIt = (key: ReleasedKey) =>
+      key.key === row.key && key.queue === row.queue && key.generation === row.generation;
     return page.ended.find(isIt)?.reason;
   }
 </script>
