@@ -21,7 +21,7 @@ pub enum ErrorKind {
     Unauthenticated,
     /// The user lacks a permission, or the server does not support the request.
     Forbidden,
-    /// Write access has not been granted; see [`Guarded::set_write_access`](crate::Guarded::allow).
+    /// Write access has not been granted; see [`Guarded::set_write_access`](crate::Guarded::set_write_access).
     ReadOnly,
     /// An argument is invalid, is ambiguous, or names something that does not exist.
     InvalidInput,
