@@ -1,6 +1,7 @@
 //! Tests how the response status is interpreted.
 
 use super::*;
+use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 
 fn check_with_status(status: &'static str) -> Result<String, HealthError> {
@@ -8,10 +9,13 @@ fn check_with_status(status: &'static str) -> Result<String, HealthError> {
     let port = listener.local_addr().unwrap().port().to_string();
     let server = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
-        let mut request = [0; 256];
-        let length = stream.read(&mut request).unwrap();
+        // The request can arrive in several segments. Closing before the last one would reset the connection.
+        let (mut request, mut reader) = (String::new(), BufReader::new(&stream));
+        while !request.ends_with("\r\n\r\n") {
+            assert_ne!(reader.read_line(&mut request).unwrap(), 0, "incomplete request: {request}");
+        }
         write!(stream, "HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{{}}").unwrap();
-        String::from_utf8(request[..length].to_vec()).unwrap()
+        request
     });
     let health = check(|name| (name == "HTTP_PORT").then(|| port.clone()));
     assert!(server.join().unwrap().starts_with("GET /health HTTP/1.1\r\n"));
