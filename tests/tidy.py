@@ -28,15 +28,16 @@ OURS = {
     "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-bunqueue", "onceover-remote-onceover", "onceover-client"},
     "onceover-inspect": {"onceover-migrate", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend", "onceover-connect"},
     "onceover-http": {"onceover-engine", "onceover-wire", "onceover-inspect", "onceover-broker"},
-    "onceover-maintenance": {"onceover-migrate", "onceover-broker", "onceover-store"},
+    "onceover-maintenance": {"onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
+    "onceover-terminal": {"onceover-inspect"},
     "onceover-version": {"onceover-broker"},
-    "onceover-args": {"onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
-    "onceover-cli": {"onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
-    "onceover-headless": {"onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
+    "onceover-args": {"onceover-terminal", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
+    "onceover-cli": {"onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
+    "onceover-headless": {"onceover-terminal", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
+    "onceover": {"onceover-terminal", "onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
@@ -56,6 +57,9 @@ FOLDERS = {
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]
+# Output of the programs must go through crates/terminal, which escapes it and reports write errors.
+PRINTING_CRATES = ("crates/args/src/", "crates/cli/src/", "crates/headless/src/", "crates/maintenance/src/", "src-tauri/src/")
+RAW_OUTPUT = re.compile(r"\b(?:e?print(?:ln)?!|std(?:out|err)\(\))")
 UNFINISHED = ["todo" + "!", "unimplemented" + "!", "#[ig" + "nore"]
 # Ways to make markup or code of a text; the window shows what clients send, and needs none of them.
 MARKUP = ["{@html", "innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "new Function", "eval("]
@@ -127,6 +131,8 @@ def shape(paths):
         for word in UNFINISHED:
             if word in without_texts(source):
                 yield f"{path}: contains {word}"
+        if path.startswith(PRINTING_CRATES) and (found := RAW_OUTPUT.search(without_texts(source))):
+            yield f"{path}: uses {found[0]}; print with onceover_terminal instead"
         if path.startswith("crates/engine/src/"):
             for word in ENGINE_FORBIDS:
                 if word in without_texts(source):

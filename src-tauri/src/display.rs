@@ -15,7 +15,7 @@ pub fn prepare() {
     }
     let Ok(program) = std::env::current_exe() else { return };
     let error = std::process::Command::new(program).args(std::env::args_os().skip(1)).env(VARIABLE, "1").exec();
-    eprintln!("onceover: the window may stay blank, because {VARIABLE} could not be set: {error}");
+    onceover_terminal::warn(&format!("The window may stay blank, because {VARIABLE} could not be set: {error}"));
 }
 
 /// Returns whether the system mounted at `root` has a graphics device whose driver supports DMA-BUF.

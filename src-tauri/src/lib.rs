@@ -23,11 +23,14 @@ use onceover_args::USAGE;
 use onceover_args::desktop::{self, Action, Launch};
 use onceover_broker::signals::Signals;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
+use onceover_terminal as terminal;
 use std::process::ExitCode;
 use tauri::webview::WebviewWindowBuilder;
 use tauri::{App, AppHandle, Manager, RunEvent, Runtime, Url};
 use tauri_plugin_window_state::StateFlags;
 use tracing_subscriber::EnvFilter;
+
+const PROGRAM: &str = "onceover";
 
 const FAILURE: u8 = 1;
 const DATA_IN_USE: u8 = 4;
@@ -47,7 +50,7 @@ pub fn run() -> ExitCode {
             open(*launch, init_logging()).err().unwrap_or(ExitCode::SUCCESS)
         }
         Ok(Action::Maintain(command, target, launch)) => maintain(command, target, &launch),
-        Err(exit) => exit.print(|| onceover_version::text("onceover")),
+        Err(exit) => terminal::finish(PROGRAM, exit.print(|| onceover_version::text(PROGRAM))),
     }
 }
 
@@ -180,11 +183,11 @@ fn init_logging() -> LogTail {
 }
 
 fn print(text: &str) -> ExitCode {
-    println!("{text}");
-    ExitCode::SUCCESS
+    terminal::print(text);
+    terminal::finish(PROGRAM, 0)
 }
 
 fn fail(text: &str, code: u8) -> ExitCode {
-    eprintln!("onceover: {text}");
+    terminal::error(PROGRAM, text);
     ExitCode::from(code)
 }

@@ -46,7 +46,7 @@ impl Write for Tee {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.push(&String::from_utf8_lossy(bytes));
         // A closed stderr is not an error.
-        let _ = io::stderr().write_all(bytes);
+        let _ = onceover_terminal::LogWriter.write_all(bytes);
         Ok(bytes.len())
     }
 

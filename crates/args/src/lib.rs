@@ -14,8 +14,7 @@ mod maintenance;
 mod parser;
 mod server;
 
-use std::io::{self, Write};
-use std::process::ExitCode;
+use onceover_terminal::{self as terminal, Style, Text};
 
 /// The exit code for an invalid argument or environment variable.
 pub const USAGE: u8 = 2;
@@ -36,13 +35,22 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Prints the text and returns the exit code. A closed output stream is ignored.
-    pub fn print(&self, version: impl FnOnce() -> String) -> ExitCode {
-        let _ = match self {
-            Exit::Help(text) => write!(io::stdout(), "{text}"),
-            Exit::Version => writeln!(io::stdout(), "{}", version()),
-            Exit::Usage(text) => write!(io::stderr(), "{text}"),
-        };
-        ExitCode::from(if matches!(self, Exit::Usage(_)) { USAGE } else { 0 })
+    /// Prints the text and returns the exit code.
+    pub fn print(&self, version: impl FnOnce() -> String) -> u8 {
+        match self {
+            Exit::Help(text) => text.lines().map(highlight).for_each(terminal::print),
+            Exit::Version => terminal::print(version()),
+            Exit::Usage(text) => text.lines().map(highlight).for_each(terminal::note),
+        }
+        if matches!(self, Exit::Usage(_)) { USAGE } else { 0 }
     }
+}
+
+/// Styles the labels and headings in a line of a help page or usage error.
+fn highlight(line: &str) -> Text {
+    let labels = [("error:", Style::Bad), ("  tip:", Style::Good), ("Usage:", Style::Strong)];
+    let labeled = |(label, style): (&str, Style)| Some(Text::styled(style, label).then(line.strip_prefix(label)?));
+    let is_heading = line.ends_with(':') && !line.starts_with(' ');
+    let unlabeled = || Text::styled(if is_heading { Style::Strong } else { Style::Plain }, line);
+    labels.into_iter().find_map(labeled).unwrap_or_else(unlabeled)
 }

@@ -1,15 +1,15 @@
 //! `onceoverd adds`: lists adds, oldest first, with one sentence about each decision.
 
-use crate::{note, progress, write_json};
+use crate::{note, progress};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::visible;
+use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
-use std::io::{self, BufWriter, Write};
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -63,15 +63,13 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
         adds.extend(page.rows);
         progress(&format!("{} adds found", adds.len()));
     }
-    progress("");
     if adds.is_empty() {
         note("No adds found.");
     }
     // Each queue's adds arrive newest first. Reversing them before the stable sort keeps adds with equal timestamps in order.
     adds.reverse();
     adds.sort_by_key(|add: &Add| add.at);
-    // An error means that the reader, such as `head`, has closed the pipe.
-    let _ = print(&adds, json);
+    print(&adds, json);
     Ok(0)
 }
 
@@ -86,7 +84,8 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
                     note("Reconnected.");
                 }
                 was_disconnected = false;
-                if print(&page.map(|page| page.rows).unwrap_or_default(), json).is_err() {
+                print(&page.map(|page| page.rows).unwrap_or_default(), json);
+                if terminal::is_closed() {
                     return Ok(0);
                 }
             }
@@ -102,21 +101,20 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
     }
 }
 
-fn print(adds: &[Add], json: bool) -> io::Result<()> {
-    let mut out = BufWriter::new(io::stdout().lock());
+fn print(adds: &[Add], json: bool) {
     for add in adds {
         let why = remote_sentence(add);
         if json {
-            write_add(&mut out, add, &why)?;
+            print_json(add, &why);
         } else {
             let key = add.key.as_deref().map(|key| format!("  {}", visible(key))).unwrap_or_default();
-            writeln!(out, "{}  {}{key}  {why}", time(add.at), visible(&add.queue.to_string()))?;
+            let start = Text::styled(Style::Dim, time(add.at)).then(format!("  {}", visible(&add.queue.to_string())));
+            terminal::print(start.then(Text::styled(Style::Accent, key)).then(format!("  {why}")));
         }
     }
-    out.flush()
 }
 
-fn write_add(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
+fn print_json(add: &Add, why: &str) {
     let line = Line {
         at: add.at,
         prefix: add.queue.prefix.as_deref(),
@@ -133,7 +131,7 @@ fn write_add(out: &mut impl Write, add: &Add, why: &str) -> io::Result<()> {
         why,
         not_loaded: add.data.iter().filter(|data| !data.is_loaded()).map(|data| ("data", data.bytes())).collect(),
     };
-    write_json(out, &line)
+    terminal::print_json(&line);
 }
 
 /// Formats a Unix timestamp in milliseconds as local time.

@@ -1,14 +1,15 @@
 //! `onceoverd jobs`: lists jobs, or shows one job in detail.
 
 use crate::adds::time;
-use crate::{CHANGED, note, table, write_json};
-use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobsQuery};
+use crate::{CHANGED, note, progress, scan_progress};
+use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_inspect::text::content::{omission_note, text_or_size};
 use onceover_inspect::text::visible;
+use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 
 /// The number of characters of a payload or error in a table row.
 const SUMMARY_CHARS_MAX: usize = 80;
@@ -63,27 +64,26 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
         // Jobs are not collected, because their payloads could exhaust memory.
         let remaining = limit - found;
         found += page.rows.len();
+        progress(&format!("{} Jobs found: {found}", scan_progress(page.scanned, page.total)));
         for mut job in page.rows.into_iter().take(remaining) {
             if !json {
                 rows.push(cells(&job));
                 continue;
             }
             too_large = load_row(backend, &mut job).await?.or(too_large);
-            if write_json(&mut io::stdout().lock(), &line(&job, None)).is_err() {
-                // The reader, such as `head`, has closed the pipe.
+            terminal::print_json(&line(&job, None));
+            if terminal::is_closed() {
                 return Ok(0);
             }
         }
     }
     too_large.iter().for_each(|reason| note(reason));
     if !rows.is_empty() {
-        let mut out = BufWriter::new(io::stdout().lock());
-        let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"];
-        let _ = table::print(&mut out, heading, rows).and_then(|()| out.flush());
+        terminal::print_table(["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"], rows);
     }
     let omissions = pages.omissions();
     if found == 0 && omissions.is_empty() {
-        note("No jobs detail.");
+        note("No jobs found.");
     } else if found > limit {
         note(&format!("More than {} jobs match. Raise --limit to see more, or narrow the search with --find.", limit));
     }
@@ -118,12 +118,12 @@ pub async fn show(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> R
         note(&format!("Job {} was not found in {}.", visible(id), visible(queue)));
         return Ok(CHANGED);
     };
-    let mut out = BufWriter::new(io::stdout().lock());
-    let written = match json {
-        true => write_json(&mut out, &line(&detail.job, Some(&detail))),
-        false => as_text(&mut out, &detail),
-    };
-    let _ = written.and_then(|()| out.flush());
+    let mut text = Vec::new();
+    if json {
+        terminal::print_json(&line(&detail.job, Some(&detail)));
+    } else if as_text(&mut text, &detail).is_ok() {
+        terminal::print(String::from_utf8_lossy(&text).trim_end_matches('\n'));
+    }
     Ok(0)
 }
 
@@ -203,14 +203,25 @@ fn not_loaded(job: &Job, detail: Option<&JobDetail>) -> BTreeMap<&'static str, O
     sizes
 }
 
-fn cells(job: &Job) -> [String; 6] {
+fn cells(job: &Job) -> [Text; 6] {
     let summary = text_or_size(error_or_data(job));
     let summary = match summary.char_indices().nth(SUMMARY_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &summary[..end]),
         None => summary.into_owned(),
     };
     let (queue, added) = (job.queue.to_string(), job.added_at.map(time).unwrap_or_default());
-    [visible(&job.id), visible(&queue), visible(&job.name), job.state.as_str().to_owned(), added, visible(&summary)]
+    let state = Text::styled(state_style(job.state), job.state.as_str());
+    [Text::from(&job.id), queue.into(), Text::from(&job.name), state, Text::styled(Style::Dim, added), summary.into()]
+}
+
+fn state_style(state: JobState) -> Style {
+    match state {
+        JobState::Failed => Style::Bad,
+        JobState::Completed => Style::Good,
+        JobState::Active => Style::Accent,
+        JobState::Delayed => Style::Warning,
+        _ => Style::Plain,
+    }
 }
 
 /// Returns a job's error if it has one, otherwise its data.

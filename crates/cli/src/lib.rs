@@ -1,6 +1,6 @@
 //! The client commands of `onceoverd`, including the MCP server. Each connects to one server.
 //!
-//! Results go to stdout, and everything else to stderr. With `--json`, each result is one object on its own line.
+//! All output goes through `onceover_terminal`, which escapes it. With `--json`, each result is one object on its own line.
 
 mod adds;
 mod change;
@@ -11,14 +11,13 @@ mod mcp;
 mod release;
 mod replay;
 mod rule;
-mod table;
 
 pub use generate::generate;
 
 use onceover_args::client::{Operation, Request};
 use onceover_backend::{Backend, Error, WriteAccess};
+use onceover_terminal::{self as terminal, is_confirmed, progress};
 use serde::Serialize;
-use std::io::{self, IsTerminal, Write};
 
 /// The exit code for an error or a declined prompt.
 const FAILURE: u8 = 1;
@@ -33,7 +32,7 @@ pub fn run(request: Request) -> u8 {
         Err(error) => Err(format!("operating system error: {error}")),
     };
     result.unwrap_or_else(|message| {
-        note(&format!("onceoverd: {message}"));
+        terminal::error("onceoverd", &message);
         FAILURE
     })
 }
@@ -46,7 +45,7 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
             backend.set_write_access(WriteAccess::Always);
         }
         for warning in backend.warnings() {
-            note(&warning);
+            terminal::warn(&warning);
         }
         Ok::<_, Error>(backend)
     };
@@ -65,41 +64,22 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
     }
 }
 
-/// Writes a line to stderr, and ignores a closed stream.
+/// Writes a line to stderr.
 fn note(line: &str) {
-    let _ = writeln!(io::stderr(), "{line}");
+    terminal::note(line);
 }
 
-/// Replaces the progress line, if stderr is a terminal.
-fn progress(line: &str) {
-    if io::stderr().is_terminal() {
-        let _ = write!(io::stderr(), "\r\x1b[K{line}");
+/// Describes how far a list has been read, for the progress line.
+fn scan_progress(scanned: u64, total: Option<u64>) -> String {
+    match total {
+        Some(total) => format!("Checked {} of {total}.", scanned.min(total)),
+        None => format!("Checked {scanned}."),
     }
-}
-
-fn write_json(out: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
-    serde_json::to_writer(&mut *out, line)?;
-    writeln!(out)
 }
 
 /// Writes the result of a change to stdout, if `--json` was given.
 fn print_result(json: bool, line: &impl Serialize) {
     if json {
-        let _ = write_json(&mut io::stdout().lock(), line);
+        terminal::print_json(line);
     }
-}
-
-/// Prompts on stderr and reads a line from stdin. Only `y` and `yes` confirm, in upper or lower case.
-pub fn is_confirmed(question: &str) -> bool {
-    let _ = write!(io::stderr(), "{question} [y/N] ");
-    let mut answer = String::new();
-    let read = io::stdin().read_line(&mut answer).unwrap_or_default();
-    if read == 0 {
-        note("");
-    }
-    let is_yes = matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
-    if !is_yes {
-        note("Nothing was changed.");
-    }
-    is_yes
 }

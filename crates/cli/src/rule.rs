@@ -1,13 +1,13 @@
 //! `onceoverd rule`: shows, sets or removes the rules that deduplicate adds without a key.
 
-use crate::{CHANGED, note, write_json};
+use crate::{CHANGED, note};
 use onceover_args::client::RuleAction;
 use onceover_backend::Error;
 use onceover_connect::{ServerUrl, open_rules};
 use onceover_inspect::rule::{DeduplicationRule, sentence};
 use onceover_inspect::text::visible;
+use onceover_terminal as terminal;
 use serde_json::Value;
-use std::io::{self, Write};
 
 pub async fn run(address: &ServerUrl, action: RuleAction, json: bool) -> Result<u8, Error> {
     let broker = open_rules(address).await?;
@@ -37,10 +37,8 @@ fn no_rule(queue: &str) -> String {
 }
 
 fn print(rule: &Value, json: bool) {
-    let mut out = io::stdout().lock();
-    // An error means that the reader has closed the pipe.
-    let _ = match serde_json::from_value::<DeduplicationRule>(rule.clone()) {
-        Ok(rule) if !json => writeln!(out, "{}", sentence(&rule)),
-        _ => write_json(&mut out, rule),
-    };
+    match serde_json::from_value::<DeduplicationRule>(rule.clone()) {
+        Ok(rule) if !json => terminal::print(sentence(&rule)),
+        _ => terminal::print_json(rule),
+    }
 }

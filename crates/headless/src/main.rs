@@ -13,12 +13,15 @@ use onceover_http::{Access, HttpConfig, HttpServer, RemoteAccess, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
 use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
-use std::io::{self, IsTerminal, Write};
+use onceover_terminal as terminal;
+use std::io;
 use std::net::IpAddr;
 use std::process::ExitCode;
 use std::sync::Arc;
 use tokio::runtime::Handle;
 use tracing_subscriber::EnvFilter;
+
+const PROGRAM: &str = "onceoverd";
 
 const FAILURE: u8 = 1;
 const PORT_IN_USE: u8 = 3;
@@ -28,45 +31,39 @@ const INTERRUPTED: u8 = 130;
 
 fn main() -> ExitCode {
     let env = |name: &str| std::env::var(name).ok();
-    match daemon::parse(std::env::args().skip(1).collect(), &env) {
-        Ok(Action::Client(request)) => return ExitCode::from(onceover_cli::run(*request)),
-        Ok(Action::Health) => match health::check(env) {
-            Ok(health) => print_line(&health),
-            Err(error) => return fail(&error.to_string(), FAILURE),
+    let code = match daemon::parse(std::env::args().skip(1).collect(), &env) {
+        Ok(Action::Client(request)) => onceover_cli::run(*request),
+        Ok(Action::Health) => health::check(env).map_or_else(|error| fail(&error.to_string(), FAILURE), succeed),
+        Ok(Action::Generate(folder)) => match onceover_cli::generate(&folder) {
+            Ok(()) => 0,
+            Err(error) => fail(&format!("cannot write to {}: {error}", folder.display()), FAILURE),
         },
-        Ok(Action::Generate(folder)) => {
-            if let Err(error) = onceover_cli::generate(&folder) {
-                return fail(&format!("cannot write to {}: {error}", folder.display()), FAILURE);
-            }
-        }
         Ok(Action::Serve(settings)) => {
             init_logging("info");
-            if let Err(error) = run(*settings) {
-                return fail(&error.to_string(), error.exit_code());
-            }
+            // The broker's result does not depend on stdout, which may be a terminal that was closed.
+            return ExitCode::from(
+                run(*settings).map_or_else(|error| fail(&error.to_string(), error.exit_code()), |()| 0),
+            );
         }
         Ok(Action::Maintain { command, yes, target, config }) => {
             init_logging("warn");
-            return maintain(command, yes, target, &config);
+            maintain(command, yes, target, &config)
         }
-        Err(exit) => return exit.print(|| onceover_version::text("onceoverd")),
-    }
-    ExitCode::SUCCESS
+        Err(exit) => exit.print(|| onceover_version::text(PROGRAM)),
+    };
+    terminal::finish(PROGRAM, code)
 }
 
 /// Runs a maintenance command. A move is previewed first, and has to be confirmed unless `yes` is set.
-fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &BrokerConfig) -> ExitCode {
+fn maintain(command: Maintenance, yes: bool, target: TargetFlags, config: &BrokerConfig) -> u8 {
     let run = |command| match maintenance::run(command, target, config.clone()).map_err(Error::from) {
-        Ok(report) => {
-            print_line(&report);
-            ExitCode::SUCCESS
-        }
+        Ok(report) => succeed(report),
         Err(error) => fail(&error.to_string(), error.exit_code()),
     };
     let Maintenance::Move(request) = &command else { return run(command) };
     match run(Maintenance::Move(Move { dry_run: true, ..request.clone() })) {
-        ExitCode::SUCCESS if yes || onceover_cli::is_confirmed("Move?") => run(command),
-        ExitCode::SUCCESS => ExitCode::from(FAILURE),
+        0 if yes || terminal::is_confirmed("Move?") => run(command),
+        0 => FAILURE,
         failed => failed,
     }
 }
@@ -143,7 +140,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let handle = broker.handle();
     let maintenance = maintenance::Server::start(handle.clone());
     if let BrokerStatus::Listening { addr } = handle.status() {
-        print_line(&format!("onceoverd listening on {addr}"));
+        terminal::print(format!("onceoverd listening on {addr}"));
     }
     if let Some(missing) = opening.disabled_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
@@ -188,14 +185,14 @@ fn serve_ui(
     let interface = HttpServer::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;
     if let Some(link) = interface.web_ui_link() {
-        print_line(&format!("window at {link}"));
+        terminal::print(format!("window at {link}"));
     }
     let link = |right| interface.share_link(right);
     if let Some(link) = link(Access::ReadWrite).filter(|_| outside == RemoteAccess::Tls) {
-        print_line(&format!("from elsewhere at {link}"));
+        terminal::print(format!("from elsewhere at {link}"));
     }
     if let Some(link) = link(Access::ReadOnly) {
-        print_line(&format!("only to look at {link}"));
+        terminal::print(format!("only to look at {link}"));
     }
     Ok(interface)
 }
@@ -226,21 +223,20 @@ fn init_logging(default_level: &str) {
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default_level));
     tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_writer(io::stderr)
-        .with_ansi(io::stderr().is_terminal())
+        .with_writer(|| terminal::LogWriter)
+        .with_ansi(false)
         .with_target(false)
-        // If the terminal is closed, reporting the failed write would panic.
-        .log_internal_errors(false)
         .init();
 }
 
-/// Writes a line to stdout, and ignores a closed stream.
-fn print_line(line: &str) {
-    let _ = writeln!(io::stdout(), "{line}");
+/// Prints a result and returns the exit code for success.
+fn succeed(result: String) -> u8 {
+    terminal::print(result);
+    0
 }
 
-/// Writes an error to stderr, without a panic when that is closed, and returns the exit code.
-fn fail(text: &str, code: u8) -> ExitCode {
-    let _ = writeln!(io::stderr(), "onceoverd: {text}");
-    ExitCode::from(code)
+/// Prints an error and returns `code`.
+fn fail(message: &str, code: u8) -> u8 {
+    terminal::error(PROGRAM, message);
+    code
 }

@@ -5,9 +5,9 @@ use crate::control_file::Credentials;
 use crate::error::Error;
 use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Hello, Location, Response, Welcome, address_socket};
 use crate::socket;
-use crate::terminal::show_status;
 use onceover_broker::Progress;
 use onceover_broker::common::secret::same_secret;
+use onceover_terminal as terminal;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -69,8 +69,8 @@ impl Client {
             }
             let Ok(response) = timeout(POLL_INTERVAL, self.connection.receive()).await else { continue };
             match response {
-                Ok(Response::Waiting) => show_status("Waiting for another maintenance command to finish"),
-                Ok(Response::Started) => show_status(""),
+                Ok(Response::Waiting) => terminal::progress("Waiting for another maintenance command to finish"),
+                Ok(Response::Started) => terminal::progress(""),
                 Ok(Response::Progress { done, total }) => {
                     progress.set_total(total);
                     progress.advance(done.saturating_sub(progress.counts().map_or(0, |(known, _)| known)));

@@ -5,7 +5,8 @@ use crate::error::Error;
 use crate::target::TargetFlags;
 use onceover_broker::signals::Signals;
 use onceover_broker::{BrokerConfig, Progress};
-use std::io::{self, IsTerminal, Write};
+use onceover_terminal as terminal;
+use std::io;
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -40,7 +41,7 @@ pub fn run(command: Maintenance, flags: TargetFlags, config: BrokerConfig) -> Re
     };
     // The other commands are atomic. A signal ends this process, and the closed connection cancels them.
     let result = if is_incremental { runtime()?.block_on(supervise(work, &progress, label, advice)) } else { work() };
-    show_status("");
+    terminal::progress("");
     result
 }
 
@@ -64,13 +65,13 @@ async fn supervise(
             _ = signals.next() => break,
             () = sleep(REDRAW_INTERVAL) => {
                 if let Some((done, total)) = progress.counts() {
-                    show_status(&bar(label, done, total));
+                    terminal::progress(&bar(label, done, total));
                 }
             }
         }
     }
     progress.cancel();
-    show_status("Stopping. Press Ctrl-C again to quit without a report.");
+    terminal::progress("Stopping. Press Ctrl-C again to quit without a report.");
     tokio::select! {
         Ok(result) = finished => return result.map_err(|error| Error::Interrupted(error.to_string())),
         _ = signals.next() => {}
@@ -82,11 +83,4 @@ async fn supervise(
 fn bar(label: &str, done: u64, total: u64) -> String {
     let cells: String = (0..BAR_WIDTH).map(|cell| if cell < done * BAR_WIDTH / total { '#' } else { '-' }).collect();
     format!("{label} [{cells}] {:>3}%  {done}/{total} jobs", done * 100 / total)
-}
-
-/// Replaces the status line on stderr, if that is a terminal.
-pub(crate) fn show_status(line: &str) {
-    if io::stderr().is_terminal() {
-        let _ = write!(io::stderr(), "\r\x1b[K{line}");
-    }
 }

@@ -14,6 +14,17 @@ pub fn flag_hidden(text: &str) -> impl Iterator<Item = (char, bool)> {
     })
 }
 
+/// Returns a visible symbol for a control character or one that [`flag_hidden`] has flagged, and any other character unchanged.
+#[must_use]
+pub fn control_symbol(character: char, is_hidden: bool) -> char {
+    match character {
+        '\u{0}'..='\u{1f}' => char::from_u32(0x2400 + character as u32).unwrap_or('\u{fffd}'),
+        '\u{7f}' => '\u{2421}',
+        _ if is_hidden => '\u{fffd}',
+        other => other,
+    }
+}
+
 fn is_hidden(character: char) -> bool {
     matches!(character,
         '\u{7f}'..='\u{9f}'

@@ -11,4 +11,5 @@ pub(crate) mod options;
 pub mod rule;
 pub(crate) mod words;
 
+pub use hidden::{control_symbol, flag_hidden};
 pub use words::visible;

@@ -1,7 +1,7 @@
 //! Formats IDs, durations, states and numbers. The rules match the UI's, so that a sentence agrees with the cell beside it.
 
 use crate::api::view::{Chip, JobState, Strategy};
-use crate::text::hidden::flag_hidden;
+use crate::text::hidden::{control_symbol, flag_hidden};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::DedupRequest;
 use onceover_engine::model::job_state::JobState as EngineJobState;
@@ -45,13 +45,7 @@ pub fn elide_middle(text: &str) -> Option<String> {
 /// Replaces control and invisible characters in user-supplied text with symbols. Backticks delimit code, so they are
 /// replaced with a similar character.
 pub fn visible(text: &str) -> String {
-    let sanitize = |(character, hidden)| match character {
-        '\u{0}'..='\u{1f}' => char::from_u32(0x2400 + character as u32).unwrap_or('\u{fffd}'),
-        '\u{7f}' => '\u{2421}',
-        '`' => '\u{2cb}',
-        _ if hidden => '\u{fffd}',
-        other => other,
-    };
+    let sanitize = |(character, hidden)| if character == '`' { '\u{2cb}' } else { control_symbol(character, hidden) };
     flag_hidden(text).map(sanitize).collect()
 }
 
