@@ -4,7 +4,8 @@ use crate::budget::{BATCH_SIZE, CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_
 use crate::pages::Failing;
 use crate::{
     Add, AddsMode, Backend, Capabilities, Capability, Content, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
-    JobsQuery, Key, MinuteCount, Omission, Outcome, Page, Pages, Queue, Replayed, Result, Schedule, async_trait,
+    JobsQuery, Key, KeyKind, MinuteCount, Omission, Outcome, Page, Pages, Queue, Replayed, Result, Schedule,
+    async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -154,6 +155,11 @@ impl Backend for Guarded {
         self.read(self.backend.key(queue, key)).await
     }
 
+    async fn job_id(&self, queue: &str, id: &str) -> Result<Option<Key>> {
+        self.capabilities().require(Capability::Keys)?;
+        self.read(self.backend.job_id(queue, id)).await
+    }
+
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {
         self.capabilities().require(Capability::Keys)?;
         self.read(self.backend.refresh_keys(keys)).await
@@ -197,6 +203,10 @@ impl Backend for Guarded {
     }
 
     async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>> {
+        if let Some(id) = keys.iter().find(|key| key.kind == KeyKind::JobId) {
+            let message = format!("{} is a job ID, which cannot be released. Remove the job instead.", id.key);
+            return Err(Error::new(ErrorKind::InvalidInput, message));
+        }
         self.write(Capability::Release, keys, |batch| self.backend.release(batch, drop_deferred)).await
     }
 

@@ -1,20 +1,59 @@
-//! Deduplication keys, their owners, and whether they are stuck.
+//! Deduplication keys and job IDs that block adds, their owners, and the definition of stuck.
 
-use crate::{JobState, QueueName};
+use crate::{Job, JobState, QueueName};
 
-/// A deduplication key.
+/// What an add is compared by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum KeyKind {
+    /// A deduplication key.
+    Key,
+    /// A job ID. The job with that ID is the owner, and there is nothing to release.
+    JobId,
+}
+
+impl KeyKind {
+    /// Returns the name used in JSON output.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            KeyKind::Key => "key",
+            KeyKind::JobId => "job-id",
+        }
+    }
+}
+
+/// A deduplication key or a job ID that is in use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Key {
+    pub kind: KeyKind,
     pub queue: QueueName,
+    /// The key or the job ID.
     pub key: String,
     /// `None` if the key is free and only a deferred add remains.
     pub owner: Option<Owner>,
     /// The remaining TTL; `None` if the key never expires.
     pub ttl_ms: Option<u64>,
+    /// Whether `ttl_ms` is only a lower bound, because the server does not report renewals.
+    pub is_ttl_minimum: bool,
+    /// When `extend` last reset the TTL; `None` if it never did or the server does not show it.
+    pub renewed_at: Option<i64>,
     /// Whether a deferred add will become a job when the owner finishes.
     pub has_deferred_add: bool,
+    /// Whether the server frees the key on the next add, which then creates a job.
+    pub heals_on_next_add: bool,
+    /// The adds that created no job because of this owner; `None` if they were not counted.
+    pub duplicates: Option<Duplicates>,
     /// The server's time when the key was read.
     pub read_at: i64,
+}
+
+/// The adds that a key or job ID has blocked.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Duplicates {
+    pub count: u64,
+    /// Whether `count` is only a lower bound, because the history that was read does not go back to the owner's add.
+    pub is_minimum: bool,
+    /// The time of the newest one.
+    pub last_at: Option<i64>,
 }
 
 /// The job that holds a key.
@@ -29,9 +68,23 @@ pub struct Owner {
     pub added_at: Option<i64>,
     /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
+    /// For a job that no longer exists, the earliest time at which it is known to have finished.
     pub finished_at: Option<i64>,
     /// `None` if the server does not record the options.
     pub dedup: Option<Dedup>,
+    /// A job that this one waits for and that will never complete.
+    pub blocked_by: Option<Blocker>,
+}
+
+/// A child, deeper descendant or other dependency that keeps a job waiting indefinitely.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Blocker {
+    pub queue: QueueName,
+    pub id: String,
+    /// [`JobState::Failed`], [`JobState::Gone`] or [`JobState::InNoList`].
+    pub state: JobState,
+    /// 1 for a child, 2 for a grandchild, and so on.
+    pub depth: u32,
 }
 
 /// The deduplication options of an add.
@@ -58,20 +111,35 @@ impl Owner {
             runs_at: None,
             finished_at: None,
             dedup: None,
+            blocked_by: None,
         }
     }
 }
 
-/// What will free a key, most urgent first.
+impl From<&Job> for Owner {
+    fn from(job: &Job) -> Owner {
+        Owner {
+            version: job.version.clone(),
+            added_at: job.added_at,
+            runs_at: job.runs_at,
+            finished_at: job.finished_at,
+            ..Owner::new(job.id.clone(), job.state)
+        }
+    }
+}
+
+/// How a key relates to its owner, most urgent first. [`Key::stuck`] says whether that is a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// Nothing. The key blocks new jobs until it is released.
-    Stuck,
+    /// The key has no TTL, and its owner has finished, no longer exists or will never run.
+    Stray,
+    /// The job ID belongs to a job that the server retains although it has finished or cannot run.
+    Retained,
     /// The key is free, but an earlier deferred add remains and will become a job.
     LeftOver,
-    /// The TTL, because the owner has finished or no longer exists.
+    /// The key has a TTL, and its owner has finished or no longer exists.
     HeldUntilExpiry,
-    /// The owner, which has yet to finish.
+    /// The owner has yet to finish.
     Held,
 }
 
@@ -79,7 +147,8 @@ impl Verdict {
     /// Returns the name used in JSON output.
     pub fn as_str(self) -> &'static str {
         match self {
-            Verdict::Stuck => "stray",
+            Verdict::Stray => "stray",
+            Verdict::Retained => "retained",
             Verdict::LeftOver => "left-over",
             Verdict::HeldUntilExpiry => "window",
             Verdict::Held => "rightful",
@@ -87,26 +156,108 @@ impl Verdict {
     }
 }
 
+/// Why a key or job ID blocks adds and waiting will not end it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StuckReason<'a> {
+    /// The key has no TTL, and its owner will never release it.
+    Stray,
+    /// The job ID belongs to a retained job that has failed or is in no list.
+    Retained,
+    /// The owner has finished, and `extend` has kept resetting the TTL for longer than the TTL itself.
+    Renewed {
+        /// The time from the end of the owner to the latest renewal.
+        for_ms: u64,
+    },
+    /// There is no TTL, and the owner waits for a job that will never complete.
+    Blocked(&'a Blocker),
+}
+
+impl StuckReason<'_> {
+    /// Returns the name used in JSON output.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            StuckReason::Stray => "stray",
+            StuckReason::Retained => "retained",
+            StuckReason::Renewed { .. } => "renewed",
+            StuckReason::Blocked(_) => "blocked",
+        }
+    }
+}
+
 impl Key {
+    /// Creates a deduplication key that has no TTL and no deferred add.
+    pub fn new(queue: QueueName, key: impl Into<String>, owner: Option<Owner>, read_at: i64) -> Key {
+        Key {
+            kind: KeyKind::Key,
+            queue,
+            key: key.into(),
+            owner,
+            ttl_ms: None,
+            is_ttl_minimum: false,
+            renewed_at: None,
+            has_deferred_add: false,
+            heals_on_next_add: false,
+            duplicates: None,
+            read_at,
+        }
+    }
+
+    /// Creates the row for the job ID that `owner` holds.
+    pub fn job_id(queue: QueueName, owner: Owner, read_at: i64) -> Key {
+        Key { kind: KeyKind::JobId, ..Key::new(queue, owner.id.clone(), Some(owner), read_at) }
+    }
+
     /// Returns when the key expires, or `None` if it never does.
     pub fn expires_at(&self) -> Option<i64> {
         self.ttl_ms.map(|ttl| self.read_at.saturating_add_unsigned(ttl))
     }
 
-    /// Returns whether the key is the same as `before`, apart from its remaining TTL.
+    /// Returns whether the key is the same as `before`, apart from its remaining TTL and its counts.
     pub fn is_unchanged_since(&self, before: &Key) -> bool {
         let facts = |key: &Key| key.owner.as_ref().map(|owner| (owner.id.clone(), owner.version.clone(), owner.state));
         facts(self) == facts(before) && self.has_deferred_add == before.has_deferred_add
     }
 
-    /// Returns what will free the key.
+    /// Returns how the key relates to its owner.
     pub fn verdict(&self) -> Verdict {
-        match &self.owner {
-            None => Verdict::LeftOver,
-            Some(owner) if owner.state.is_unfinished() => Verdict::Held,
-            Some(_) if self.ttl_ms.is_some() => Verdict::HeldUntilExpiry,
-            Some(_) => Verdict::Stuck,
+        match (&self.owner, self.kind) {
+            (None, _) => Verdict::LeftOver,
+            (Some(owner), KeyKind::JobId) if !owner.state.is_unfinished() || owner.blocked_by.is_some() => {
+                Verdict::Retained
+            }
+            (Some(owner), _) if owner.state.is_unfinished() => Verdict::Held,
+            (Some(_), _) if self.ttl_ms.is_some() => Verdict::HeldUntilExpiry,
+            (Some(_), _) => Verdict::Stray,
         }
+    }
+
+    /// Returns why the key or job ID is stuck: it blocks adds, or would, and waiting will not end that. This is the only definition
+    /// of stuck, for every backend and front end.
+    pub fn stuck(&self) -> Option<StuckReason<'_>> {
+        let owner = self.owner.as_ref().filter(|_| !self.heals_on_next_add)?;
+        if owner.state.is_unfinished() {
+            return owner.blocked_by.as_ref().filter(|_| self.ttl_ms.is_none()).map(StuckReason::Blocked);
+        }
+        match (self.kind, self.expires_at()) {
+            // Programs retain completed jobs on purpose, so that each ID runs only once.
+            (KeyKind::JobId, _) => (owner.state != JobState::Completed).then_some(StuckReason::Retained),
+            (KeyKind::Key, None) => Some(StuckReason::Stray),
+            (KeyKind::Key, Some(expires_at)) => {
+                let renewed_at = self.renewed_at?;
+                let for_ms = u64::try_from(renewed_at.saturating_sub(owner.finished_at?)).ok()?;
+                (for_ms > expires_at.abs_diff(renewed_at)).then_some(StuckReason::Renewed { for_ms })
+            }
+        }
+    }
+
+    /// Returns whether [`Key::stuck`] finds a reason.
+    pub fn is_stuck(&self) -> bool {
+        self.stuck().is_some()
+    }
+
+    /// Returns whether a plain add with this key or job ID would create no job now.
+    pub fn blocks_adds(&self) -> bool {
+        self.owner.is_some() && !self.heals_on_next_add
     }
 }
 

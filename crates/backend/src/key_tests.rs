@@ -1,31 +1,77 @@
-//! The verdict for each state of a key's owner.
+//! The verdict and the stuck reason for each state of an owner.
 
 use super::*;
+use JobState::*;
 
-fn verdict(state: Option<JobState>, ttl_ms: Option<u64>) -> Verdict {
-    let owner = state.map(|state| Owner::new("1", state));
-    let queue = QueueName { prefix: None, name: "q".to_owned() };
-    Key { queue, key: "k".to_owned(), owner, ttl_ms, has_deferred_add: false, read_at: 0 }.verdict()
+const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, Active, WaitingChildren];
+
+fn queue() -> QueueName {
+    QueueName { prefix: None, name: "q".to_owned() }
+}
+
+fn key(owner: Owner, ttl_ms: Option<u64>) -> Key {
+    Key { ttl_ms, ..Key::new(queue(), "k", Some(owner), 0) }
+}
+
+fn judge(key: &Key) -> (Verdict, Option<StuckReason<'_>>) {
+    (key.verdict(), key.stuck())
 }
 
 #[test]
 fn a_key_without_a_ttl_is_stuck_if_its_owner_will_not_finish() {
-    use JobState::*;
-    for state in [Waiting, Prioritized, Delayed, Active, WaitingChildren] {
-        assert_eq!((verdict(Some(state), None), verdict(Some(state), Some(5))), (Verdict::Held, Verdict::Held));
+    for state in UNFINISHED {
+        for ttl_ms in [None, Some(5)] {
+            assert_eq!(judge(&key(Owner::new("1", state), ttl_ms)), (Verdict::Held, None));
+        }
     }
     for state in [Completed, Failed, Gone, OtherJob, InNoList] {
-        assert_eq!(
-            (verdict(Some(state), None), verdict(Some(state), Some(5))),
-            (Verdict::Stuck, Verdict::HeldUntilExpiry)
-        );
+        assert_eq!(judge(&key(Owner::new("1", state), None)), (Verdict::Stray, Some(StuckReason::Stray)));
+        assert_eq!(judge(&key(Owner::new("1", state), Some(5))), (Verdict::HeldUntilExpiry, None));
     }
-    assert_eq!(verdict(None, None), Verdict::LeftOver);
+    assert_eq!(judge(&Key::new(queue(), "k", None, 0)), (Verdict::LeftOver, None));
 }
 
 #[test]
-fn stuck_keys_come_first() {
-    let mut all = [Verdict::Held, Verdict::HeldUntilExpiry, Verdict::LeftOver, Verdict::Stuck];
-    all.sort();
-    assert_eq!(all, [Verdict::Stuck, Verdict::LeftOver, Verdict::HeldUntilExpiry, Verdict::Held]);
+fn a_key_that_the_next_add_frees_is_stray_but_not_stuck() {
+    let key = Key { heals_on_next_add: true, ..key(Owner::new("1", Gone), None) };
+    assert_eq!((judge(&key), key.blocks_adds()), ((Verdict::Stray, None), false));
+}
+
+#[test]
+fn a_retained_job_id_is_stuck_unless_its_job_completed() {
+    let job_id = |state| Key::job_id(queue(), Owner::new("order-1", state), 0);
+    for state in UNFINISHED {
+        assert_eq!(judge(&job_id(state)), (Verdict::Held, None));
+    }
+    for state in [Failed, InNoList] {
+        assert_eq!(judge(&job_id(state)), (Verdict::Retained, Some(StuckReason::Retained)));
+    }
+    assert_eq!(judge(&job_id(Completed)), (Verdict::Retained, None));
+    assert!(job_id(Completed).blocks_adds());
+}
+
+#[test]
+fn renewals_are_stuck_once_they_outlast_the_ttl() {
+    let renewed = |state, finished_at, renewed_at: i64| Key {
+        renewed_at: Some(renewed_at),
+        read_at: renewed_at + 400,
+        ..key(Owner { finished_at, ..Owner::new("1", state) }, Some(600))
+    };
+    for state in [Completed, Failed, Gone] {
+        assert_eq!(renewed(state, Some(5_000), 4_000).stuck(), None);
+        assert_eq!(renewed(state, Some(5_000), 6_000).stuck(), None);
+        assert_eq!(renewed(state, Some(5_000), 6_001).stuck(), Some(StuckReason::Renewed { for_ms: 1_001 }));
+        assert_eq!(renewed(state, None, 60_000).stuck(), None);
+    }
+    assert_eq!(renewed(Delayed, Some(5_000), 60_000).stuck(), None);
+}
+
+#[test]
+fn an_owner_behind_a_failed_job_is_stuck_unless_the_key_expires() {
+    let blocker = Blocker { queue: queue(), id: "2".to_owned(), state: Failed, depth: 2 };
+    let owner = Owner { blocked_by: Some(blocker.clone()), ..Owner::new("1", WaitingChildren) };
+    let reason = Some(StuckReason::Blocked(&blocker));
+    assert_eq!(judge(&key(owner.clone(), None)), (Verdict::Held, reason));
+    assert_eq!(judge(&key(owner.clone(), Some(5))), (Verdict::Held, None));
+    assert_eq!(judge(&Key::job_id(queue(), owner, 0)), (Verdict::Retained, reason));
 }

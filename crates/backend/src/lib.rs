@@ -10,12 +10,12 @@
 //!   [`Outcome`].
 //!
 //! ```
-//! use onceover_backend::{Backend, Key, Result, Verdict};
+//! use onceover_backend::{Backend, Key, Result};
 //!
 //! async fn stuck_keys(backend: &dyn Backend) -> Result<Vec<Key>> {
 //!     let (mut stuck, mut pages) = (Vec::new(), backend.keys(None));
 //!     while let Some(page) = pages.next().await? {
-//!         stuck.extend(page.rows.into_iter().filter(|key| key.verdict() == Verdict::Stuck));
+//!         stuck.extend(page.rows.into_iter().filter(Key::is_stuck));
 //!     }
 //!     Ok(stuck)
 //! }
@@ -40,7 +40,7 @@ pub use content::{Content, format_bytes};
 pub use error::{Error, ErrorKind, Result};
 pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
-pub use key::{Dedup, Key, Owner, Verdict};
+pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, StuckReason, Verdict};
 pub use pages::{Omission, Page, Pages};
 pub use queue::{MinuteCount, Queue, QueueName, Schedule};
 
@@ -72,7 +72,8 @@ pub trait Backend: Send + Sync {
     /// Reads one queue.
     async fn queue(&self, queue: &str) -> Result<Queue>;
 
-    /// Lists the keys of one queue or of all queues, each once. Keys with recent duplicates come first.
+    /// Lists the keys of one queue or of all queues, each once, and the [retained](Verdict::Retained) job IDs that are known to have
+    /// blocked an add. Rows with recent duplicates come first.
     fn keys(&self, _queue: Option<&str>) -> Box<dyn Pages<Key>> {
         Box::new(Failing(self.capabilities().unsupported(Capability::Keys)))
     }
@@ -82,11 +83,23 @@ pub trait Backend: Send + Sync {
         Err(self.capabilities().unsupported(Capability::Keys))
     }
 
-    /// Reads keys again like [`Backend::key`], in the same order. A backend may use the previous values to save requests.
+    /// Reads the job that holds a job ID, in any state. Returns `None` if an add with that ID would not be a duplicate. On a server
+    /// whose IDs span queues, the row names the job's own queue.
+    async fn job_id(&self, _queue: &str, _id: &str) -> Result<Option<Key>> {
+        Err(self.capabilities().unsupported(Capability::Keys))
+    }
+
+    /// Reads rows again like [`Backend::key`] or [`Backend::job_id`], in the same order. A backend may use the previous values to
+    /// save requests.
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {
         let mut fresh = Vec::with_capacity(keys.len());
         for key in keys {
-            fresh.push(match self.key(&key.queue.to_string(), &key.key).await {
+            let queue = key.queue.to_string();
+            let found = match key.kind {
+                KeyKind::Key => self.key(&queue, &key.key).await,
+                KeyKind::JobId => self.job_id(&queue, &key.key).await,
+            };
+            fresh.push(match found {
                 // The queue no longer exists.
                 Err(error) if error.kind == ErrorKind::InvalidInput => None,
                 found => found?,
@@ -130,7 +143,7 @@ pub trait Backend: Send + Sync {
         Box::new(Failing(self.capabilities().unsupported(Capability::Schedules)))
     }
 
-    /// Releases keys from their owners. `drop_deferred` also removes their deferred adds.
+    /// Releases keys from their owners. `drop_deferred` also removes their deferred adds. [`Guarded`] rejects job IDs.
     async fn release(&self, _keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>> {
         Err(self.capabilities().unsupported(Capability::Release))
     }

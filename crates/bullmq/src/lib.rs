@@ -48,7 +48,7 @@ use crate::servers::Servers;
 use crate::waiting::WaitingJobs;
 use onceover_backend::{
     Add, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery,
-    Key, MinuteCount, Outcome, Pages, Queue, Replayed, Schedule, async_trait,
+    Key, MinuteCount, Outcome, Owner, Pages, Queue, Replayed, Schedule, async_trait,
 };
 use redis::Pipeline;
 
@@ -136,6 +136,14 @@ impl Backend for BullMq {
         let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
         let refs = [KeyRef { keyspace, key: key.to_owned() }];
         Ok(owners::read(&conn, &mut WaitingJobs::default(), &refs).await?.pop())
+    }
+
+    async fn job_id(&self, queue: &str, id: &str) -> Result<Option<Key>, Error> {
+        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
+        let Some(JobDetail { job, .. }) = detail::read(&conn, &keyspace, id, Scope::Relative).await? else {
+            return Ok(None);
+        };
+        Ok(Some(Key::job_id(job.queue.clone(), Owner::from(&job), now(&conn).await?)))
     }
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {

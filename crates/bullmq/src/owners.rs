@@ -182,6 +182,7 @@ fn parse_snapshot(key_ref: &KeyRef, owner: &str, results: &[Value], now: i64) ->
         runs_at: status.runs_at,
         finished_at: finished.as_ref().and_then(|finished| finished.parse().ok()),
         dedup: None,
+        blocked_by: None,
     };
     let ttl_ms = number(ttl).and_then(|ttl| u64::try_from(ttl).ok());
     let key = build_key(key_ref, Some(owner), ttl_ms, has_deferred_add, now);
@@ -259,5 +260,5 @@ fn just_added(key_ref: &KeyRef, owner: String, now: i64) -> Key {
 }
 
 fn build_key(key_ref: &KeyRef, owner: Option<Owner>, ttl_ms: Option<u64>, has_deferred_add: bool, read_at: i64) -> Key {
-    Key { queue: key_ref.keyspace.queue(), key: key_ref.key.clone(), owner, ttl_ms, has_deferred_add, read_at }
+    Key { ttl_ms, has_deferred_add, ..Key::new(key_ref.keyspace.queue(), key_ref.key.clone(), owner, read_at) }
 }

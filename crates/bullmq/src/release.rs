@@ -84,7 +84,7 @@ pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Er
             let remaining_ms = key.expires_at().map(|expiry| expiry - now);
             outcomes.push(match (key.verdict(), remaining_ms) {
                 (Verdict::LeftOver, _) => Outcome::Refused("The key had no owner.".to_owned()),
-                (Verdict::Stuck, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
+                (Verdict::Stray, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
                 (_, Some(..=0)) => Outcome::Refused("The key's TTL has already expired.".to_owned()),
                 (_, remaining_ms) => {
                     let expected = Expected::new(key);

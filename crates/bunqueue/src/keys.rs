@@ -121,11 +121,8 @@ pub fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
         ..Owner::new(job.id.clone(), job.state)
     };
     Key {
-        queue: job.queue.clone(),
-        key: key.to_owned(),
-        owner: Some(owner),
         ttl_ms: expires_at.map(|expires_at| u64::try_from(expires_at - now).unwrap_or(0)),
-        has_deferred_add: false,
-        read_at: now,
+        is_ttl_minimum: expires_at.is_some() && dedup.extend,
+        ..Key::new(job.queue.clone(), key, Some(owner), now)
     }
 }

@@ -51,6 +51,10 @@ impl Backend for Bunqueue {
         keys::find(&self.client, queue, key).await
     }
 
+    async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>, Error> {
+        self.client.job_id(id).await
+    }
+
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         match mode {
             AddsMode::Past => single_page(|| async { Err(Error::new(ErrorKind::Forbidden, NO_ADD_LOG)) }),

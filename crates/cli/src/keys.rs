@@ -1,7 +1,7 @@
 //! `onceoverd keys`: lists held keys, stuck keys first.
 
 use crate::{note, progress, scan_progress};
-use onceover_backend::{Backend, Error, Key, Verdict};
+use onceover_backend::{Backend, Error, Key};
 use onceover_inspect::text::key::{holder, summary, time_left};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
@@ -25,7 +25,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, 
     while let Some(page) = pages.next().await? {
         if json && stuck_only {
             // Stuck keys need no sorting, so scripts get them without waiting for the scan to finish.
-            page.rows.iter().filter(|key| key.verdict() == Verdict::Stuck).for_each(print_json);
+            page.rows.iter().filter(|key| key.is_stuck()).for_each(print_json);
             if terminal::is_closed() {
                 return Ok(0);
             }
@@ -43,7 +43,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, 
     keys.sort_by(|a, b| (a.verdict(), &a.queue, &a.key).cmp(&(b.verdict(), &b.queue, &b.key)));
     let totals = summary(&keys);
     if stuck_only {
-        keys.retain(|key| key.verdict() == Verdict::Stuck);
+        keys.retain(|key| key.is_stuck());
     }
     match json {
         true => keys.iter().for_each(print_json),
@@ -69,6 +69,6 @@ fn print_json(key: &Key) {
 }
 
 fn cells(key: &Key) -> [Text; 4] {
-    let status = Text::styled(if key.verdict() == Verdict::Stuck { Style::Bad } else { Style::Plain }, holder(key));
+    let status = Text::styled(if key.is_stuck() { Style::Bad } else { Style::Plain }, holder(key));
     [Text::from(&key.key), key.queue.to_string().into(), time_left(key).into(), status]
 }

@@ -70,11 +70,7 @@ fn parse_key(row: &Value, read_at: i64) -> Option<Key> {
         ..Owner::new(row["jobId"].as_str()?, state)
     };
     Some(Key {
-        queue: parse::queue(row["queue"].as_str()?),
-        key: parse::string(&row["key"])?,
-        owner: Some(owner),
         ttl_ms: row["remainingMs"].as_i64().map(|remaining| remaining.max(0) as u64),
-        has_deferred_add: false,
-        read_at,
+        ..Key::new(parse::queue(row["queue"].as_str()?), row["key"].as_str()?, Some(owner), read_at)
     })
 }

@@ -49,6 +49,10 @@ impl Backend for RemoteOnceover {
         keys::find(&self.client, &names).await
     }
 
+    async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>, Error> {
+        self.client.job_id(id).await
+    }
+
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         Box::new(AddPages::new(&self.client, queue, mode))
     }

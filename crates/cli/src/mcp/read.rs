@@ -2,7 +2,7 @@
 
 use crate::mcp::McpServer;
 use crate::mcp::response::{self, Response, error_message, list};
-use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobState, JobsQuery, Key, Queue, Verdict};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobState, JobsQuery, Key, Queue};
 use onceover_inspect::actions::jobs;
 use onceover_inspect::actions::keys::{self, DeferredAdd};
 use onceover_inspect::text::visible;
@@ -72,7 +72,7 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn list_keys(&self, Parameters(args): Parameters<KeysArgs>) -> Response {
-        let filter = |key: &Key| !args.stuck || key.verdict() == Verdict::Stuck;
+        let filter = |key: &Key| !args.stuck || key.is_stuck();
         list(self.backend.keys(args.queue.as_deref()), args.limit, filter, response::key).await
     }
 

@@ -9,13 +9,13 @@ use crate::query::core_access::add_not_found;
 use crate::query::data::payload_text;
 use crate::query::filter::Row;
 use crate::query::limits::{PAGE_ROWS_MAX, PREVIEW_CHARS_MAX, TEXT_BYTES_MAX};
-use crate::remote::cache::{Cache, KeyName, with_current_ttl};
+use crate::remote::cache::{Cache, KeyName, name_of_add, with_current_ttl};
 use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
 use crate::text::content::{text_or_size, unsearched_note};
 use crate::text::decision::remote_sentence;
 use crate::text::words::{chip, decision_is, is_deduplicated, visible};
-use onceover_backend::{Add, Backend, Capability, Content, Decision, Verdict};
+use onceover_backend::{Add, Backend, Capability, Content, Decision, KeyKind};
 use onceover_engine::model::key::DecisionCode;
 
 /// An add with the context needed to filter and display it.
@@ -71,7 +71,10 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
 
 /// Returns up to `max` of a key's adds, newest first.
 pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
-    let has_key = |item: &AddItem<'_>| item.add.queue == name.0 && item.add.key.as_ref() == Some(&name.1);
+    let has_key = |item: &AddItem<'_>| match name.2 {
+        KeyKind::Key => item.add.queue == name.0 && item.add.key.as_ref() == Some(&name.1),
+        KeyKind::JobId => item.add.queue == name.0 && item.add.job.as_ref() == Some(&name.1),
+    };
     cache.adds().filter(has_key).take(max).map(|item| cache.add_row(&item)).collect()
 }
 
@@ -165,10 +168,10 @@ impl Cache {
     fn add_row(&self, item: &AddItem<'_>) -> AddRow {
         let AddItem { seq, add, queue, now } = *item;
         // The key's current state is relevant only while the add's job still owns it.
-        let held = add.key.as_ref().and_then(|key| self.keys.get(&(add.queue.clone(), key.clone())));
+        let held = name_of_add(add).and_then(|name| self.keys.get(&name));
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
         let held = held.map(|held| with_current_ttl(&held.key, now));
-        let is_stuck = held.as_ref().is_some_and(|key| key.verdict() == Verdict::Stuck);
+        let is_stuck = held.as_ref().is_some_and(|key| key.is_stuck());
         let why = remote_sentence(&Add { held_key: held, data: None, ..add.clone() });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {

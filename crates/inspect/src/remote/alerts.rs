@@ -3,13 +3,13 @@
 use crate::alerts::monitor::QueueMetrics;
 use crate::api::view::{Alert, AlertCause};
 use crate::remote::cache::Cache;
-use onceover_backend::{JobState, Queue, QueueName, Verdict};
+use onceover_backend::{JobState, Queue, QueueName};
 use std::collections::HashMap;
 
 impl Cache {
     pub fn update_alerts(&mut self) {
         let mut stuck: HashMap<&QueueName, u64> = HashMap::new();
-        for held in self.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck) {
+        for held in self.keys.values().filter(|held| held.key.is_stuck()) {
             *stuck.entry(&held.key.queue).or_default() += 1;
         }
         let vitals = |queue: &Queue| {

@@ -6,7 +6,7 @@ use crate::query::limits::{BULK_KEYS_MAX, REMOTE_KEYS_MAX};
 use crate::remote::log::Log;
 use crate::remote::names::Names;
 use crate::text::words::duration;
-use onceover_backend::{Add, Decision, Error, ErrorKind, Key, Page, Queue, QueueName, Verdict};
+use onceover_backend::{Add, Decision, Error, ErrorKind, Key, KeyKind, Page, Queue, QueueName};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -17,10 +17,19 @@ const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(3);
 /// How long a freed key is still listed, with the reason.
 const FREED_KEY_RETENTION: Duration = Duration::from_secs(3);
 
-pub type KeyName = (QueueName, String);
+/// Identifies a row. A key and a job ID in one queue can have the same text.
+pub type KeyName = (QueueName, String, KeyKind);
 
 pub fn key_name(key: &Key) -> KeyName {
-    (key.queue.clone(), key.key.clone())
+    (key.queue.clone(), key.key.clone(), key.kind)
+}
+
+/// Returns the job ID that blocked an add, or else the add's key.
+pub fn name_of_add(add: &Add) -> Option<KeyName> {
+    match add.decision {
+        Decision::ExistingJobId => Some((add.queue.clone(), add.job.clone()?, KeyKind::JobId)),
+        _ => Some((add.queue.clone(), add.key.clone()?, KeyKind::Key)),
+    }
 }
 
 /// Returns a copy of the key with its TTL counted down to `now`.
@@ -187,7 +196,7 @@ impl Cache {
                 self.revision += 1;
             }
             (held.key, held.read_at, held.scan) = (key, read_at, scan);
-        } else if !is_full || key.verdict() == Verdict::Stuck {
+        } else if !is_full || key.is_stuck() {
             self.last_id += 1;
             self.revision += 1;
             self.keys.insert(name, CachedKey { id: self.last_id, key, read_at, scan });
@@ -224,13 +233,18 @@ impl Cache {
 
     /// Returns the cached key if it still has the owner that the UI displayed.
     pub fn unchanged(&self, target: &KeyRef) -> Option<&CachedKey> {
-        let name = (self.names.find(&target.queue)?.clone(), target.key.clone());
-        self.keys.get(&name).filter(|held| generation(&held.key) == target.generation)
+        self.named(&target.queue, &target.key).find(|held| generation(&held.key) == target.generation)
+    }
+
+    /// Returns the cached key and then the cached job ID with this text. `queue` is the name that the UI displays.
+    pub fn named(&self, queue: &str, text: &str) -> impl Iterator<Item = &CachedKey> {
+        let find = |kind| self.keys.get(&(self.names.find(queue)?.clone(), text.to_owned(), kind));
+        [KeyKind::Key, KeyKind::JobId].map(find).into_iter().flatten()
     }
 
     /// Returns the cached key with this name, whichever job owns it.
     pub fn current(&self, key: &KeyRef) -> Option<&Key> {
-        self.keys.get(&(self.names.find(&key.queue)?.clone(), key.key.clone())).map(|held| &held.key)
+        self.named(&key.queue, &key.key).map(|held| &held.key).find(|key| key.kind == KeyKind::Key)
     }
 
     /// Removes a released key, and keeps a copy so that it can be restored.
@@ -266,7 +280,7 @@ impl Cache {
                 self.revision += 1;
                 continue;
             }
-            let name = add.key.clone().map(|key| (add.queue.clone(), key));
+            let name = name_of_add(&add);
             let (at, count, decision) = (add.at, add.count, add.decision.clone());
             if !self.log.insert(add, is_backfill) {
                 continue;

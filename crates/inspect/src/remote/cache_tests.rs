@@ -18,7 +18,7 @@ fn a_scan_removes_keys_that_it_did_not_find() {
     cache.insert_keys(batch(vec![key("b", JobState::Waiting, None)]));
     assert_eq!(cache.keys.len(), 2, "a scan in progress removes nothing");
     cache.end_scan(None);
-    assert_eq!(cache.keys.keys().map(|(_, key)| key.as_str()).collect::<Vec<_>>(), ["b"]);
+    assert_eq!(cache.keys.keys().map(|(_, key, _)| key.as_str()).collect::<Vec<_>>(), ["b"]);
 }
 
 #[test]
@@ -43,5 +43,5 @@ fn adds_count_for_their_key_once() {
     let duplicate = Add { decision: Decision::ExistingKey, key: Some("a".to_owned()), ..add(NOW, "7") };
     cache.insert_adds(vec![duplicate.clone()], false);
     cache.insert_adds(vec![duplicate], true);
-    assert_eq!((cache.stats(&(queue(), "a".to_owned())).deduplicated, cache.adds), (1, 1));
+    assert_eq!((cache.stats(&(queue(), "a".to_owned(), KeyKind::Key)).deduplicated, cache.adds), (1, 1));
 }

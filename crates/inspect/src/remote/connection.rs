@@ -13,7 +13,7 @@ use crate::remote::jobs::Search;
 use crate::remote::poller::{Poller, is_disconnected};
 use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release};
 use crate::text::words::{count, duration, plural};
-use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, Verdict, WriteAccess};
+use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, WriteAccess};
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -268,7 +268,7 @@ impl Connection {
 
 /// Summarizes the stuck keys, if there are any.
 fn stuck(cache: &Cache) -> Option<StuckKeys> {
-    let stuck = cache.keys.iter().filter(|(_, held)| held.key.verdict() == Verdict::Stuck);
+    let stuck = cache.keys.iter().filter(|(_, held)| held.key.is_stuck());
     let (mut keys, mut deduplicated, mut since) = (0, 0, i64::MAX);
     for (name, _) in stuck {
         let stats = cache.stats(name);

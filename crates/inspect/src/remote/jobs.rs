@@ -13,7 +13,7 @@ use crate::remote::keys::state;
 use crate::remote::names::qualified_id;
 use crate::text::content::{text_or_size, unsearched_note};
 use crate::text::words::count;
-use onceover_backend::{Backend, Content, Job, JobState, JobsQuery as BackendQuery, Key, LARGE_BYTES, Pages};
+use onceover_backend::{Backend, Content, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Pages};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
@@ -197,7 +197,7 @@ impl Cache {
     }
 
     fn job_key(&self, job: &Job, key: &str) -> JobKey {
-        let name = (job.queue.clone(), key.to_owned());
+        let name = (job.queue.clone(), key.to_owned(), KeyKind::Key);
         let held = self.keys.get(&name).map(|held| &held.key);
         let owner = held.and_then(|key| key.owner.as_ref());
         let is_owner = owner.is_some_and(|owner| owner.id == job.id);

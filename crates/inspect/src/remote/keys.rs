@@ -20,7 +20,7 @@ use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
 use crate::text::key::holder;
 use crate::text::words::plural;
-use onceover_backend::{Backend, Capability, JobState as BackendState, Key, Owner, Verdict};
+use onceover_backend::{Backend, Capability, JobState as BackendState, Key, Owner};
 use std::time::Duration;
 
 /// A visible row is reread when it is older than this.
@@ -73,17 +73,16 @@ pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage
 pub async fn open(connection: &Connection, queue: &str, key: &str) -> Result<KeyDetail, ApiError> {
     let (qualified, before) = {
         let cache = connection.cache();
-        let held = cache.names.find(queue).and_then(|queue| cache.keys.get(&(queue.clone(), key.to_owned())));
+        let held = cache.named(queue, key).next();
         (cache.names.qualified(queue), held.map(|held| held.key.clone()))
     };
-    let now = match before {
-        Some(before) => connection.backend.refresh_keys(&[before]).await?.pop().flatten(),
+    let now = match &before {
+        Some(before) => connection.backend.refresh_keys(std::slice::from_ref(before)).await?.pop().flatten(),
         None => connection.backend.key(&qualified, key).await?,
     };
     let Some(now) = now else {
-        let mut cache = connection.cache();
-        if let Some(name) = cache.names.find(queue).map(|queue| (queue.clone(), key.to_owned())) {
-            cache.remove_key(&name, "no longer held");
+        if let Some(before) = before {
+            connection.cache().remove_key(&key_name(&before), "no longer held");
         }
         return Err(key_not_found(key));
     };
@@ -190,7 +189,7 @@ impl<'a> KeyItem<'a> {
     fn is_in(&self, chip: KeysChip) -> bool {
         match chip {
             KeysChip::All => true,
-            KeysChip::Attention => self.held.key.verdict() == Verdict::Stuck,
+            KeysChip::Attention => self.held.key.is_stuck(),
             KeysChip::Expiring => self.remaining().is_some_and(|time| time < EXPIRING.0),
             KeysChip::NoTtl => self.held.key.ttl_ms.is_none(),
             KeysChip::Hot | KeysChip::JobIds => false,
@@ -219,9 +218,9 @@ impl<'a> KeyItem<'a> {
             extended: stats.extended,
             replaced: stats.replaced,
         };
-        let urgency = || match key.verdict() {
-            Verdict::Stuck => (Verdict::Stuck as i64, descending(stats.deduplicated)),
-            verdict => (verdict as i64, key.expires_at().unwrap_or(i64::MAX)),
+        let urgency = || match key.stuck() {
+            Some(_) => (-1, descending(stats.deduplicated)),
+            None => (key.verdict() as i64, key.expires_at().unwrap_or(i64::MAX)),
         };
         let owner_state = || self.owner().map_or(i64::MAX, |owner| owner.state as i64);
         fields.rank(sort, urgency, owner_state, || strategy_name(self.strategy()))
@@ -254,7 +253,7 @@ impl<'a> KeyItem<'a> {
     /// Returns the key's alert, if it is stuck or its owner has lost its worker.
     fn attention(&self, key: &Key) -> Option<KeyAlert> {
         let owner = self.owner()?;
-        if key.verdict() != Verdict::Stuck {
+        if !key.is_stuck() {
             return owner.abandoned.then(|| KeyAlert {
                 code: KeyAlertCode::WorkerGone,
                 severity: Severity::Warn,

@@ -2,9 +2,7 @@
 
 use crate::query::limits::{REMOTE_BATCH_SIZE, REMOTE_POLL_TIME_MAX};
 use crate::remote::connection::Connection;
-use onceover_backend::{
-    Add, AddsMode, Backend, Capability, Error, ErrorKind, Key, Page, Pages, Queue, QueueName, Verdict,
-};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind, Key, Page, Pages, Queue, QueueName};
 use std::time::{Duration, Instant};
 
 /// Pause between key scans, which are expensive on a server with millions of keys.
@@ -164,7 +162,7 @@ impl Poller {
         let stuck: Vec<Key> = {
             let cache = connection.cache();
             // Least recently read first.
-            let mut stuck: Vec<_> = cache.keys.values().filter(|held| held.key.verdict() == Verdict::Stuck).collect();
+            let mut stuck: Vec<_> = cache.keys.values().filter(|held| held.key.is_stuck()).collect();
             stuck.sort_unstable_by_key(|held| held.read_at);
             stuck.into_iter().take(REMOTE_BATCH_SIZE).map(|held| held.key.clone()).collect()
         };

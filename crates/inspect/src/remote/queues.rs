@@ -20,7 +20,7 @@ const SCHEDULES_MAX: usize = 10_000;
 pub fn view(connection: &Connection) -> QueuesView {
     let cache = connection.cache();
     let mut keys: BTreeMap<_, u64> = BTreeMap::new();
-    for (queue, _) in cache.keys.keys() {
+    for (queue, ..) in cache.keys.keys() {
         *keys.entry(queue).or_default() += 1;
     }
     let row = |queue: &Queue| row(&cache, queue, keys.get(&queue.name).copied().unwrap_or_default());

@@ -8,7 +8,7 @@ use crate::keys::bulk::{ReleaseSummary, check_limit, describe_owners, restore_me
 use crate::keys::row::parse_query;
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use crate::remote::cache::{Cache, generation, key_name};
+use crate::remote::cache::{Cache, generation, key_name, name_of_add};
 use crate::remote::changes::require_write_access;
 use crate::remote::connection::Connection;
 use crate::remote::keys::state;
@@ -98,7 +98,7 @@ fn forecast(cache: &Cache, keys: &[Key]) -> Option<String> {
     }
     let (mut adds, mut used) = (0, HashSet::new());
     for add in cache.log.since(since) {
-        let Some(name) = add.key.as_ref().map(|key| (add.queue.clone(), key.clone())) else { continue };
+        let Some(name) = name_of_add(add) else { continue };
         if stuck.contains(&name) {
             adds += add.count;
             used.insert(name);

@@ -17,7 +17,7 @@ pub fn queue() -> QueueName {
 /// Returns a key that is owned by job 7 in this state.
 pub fn key(text: &str, state: JobState, ttl_ms: Option<u64>) -> Key {
     let owner = Owner { version: "1".to_owned(), ..Owner::new("7", state) };
-    Key { queue: queue(), key: text.to_owned(), owner: Some(owner), ttl_ms, has_deferred_add: false, read_at: NOW }
+    Key { ttl_ms, ..Key::new(queue(), text, Some(owner), NOW) }
 }
 
 /// Returns an add that created this job.

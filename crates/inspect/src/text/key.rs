@@ -13,10 +13,10 @@ pub fn holder(key: &Key) -> String {
     };
     let job = format!("job {}", visible(&owner.id));
     let finished = |status: &str| match key.verdict() {
-        Verdict::Stuck if matches!(owner.state, JobState::Completed | JobState::Failed) => {
+        Verdict::Stray if matches!(owner.state, JobState::Completed | JobState::Failed) => {
             format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
         }
-        Verdict::Stuck => format!("Stuck: {job} {status}."),
+        Verdict::Stray => format!("Stuck: {job} {status}."),
         _ => format!("{}{} {status}. The key is held until its TTL expires.", job[..1].to_uppercase(), &job[1..]),
     };
     match owner.state {
@@ -48,7 +48,7 @@ pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {
         (Verdict::LeftOver, _) => String::new(),
         (_, Some(ttl)) => remaining_time(millis(ttl)),
-        (Verdict::Stuck, None) => "never expires".to_owned(),
+        (Verdict::Stray, None) => "never expires".to_owned(),
         (_, None) => "no TTL".to_owned(),
     }
 }
@@ -124,7 +124,7 @@ pub(crate) fn release_effect(
 
 /// Counts the keys, and the stuck ones among them.
 pub fn summary(keys: &[Key]) -> String {
-    let stuck = keys.iter().filter(|key| key.verdict() == Verdict::Stuck).count() as u64;
+    let stuck = keys.iter().filter(|key| key.is_stuck()).count() as u64;
     let all = plural(keys.len() as u64, "key");
     match stuck {
         0 => format!("{all}, none stuck."),

@@ -6,7 +6,7 @@ use onceover_backend::QueueName;
 fn key(state: JobState, ttl_ms: Option<u64>) -> Key {
     let owner = Owner::new("7", state);
     let queue = QueueName { prefix: None, name: "orders".to_owned() };
-    Key { queue, key: "order-42".to_owned(), owner: Some(owner), ttl_ms, has_deferred_add: false, read_at: 0 }
+    Key { ttl_ms, ..Key::new(queue, "order-42", Some(owner), 0) }
 }
 
 #[test]

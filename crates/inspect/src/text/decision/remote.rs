@@ -4,7 +4,7 @@ use crate::text::decision::phrases;
 use crate::text::key::millis;
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{code, duration, plural, visible};
-use onceover_backend::{Add, Decision, JobState, Replayed, Verdict};
+use onceover_backend::{Add, Decision, JobState, Replayed};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 
@@ -75,9 +75,9 @@ fn deduplicated(add: &Add, job: &str, key: &str) -> String {
         Some(JobState::OtherJob | JobState::InNoList) => format!("{job} still holds {key}"),
         state => phrases::holds(job, state.filter(|state| *state != JobState::Gone).map(JobState::as_str), key),
     };
-    match held.verdict() {
-        Verdict::Stuck => format!("Deduplicated: {holds}. The key is stuck."),
-        _ => phrases::deduplicated(None, &holds, held.ttl_ms.map(millis)),
+    match held.stuck() {
+        Some(_) => format!("Deduplicated: {holds}. The key is stuck."),
+        None => phrases::deduplicated(None, &holds, held.ttl_ms.map(millis)),
     }
 }
 

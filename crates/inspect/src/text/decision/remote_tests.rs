@@ -12,14 +12,7 @@ fn add(decision: Decision) -> Add {
 fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
     let add = add(Decision::ExistingKey);
     let owner = Some(Owner::new("7", state));
-    let held = Key {
-        queue: add.queue.clone(),
-        key: "order-42".to_owned(),
-        owner,
-        ttl_ms,
-        has_deferred_add: false,
-        read_at: 0,
-    };
+    let held = Key { ttl_ms, ..Key::new(add.queue.clone(), "order-42", owner, 0) };
     Add { held_key: Some(held), ..add }
 }
 
