@@ -4,7 +4,7 @@ use crate::budget::{BATCH_SIZE, CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_
 use crate::pages::Failing;
 use crate::{
     Add, AddsMode, Backend, Capabilities, Capability, Content, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
-    JobsQuery, Key, KeyKind, MinuteCount, Omission, Outcome, Page, Pages, Queue, Replayed, Result, Schedule,
+    JobsQuery, Key, KeyKind, MinuteCount, Omission, Outcome, Page, Pages, Queue, QueueName, Replayed, Result, Schedule,
     async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
@@ -144,6 +144,14 @@ impl Backend for Guarded {
 
     async fn queue(&self, queue: &str) -> Result<Queue> {
         self.read(self.backend.queue(queue)).await
+    }
+
+    async fn has_queue(&self, queue: &str) -> Result<bool> {
+        self.read(self.backend.has_queue(queue)).await
+    }
+
+    async fn known_queues(&self) -> Result<Vec<QueueName>> {
+        self.read(self.backend.known_queues()).await
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

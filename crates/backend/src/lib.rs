@@ -72,6 +72,24 @@ pub trait Backend: Send + Sync {
     /// Reads one queue.
     async fn queue(&self, queue: &str) -> Result<Queue>;
 
+    /// Returns whether the server lists the queue. `false` means that it may exist but be idle, because some servers forget a queue
+    /// that has no jobs. Fails with [`ErrorKind::InvalidInput`] if the queue certainly does not exist.
+    async fn has_queue(&self, queue: &str) -> Result<bool> {
+        self.queue(queue).await.map(|_| true)
+    }
+
+    /// Returns the names of the queues that can be found within [`budget::SUGGESTION_TIME`], for suggesting a correct spelling.
+    async fn known_queues(&self) -> Result<Vec<QueueName>> {
+        let (mut names, mut pages) = (Vec::new(), self.queues());
+        let deadline = tokio::time::Instant::now() + budget::SUGGESTION_TIME;
+        while let Ok(page) = tokio::time::timeout_at(deadline, pages.next()).await
+            && let Some(page) = page?
+        {
+            names.extend(page.rows.into_iter().map(|queue| queue.name));
+        }
+        Ok(names)
+    }
+
     /// Lists the keys of one queue or of all queues, each once, and the [retained](Verdict::Retained) job IDs that are known to have
     /// blocked an add. Rows with recent duplicates come first.
     fn keys(&self, _queue: Option<&str>) -> Box<dyn Pages<Key>> {

@@ -8,7 +8,7 @@ use crate::keys::KeyPages;
 use crate::live::LiveAdds;
 use onceover_backend::{
     Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
-    JobsQuery, Key, Outcome, Pages, Queue, Replayed, Schedule, async_trait,
+    JobsQuery, Key, Outcome, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
 };
 use onceover_client::{Client, protocol_capabilities, single_page};
 
@@ -100,6 +100,14 @@ impl Backend for Bunqueue {
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
         self.client.queue(queue).await
+    }
+
+    async fn has_queue(&self, queue: &str) -> Result<bool, Error> {
+        self.client.has_queue(queue).await
+    }
+
+    async fn known_queues(&self) -> Result<Vec<QueueName>, Error> {
+        self.client.queue_names(None).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {

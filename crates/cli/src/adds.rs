@@ -1,9 +1,11 @@
 //! `onceoverd adds`: lists adds, oldest first, with one sentence about each decision.
 
-use crate::{note, progress};
+use crate::listing::Listing;
+use crate::{FAILURE, note, progress};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
+use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
@@ -51,7 +53,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
     if follow {
         return print_live(backend, queue, json).await;
     }
-    let (mut adds, mut pages) = (Vec::new(), backend.adds(queue, AddsMode::Past));
+    let (mut adds, mut pages) = (Vec::new(), Listing::new(backend, queue, "add", backend.adds(queue, AddsMode::Past)));
     let mut bytes_left = if json { DATA_BYTES_MAX } else { 0 };
     while let Some(mut page) = pages.next().await? {
         for data in page.rows.iter_mut().filter_map(|add| add.data.as_mut()) {
@@ -64,19 +66,26 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
         progress(&format!("{} adds found", adds.len()));
     }
     if adds.is_empty() {
-        note("No adds found.");
+        note(&pages.empty_note("No adds found."));
     }
     // Each queue's adds arrive newest first. Reversing them before the stable sort keeps adds with equal timestamps in order.
     adds.reverse();
     adds.sort_by_key(|add: &Add| add.at);
     print(&adds, json);
-    Ok(0)
+    Ok(pages.finish())
 }
 
 /// Prints new adds until stdout is closed, and keeps retrying while the server is unreachable.
 async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> Result<u8, Error> {
-    let mut pages = backend.adds(queue, AddsMode::Live);
-    let mut was_disconnected = false;
+    // A queue can be followed before its first add, so an unknown name is only a warning where the server accepts it.
+    if let Some(queue) = queue
+        && backend.has_queue(queue).await == Ok(false)
+        && let Some(warning) = queue_name::check(backend, queue).await.unwrap_or_else(|error| Some(error.message))
+    {
+        note(&warning);
+    }
+    let mut pages = Listing::new(backend, queue, "add", backend.adds(queue, AddsMode::Live));
+    let (mut was_disconnected, mut reported) = (false, None);
     loop {
         match pages.next().await {
             Ok(page) => {
@@ -85,8 +94,12 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
                 }
                 was_disconnected = false;
                 print(&page.map(|page| page.rows).unwrap_or_default(), json);
+                if let Some(reasons) = pages.incomplete_note().filter(|reasons| reported.as_ref() != Some(reasons)) {
+                    terminal::warn(&reasons);
+                    reported = Some(reasons);
+                }
                 if terminal::is_closed() {
-                    return Ok(0);
+                    return Ok(if reported.is_some() { FAILURE } else { 0 });
                 }
             }
             Err(error) if error.kind == ErrorKind::Unreachable => {

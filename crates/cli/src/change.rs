@@ -1,12 +1,12 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
+use crate::listing::Listing;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ChangeOptions;
-use onceover_backend::{Backend, Error, Job, JobChange, JobState, JobsQuery, Outcome};
+use onceover_backend::{Backend, Error, ErrorKind, Job, JobChange, JobState, JobsQuery, Outcome};
 use onceover_inspect::actions::ActionError;
 use onceover_inspect::actions::jobs::{self as actions, ActiveJobs};
-use onceover_inspect::text::content::omission_note;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
@@ -79,12 +79,15 @@ async fn find(backend: &dyn Backend, args: &ChangeOptions, state: Option<JobStat
     }
     let states = state.into_iter().collect();
     let query = JobsQuery { queue: Some(args.queue.clone()), states, words: String::new(), skip_data: true };
-    let (mut found, mut pages) = (Vec::new(), backend.jobs(query));
+    let (mut found, mut pages) = (Vec::new(), Listing::new(backend, Some(&args.queue), "job", backend.jobs(query)));
     while let Some(page) = pages.next().await? {
         found.extend(page.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
     }
-    for omission in pages.omissions() {
-        note(&omission_note(&omission, "job"));
+    if let Some(reasons) = pages.incomplete_note() {
+        return Err(Error::new(
+            ErrorKind::Other,
+            format!("{reasons} Nothing was changed, because --all needs the complete list."),
+        ));
     }
     // The prompt shows the data of a single job, which the list has skipped.
     if let [job] = &mut found[..]

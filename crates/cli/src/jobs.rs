@@ -1,9 +1,11 @@
 //! `onceoverd jobs`: lists jobs, or shows one job in detail.
 
 use crate::adds::time;
+use crate::listing::Listing;
 use crate::{CHANGED, note, progress, scan_progress};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
-use onceover_inspect::text::content::{omission_note, text_or_size};
+use onceover_inspect::actions::queue_name;
+use onceover_inspect::text::content::text_or_size;
 use onceover_inspect::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
@@ -56,8 +58,9 @@ struct Details<'a> {
 }
 
 pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: bool) -> Result<u8, Error> {
-    let (mut pages, mut rows, mut found) = (backend.jobs(query), Vec::new(), 0);
-    let mut too_large = None;
+    let queue = query.queue.clone();
+    let mut pages = Listing::new(backend, queue.as_deref(), "job", backend.jobs(query));
+    let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     while found <= limit
         && let Some(page) = pages.next().await?
     {
@@ -81,14 +84,12 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
     if !rows.is_empty() {
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"], rows);
     }
-    let omissions = pages.omissions();
-    if found == 0 && omissions.is_empty() {
-        note("No jobs found.");
+    if found == 0 {
+        note(&pages.empty_note("No jobs found."));
     } else if found > limit {
-        note(&format!("More than {} jobs match. Raise --limit to see more, or narrow the search with --find.", limit));
+        note(&format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
     }
-    omissions.iter().for_each(|omission| note(&omission_note(omission, "job")));
-    Ok(0)
+    Ok(pages.finish())
 }
 
 /// Loads a row's large payload and error, one per round trip, because scripts export jobs with `--json`. Returns the reason if
@@ -114,9 +115,16 @@ async fn load_row(backend: &dyn Backend, job: &mut Job) -> Result<Option<String>
 
 /// Prints one job, including those of its large values that the server has room to send.
 pub async fn show(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
-    let Some(detail) = load(backend, queue, id).await? else {
-        note(&format!("Job {} was not found in {}.", visible(id), visible(queue)));
-        return Ok(CHANGED);
+    let detail = match load(backend, queue, id).await {
+        Ok(Some(detail)) => detail,
+        Ok(None) => {
+            note(&format!("Job {} was not found in {}.", visible(id), visible(queue)));
+            if let Some(hint) = queue_name::check(backend, queue).await.unwrap_or_else(|error| Some(error.message)) {
+                note(&hint);
+            }
+            return Ok(CHANGED);
+        }
+        Err(error) => return Err(queue_name::with_suggestion(backend, queue, error).await),
     };
     let mut text = Vec::new();
     if json {

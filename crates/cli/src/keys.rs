@@ -1,5 +1,6 @@
 //! `onceoverd keys`: lists held keys, stuck keys first.
 
+use crate::listing::Listing;
 use crate::{note, progress, scan_progress};
 use onceover_backend::{Backend, Error, Key};
 use onceover_inspect::text::key::{holder, summary, time_left};
@@ -21,7 +22,7 @@ struct Line<'a> {
 
 pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, json: bool) -> Result<u8, Error> {
     let mut keys = Vec::new();
-    let mut pages = backend.keys(queue);
+    let mut pages = Listing::new(backend, queue, "key", backend.keys(queue));
     while let Some(page) = pages.next().await? {
         if json && stuck_only {
             // Stuck keys need no sorting, so scripts get them without waiting for the scan to finish.
@@ -34,11 +35,11 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, 
         progress(&format!("{} {}", scan_progress(page.scanned, page.total), summary(&keys)));
     }
     if keys.is_empty() {
-        note(&backend.explain_empty(queue).await?);
-        return Ok(0);
+        note(&pages.empty_note(&backend.explain_empty(queue).await?));
+        return Ok(pages.finish());
     }
     if json && stuck_only {
-        return Ok(0);
+        return Ok(pages.finish());
     }
     keys.sort_by(|a, b| (a.verdict(), &a.queue, &a.key).cmp(&(b.verdict(), &b.queue, &b.key)));
     let totals = summary(&keys);
@@ -53,7 +54,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, 
     if !terminal::is_closed() && !json {
         note(&format!("{}: {totals}", backend.title()));
     }
-    Ok(0)
+    Ok(pages.finish())
 }
 
 fn print_json(key: &Key) {

@@ -7,6 +7,7 @@ mod change;
 mod generate;
 mod jobs;
 mod keys;
+mod listing;
 mod mcp;
 mod release;
 mod replay;

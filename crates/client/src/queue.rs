@@ -20,6 +20,12 @@ impl Client {
         parse::rows(&response["queues"], |queue| queue.as_str().map(parse::queue))
     }
 
+    /// Returns whether the server lists the queue, or has a schedule that adds to it.
+    pub async fn has_queue(&self, name: &str) -> Result<bool, Error> {
+        Ok(self.queue_names(None).await?.iter().any(|queue| queue.name == name)
+            || self.all_schedules().await?.iter().any(|schedule| schedule.queue.name == name))
+    }
+
     /// Returns the number of jobs in a queue, by the name of their state.
     pub async fn job_counts(&self, queue: &str) -> Result<Value, Error> {
         Ok(self.connection.query(json!({ "cmd": "GetJobCounts", "queue": queue })).await?["counts"].take())

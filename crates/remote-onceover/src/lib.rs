@@ -11,7 +11,7 @@ use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{
     Add, AddsMode, Backend, Capabilities, Decision, Error, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
-    Outcome, Pages, Queue, Replayed, Schedule, async_trait,
+    Outcome, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
 };
 use onceover_client::{Client, protocol_capabilities};
 
@@ -89,6 +89,14 @@ impl Backend for RemoteOnceover {
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
         self.client.queue(queue).await
+    }
+
+    async fn has_queue(&self, queue: &str) -> Result<bool, Error> {
+        self.client.has_queue(queue).await
+    }
+
+    async fn known_queues(&self) -> Result<Vec<QueueName>, Error> {
+        self.client.queue_names(None).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {

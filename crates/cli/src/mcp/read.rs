@@ -1,5 +1,6 @@
 //! The read-only tools.
 
+use crate::listing::Listing;
 use crate::mcp::McpServer;
 use crate::mcp::response::{self, Response, error_message, list};
 use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobState, JobsQuery, Key, Queue};
@@ -73,7 +74,9 @@ impl McpServer {
     )]
     async fn list_keys(&self, Parameters(args): Parameters<KeysArgs>) -> Response {
         let filter = |key: &Key| !args.stuck || key.is_stuck();
-        list(self.backend.keys(args.queue.as_deref()), args.limit, filter, response::key).await
+        let queue = args.queue.as_deref();
+        list(Listing::new(&*self.backend, queue, "key", self.backend.keys(queue)), args.limit, filter, response::key)
+            .await
     }
 
     #[tool(
@@ -95,9 +98,7 @@ impl McpServer {
             return Ok(format!("{held}\nRecent adds are not available. {reason}"));
         }
         let has_key = |add: &Add| add.key.as_ref() == Some(&args.key);
-        let adds =
-            list(self.backend.adds(Some(&args.queue), AddsMode::Past), Some(KEY_ADDS_MAX), has_key, response::add)
-                .await?;
+        let adds = list(self.past_adds(Some(&args.queue)), Some(KEY_ADDS_MAX), has_key, response::add).await?;
         Ok(format!("{held}\nRecent adds, newest first:\n{adds}"))
     }
 
@@ -108,7 +109,7 @@ impl McpServer {
     async fn list_adds(&self, Parameters(args): Parameters<AddsArgs>) -> Response {
         let is = |filter: &Option<String>, actual: &Option<String>| filter.is_none() || filter == actual;
         let filter = |add: &Add| is(&args.key, &add.key) && is(&args.job, &add.job);
-        list(self.backend.adds(args.queue.as_deref(), AddsMode::Past), args.limit, filter, response::add).await
+        list(self.past_adds(args.queue.as_deref()), args.limit, filter, response::add).await
     }
 
     #[tool(
@@ -116,7 +117,8 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn list_queues(&self) -> Response {
-        list(self.backend.queues(), Some(usize::MAX), |_: &Queue| true, response::queue).await
+        let queues = Listing::new(&*self.backend, None, "queue", self.backend.queues());
+        list(queues, Some(usize::MAX), |_: &Queue| true, response::queue).await
     }
 
     #[tool(
@@ -126,9 +128,14 @@ impl McpServer {
     async fn list_jobs(&self, Parameters(args): Parameters<JobsArgs>) -> Response {
         let unknown = |state: &str| format!("state must be a job state, such as failed, not {}", visible(state));
         let state = args.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
-        let query =
-            JobsQuery { queue: args.queue, states: state.into_iter().collect(), words: args.words, skip_data: true };
-        list(self.backend.jobs(query), args.limit, |_: &Job| true, response::job).await
+        let query = JobsQuery {
+            queue: args.queue.clone(),
+            states: state.into_iter().collect(),
+            words: args.words,
+            skip_data: true,
+        };
+        let jobs = Listing::new(&*self.backend, args.queue.as_deref(), "job", self.backend.jobs(query));
+        list(jobs, args.limit, |_: &Job| true, response::job).await
     }
 
     #[tool(
@@ -137,5 +144,11 @@ impl McpServer {
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
         response::job_detail(jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?)
+    }
+}
+
+impl McpServer {
+    fn past_adds<'a>(&'a self, queue: Option<&'a str>) -> Listing<'a, Add> {
+        Listing::new(&*self.backend, queue, "add", self.backend.adds(queue, AddsMode::Past))
     }
 }

@@ -2,12 +2,13 @@
 
 use crate::adds::time;
 use crate::jobs::{as_text, excerpt};
-use onceover_backend::{Add, Job, JobDetail, Key, LARGE_BYTES, Page, Pages, Queue, format_bytes};
-use onceover_inspect::text::content::omission_note;
+use crate::listing::Listing;
+use onceover_backend::{Add, Job, JobDetail, JobState, Key, LARGE_BYTES, Omission, Queue, format_bytes};
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::key::{holder, time_left};
 use onceover_inspect::text::visible;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
 
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
@@ -31,20 +32,22 @@ pub fn error_message(error: impl std::error::Error) -> String {
 
 /// Formats the first matching rows, one per line, and adds a note if the list is incomplete.
 pub async fn list<T>(
-    mut pages: Box<dyn Pages<T>>,
+    mut pages: Listing<'_, T>,
     limit: Option<usize>,
     filter: impl Fn(&T) -> bool,
     write: impl Fn(&T) -> String,
 ) -> Response {
-    let (limit, end) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
-    let (mut lines, mut progress) = (Vec::new(), None);
-    while lines.len() <= limit && Instant::now() < end {
-        let Some(Page { rows, scanned, total }) = pages.next().await.map_err(error_message)? else {
-            progress = None;
+    let (limit, deadline) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
+    let (mut lines, mut timed_out) = (Vec::new(), false);
+    while lines.len() <= limit {
+        // The deadline also interrupts a page, which can wait longer than this for a rate limit.
+        let Ok(page) = timeout_at(deadline, pages.next()).await else {
+            pages.omit(Omission::TimeLimit(SEARCH_TIME_MAX));
+            timed_out = true;
             break;
         };
-        lines.extend(rows.iter().filter(|row| filter(row)).map(|row| truncated(write(row), ROW_BYTES_MAX)));
-        progress = Some((scanned, total));
+        let Some(page) = page.map_err(error_message)? else { break };
+        lines.extend(page.rows.iter().filter(|row| filter(row)).map(|row| truncated(write(row), ROW_BYTES_MAX)));
     }
     let has_more = lines.len() > limit;
     lines.truncate(limit);
@@ -57,17 +60,17 @@ pub async fn list<T>(
     let is_too_long = fitting < lines.len();
     lines.truncate(fitting);
     if lines.is_empty() {
-        lines.push("None found.".to_owned());
+        lines.push(pages.empty_note("None found."));
     }
-    match progress {
-        _ if is_too_long => lines.push(format!("Only the first {fitting} rows fit in a response. Narrow the request.")),
-        _ if has_more => lines.push(format!("There are more than {limit} results. Specify a queue or a higher limit.")),
-        Some((scanned, Some(total))) if scanned < total => {
-            lines.push(format!("Checked only {scanned} of {total}. Specify a queue to narrow the search."));
-        }
-        Some(_) | None => {}
+    if is_too_long {
+        lines.push(format!("Only the first {fitting} rows fit in a response. Narrow the request."));
+    } else if has_more {
+        lines.push(format!("There are more than {limit} results. Specify a queue or a higher limit."));
     }
-    lines.extend(pages.omissions().iter().map(|omission| omission_note(omission, "row")));
+    lines.extend(pages.incomplete_note());
+    if timed_out {
+        lines.push("Narrow the request, or use the `onceoverd` command line, which has no time limit.".to_owned());
+    }
     Ok(lines.join("\n"))
 }
 
@@ -121,18 +124,22 @@ pub fn job(job: &Job) -> String {
 }
 
 pub fn queue(queue: &Queue) -> String {
-    let counts: Vec<String> = queue
-        .counts
-        .iter()
-        .filter(|(_, count)| **count > 0)
-        .map(|(state, count)| format!("{count} {}", state.as_str()))
-        .collect();
+    let describe = |state: JobState| match queue.counts.get(&state) {
+        Some(0) => None,
+        Some(count) => Some(format!("{count} {}", state.as_str())),
+        None => Some(format!("{} count unknown", state.as_str())),
+    };
+    let counts: Vec<String> = JobState::LISTED.into_iter().filter_map(describe).collect();
     let counts = if counts.is_empty() { "no jobs".to_owned() } else { counts.join(", ") };
-    let paused = if queue.is_paused == Some(true) { ", paused" } else { "" };
+    let paused = match queue.is_paused {
+        Some(true) => ", paused",
+        Some(false) => "",
+        None => ", paused state unknown",
+    };
     let workers = match queue.workers {
         Some(0) => ", no workers connected".to_owned(),
         Some(workers) => format!(", workers: {workers}"),
-        None => String::new(),
+        None => ", workers: unknown".to_owned(),
     };
     format!("{}: {counts}{paused}{workers}", visible(&queue.name.to_string()))
 }

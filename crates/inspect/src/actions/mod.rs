@@ -5,6 +5,7 @@
 
 pub mod jobs;
 pub mod keys;
+pub mod queue_name;
 mod report;
 
 pub use report::{ActionError, Report, SkipReason};

@@ -4,6 +4,8 @@ use crate::text::words::plural;
 use onceover_backend::{Content, Omission, format_bytes};
 use std::borrow::Cow;
 
+const OMISSION_NOTES_MAX: usize = 5;
+
 /// Returns the text of a value, or for one that is not loaded its known start and its size, such as `(1.0 MiB, not loaded)`.
 pub fn text_or_size(value: &Content) -> Cow<'_, str> {
     match value {
@@ -23,7 +25,22 @@ pub fn unsearched_note(rows: u64, noun: &str) -> Option<String> {
     (rows > 0).then(|| omission_note(&Omission::Unsearched(rows), noun))
 }
 
-/// Explains why a list of rows, such as jobs, is incomplete.
+/// Explains in one paragraph why a list of rows, such as jobs, is incomplete. Returns `None` if it is complete.
+pub fn incomplete_note(omissions: &[Omission], noun: &str) -> Option<String> {
+    let mut notes: Vec<String> = Vec::new();
+    for note in omissions.iter().map(|omission| omission_note(omission, noun)) {
+        if !notes.contains(&note) {
+            notes.push(note);
+        }
+    }
+    if notes.len() > OMISSION_NOTES_MAX {
+        let hidden = notes.drain(OMISSION_NOTES_MAX..).count() as u64;
+        notes.push(format!("{} not shown.", plural(hidden, "more reason")));
+    }
+    (!notes.is_empty()).then(|| format!("The {noun} list is incomplete. {}", notes.join(" ")))
+}
+
+/// Words one reason why a list of rows, such as jobs, is incomplete.
 pub fn omission_note(omission: &Omission, noun: &str) -> String {
     match omission {
         Omission::Unsearched(rows) => format!("Skipped {} with values too large to search.", plural(*rows, noun)),

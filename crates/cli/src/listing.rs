@@ -1,0 +1,68 @@
+//! Reads a list for a command or an MCP tool, so that an incomplete list or a misspelled queue never looks like an empty result.
+
+use crate::FAILURE;
+use onceover_backend::{Backend, Error, Omission, Page, Pages};
+use onceover_inspect::actions::queue_name;
+use onceover_inspect::text::content::incomplete_note;
+
+/// A list of rows from one queue, or from all queues.
+pub struct Listing<'a, T> {
+    backend: &'a dyn Backend,
+    queue: Option<&'a str>,
+    pages: Box<dyn Pages<T>>,
+    /// What a row is called, such as `job`.
+    noun: &'static str,
+    has_rows: bool,
+    /// Omissions that the caller caused, such as its own time limit.
+    own_omissions: Vec<Omission>,
+    /// Says that the list is empty because the server does not know the queue.
+    unknown_queue: Option<String>,
+}
+
+impl<'a, T> Listing<'a, T> {
+    /// `queue` is the name with which `pages` was opened.
+    pub fn new(backend: &'a dyn Backend, queue: Option<&'a str>, noun: &'static str, pages: Box<dyn Pages<T>>) -> Self {
+        Listing { backend, queue, pages, noun, has_rows: false, own_omissions: Vec::new(), unknown_queue: None }
+    }
+
+    /// Returns the next page, or `None` at the end. Fails at the end of an empty list if the queue name is misspelled.
+    pub async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
+        let page = self.pages.next().await;
+        self.has_rows |= matches!(&page, Ok(Some(page)) if !page.rows.is_empty());
+        let Some(queue) = self.queue.filter(|_| !self.has_rows) else { return page };
+        match page {
+            Ok(None) if self.pages.omissions().is_empty() => {
+                self.unknown_queue = queue_name::check(self.backend, queue).await?;
+                Ok(None)
+            }
+            Ok(page) => Ok(page),
+            Err(error) => Err(queue_name::with_suggestion(self.backend, queue, error).await),
+        }
+    }
+
+    /// Records that the caller stopped reading before the end, for a reason that the user did not ask for.
+    pub fn omit(&mut self, omission: Omission) {
+        self.own_omissions.push(omission);
+    }
+
+    /// Explains why the rows so far are incomplete. Returns `None` if nothing was left out.
+    pub fn incomplete_note(&self) -> Option<String> {
+        incomplete_note(&[self.own_omissions.clone(), self.pages.omissions()].concat(), self.noun)
+    }
+
+    /// Returns the sentence for a list without rows. `none_found` is used only if the whole list of a known queue was read.
+    pub fn empty_note(&self, none_found: &str) -> String {
+        match self.incomplete_note() {
+            Some(_) => format!("No matching {}s in the part that was read.", self.noun),
+            None => self.unknown_queue.clone().unwrap_or_else(|| none_found.to_owned()),
+        }
+    }
+
+    /// Writes to stderr why the list is incomplete, and returns the exit code, which is 0 only if nothing was left out.
+    pub fn finish(&self) -> u8 {
+        self.incomplete_note().map_or(0, |reasons| {
+            onceover_terminal::warn(&reasons);
+            FAILURE
+        })
+    }
+}
