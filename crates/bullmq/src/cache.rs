@@ -1,5 +1,7 @@
 //! Caches values read from a server, so that refreshing a list does not fetch them again.
 
+use crate::flavor::Flavor;
+use crate::keyspace::Keyspace;
 use onceover_backend::Content;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -16,6 +18,8 @@ pub const MUTABLE_MAX_AGE: Duration = Duration::from_secs(60);
 pub struct Cache {
     entries: HashMap<(String, &'static str), Entry>,
     bytes: usize,
+    /// The flavor of each queue that has been detected.
+    pub flavors: HashMap<Keyspace, Flavor>,
 }
 
 struct Entry {
@@ -36,7 +40,7 @@ impl Cache {
     pub fn insert(&mut self, key: &str, field: &'static str, version: &str, values: Vec<Content>) {
         let bytes = ENTRY_BYTES + key.len() + values.iter().map(|value| value.known_text().len()).sum::<usize>();
         if self.bytes + bytes > BYTES_MAX {
-            *self = Cache::default();
+            (self.entries, self.bytes) = (HashMap::new(), 0);
         }
         let entry = Entry { version: version.to_owned(), values, read_at: Instant::now(), bytes };
         self.bytes += bytes;

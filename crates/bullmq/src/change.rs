@@ -1,5 +1,7 @@
 //! Promotes, retries and removes jobs as BullMQ's own methods do. Jobs in a flow are refused.
 
+use crate::bull;
+use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::number;
@@ -16,6 +18,11 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
     let mut outcomes = Vec::with_capacity(jobs.len());
     for job in jobs {
         let keyspace = Keyspace::from(&job.queue);
+        let conn = servers.for_queue(&keyspace).await?;
+        if flavor::current(&conn, &keyspace).await? == Flavor::Bull {
+            outcomes.push(bull::change_job(&conn, job, change).await?);
+            continue;
+        }
         let command = match (change, job.state) {
             (JobChange::Retry, JobState::Failed) => run(&keyspace, job, "failed"),
             (JobChange::Promote, JobState::Delayed) => run(&keyspace, job, "delayed"),
@@ -29,7 +36,6 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
                 continue;
             }
         };
-        let conn = servers.for_queue(&keyspace).await?;
         let response = conn.write(&command).await?.pop().unwrap_or_default();
         let refused = |reason: &str| Outcome::Refused(reason.to_owned());
         outcomes.push(match number(&conn.check(response)?) {

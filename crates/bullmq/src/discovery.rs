@@ -1,6 +1,7 @@
 //! Discovers queues: large ones quickly from a sample of Redis keys, and the rest with a full `SCAN`.
 
 use crate::connection::Connection;
+use crate::flavor::{MARKER_PATTERN, marked_base};
 use crate::keyspace::Keyspace;
 use crate::queues;
 use crate::scan::{Scanner, are_queues, key_count, sample_queues};
@@ -68,7 +69,7 @@ impl Discovery {
         let Some(scanner) = &mut self.scanner else {
             let Some(conn) = self.pending.as_mut().and_then(VecDeque::pop_front) else { return Ok(None) };
             let found = sample_queues(&conn).await?;
-            self.scanner = Some(Scanner::new(conn.clone(), "*:meta".to_owned()));
+            self.scanner = Some(Scanner::new(conn.clone(), MARKER_PATTERN.to_owned()));
             return Ok(Some(self.keep_new(conn, found)));
         };
         let (conn, mut found) = (scanner.conn.clone(), Vec::new());
@@ -80,7 +81,7 @@ impl Discovery {
                 break;
             };
             self.scanned += scanner.scanned - before;
-            let candidates: Vec<&str> = redis_keys.iter().filter_map(|key| key.strip_suffix(":meta")).collect();
+            let candidates: Vec<&str> = redis_keys.iter().filter_map(|key| marked_base(key)).collect();
             let is_queue = are_queues(&conn, &candidates).await?;
             found.extend(
                 candidates.iter().zip(is_queue).filter(|(_, is_queue)| *is_queue).map(|(base, _)| Keyspace::new(base)),

@@ -2,6 +2,7 @@
 
 use crate::connection::Connection;
 use crate::events;
+use crate::flavor::marked_base;
 use crate::keyspace::{Keyspace, escape_glob, parse_dedup_key};
 use crate::owners::{BATCH_SIZE, KeyRef, read};
 use crate::queues;
@@ -14,8 +15,8 @@ use std::hash::{BuildHasher, RandomState};
 
 /// Maximum number of `SCAN` calls between progress reports.
 const SCANS_PER_PAGE: usize = 100;
-/// Matches Redis keys that contain `:de:` or `:dn:` or end in `:meta`, and a few others.
-const KEYS_AND_QUEUES: &str = "*:[dm][en][:t]*";
+/// Matches Redis keys that contain `:de:` or `:dn:` or end in `:meta` or `:id`, and a few others.
+const KEYS_AND_QUEUES: &str = "*:[dmi][end]*";
 
 /// Pages through the deduplication keys of all queues, or of one.
 pub struct KeyScan {
@@ -146,9 +147,7 @@ impl KeyScan {
         let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
         let unknown: HashSet<&str> = redis_keys
             .iter()
-            .flat_map(|redis_key| {
-                parse_dedup_key(redis_key).map(|(base, _)| base).chain(redis_key.strip_suffix(":meta"))
-            })
+            .flat_map(|redis_key| parse_dedup_key(redis_key).map(|(base, _)| base).chain(marked_base(redis_key)))
             .filter(|base| self.matches_filter(base) && !self.queues.contains_key(*base))
             .collect();
         let unknown: Vec<&str> = unknown.into_iter().collect();

@@ -1,4 +1,4 @@
-//! Inspects and repairs BullMQ queues directly in Redis, without the BullMQ library and without disturbing its clients.
+//! Inspects and repairs BullMQ and Bull queues directly in Redis, without either library and without disturbing their clients.
 //!
 //! Reads never modify anything. Each change is one script or transaction that first checks that the data is unchanged
 //! since it was read. Every round trip is limited in rows and bytes, regardless of how much Redis holds. Passwords are
@@ -7,6 +7,7 @@
 mod address;
 mod adds;
 mod budget;
+mod bull;
 mod cache;
 mod capture;
 mod change;
@@ -19,6 +20,7 @@ mod discovery;
 mod error;
 mod events;
 mod fields;
+mod flavor;
 mod jobs;
 mod key_scan;
 mod keyspace;

@@ -1,7 +1,9 @@
 //! Resolves queue names, and reads each queue's job counts and workers.
 
+use crate::bull;
 use crate::connection::Connection;
 use crate::discovery::Discovery;
+use crate::flavor::marked_base;
 use crate::keyspace::{DEFAULT_PREFIX, Keyspace, escape_glob};
 use crate::owners::BATCH_SIZE;
 use crate::scan::{Scanner, are_queues};
@@ -48,9 +50,10 @@ pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keys
     let mut found = Vec::new();
     if !has_prefix {
         for conn in servers.all().await? {
-            let mut scanner = Scanner::new(conn.clone(), format!("*:{}:meta", escape_glob(queue)));
+            let mut scanner = Scanner::new(conn.clone(), format!("*:{}:[mi][ed]*", escape_glob(queue)));
             while let Some(redis_keys) = scanner.next().await? {
-                let candidates: Vec<&str> = redis_keys.iter().filter_map(|key| key.strip_suffix(":meta")).collect();
+                let bases = redis_keys.iter().filter_map(|key| marked_base(key));
+                let candidates: Vec<&str> = bases.filter(|base| base.rsplit(':').next() == Some(queue)).collect();
                 let is_queue = are_queues(&conn, &candidates).await?;
                 let queues = candidates
                     .iter()
@@ -92,7 +95,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, 
         responses.extend(conn.query(&commands).await?);
     }
     let clients = client_names(conn).await?;
-    Ok(queues
+    let mut found: Vec<Queue> = queues
         .iter()
         .zip(responses.chunks(COUNTS.len() + 1))
         .map(|(keyspace, responses)| {
@@ -114,7 +117,9 @@ pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, 
             }
             queue
         })
-        .collect())
+        .collect();
+    bull::complete_queues(conn, &mut found).await?;
+    Ok(found)
 }
 
 /// Returns the names of all client connections, or `None` if the server does not report them or has too many.

@@ -3,6 +3,7 @@
 use crate::change::eval;
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
+use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, text};
@@ -28,6 +29,9 @@ struct NewJob {
 pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
+    if flavor::current(&conn, &keyspace).await? == Flavor::Bull {
+        return Err(Error::new(ErrorKind::Forbidden, "Onceover cannot replay the jobs of a Bull queue."));
+    }
     let mut new_job = read(&conn, &keyspace, job, data.is_none()).await?;
     if let Some(data) = data {
         if let Err(error) = serde_json::from_str::<Json>(data) {

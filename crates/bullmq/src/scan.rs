@@ -2,13 +2,11 @@
 //! use at most a fifth of a core on the server.
 
 use crate::connection::Connection;
-use crate::error;
+use crate::flavor;
 use crate::keyspace::{Keyspace, candidate_bases};
-use crate::owners::BATCH_SIZE;
 use crate::value::{self, list, number, text};
 use onceover_backend::Error;
-use onceover_backend::budget::batches;
-use redis::{Pipeline, Value};
+use redis::Pipeline;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -88,32 +86,10 @@ pub async fn sample_queues(conn: &Connection) -> Result<Vec<Keyspace>, Error> {
     Ok(candidates.iter().zip(is_queue).filter(|(_, is_queue)| *is_queue).map(|(base, _)| Keyspace::new(base)).collect())
 }
 
-/// Returns for each base whether it is a BullMQ queue. Other applications also use `:de:` in keys, for example for
-/// translations.
+/// Returns for each base whether it is a BullMQ or Bull queue. Other applications also use `:de:` in keys, for example
+/// for translations.
 pub async fn are_queues(conn: &Connection, bases: &[&str]) -> Result<Vec<bool>, Error> {
-    let mut found = Vec::with_capacity(bases.len());
-    if bases.is_empty() {
-        return Ok(found);
-    }
-    for batch in batches(bases, BATCH_SIZE, conn.headroom().await?.budget(), |base| 2 * base.len()) {
-        let mut commands = Pipeline::new();
-        for base in batch {
-            let keyspace = Keyspace::new(base);
-            commands.cmd("HMGET").arg(keyspace.key("meta")).arg(&["opts.maxLenEvents", "version"]);
-            // A queue that only a flow has added to has no such settings.
-            commands.cmd("TYPE").arg(keyspace.key("events"));
-        }
-        let responses = conn.try_query(&commands).await?;
-        // Queues whose keys this user may not read are skipped, but a denied command is an error.
-        if let Some(denied) = responses.iter().find(|response| error::is_command_denied(response)) {
-            conn.check(denied.clone())?;
-        }
-        found.extend(responses.chunks(2).map(|responses| {
-            let has_settings = list(&responses[0]).iter().any(|value| *value != Value::Nil);
-            has_settings || text(&responses[1]).as_deref() == Some("stream")
-        }));
-    }
-    Ok(found)
+    Ok(flavor::detect(conn, bases).await?.iter().map(Option::is_some).collect())
 }
 
 /// Returns the number of keys in the database, if the server reports it.

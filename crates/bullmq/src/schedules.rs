@@ -1,8 +1,10 @@
 //! Lists schedules (BullMQ's job schedulers and repeatable jobs).
 
+use crate::bull;
 use crate::connection::Connection;
 use crate::discovery::Discovery;
 use crate::fields::{self, Selection};
+use crate::flavor::{self, Flavor};
 use crate::jobs::label;
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
@@ -35,6 +37,9 @@ async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, E
         let found: Vec<(String, String)> =
             found.chunks(2).filter_map(|pair| Some((pair[0].clone()?, pair.get(1)?.clone()?))).collect();
         if found.is_empty() {
+            if flavor::of(conn, keyspace).await? == Flavor::Bull {
+                rows.iter_mut().for_each(bull::parse_schedule);
+            }
             return Ok(rows);
         }
         let hashes: Vec<String> = found.iter().map(|(id, _)| keyspace.key(&format!("repeat:{id}"))).collect();

@@ -1,0 +1,98 @@
+//! Recognizes Bull queues. Bull writes no metadata, and many applications have keys named `NAME:id`, so the counter needs
+//! supporting evidence.
+
+use crate::connection::Connection;
+use crate::fields::{self, Selection};
+use crate::flavor::{Flavor, probe};
+use crate::keyspace::Keyspace;
+use crate::value::{list, number, text};
+use onceover_backend::Error;
+use redis::Pipeline;
+
+/// The commands that return the ID of one job in each state.
+const SAMPLES: [(&str, &str); 6] = [
+    ("LRANGE", "wait"),
+    ("LRANGE", "paused"),
+    ("LRANGE", "active"),
+    ("ZREVRANGE", "delayed"),
+    ("ZREVRANGE", "failed"),
+    ("ZREVRANGE", "completed"),
+];
+
+/// A base without a BullMQ event stream.
+pub struct Candidate<'a> {
+    /// The caller's number for this candidate.
+    pub index: usize,
+    pub keyspace: &'a Keyspace,
+    /// Whether BullMQ has opened the queue.
+    pub has_settings: bool,
+}
+
+/// Returns the indexes of the candidates that are Bull queues.
+pub async fn recognize(conn: &Connection, candidates: Vec<Candidate<'_>>) -> Result<Vec<usize>, Error> {
+    let mut commands = Pipeline::new();
+    for candidate in &candidates {
+        commands.cmd("TYPE").arg(candidate.keyspace.key("id"));
+        commands.cmd("TYPE").arg(candidate.keyspace.key("meta-paused"));
+    }
+    let (mut found, mut with_counter) = (Vec::new(), Vec::new());
+    for (candidate, types) in candidates.into_iter().zip(probe(conn, &commands).await?.chunks(2)) {
+        let [has_counter, is_paused] = [0, 1].map(|index| text(&types[index]).as_deref() == Some("string"));
+        let was_bull = conn.cache().flavors.get(candidate.keyspace) == Some(&Flavor::Bull);
+        if is_paused || (has_counter && was_bull) {
+            found.push(candidate.index);
+        } else if has_counter {
+            with_counter.push(candidate);
+        }
+    }
+    let mut commands = Pipeline::new();
+    for Candidate { keyspace, .. } in &with_counter {
+        commands.cmd("EXISTS").arg(keyspace.key("stalled-check"));
+        for (command, name) in SAMPLES {
+            commands.cmd(command).arg(keyspace.key(name)).arg(0).arg(0);
+        }
+    }
+    for (candidate, responses) in with_counter.iter().zip(probe(conn, &commands).await?.chunks(1 + SAMPLES.len())) {
+        let ids = responses[1..].iter().filter_map(|ids| text(list(ids).first()?)).collect();
+        let is_bull = match has_bull_jobs(conn, candidate.keyspace, ids).await? {
+            Some(is_bull) => is_bull,
+            None if candidate.has_settings => false,
+            // Workers keep `stalled-check` alive.
+            None => number(&responses[0]) == Some(1) || is_default_counter(conn, candidate.keyspace).await?,
+        };
+        found.extend(is_bull.then_some(candidate.index));
+    }
+    Ok(found)
+}
+
+/// Returns whether `id` is a counter under Bull's default prefix, which is all that remains of an empty queue.
+async fn is_default_counter(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    let parts: Vec<&str> = keyspace.base().split(':').collect();
+    // A queue's deduplication keys and rate limiter keys can end in `:id` too.
+    let is_inside_queue = parts.iter().skip(2).any(|part| ["de", "limiter"].contains(part));
+    if !matches!(parts[..], ["bull" | "{bull}", _, ..]) || is_inside_queue {
+        return Ok(false);
+    }
+    let mut command = Pipeline::new();
+    command.cmd("GET").arg(keyspace.key("id"));
+    Ok(probe(conn, &command).await?.first().and_then(number).is_some())
+}
+
+/// Returns whether Bull added one of these jobs, or `None` if none of them can be read.
+async fn has_bull_jobs(conn: &Connection, keyspace: &Keyspace, ids: Vec<String>) -> Result<Option<bool>, Error> {
+    let mut commands = Pipeline::new();
+    for id in &ids {
+        commands.cmd("TYPE").arg(keyspace.key(id));
+    }
+    let types = probe(conn, &commands).await?;
+    let hashes = ids.iter().zip(&types).filter(|(_, kind)| text(kind).as_deref() == Some("hash"));
+    let hashes: Vec<String> = hashes.map(|(id, _)| keyspace.key(id)).collect();
+    let records = fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await?;
+    Ok(records.iter().filter_map(|record| record.text("opts")).map(is_bull_options).reduce(|a, b| a || b))
+}
+
+/// Bull stores these three defaults with every job. BullMQ stores only `attempts`.
+fn is_bull_options(options: &str) -> bool {
+    let options: serde_json::Value = options.parse().unwrap_or_default();
+    ["attempts", "delay", "timestamp"].iter().all(|name| options.get(name).is_some())
+}

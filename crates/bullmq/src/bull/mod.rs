@@ -1,0 +1,15 @@
+//! What differs for Bull 3 and 4, BullMQ's predecessor. Jobs, counts, logs, metrics and `debounce` keys have BullMQ's layout
+//! and are read by the same code.
+//!
+//! Bull has no event stream and records no version. It keeps prioritized jobs in the waiting list, and marks a paused queue
+//! with `meta-paused`. Where Bull 3 and 4 disagree, changes follow Bull 4, whose data Bull 3 workers also process.
+
+mod change;
+mod detect;
+mod queues;
+mod schedules;
+
+pub use change::change_job;
+pub use detect::{Candidate, recognize};
+pub use queues::complete_queues;
+pub use schedules::parse_schedule;

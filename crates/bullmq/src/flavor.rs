@@ -1,0 +1,91 @@
+//! Detects whether the Redis keys under a base are a queue, and which library it belongs to.
+
+use crate::bull;
+use crate::connection::Connection;
+use crate::error;
+use crate::keyspace::Keyspace;
+use crate::owners::BATCH_SIZE;
+use crate::value::{list, text};
+use onceover_backend::Error;
+use onceover_backend::budget::batches;
+use redis::{Pipeline, Value};
+
+/// Matches the Redis keys that [`marked_base`] accepts, and a few others.
+pub const MARKER_PATTERN: &str = "*[:e][it][da]";
+
+/// The library that a queue belongs to. Both store jobs, logs and deduplication keys under the same names, so most reads
+/// are shared. Changes are not.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flavor {
+    BullMq,
+    /// Bull 3 or 4.
+    Bull,
+}
+
+/// Returns the base of a Redis key that can mark a queue: BullMQ's `meta` hash, or the `id` counter, which is the only
+/// key that Bull always keeps.
+pub fn marked_base(redis_key: &str) -> Option<&str> {
+    redis_key.strip_suffix(":meta").or_else(|| redis_key.strip_suffix(":id").filter(|base| base.contains(':')))
+}
+
+/// Returns a queue's flavor as it was last detected. Use it for reads.
+pub async fn of(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
+    let known = conn.cache().flavors.get(keyspace).copied();
+    match known {
+        Some(flavor) => Ok(flavor),
+        None => current(conn, keyspace).await,
+    }
+}
+
+/// Detects a queue's flavor again. Use it before a change. A queue that no longer exists counts as BullMQ's.
+pub async fn current(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
+    Ok(detect(conn, &[keyspace.base()]).await?.pop().flatten().unwrap_or(Flavor::BullMq))
+}
+
+/// Returns the flavor of each base, or `None` if it is not a queue.
+pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flavor>>, Error> {
+    let mut found = Vec::with_capacity(bases.len());
+    if bases.is_empty() {
+        return Ok(found);
+    }
+    for batch in batches(bases, BATCH_SIZE, conn.headroom().await?.budget(), |base| 2 * base.len()) {
+        let keyspaces: Vec<Keyspace> = batch.iter().map(|base| Keyspace::new(base)).collect();
+        let mut commands = Pipeline::new();
+        for keyspace in &keyspaces {
+            commands.cmd("HMGET").arg(keyspace.key("meta")).arg(&["opts.maxLenEvents", "version"]);
+            // A queue that only a flow has added to has no such settings.
+            commands.cmd("TYPE").arg(keyspace.key("events"));
+        }
+        let responses = probe(conn, &commands).await?;
+        let (mut flavors, mut candidates) = (Vec::new(), Vec::new());
+        for (index, (keyspace, responses)) in keyspaces.iter().zip(responses.chunks(2)).enumerate() {
+            let has_settings = list(&responses[0]).iter().any(|value| *value != Value::Nil);
+            let has_events = text(&responses[1]).as_deref() == Some("stream");
+            flavors.push((has_settings || has_events).then_some(Flavor::BullMq));
+            // Settings alone are not proof: BullMQ writes them when it merely opens a Bull queue.
+            if !has_events {
+                candidates.push(bull::Candidate { index, keyspace, has_settings });
+            }
+        }
+        for index in bull::recognize(conn, candidates).await? {
+            flavors[index] = Some(Flavor::Bull);
+        }
+        let queues = keyspaces.into_iter().zip(&flavors).filter_map(|(keyspace, flavor)| Some((keyspace, (*flavor)?)));
+        conn.cache().flavors.extend(queues);
+        found.append(&mut flavors);
+    }
+    Ok(found)
+}
+
+/// Reads keys that may belong to another application. A key of the wrong type, or one that this user may not read, gives
+/// an error response. A denied command fails the call.
+pub async fn probe(conn: &Connection, commands: &Pipeline) -> Result<Vec<Value>, Error> {
+    if commands.is_empty() {
+        return Ok(Vec::new());
+    }
+    let responses = conn.try_query(commands).await?;
+    if let Some(denied) = responses.iter().find(|response| error::is_command_denied(response)) {
+        conn.check(denied.clone())?;
+    }
+    Ok(responses)
+}
