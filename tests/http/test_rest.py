@@ -69,6 +69,12 @@ def decisions(broker):
     jobs = [{"name": "n", "jobId": "twice", "attempts": 4}, {"name": "n", "jobId": "twice"}, {"name": "n", "delai": 1}]
     batch = client.good("POST", "/queues/decided/jobs/bulk", {"jobs": jobs})
     same([one["code"] for one in batch["decisions"]], ["created", "existing.job_id", "created"])
+    client.good("POST", "/queues/decided-too/jobs", {"data": 1, "jobId": "twice"})
+    shown = [row["why"] for row in broker.rpc({"type": "adds", "limit": 6})["rows"]]
+    contains(shown[0], "nothing was added to `decided-too`")
+    same([add["why"] for add in client.good("POST", "/commands/ListAdds", {"limit": 6})["data"]["adds"]], shown)
+    printed = subprocess.run([program(), "adds", "--port", str(broker.port), "--json"], capture_output=True, text=True, check=True).stdout
+    same([json.loads(line)["why"] for line in printed.splitlines()[:-7:-1]], shown)
     same((batch["ids"][:2], batch["ignored"]), (["twice", "twice"], ["delai"]))
     same(client.good("GET", "/jobs/twice")["job"]["maxAttempts"], 4)
     same("decision" in client.good("POST", "/queues/decided/pause"), False)

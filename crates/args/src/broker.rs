@@ -2,10 +2,12 @@
 
 use crate::{Env, Result};
 use clap::{Arg, Args, ValueHint};
+use onceover_broker::Explainer;
 use onceover_broker::common::config::{
     BrokerConfig, DataPlace, DedupWindow, Environment, NamedFile, data_file, default_data_folder, parse_completed_max,
     parse_connections_max, parse_host, parse_path, parse_port, redact, tls_files,
 };
+use onceover_inspect::text::decision::sentence;
 use onceover_maintenance::TargetFlags;
 use std::net::IpAddr;
 
@@ -132,6 +134,7 @@ impl BrokerFlags {
             connection: vars.connection,
             webhooks: vars.webhooks,
             dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
+            explainer: Some(Explainer(sentence)),
             ..defaults
         })
     }

@@ -31,7 +31,7 @@ pub struct Add {
     pub client: Option<String>,
     /// The current state of the key, if [`Add::job`] still holds it.
     pub held_key: Option<Key>,
-    /// The server's own explanation.
+    /// The server's own explanation, with keys, IDs and options between backticks.
     pub explanation: Option<String>,
     /// The field of the queue's rule that the payload lacked, so that the rule was not applied.
     pub missing_rule_field: Option<String>,

@@ -72,7 +72,8 @@ impl Broker {
     ) -> Result<Broker, StartError> {
         let mut runtime = runtime::Builder::new_multi_thread();
         runtime.worker_threads(NET_THREADS).thread_name("onceover-net");
-        let core = open_core(Box::new(storage), engine_config(&config))?;
+        let mut core = open_core(Box::new(storage), engine_config(&config))?;
+        core.set_explainer(config.explainer);
         let Parts { runtime, core, thread } = Parts::of(config, core, file, runtime)?;
         let handle = thread.handle.clone();
         let core = thread::Builder::new()

@@ -22,6 +22,7 @@ mod webhook;
 
 pub use crate::common::config::{BrokerConfig, DataPlace};
 pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, TokensError};
+pub use crate::common::explainer::Explainer;
 pub use crate::common::progress::Progress;
 pub use crate::common::rate::Rate;
 pub use crate::core::message::Answered;

@@ -121,8 +121,16 @@ fn print(adds: &[Add], json: bool) {
             print_json(add, &why);
         } else {
             let key = add.key.as_deref().map(|key| format!("  {}", visible(key))).unwrap_or_default();
+            // Onceover's explanations shorten or omit the job ID, which other commands need in full.
+            let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
+            let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
             let start = Text::styled(Style::Dim, time(add.at)).then(format!("  {}", visible(&add.queue.to_string())));
-            terminal::print(start.then(Text::styled(Style::Accent, key)).then(format!("  {why}")));
+            terminal::print(
+                start
+                    .then(Text::styled(Style::Accent, key))
+                    .then(format!("  {why}"))
+                    .then(Text::styled(Style::Dim, job)),
+            );
         }
     }
 }

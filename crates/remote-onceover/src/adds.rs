@@ -78,7 +78,8 @@ fn parse_add(row: &Value) -> Option<Add> {
         name: parse::string(&row["name"]),
         data: parse::json(&row["data"]).map(Content::from),
         client: parse::string(&row["client"]),
-        explanation: parse::string(&row["error"]),
+        // An older broker explains only invalid adds.
+        explanation: parse::string(&row["why"]).or_else(|| parse::string(&row["error"])),
         missing_rule_field: parse::string(&row["missingRuleField"]),
         rounded_field: parse::string(&row["roundedField"]),
         ..Add::new(queue, at, row["seq"].to_string(), Decision::parse(row["decision"].as_str()?))

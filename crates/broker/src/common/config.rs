@@ -3,6 +3,7 @@
 //! The names are bunqueue's, where the meaning is the same, so that scripts written for a bunqueue server start this
 //! broker instead. Nothing here reads the environment itself: the host passes a lookup, which tests replace.
 
+use crate::common::explainer::Explainer;
 use crate::common::limits::{CONNECTIONS_MAX, PARTIAL_FRAME_TIMEOUT};
 pub use onceover_engine::model::key::DedupWindow;
 use std::hash::{BuildHasher, RandomState};
@@ -44,6 +45,8 @@ pub struct BrokerConfig {
     pub failed_max: usize,
     /// How webhooks are called.
     pub webhooks: WebhookSettings,
+    /// Words the decisions in `ListAdds`. Without it, adds are listed with only their decision codes.
+    pub explainer: Option<Explainer>,
 }
 
 /// Bounds of one connection.
@@ -127,6 +130,7 @@ impl BrokerConfig {
             completed_max: engine.completed_max,
             failed_max: engine.failed_max,
             webhooks: WebhookSettings::default(),
+            explainer: None,
         }
     }
 

@@ -5,6 +5,7 @@ pub mod client;
 pub mod clock;
 pub mod config;
 pub(crate) mod error;
+pub(crate) mod explainer;
 pub mod limits;
 pub mod loopback;
 pub(crate) mod open_files;

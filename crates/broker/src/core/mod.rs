@@ -26,6 +26,7 @@ mod undo;
 
 use self::busy::Busy;
 use crate::common::error::{BrokerDown, CoreFailure};
+use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
 use crate::core::message::{Answered, Message, View};
 use crate::core::new_entry::{NewEntry, as_answered};
@@ -451,6 +452,10 @@ impl<S: Storage> Core<S> {
         for answer in views {
             answer(&view);
         }
+    }
+
+    pub(crate) fn set_explainer(&mut self, explainer: Option<Explainer>) {
+        self.activity.explainer = explainer;
     }
 
     fn view(&self, now: Timestamp) -> CoreView<'_> {

@@ -1,5 +1,6 @@
 //! The log of adds as clients read it (`ListAdds`, docs/dedup.md, "Commands and events").
 
+use crate::common::explainer::Explainer;
 use crate::observe::add_log::{AddEntry, LoggedAdd};
 use crate::observe::core_view::CoreView;
 use onceover_engine::model::add_notes::SkipCause;
@@ -21,12 +22,12 @@ pub fn page(core: &CoreView<'_>, queue: Option<&str>, before: Option<u64>, after
             bytes += entry.data_bytes.max(1);
             is_first || bytes <= DATA_BYTES_MAX
         })
-        .map(row)
+        .map(|entry| row(entry, core.activity.explainer))
         .collect();
     json!({ "adds": adds, "newest": core.activity.newest_seq(), "now": core.now.0 })
 }
 
-fn row(entry: &AddEntry) -> Value {
+fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
     let mut row = json!({
         "seq": entry.seq,
         "at": entry.at().0,
@@ -40,10 +41,14 @@ fn row(entry: &AddEntry) -> Value {
         LoggedAdd::Refused(refused) => {
             row["decision"] = DecisionCode::RejectedInvalid.as_str().into();
             row["error"] = refused.text.as_str().into();
+            row["why"] = refused.text.as_str().into();
         }
         LoggedAdd::Decided(record) => {
             let decision = &record.decision;
             row["decision"] = decision.code.as_str().into();
+            if let Some(Explainer(explain)) = explainer {
+                row["why"] = explain(record).into();
+            }
             row["jobId"] = decision.job.as_ref().map(ToString::to_string).into();
             if decision.code == DecisionCode::Replaced {
                 row["replaced"] = decision.owner.as_ref().map(|owner| owner.id.to_string()).into();

@@ -5,6 +5,7 @@
 //! not push out those that were deduplicated.
 
 use crate::common::client::Client;
+use crate::common::explainer::Explainer;
 use crate::common::limits::{ACTIVITY_BYTES_MAX, ACTIVITY_ENTRIES_MAX, ACTIVITY_PAYLOAD_BYTES_MAX};
 use crate::common::rate::Rate;
 pub use crate::observe::add_groups::Group;
@@ -236,6 +237,7 @@ pub struct Activity {
     /// Numbers that were given out for other data, or before the log was cleared.
     numbered_elsewhere: u64,
     rate: Rate,
+    pub(crate) explainer: Option<Explainer>,
 }
 
 /// From two lists, each newest first, one. `seq` gives the number by which they are ordered.
@@ -334,6 +336,7 @@ impl Activity {
 
     /// The numbers go on behind `before`, whose entries belong to other data: a number never means two adds.
     pub(crate) fn take_over(&mut self, before: &Activity) {
+        self.explainer = before.explainer;
         self.newest_seq += before.newest_seq;
         self.numbered_elsewhere += before.newest_seq;
         self.plain.shift(before.newest_seq);

@@ -10,9 +10,12 @@ use onceover_engine::time::Millis;
 
 /// Describes the decision for an add, followed by any warnings. The first word names the decision.
 pub fn remote_sentence(add: &Add) -> String {
-    let mut text = add.explanation.as_deref().map_or_else(|| decision(add), visible);
+    let mut text = add.explanation.as_deref().map_or_else(|| decision(add), sanitized);
     if let Some(field) = &add.missing_rule_field {
-        text += &format!(" {}", rule_not_applied(&SkipCause::Missing(field.as_str().into())));
+        let note = rule_not_applied(&SkipCause::Missing(field.as_str().into()));
+        if !text.contains(&note) {
+            text += &format!(" {note}");
+        }
     }
     if let Some(field) = &add.rounded_field {
         text += &format!(" {} was rounded. {ROUNDING_ADVICE}", field_or_payload(field));
@@ -30,6 +33,11 @@ pub fn replay_sentence(replayed: &Replayed) -> String {
         Decision::ExistingJobId => phrases::duplicate_id(&job),
         _ => format!("Deduplicated: {job} holds this key."),
     }
+}
+
+/// Replaces control characters in a server's explanation, and keeps the backticks that mark code.
+fn sanitized(explanation: &str) -> String {
+    explanation.split('`').map(visible).collect::<Vec<_>>().join("`")
 }
 
 fn decision(add: &Add) -> String {
@@ -52,7 +60,7 @@ fn decision(add: &Add) -> String {
         Decision::Unknown => {
             format!("Deduplicated {}. The server recorded only their number.", plural(add.count, "more add"))
         }
-        // Codes that only Onceover reports, such as `created.freed`.
+        // Codes such as `created.freed`, from an Onceover broker that is too old to explain them.
         Decision::Other(name) => match name.split_once('.').map_or(name.as_str(), |(kind, _)| kind) {
             "created" => format!("Created {job}."),
             "existing" => format!("Deduplicated: returned {job}."),

@@ -65,3 +65,11 @@ fn every_other_decision_has_its_sentence() {
         assert_eq!(remote_sentence(&add), text);
     }
 }
+
+#[test]
+fn a_servers_explanation_keeps_its_code_marks_and_is_not_repeated() {
+    let why = "Created. The rule was not applied: the payload has no `id`.";
+    let explained = |text: &str| Add { explanation: Some(text.to_owned()), ..add(Decision::Created) };
+    assert_eq!(remote_sentence(&Add { missing_rule_field: Some("id".to_owned()), ..explained(why) }), why);
+    assert_eq!(remote_sentence(&explained("Created `a\u{1b}b`.")), "Created `a\u{241b}b`.");
+}
