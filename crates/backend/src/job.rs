@@ -137,6 +137,8 @@ pub struct JobDetail {
     pub worker: Option<String>,
     /// Whether a worker holds the job's lock.
     pub is_locked: bool,
+    /// How often a worker lost the job; `None` if the server does not report it.
+    pub stalls: Option<u64>,
     /// Errors with their stacks, oldest attempt first. A single entry that is not loaded stands for all of them.
     pub errors: Vec<Content>,
     /// The newest log lines, oldest first.

@@ -42,7 +42,7 @@ pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, StuckReason, Verdict};
 pub use pages::{Omission, Page, Pages};
-pub use queue::{MinuteCount, Queue, QueueName, Schedule};
+pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
 
 use crate::pages::Failing;
 

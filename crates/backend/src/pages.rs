@@ -1,6 +1,6 @@
 //! Lists that are read one page at a time.
 
-use crate::{Error, Result};
+use crate::{Error, QueueName, Result};
 use async_trait::async_trait;
 use std::time::Duration;
 
@@ -36,6 +36,13 @@ pub enum Omission {
     RowLimit(u64),
     /// Reading stopped after this time.
     TimeLimit(Duration),
+    /// The server discarded its record of this many adds before it was read, so their decisions are unknown.
+    MissedAdds {
+        queue: QueueName,
+        adds: u64,
+        /// Why, and how to avoid it, in complete sentences.
+        cause: String,
+    },
     /// Part of the server could not be read.
     Unreadable {
         /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.

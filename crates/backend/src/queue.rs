@@ -33,6 +33,66 @@ pub struct Queue {
     pub workers: Option<u64>,
     /// The library that last wrote to the queue, such as `BullMQ 5.81.6`.
     pub written_by: Option<String>,
+    pub limits: Limits,
+}
+
+/// The limits on starting a queue's jobs, as far as the server reports them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Limits {
+    /// The maximum number of active jobs across all workers.
+    pub concurrency: Option<u64>,
+    pub rate: Option<RateLimit>,
+    /// The rate limit window in progress, unless it is known to allow more jobs.
+    pub window: Option<RateWindow>,
+}
+
+/// At most `max` jobs start per `duration_ms`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RateLimit {
+    pub max: u64,
+    pub duration_ms: u64,
+}
+
+/// A period in which a rate limit counts the jobs that start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RateWindow {
+    pub ends_at: i64,
+    /// Whether it is certain that no more jobs start in this window. A limit that only the workers know leaves that open.
+    pub is_exhausted: bool,
+}
+
+/// The limit that keeps a queue's waiting jobs from starting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Throttle {
+    Rate(RateWindow),
+    /// The concurrency limit, which has been reached.
+    Concurrency(u64),
+}
+
+impl Queue {
+    /// Returns the limit that holds jobs back, or `None` if no job is waiting or no limit has been reached.
+    pub fn throttle(&self) -> Option<Throttle> {
+        let count = |state| self.counts.get(&state).copied().unwrap_or_default();
+        if count(JobState::Waiting) + count(JobState::Prioritized) == 0 {
+            return None;
+        }
+        let (Limits { concurrency, window, .. }, active) = (self.limits, count(JobState::Active));
+        let exhausted = window.filter(|window| window.is_exhausted).map(Throttle::Rate);
+        exhausted
+            .or(concurrency.filter(|limit| active >= *limit).map(Throttle::Concurrency))
+            .or(window.filter(|_| active == 0 && self.workers != Some(0)).map(Throttle::Rate))
+    }
+}
+
+/// News about a queue, from [`Backend::watch_queues`](crate::Backend::watch_queues).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum QueueUpdate {
+    /// The queue is new, or it or its jobs have changed. Further changes will be reported.
+    Changed(Queue),
+    /// The queue was read again because the server does not signal its changes. Its jobs can change at any time.
+    Polled(Queue),
+    /// The queue no longer exists.
+    Removed(QueueName),
 }
 
 /// A schedule that adds jobs to a queue.
@@ -51,6 +111,8 @@ pub struct Schedule {
     pub every_ms: Option<u64>,
     /// When the next job becomes ready.
     pub next_at: Option<i64>,
+    /// Whether the schedule will never run again because its next job no longer exists.
+    pub is_stopped: bool,
 }
 
 /// The number of jobs that completed, or failed, in one minute.

@@ -20,6 +20,8 @@ pub struct Cache {
     bytes: usize,
     /// The flavor of each queue that has been detected.
     pub flavors: HashMap<Keyspace, Flavor>,
+    /// When the server last refused a command because it was out of memory.
+    pub full_at: Option<Instant>,
 }
 
 struct Entry {

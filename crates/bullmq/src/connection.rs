@@ -17,6 +17,8 @@ use std::time::{Duration, Instant};
 const HEADROOM_MAX_AGE: Duration = Duration::from_millis(250);
 /// How long a denied command is not tried again. Each attempt adds to the server's `ACL LOG`.
 const DENIAL_MAX_AGE: Duration = Duration::from_secs(300);
+/// How long a server that does not report its memory counts as full after an out-of-memory error.
+const FULL_MAX_AGE: Duration = Duration::from_secs(30);
 
 /// A handle to a server. Clones share one socket.
 #[derive(Clone)]
@@ -74,6 +76,22 @@ impl Connection {
         let headroom = Headroom::parse(&text(&response).unwrap_or_default());
         *locked(&self.headroom) = Some((headroom, Instant::now()));
         Ok(headroom)
+    }
+
+    /// Records that the server refused a command because it is out of memory.
+    pub fn record_full(&self) {
+        self.cache().full_at = Some(Instant::now());
+    }
+
+    /// Returns whether the server was out of memory at its last reading, or else whether it recently said so in an error.
+    pub fn is_full(&self) -> bool {
+        let (reading, full_at) = (*locked(&self.headroom), self.cache().full_at);
+        match reading {
+            Some((headroom, read_at)) if headroom != Headroom::Unknown && full_at < Some(read_at) => {
+                headroom == Headroom::Free(0)
+            }
+            _ => full_at.is_some_and(|at| at.elapsed() < FULL_MAX_AGE),
+        }
     }
 
     /// Records that the server refused an optional command.

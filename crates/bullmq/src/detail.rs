@@ -7,11 +7,11 @@ use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::waiting::WaitingJobs;
-use crate::{children, logs, queues, state};
+use crate::{atomic, children, logs, queues, state};
 use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use redis::Pipeline;
 
-const SHORT_FIELDS: [&str; 3] = ["attemptsMade", "gid", "parentKey"];
+const SHORT_FIELDS: [&str; 5] = ["attemptsMade", "gid", "parentKey", "stc", "stalledCounter"];
 /// The hash field behind each job field, and its name in error messages.
 const LOADABLE: [(JobField, &str, &str); 6] = [
     (JobField::Data, "data", "the job's payload"),
@@ -49,7 +49,7 @@ pub async fn read(
     commands.cmd("TYPE").arg(keyspace.key(id));
     state::push_commands(&mut commands, keyspace, id);
     commands.cmd("EXEC");
-    let responses = conn.query(&commands).await?;
+    let responses = atomic::query(conn, &commands).await?;
     let [kind, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
     // The ID could be the name of another of BullMQ's keys.
     if text(kind).as_deref() != Some("hash") || ["meta", "repeat"].contains(&id) {
@@ -83,6 +83,7 @@ pub async fn read(
         progress: record.take("progress"),
         worker: record.take("pb").map(label),
         is_locked: status.is_locked,
+        stalls: record.text("stc").or_else(|| record.text("stalledCounter")).unwrap_or("0").parse().ok(),
         errors: record.take("stacktrace").map(stack_traces).unwrap_or_default(),
         logs,
         logs_total,

@@ -1,5 +1,6 @@
 //! Reads and parses a queue's event stream, in which the entries of one command are consecutive.
 
+use crate::atomic;
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
 use crate::ranges::{run_script, safe_count};
@@ -172,7 +173,7 @@ async fn read_plain(conn: &Connection, keyspace: &Keyspace, start: Start, count:
     commands.cmd(&command).arg(keyspace.key("events")).arg(from).arg(to).arg("COUNT").arg(count);
     commands.cmd("GET").arg(keyspace.key("id"));
     commands.cmd("EXEC");
-    let Some(Value::Array(mut response)) = conn.query(&commands).await?.pop() else { return Ok(Value::Nil) };
+    let Some(Value::Array(mut response)) = atomic::query(conn, &commands).await?.pop() else { return Ok(Value::Nil) };
     let at_end = response.first().map_or(0, |entries| list(entries).len()) < count;
     response.push(Value::Int(i64::from(at_end)));
     Ok(Value::Array(response))

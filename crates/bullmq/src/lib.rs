@@ -6,6 +6,7 @@
 
 mod address;
 mod adds;
+mod atomic;
 mod budget;
 mod bull;
 mod cache;
@@ -65,7 +66,12 @@ impl BullMq {
     /// # Errors
     /// The server is unreachable, authentication fails, or the address does not identify one of a Sentinel's masters.
     pub async fn open(settings: Settings) -> Result<BullMq, Error> {
-        Ok(BullMq { servers: Servers::open(Address::new(settings)?).await? })
+        let servers = Servers::open(Address::new(settings)?).await?;
+        for conn in servers.all().await? {
+            // The reading is only for `warnings`. A node that is down is reported by the request that needs it.
+            conn.headroom().await.ok();
+        }
+        Ok(BullMq { servers })
     }
 
     fn discover(&self, queue: Option<&str>) -> Discovery {
@@ -93,7 +99,7 @@ impl Backend for BullMq {
                 "This Redis server evicts keys when its memory is full (`{policy}`). BullMQ requires `maxmemory-policy noeviction`."
             )
         };
-        policy.map(text).chain(self.servers.missing_permissions()).collect()
+        policy.map(text).chain(self.servers.memory_warning()).chain(self.servers.missing_permissions()).collect()
     }
 
     fn capabilities(&self) -> Capabilities {

@@ -3,6 +3,7 @@
 //! A hash holds the total count, and the count and timestamp at the start of the newest minute. A list holds the
 //! earlier minutes, newest first.
 
+use crate::atomic;
 use crate::queues;
 use crate::servers::Servers;
 use crate::value::{list, number};
@@ -24,7 +25,7 @@ pub async fn counts_per_minute(servers: &Servers, queue: &str, since: i64) -> Re
             commands.cmd("HMGET").arg(keyspace.key(name)).arg(&["count", "prevCount", "prevTS"]);
             commands.cmd("LRANGE").arg(keyspace.key(&format!("{name}:data"))).arg(first).arg(first + BATCH_SIZE - 1);
             commands.cmd("EXEC");
-            let responses = conn.query(&commands).await?;
+            let responses = atomic::query(&conn, &commands).await?;
             let [summary, counts] = responses.last().map_or(&[][..], list) else { break };
             let [count, previous_count, newest] = numbers(summary)[..] else { break };
             let earlier = numbers(counts);

@@ -132,7 +132,7 @@ async fn read_snapshots(conn: &Connection, held: &[(KeyRef, String)]) -> Result<
         return Ok(Vec::new());
     }
     commands.cmd("TIME");
-    let responses = conn.query(&commands).await?;
+    let responses = crate::atomic::query(conn, &commands).await?;
     let now = responses.last().map_or(0, time_ms);
     Ok(held
         .iter()

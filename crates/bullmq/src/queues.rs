@@ -103,6 +103,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, 
             let mut queue = Queue {
                 name: keyspace.queue(),
                 counts: Default::default(),
+                limits: Default::default(),
                 is_paused: settings.first().map(Option::is_some),
                 workers: clients.as_ref().map(|clients| count_workers(clients, keyspace)),
                 written_by: settings

@@ -6,7 +6,7 @@ use crate::connection::Connection;
 use crate::error;
 use crate::value::number;
 use onceover_backend::{Error, ErrorKind};
-use redis::{Pipeline, Value};
+use redis::{Pipeline, ToRedisArgs, Value};
 
 /// Commands that run a script. `EVAL_RO` needs Redis 7, and is allowed on keys that a user may only read.
 pub const EVAL_COMMANDS: [&str; 2] = ["EVAL_RO", "EVAL"];
@@ -18,25 +18,37 @@ pub async fn run_script(
     keys: &[String],
     args: &[String],
 ) -> Result<Option<Value>, Error> {
+    Ok(run_scripts(conn, script, &[(keys.to_vec(), args.to_vec())]).await?.pop().flatten())
+}
+
+/// Like [`run_script`], for several calls in one round trip. Each call has its keys and its arguments.
+pub async fn run_scripts<K: ToRedisArgs + Sync, A: ToRedisArgs + Sync>(
+    conn: &Connection,
+    script: &str,
+    calls: &[(Vec<K>, Vec<A>)],
+) -> Result<Vec<Option<Value>>, Error> {
     for eval in EVAL_COMMANDS {
-        if conn.is_denied(eval) {
+        if calls.is_empty() || conn.is_denied(eval) {
             continue;
         }
-        let mut command = Pipeline::new();
-        command.cmd(eval).arg(script).arg(keys.len()).arg(keys).arg(args);
-        let response = conn.try_query(&command).await?.pop().unwrap_or_default();
-        if error::is_unavailable(&response) {
+        let mut commands = Pipeline::new();
+        for (keys, args) in calls {
+            commands.cmd(eval).arg(script).arg(keys.len()).arg(keys).arg(args);
+        }
+        let responses = conn.try_query(&commands).await?;
+        if responses.iter().all(error::is_unavailable) {
             conn.deny(eval);
             continue;
         }
-        return match conn.check(response) {
+        let result = |response| match conn.check(response) {
             Ok(response) => Ok(Some(response)),
             Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated) => Err(error),
             // The plain commands either work or give a clearer error.
             Err(_) => Ok(None),
         };
+        return responses.into_iter().map(result).collect();
     }
-    Ok(None)
+    Ok(vec![None; calls.len()])
 }
 
 /// Returns how many entries of a key one plain command may read: `limit` if the whole key fits into the budget,

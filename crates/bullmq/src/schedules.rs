@@ -54,6 +54,7 @@ async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, E
                 time_zone: record.text("tz").map(str::to_owned),
                 every_ms: record.text("every").and_then(|every| every.parse().ok()),
                 next_at: next.parse::<f64>().ok().map(|next| next as i64),
+                is_stopped: false,
             });
         }
         from += BATCH_SIZE;

@@ -112,6 +112,18 @@ impl Servers {
         })
     }
 
+    /// Returns a warning if a server that does not evict keys is out of memory.
+    pub fn memory_warning(&self) -> Option<String> {
+        let full = self.topology().conns.into_iter().find(Connection::is_full);
+        full.filter(|_| self.info.eviction_policy.is_none()).map(|conn| {
+            format!(
+                "Redis at {} is full: it has reached `maxmemory` and rejects new jobs. Raise `maxmemory`, or remove \
+                 finished jobs with `onceoverd remove ADDRESS --queue QUEUE --state completed --all`.",
+                conn.address
+            )
+        })
+    }
+
     fn topology(&self) -> Topology {
         self.topology.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

@@ -84,6 +84,7 @@ pub(crate) fn detail(record: &Value) -> Option<JobDetail> {
         progress: json(&record["progress"]).map(Content::from),
         worker: None,
         is_locked: record["state"] == "active",
+        stalls: record["stallCount"].as_u64(),
         errors: if stack.is_empty() { Vec::new() } else { vec![stack.join("\n").into()] },
         logs: Vec::new(),
         logs_total: 0,
@@ -104,5 +105,6 @@ pub(crate) fn schedule(schedule: &Value) -> Option<Schedule> {
         time_zone: string(&schedule["timezone"]),
         every_ms: schedule["repeatEvery"].as_u64(),
         next_at: timestamp(&schedule["nextRun"]),
+        is_stopped: false,
     })
 }

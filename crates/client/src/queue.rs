@@ -1,8 +1,8 @@
 //! Reads queues and schedules.
 
 use crate::page_size::size_of_value;
-use crate::{Client, parse, single_page};
-use onceover_backend::{Error, JobState, Pages, Queue, QueueName, Schedule};
+use crate::{Client, ServerKind, parse, single_page};
+use onceover_backend::{Error, JobState, Limits, Pages, Queue, QueueName, RateLimit, RateWindow, Schedule};
 use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -43,7 +43,25 @@ impl Client {
         let count = |state: JobState| Some((state, reported[state.as_str()].as_u64()?));
         let mut counts: BTreeMap<JobState, u64> = JobState::LISTED.into_iter().filter_map(count).collect();
         counts.entry(JobState::Waiting).and_modify(|waiting| *waiting += reported["paused"].as_u64().unwrap_or(0));
-        Ok(Queue { name: parse::queue(name), counts, is_paused: paused["paused"].as_bool(), workers, written_by: None })
+        let (is_paused, limits) = (paused["paused"].as_bool(), self.limits(name).await?);
+        Ok(Queue { name: parse::queue(name), counts, is_paused, workers, written_by: None, limits })
+    }
+
+    async fn limits(&self, queue: &str) -> Result<Limits, Error> {
+        let response = self.connection.try_query(json!({ "cmd": "GetQueueLimits", "queue": queue })).await?;
+        // Older servers do not have the command.
+        let Ok(response) = response else { return Ok(Limits::default()) };
+        let reported = &response["data"]["limits"];
+        let amount = |value: &Value| value.as_f64().filter(|amount| *amount >= 0.0).map(|amount| amount.ceil() as u64);
+        let rate = amount(&reported["rateLimit"]["max"]).zip(amount(&reported["rateLimit"]["duration"]));
+        let rate = rate.map(|(max, duration_ms)| RateLimit { max, duration_ms });
+        let mut limits = Limits { concurrency: amount(&reported["concurrencyLimit"]), rate, window: None };
+        if let Some(wait) = amount(&reported["rateLimitTtl"]).filter(|wait| *wait > 0) {
+            // For a temporary limit, bunqueue reports when the limit expires instead of when the next job can start.
+            let is_exhausted = self.kind() == ServerKind::Onceover;
+            limits.window = Some(RateWindow { ends_at: self.now().await?.saturating_add_unsigned(wait), is_exhausted });
+        }
+        Ok(limits)
     }
 
     pub fn queues(&self) -> Box<dyn Pages<Queue>> {

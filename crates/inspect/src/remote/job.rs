@@ -30,7 +30,8 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
     let detail = read(connection, name).await?;
     let cache = connection.cache();
     let (job, options) = (&detail.job, parsed(&detail.options));
-    let row = cache.job_row(job, &options);
+    let mut row = cache.job_row(job, &options);
+    row.stalls = detail.stalls.and_then(|stalls| stalls.try_into().ok()).unwrap_or_default();
     let times =
         [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.finished_at)];
     let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));

@@ -28,6 +28,7 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         progress: None,
         worker: None,
         is_locked: false,
+        stalls: None,
         errors: job.error.iter().cloned().collect(),
         logs: Vec::new(),
         logs_total: 0,

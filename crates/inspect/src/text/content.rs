@@ -1,6 +1,6 @@
 //! Describes values and rows that a backend did not load.
 
-use crate::text::words::plural;
+use crate::text::words::{plural, visible};
 use onceover_backend::{Content, Omission, format_bytes};
 use std::borrow::Cow;
 
@@ -46,6 +46,9 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
         Omission::Unsearched(rows) => format!("Skipped {} with values too large to search.", plural(*rows, noun)),
         Omission::RowLimit(rows) => format!("Stopped after {}.", plural(*rows, noun)),
         Omission::TimeLimit(limit) => format!("Stopped reading after {}s.", limit.as_secs()),
+        Omission::MissedAdds { queue, adds, cause } => {
+            format!("Missed {} in {}. {cause}", plural(*adds, "add"), visible(&queue.to_string()))
+        }
         Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
     }
 }
