@@ -178,6 +178,7 @@ def no_room(redis, broker):
         contains(screens.jobs("files", filter="-needle")["note"], "Skipped 11 jobs")
         code, _, said = onceoverd("replay", url, "--queue", "files", "later", "--yes")
         same((code, "of memory free" in said), (1, True))
+        screens.ask("allowChanges", allowed=True)
         screens.ask("watch", forMs=60_000)
         error = until("live capture ends", lambda: screens.ask("look") and screens.ask("overview")["place"]["closely"]["trouble"])
         contains(error, "MONITOR", "free memory")

@@ -89,6 +89,7 @@ def live_capture(t):
     add_duplicate(t)
     t.connect()
     t.require("liveCapture", lambda: same(t.status()["closely"], None))
+    t.change("allowChanges", allowed=True)
     t.change("watch", forMs=HOUR)
 
     def captured():

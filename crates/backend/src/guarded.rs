@@ -41,6 +41,12 @@ impl Guarded {
         Guarded { backend, access: Mutex::new(WriteAccess::Denied), time_limit: CALL_TIMEOUT }
     }
 
+    /// Returns another handle to the same backend, which is read-only until it gets write access of its own.
+    #[must_use]
+    pub fn share(&self) -> Guarded {
+        Guarded::new(Arc::clone(&self.backend))
+    }
+
     /// Grants or revokes write access.
     pub fn set_write_access(&self, access: WriteAccess) {
         *self.access.lock().unwrap_or_else(PoisonError::into_inner) = access;

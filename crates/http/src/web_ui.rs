@@ -32,6 +32,8 @@ use std::time::Duration;
 const BODY_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Lets the UI detect a dead broker on a connection that is still open.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
+/// Identifies a browser tab. Passwords and write access on remote servers belong to the tab that supplied them.
+const WINDOW_HEADER: &str = "x-onceover-window";
 /// Allows only same-origin scripts, styles and connections, and forbids framing.
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; style-src-attr 'unsafe-inline'; img-src 'self' data:; font-src 'self'; \
     connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -99,7 +101,8 @@ async fn rpc(State(web_ui): State<Arc<WebUi>>, headers: HeaderMap, body: Bytes) 
         Ok(request) => request,
         Err(response) => return *response,
     };
-    match inspector.call(request).await {
+    let window = headers.get(WINDOW_HEADER).map(|id| inspector.for_window(&String::from_utf8_lossy(id.as_bytes())));
+    match window.as_ref().unwrap_or(inspector).call(request).await {
         Ok(view) => json_response(StatusCode::OK, &view),
         Err(error) => error_response(status_of(error.code), error.code, &error.message),
     }

@@ -78,6 +78,12 @@ impl Inspector {
         Inspector { connections, ..self }
     }
 
+    /// Returns an inspector for one browser tab, whose passwords and write access on remote servers are its own.
+    #[must_use]
+    pub fn for_window(&self, id: &str) -> Inspector {
+        self.clone().with_connections(self.connections.for_window(id))
+    }
+
     /// Starts checking for alerts, even while no UI is open. `announce` is called for each new alert and must not block.
     #[must_use]
     pub fn with_alerts(self, announce: Notifier) -> Inspector {

@@ -50,7 +50,6 @@
     title="Start live capture on {nameOf(at)}?"
     verb="Capture for {minutes}m"
     danger={false}
-    permission
     testid="adds.closely.dialog"
     run={() => watchClosely(minutes * MINUTE_MS)}
   >

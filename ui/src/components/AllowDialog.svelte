@@ -19,6 +19,6 @@
     You will be able to release keys and to retry, run or remove jobs on <code>{serverOf(place.address)}</code>. Each
     action still requires confirmation.{isProduction(place)
       ? ' The connection returns to read-only after 15 minutes, or when you leave it.'
-      : ''}
+      : ' The connection returns to read-only when you leave it.'}
   </ConfirmDialog>
 {/if}

@@ -6,8 +6,8 @@ import type { ActionRequest } from '../platform';
 import { blankAdd, openLogged } from './composer.svelte';
 import { showLeftAlone } from './leftAlone.svelte';
 import { act, SWITCHED } from './live.svelte';
-import { allowChanges, isLookingOnly, mayChange } from './places.svelte';
-import { currentTarget, goAt, type Target } from './route.svelte';
+import { allowChanges, isLookingOnly, mayChange, withPermission } from './places.svelte';
+import { currentTarget, goAt, LOCAL, type Target } from './route.svelte';
 import { toasts, type ToastOffer } from './toasts.svelte';
 
 /** Runs an action and shows its outcome as a toast, with its undo where there is one. Null when the broker could not be
@@ -123,9 +123,15 @@ function show(result: ActionResult, target: Target): void {
   const text = result.detail ? `${result.message} ${result.detail}` : result.message;
   // What undoes an action is always an action.
   const undo = result.undo as ActionRequest | null;
-  if (undo) toasts.undoable(text, () => void perform(undo, false, target), target);
+  if (undo) toasts.undoable(text, () => void said(performUndo(undo, target)), target);
   else if (result.ok) toasts.done(text, offerFor(result, target), target);
   else toasts.error(text, offerFor(result, target), target);
+}
+
+/** Leaving a connection ends its write permission, but the change that was allowed there can still be undone. */
+async function performUndo(undo: ActionRequest, target: Target): Promise<void> {
+  const run = () => perform(undo, false, target);
+  await (target === LOCAL || target === currentTarget() ? run() : withPermission(target, run));
 }
 
 function offerFor(result: ActionResult, target: Target): ToastOffer | null {

@@ -1,9 +1,9 @@
-// Places elsewhere that were looked at from this window: what they are called, whether they are production, and whether changes are
-// allowed there. Addresses are kept without passwords; these never leave the program's memory.
+// Places elsewhere that were looked at from this window: what they are called and whether they are production.
+// Addresses are kept without passwords; these never leave the program's memory.
 import type { ParsedAddress } from '../bindings/ParsedAddress';
 import { HostError, theHost, visitLink } from '../platform';
 import { second } from './clock.svelte';
-import { act, live } from './live.svelte';
+import { act, ask, live } from './live.svelte';
 import { currentTarget, goAt, onSwitch, route, type Screen, type Target } from './route.svelte';
 
 export interface Place {
@@ -13,8 +13,6 @@ export interface Place {
   title: string;
   /** Null until somebody said so. */
   production: boolean | null;
-  /** Whether changes are allowed there from the beginning; never in production. */
-  changes: boolean;
 }
 
 const STORAGE_KEY = 'onceover.places';
@@ -28,6 +26,28 @@ export const attempt = $state({ address: '', busy: false, code: '', message: '' 
 /** The question whether changes are allowed here, while it is open. */
 export const leave = $state<{ answer: ((yes: boolean) => void) | null }>({ answer: null });
 onSwitch(() => leave.answer?.(false));
+
+/** The connection on which this window has allowed changes. */
+let allowedOn: Target | null = null;
+onSwitch(endPermission);
+addEventListener('pagehide', endPermission);
+
+function endPermission(): void {
+  if (allowedOn !== null) void revoke(allowedOn);
+  allowedOn = null;
+}
+
+/** If this request is lost, the permission expires on the server. */
+async function revoke(target: Target): Promise<void> {
+  await ask({ type: 'allowChanges', allowed: false, forMs: null }, target).catch(() => null);
+}
+
+/** Allows changes on a connection that the window has left, only for the duration of `change`. */
+export async function withPermission(target: Target, change: () => Promise<unknown>): Promise<void> {
+  await ask({ type: 'allowChanges', allowed: true, forMs: ALLOWED_MS }, target);
+  await change();
+  await revoke(target);
+}
 
 function load(): Place[] {
   try {
@@ -63,7 +83,7 @@ export const here = () => placeOf(route.place.at ?? '');
 export function placeOf(address: Target): Place | null {
   if (!address) return null;
   const known = places.recent.find((one) => one.address === address);
-  return known ?? { address, title: '', production: null, changes: false };
+  return known ?? { address, title: '', production: null };
 }
 
 /** Whether it has to be treated as production: until somebody says No, every place is. */
@@ -123,26 +143,22 @@ async function open(address: string, password: string | null): Promise<void> {
     .map((name) => places.recent.find((one) => one.address === name))
     .find(Boolean);
   forget(address);
-  const place = { production: null, changes: false, ...before, ...opened };
+  const place = { production: null, ...before, ...opened };
   keep(place);
   const stays = route.place.at === opened.address && route.place.screen !== 'connect';
   if (stays) live.opened();
   else goAt(opened.address, 'keys');
-  if (place.changes && !isProduction(place)) await allowChanges();
 }
 
 /** Goes back to the own broker, whose clients noticed nothing. */
 export function goHome(screen: Screen = 'adds'): void {
-  const place = here();
-  // In production leave ends with the visit.
-  if (place && isProduction(place) && !isLookingOnly()) void lookOnly();
   goAt('', screen);
 }
 
 /** Says whether the present place is production. */
 export function setProduction(production: boolean): void {
   const place = here();
-  if (place) keep({ ...place, production, changes: false });
+  if (place) keep({ ...place, production });
 }
 
 /** What is left of a time that the overview told, in ms: it counts down until the next one. */
@@ -157,25 +173,25 @@ export function isLookingOnly(): boolean {
   return place !== undefined && !place.mayChange;
 }
 
-/** Allows changes on a target: in production for a while, elsewhere until it is taken back. */
+/** Allows changes on a target: until the window leaves it, and in production for at most `ALLOWED_MS`. */
 export async function allowChanges(target = currentTarget()): Promise<void> {
   const place = placeOf(target);
   if (!place) return;
   const lasts = !isProduction(place);
   await act({ type: 'allowChanges', allowed: true, forMs: lasts ? null : ALLOWED_MS }, target);
-  if (lasts && !place.changes) keep({ ...place, changes: true });
-  if (target === currentTarget()) know(true);
+  if (target !== currentTarget()) return revoke(target);
+  allowedOn = target;
+  know(true);
 }
 
 export async function lookOnly(): Promise<void> {
-  const place = here();
-  if (!place) return;
-  if (place.changes) keep({ ...place, changes: false });
+  if (!here()) return;
+  allowedOn = null;
   know(false);
   await act({ type: 'allowChanges', allowed: false, forMs: null });
 }
 
-/** Watches adds closely for a time, or no longer. Nothing is changed there by it. */
+/** Starts live capture for a time, or stops it. Starting it needs write permission. */
 export async function watchClosely(forMs: number | null): Promise<void> {
   await act({ type: 'watch', forMs });
 }

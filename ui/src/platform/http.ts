@@ -11,6 +11,19 @@ const RETRY_MS = [500, 1000, 2000, 3000, 5000];
 const SESSION = 'onceover.session';
 const session = () => localStorage.getItem(SESSION) ?? '';
 
+const WINDOW = 'onceover.window';
+/** Identifies this tab to the broker, which keeps passwords and write permission for each tab separately. */
+const windowId = claimWindowId();
+
+/** Keeps the ID across a reload. It is not in `sessionStorage` while the page is open, because a duplicated tab copies that. */
+function claimWindowId(): string {
+  const id = sessionStorage.getItem(WINDOW) ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
+  sessionStorage.removeItem(WINDOW);
+  addEventListener('pagehide', () => sessionStorage.setItem(WINDOW, id));
+  addEventListener('pageshow', () => sessionStorage.removeItem(WINDOW));
+  return id;
+}
+
 export function httpHost(): Host {
   const ready = openSession();
   // The printed link pasted into a page that is open already only changes the fragment.
@@ -20,7 +33,7 @@ export function httpHost(): Host {
   return {
     async rpc(request) {
       await ready;
-      const response = await post('/rpc', request);
+      const response = await post('/rpc', request, request.type === 'allowChanges');
       if (response.ok) return response.json();
       throw await failureOf(response);
     },
@@ -63,13 +76,15 @@ async function openSession(): Promise<void> {
   localStorage.setItem(SESSION, given.session);
 }
 
-async function post(path: string, body: unknown): Promise<Response> {
+/** With `keepalive`, the request is also sent while the tab is closing. */
+async function post(path: string, body: unknown, keepalive = false): Promise<Response> {
   try {
     return await fetch(path, {
       method: 'POST',
       credentials: 'omit',
       cache: 'no-store',
-      headers: { 'content-type': 'application/json', authorization: `Bearer ${session()}` },
+      keepalive,
+      headers: { 'content-type': 'application/json', authorization: `Bearer ${session()}`, 'x-onceover-window': windowId },
       body: JSON.stringify(body),
     });
   } catch {

@@ -148,7 +148,7 @@
         {/each}
       </ul>
     {/if}
-    <p class="t3 end">Passwords are never saved. You will need to enter them again after a restart.</p>
+    <p class="t3 end">Passwords are never saved. You will need to enter them again in a new tab or after a restart.</p>
   {/if}
 </div>
 

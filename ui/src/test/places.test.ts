@@ -67,10 +67,10 @@ async function connect() {
 }
 
 it('removes a password from a saved address and keeps its other settings', async () => {
-  places.recent = [{ address: `${ADDRESS}?password=s3cret`, title: '', production: false, changes: true }];
+  places.recent = [{ address: `${ADDRESS}?password=s3cret`, title: '', production: false }];
   await redactSaved();
   expect(JSON.parse(localStorage.getItem('onceover.places') ?? '')).toMatchObject([
-    { address: ADDRESS, changes: true },
+    { address: ADDRESS, production: false },
   ]);
 });
 

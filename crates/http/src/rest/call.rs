@@ -196,7 +196,8 @@ impl Call {
         self
     }
 
-    fn frame(&self) -> BytesMut {
+    /// Encodes the command as a MessagePack map.
+    pub fn frame(&self) -> BytesMut {
         let mut out = BytesMut::new();
         let mut map = MapWriter::begin(&mut out);
         self.fields.iter().for_each(|(name, value)| map.raw(name, value));

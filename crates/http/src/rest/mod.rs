@@ -13,6 +13,7 @@ pub mod cors;
 pub mod events;
 mod ingest;
 mod openapi;
+mod queries;
 mod remarks;
 pub mod routes;
 mod views;

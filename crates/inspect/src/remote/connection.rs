@@ -24,16 +24,19 @@ const CAPTURE_MAX_MS: u64 = 1_800_000;
 /// Period over which the add rate is averaged, in ms.
 const RATE_PERIOD_MS: i64 = 10_000;
 
+/// One window's connection. Windows that need no password of their own share everything but their write access and live capture.
 pub struct Connection {
     address: String,
     pub backend: Guarded,
-    cache: Mutex<Cache>,
+    /// When the live capture that this window started ends.
+    own_capture: Mutex<Option<Instant>>,
+    cache: Arc<Mutex<Cache>>,
     /// `None` while a poll is in progress.
-    poller: Mutex<Option<Poller>>,
+    poller: Arc<Mutex<Option<Poller>>>,
     /// Recent job searches, newest first, kept for their next pages.
-    pub searches: Mutex<Vec<Search>>,
+    pub searches: Arc<Mutex<Vec<Search>>>,
     /// The finished jobs that were last read for the history charts.
-    pub sample: Mutex<Option<Arc<history::Sample>>>,
+    pub sample: Arc<Mutex<Option<Arc<history::Sample>>>>,
 }
 
 impl Connection {
@@ -42,11 +45,36 @@ impl Connection {
         Connection {
             address,
             backend,
-            cache: Mutex::default(),
-            poller: Mutex::new(Some(Poller::default())),
-            searches: Mutex::default(),
-            sample: Mutex::default(),
+            own_capture: Mutex::default(),
+            cache: Arc::default(),
+            poller: Arc::new(Mutex::new(Some(Poller::default()))),
+            searches: Arc::default(),
+            sample: Arc::default(),
         }
+    }
+
+    /// Returns a read-only connection for another window, so that two windows do not read the server twice.
+    pub fn share(&self) -> Connection {
+        Connection {
+            address: self.address.clone(),
+            backend: self.backend.share(),
+            own_capture: Mutex::default(),
+            cache: Arc::clone(&self.cache),
+            poller: Arc::clone(&self.poller),
+            searches: Arc::clone(&self.searches),
+            sample: Arc::clone(&self.sample),
+        }
+    }
+
+    /// Makes the connection read-only, and stops the live capture that it started.
+    pub fn revoke_write_access(&self) {
+        self.backend.set_write_access(WriteAccess::Denied);
+        let own_capture = locked(&self.own_capture).take();
+        let mut cache = self.cache();
+        if own_capture.is_some() && cache.capture_until == own_capture {
+            cache.capture_until = None;
+        }
+        cache.revision += 1;
     }
 
     /// Locks the cache. Never hold the guard across a request to the server.
@@ -56,7 +84,7 @@ impl Connection {
 
     /// Prepares the connection for reuse: makes it read-only again and schedules a key scan.
     pub fn reopen(&self) {
-        self.backend.set_write_access(WriteAccess::Denied);
+        self.revoke_write_access();
         if let Some(poller) = locked(&self.poller).as_mut() {
             poller.schedule_scan();
         }
@@ -144,7 +172,10 @@ impl Connection {
 
     fn allow(&self, allowed: bool, for_ms: Option<u64>) -> ActionResult {
         let (allowed, message) = match (allowed, for_ms) {
-            (false, _) => (WriteAccess::Denied, "The connection is now read-only.".to_owned()),
+            (false, _) => {
+                self.revoke_write_access();
+                return done("The connection is now read-only.".to_owned());
+            }
             (true, None) => (WriteAccess::Always, "Changes are allowed.".to_owned()),
             (true, Some(ms)) => {
                 let until = Instant::now() + Duration::from_millis(ms);
@@ -158,11 +189,21 @@ impl Connection {
     }
 
     fn set_capture(&self, for_ms: Option<u64>) -> Result<ActionResult, ApiError> {
-        if for_ms.is_some() {
+        let mut until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CAPTURE_MAX_MS)));
+        if let Some(until) = &mut until {
             self.backend.capabilities().require(Capability::LiveCapture)?;
+            match self.backend.write_access() {
+                WriteAccess::Denied => {
+                    let message = "Live capture slows the server, so it needs permission. Allow changes first.";
+                    return Err(ApiError { code: ApiErrorCode::LookingOnly, message: message.to_owned() });
+                }
+                WriteAccess::Until(end) => *until = end.min(*until),
+                WriteAccess::Always => {}
+            }
         }
+        *locked(&self.own_capture) = until;
         let mut cache = self.cache();
-        cache.capture_until = for_ms.map(|ms| Instant::now() + Duration::from_millis(ms.min(CAPTURE_MAX_MS)));
+        cache.capture_until = until;
         cache.capture_error = None;
         cache.revision += 1;
         Ok(done(if for_ms.is_some() { "Live capture is on." } else { "Live capture is off." }.to_owned()))

@@ -1,12 +1,17 @@
-//! The remote connections that this process has opened, by address. Passwords are stored only here, in memory.
+//! The remote connections that this process has opened, by window and address. Passwords are stored only here, in memory.
+//!
+//! A browser tab identifies itself with a random window ID. Its passwords and write access are its own, and both end when it stops
+//! sending requests. Requests without an ID, which come from the desktop app's window or a script, count as one window that never
+//! expires.
 
 use crate::api::request::OpenConnection;
 use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, ParsedAddress};
 use crate::remote::connection::{Connection, locked};
-use onceover_backend::{Backend, Error, Guarded};
+use onceover_backend::{Backend, Error, Guarded, WriteAccess};
 use onceover_connect::{AddressError, ServerUrl};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant};
 
 /// Connects to a server. Tests replace it.
 type Opener = fn(ServerUrl) -> Opening;
@@ -15,16 +20,45 @@ type Opening = std::pin::Pin<Box<dyn Future<Output = Result<Guarded, Error>> + S
 /// Placeholder for a startup address that cannot be parsed and may contain a password.
 const INVALID: &str = "(invalid address)";
 
-/// The set of open connections. Clones share it.
+/// A window loses its write access after this long without a request. Browsers run the timers of a hidden tab once a minute.
+const WRITE_ACCESS_IDLE_MAX: Duration = Duration::from_secs(90);
+/// A window's connection is closed, and its password forgotten, after this long without a request.
+const CONNECTION_IDLE_MAX: Duration = Duration::from_secs(900);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(30);
+/// Opening one more closes the connection that has been unused the longest.
+const CONNECTIONS_MAX: usize = 32;
+
+type WindowId = Option<String>;
+/// Open connections, by window and redacted address.
+type Entries = BTreeMap<(WindowId, String), Entry>;
+
+/// The set of open connections, as one window sees it. Clones share the set.
 #[derive(Clone, Default)]
-pub struct Connections(Arc<Shared>);
+pub struct Connections {
+    shared: Arc<Shared>,
+    window: WindowId,
+}
+
+#[derive(Clone)]
+struct Login {
+    url: ServerUrl,
+    /// Whether the window supplied a password, which other windows must not use.
+    is_private: bool,
+}
+
+struct Entry {
+    connection: Arc<Connection>,
+    login: Login,
+    used_at: Instant,
+}
 
 #[derive(Default)]
 struct Shared {
     opener: Option<Opener>,
-    open: Mutex<BTreeMap<String, Arc<Connection>>>,
-    /// Credentials, by redacted address.
-    logins: Mutex<BTreeMap<String, Result<ServerUrl, AddressError>>>,
+    open: Mutex<Entries>,
+    expiry_thread: OnceLock<()>,
+    /// The addresses that the program was started with, including their passwords, by redacted address.
+    startup_logins: Mutex<BTreeMap<String, Result<ServerUrl, AddressError>>>,
     /// The redacted address that the UI should open first.
     startup_address: Mutex<Option<String>>,
 }
@@ -38,11 +72,17 @@ impl Connections {
 
     fn with_opener(opener: Opener, startup_address: Option<String>) -> Connections {
         let shared = Shared { opener: Some(opener), ..Shared::default() };
-        let connections = Connections(Arc::new(shared));
+        let connections = Connections { shared: Arc::new(shared), window: None };
         if let Some(address) = startup_address {
             connections.set_startup_address(&address);
         }
         connections
+    }
+
+    /// Returns the same set for the window with this ID.
+    #[must_use]
+    pub fn for_window(&self, id: &str) -> Connections {
+        Connections { shared: Arc::clone(&self.shared), window: Some(id.to_owned()) }
     }
 
     /// Sets the address that the UI opens when it next requests the connections view.
@@ -50,14 +90,14 @@ impl Connections {
         // Opening this placeholder reports what is wrong with the address, without showing it.
         let url = ServerUrl::parse(address);
         let redacted = url.as_ref().map_or_else(|_| INVALID.to_owned(), ServerUrl::to_string);
-        locked(&self.0.logins).insert(redacted.clone(), url);
-        *locked(&self.0.startup_address) = Some(redacted);
+        locked(&self.shared.startup_logins).insert(redacted.clone(), url);
+        *locked(&self.shared.startup_address) = Some(redacted);
     }
 
     /// Returns whether connections are allowed. The first call also returns the startup address.
     pub fn view(&self, read_only: bool) -> ConnectionsView {
-        let allowed = self.0.opener.is_some() && !read_only;
-        ConnectionsView { asked: locked(&self.0.startup_address).take().filter(|_| allowed), allowed }
+        let allowed = self.shared.opener.is_some() && !read_only;
+        ConnectionsView { asked: locked(&self.shared.startup_address).take().filter(|_| allowed), allowed }
     }
 
     /// Opens a connection, or reuses one that is open and responding.
@@ -66,41 +106,102 @@ impl Connections {
     /// The server is unreachable or rejects the credentials.
     pub async fn open(&self, request: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
         let OpenConnection { address, password } = request;
-        let Some(opener) = self.0.opener.filter(|_| !read_only) else {
+        let Some(opener) = self.shared.opener.filter(|_| !read_only) else {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
         };
-        let startup = locked(&self.0.logins).get(INVALID).filter(|_| address == INVALID).cloned();
-        let url = startup.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
+        let startup_login = |address: &str| locked(&self.shared.startup_logins).get(address).cloned();
+        let invalid = startup_login(&address).filter(|_| address == INVALID);
+        let url = invalid.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
         let redacted = url.to_string();
-        let has_no_password = password.is_none() && !url.has_secret();
-        // Try the password that worked before.
-        let login =
-            if has_no_password { locked(&self.0.logins).get(&redacted).cloned().and_then(Result::ok) } else { None };
-        let is_new = login.is_none();
-        let login = login.unwrap_or_else(|| url.or_password(password));
-        let existing = locked(&self.0.open).get(&redacted).cloned();
-        if let Some(open) = existing.filter(|open| !is_new && open.cache().outage().is_none()) {
-            open.reopen();
-            return Ok(ConnectionOpened { address: redacted, title: open.backend.title().to_owned() });
-        }
-        let backend = opener(login.clone()).await?;
-        let title = backend.title().to_owned();
-        locked(&self.0.logins).insert(redacted.clone(), Ok(login));
-        locked(&self.0.open).insert(redacted.clone(), Arc::new(Connection::new(redacted.clone(), backend)));
-        Ok(ConnectionOpened { address: redacted, title })
+        let opened =
+            |open: &Connection| ConnectionOpened { address: redacted.clone(), title: open.backend.title().to_owned() };
+        let login = if password.is_some() || url.has_secret() {
+            Login { url: url.or_password(password), is_private: true }
+        } else {
+            let startup = startup_login(&redacted).and_then(Result::ok);
+            match self.find(&redacted) {
+                // A second start of the program may have supplied another password.
+                Some((_, login)) if !login.is_private && startup.as_ref().is_some_and(|url| *url != login.url) => {
+                    Login { url: startup.unwrap_or(url), is_private: false }
+                }
+                Some((open, _)) if open.cache().outage().is_none() => {
+                    open.reopen();
+                    return Ok(opened(&open));
+                }
+                Some((_, login)) => login,
+                None => Login { url: startup.unwrap_or(url), is_private: false },
+            }
+        };
+        let connection = Arc::new(Connection::new(redacted.clone(), opener(login.url.clone()).await?));
+        self.insert(&mut locked(&self.shared.open), &redacted, Arc::clone(&connection), login);
+        Ok(opened(&connection))
     }
 
     /// Returns an open connection.
     ///
     /// # Errors
-    /// This process has not opened the address.
+    /// This window has not opened the address, or its connection has expired.
     pub fn get(&self, address: &str) -> Result<Arc<Connection>, ApiError> {
-        locked(&self.0.open).get(address).cloned().ok_or_else(|| ApiError {
+        self.find(address).map(|(connection, _)| connection).ok_or_else(|| ApiError {
             code: ApiErrorCode::NotOpen,
-            message: format!("No connection to {address} has been opened since Onceover started."),
+            message: format!("This window has no open connection to {address}."),
         })
     }
+
+    /// Returns this window's connection. Without one, shares a connection that another window opened without a password.
+    fn find(&self, address: &str) -> Option<(Arc<Connection>, Login)> {
+        let (mut entries, now) = (locked(&self.shared.open), Instant::now());
+        expire(&mut entries, now);
+        if let Some(own) = entries.get_mut(&(self.window.clone(), address.to_owned())) {
+            own.used_at = now;
+            return Some((Arc::clone(&own.connection), own.login.clone()));
+        }
+        let public = entries.iter().filter(|((_, other), entry)| other == address && !entry.login.is_private);
+        let (_, entry) = public.max_by_key(|(_, entry)| entry.used_at)?;
+        let (connection, login) = (Arc::new(entry.connection.share()), entry.login.clone());
+        self.insert(&mut entries, address, Arc::clone(&connection), login.clone());
+        Some((connection, login))
+    }
+
+    fn insert(&self, entries: &mut Entries, address: &str, connection: Arc<Connection>, login: Login) {
+        let entry = Entry { connection, login, used_at: Instant::now() };
+        let mut closed = entries.insert((self.window.clone(), address.to_owned()), entry);
+        if entries.len() > CONNECTIONS_MAX {
+            let oldest = entries.iter().min_by_key(|(_, entry)| entry.used_at).map(|(name, _)| name.clone());
+            closed = oldest.and_then(|name| entries.remove(&name));
+        }
+        if let Some(closed) = closed {
+            closed.connection.revoke_write_access();
+        }
+        if self.window.is_some() {
+            self.shared.expiry_thread.get_or_init(|| self.start_expiry_thread());
+        }
+    }
+
+    /// Closes abandoned connections even if no further request arrives. The thread ends when the set is dropped.
+    fn start_expiry_thread(&self) {
+        let shared = Arc::downgrade(&self.shared);
+        // Without the thread, connections still expire with the next request.
+        let _ = std::thread::Builder::new().name("connection-expiry".to_owned()).spawn(move || {
+            loop {
+                std::thread::sleep(EXPIRY_INTERVAL);
+                let Some(shared) = shared.upgrade() else { return };
+                expire(&mut locked(&shared.open), Instant::now());
+            }
+        });
+    }
+}
+
+/// Revokes the write access of windows that have stopped sending requests, and later closes their connections.
+fn expire(entries: &mut Entries, now: Instant) {
+    entries.retain(|(window, _), entry| {
+        let idle = if window.is_some() { now.saturating_duration_since(entry.used_at) } else { Duration::ZERO };
+        if idle >= WRITE_ACCESS_IDLE_MAX && entry.connection.backend.write_access() != WriteAccess::Denied {
+            entry.connection.revoke_write_access();
+        }
+        idle < CONNECTION_IDLE_MAX
+    });
 }
 
 /// Parses an address for the connection form, without connecting.

@@ -51,6 +51,48 @@ async fn a_password_is_remembered_while_the_program_runs() {
 }
 
 #[tokio::test]
+async fn a_password_belongs_to_the_window_that_entered_it() {
+    let connections = Connections::with_opener(opener, None);
+    let (first, second) = (connections.for_window("first"), connections.for_window("second"));
+    assert!(first.open(request("shop", Some("right")), false).await.is_ok());
+    for other in [&second, &connections] {
+        assert_eq!(other.get("shop").map(drop).map_err(|error| error.code), Err(ApiErrorCode::NotOpen));
+        let opened = other.open(request("shop", None), false).await;
+        assert_eq!(opened.map(drop).map_err(|error| error.code), Err(ApiErrorCode::Password));
+    }
+    assert!(first.open(request("shop", None), false).await.is_ok());
+}
+
+#[tokio::test]
+async fn write_access_and_login_end_when_a_window_goes_silent() {
+    let connections = Connections::with_opener(opener, Some("redis://:right@shop".to_owned()));
+    let tab = connections.for_window("tab");
+    let access = |window: &Connections| window.get("redis://shop").map(|open| open.backend.write_access()).ok();
+    for window in [&connections, &tab] {
+        assert!(window.open(request("redis://shop", None), false).await.is_ok());
+        assert_eq!(access(window), Some(WriteAccess::Denied), "another window's access is not shared");
+        window.get("redis://shop").expect("it is open").backend.set_write_access(WriteAccess::Always);
+    }
+    let wait = |time: Duration| expire(&mut locked(&connections.shared.open), Instant::now() + time);
+    wait(WRITE_ACCESS_IDLE_MAX / 2);
+    assert_eq!(access(&tab), Some(WriteAccess::Always));
+    wait(WRITE_ACCESS_IDLE_MAX);
+    assert_eq!((access(&tab), access(&connections)), (Some(WriteAccess::Denied), Some(WriteAccess::Always)));
+    assert!(tab.open(request("private", Some("right")), false).await.is_ok());
+    wait(CONNECTION_IDLE_MAX);
+    assert!(tab.open(request("private", None), false).await.is_err(), "the password is forgotten");
+}
+
+#[tokio::test]
+async fn the_least_recently_used_connection_is_closed_at_the_limit() {
+    let connections = Connections::with_opener(opener, None);
+    for number in 0..=CONNECTIONS_MAX {
+        assert!(connections.open(request(&format!("shop{number}"), Some("right")), false).await.is_ok());
+    }
+    assert!(connections.get("shop0").is_err() && connections.get("shop1").is_ok());
+}
+
+#[tokio::test]
 async fn the_ui_starts_at_the_startup_address() {
     let connections = Connections::with_opener(opener, Some("redis://:right@shop".to_owned()));
     let address = connections.view(false).asked.expect("the value is present");

@@ -198,10 +198,10 @@ pub enum ConnectionRequest {
     Poll,
     /// Sends a job's add again.
     ReplayJob(ReplayJob),
-    /// Starts live capture for this long, or stops it if `forMs` is absent.
+    /// Starts live capture for this long, or stops it if `forMs` is absent. Starting it needs write permission.
     #[serde(rename = "watch")]
     Capture { for_ms: Option<u64> },
-    /// Allows or forbids changes. Without `forMs`, permission lasts until the program exits.
+    /// Allows or forbids changes from this window. Without `forMs`, permission lasts until the window leaves the connection.
     AllowChanges { allowed: bool, for_ms: Option<u64> },
 }
 
