@@ -8,7 +8,7 @@ import threading
 
 from bunqueue_servers import TOKEN, Postgres, Server
 from kit.broker import Broker, program
-from kit.checks import Checks, contains, same, until
+from kit.checks import PATIENCE_S, Checks, contains, same, until
 
 checks = Checks("bunqueue")
 
@@ -75,6 +75,22 @@ def history(server, push):
         until("they are counted", lambda: ended() == (1, 2))
         errors = broker.rpc({"type": "hotspots", "at": at, "queue": "past", "from": 0, "to": 2**50})["errors"]
         same([(error["parts"], error["jobs"]) for error in errors], [(["no ", ""], 2)])
+
+
+@checks
+def too_many_to_follow(server, push):
+    """following more queues than the limit says which are left out"""
+    for number in range(51):
+        push("PUSH", queue=f"many-{number:02}", name="n", data={})
+    until("the server knows them", lambda: sum(queue.startswith("many-") for queue in server.wire.call("ListQueues")["queues"]) == 51)
+    command = [program(), "adds", server.url, "--follow", "--json"]
+    with subprocess.Popen(command, env={"AUTH_TOKENS": TOKEN}, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as follower:
+        watchdog = threading.Timer(PATIENCE_S, follower.kill)
+        watchdog.start()
+        note = next((line for line in follower.stderr if "incomplete" in line), "")
+        watchdog.cancel()
+        follower.terminate()
+    contains(note, "Skipped queue many-", "only 50 queues are followed")
 
 
 def main():

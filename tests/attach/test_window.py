@@ -103,6 +103,39 @@ def watches_closely(fresh):
 
 
 @checks
+def permission_ends(fresh):
+    """write permission belongs to one tab, and ends when the tab reloads or leaves the connection"""
+    window, redis, _ = fresh()
+    window.connect(redis)
+    window.click("production.no")
+    other = window.page.context.new_page()
+    for leave in (window.page.reload, lambda: (window.page.keyboard.press("Control+o"), window.page.go_back())):
+        window.click("header.changes")
+        window.click("allow.confirm")
+        window.see("header.changes", allowed="yes")
+        other.goto(window.page.url)
+        same(other.get_by_test_id("header.changes").get_attribute("data-allowed"), "no")
+        leave()
+        window.see("header.changes", allowed="no")
+    other.close()
+
+
+@checks
+def denied_scan(fresh):
+    """lists that cannot be read say so, instead of looking empty"""
+    window, redis, _ = fresh()
+    redis("ACL", "SETUSER", "ada", "on", ">word", "~*", "+@all", "-scan")
+    window.see("header.places")
+    window.page.keyboard.press("Control+o")
+    window.at("connect.address").fill(f"redis://ada:word@127.0.0.1:{redis.port}")
+    window.click("connect.look")
+    for screen, noun in (("keys", "key"), ("queues", "queue"), ("adds", "add")):
+        window.click(f"nav.{screen}")
+        window.page.get_by_test_id("banner.incomplete").filter(has_text=f"The {noun} list is incomplete").wait_for()
+        contains(window.text("banner.incomplete"), "scan")
+
+
+@checks
 def goes_on(fresh):
     """while the server is away the last rows stay, and the page goes on by itself"""
     window, redis, _ = fresh()

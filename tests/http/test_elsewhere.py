@@ -124,7 +124,11 @@ def only_looking(_):
         same((status, json.loads(settings)["authTokens"], json.loads(settings)["readOnly"]), (200, [], True))
         same(ask(place, "POST", "/rpc", PAUSE, token=look)[0], 403)
         same(ask(place, "GET", "/queues", token=look)[0], 200)
-        same(ask(place, "POST", "/commands/ListQueues", {}, token=look)[0], 200)
+        # GetJob lacks its ID, which is not a permission error.
+        for query in ("ListQueues", "ListAdds", "GetDeduplicationRule", "ListDeduplicationRules", "GetGroupsJobsCount", "IsGroupPaused", "GetJob"):
+            same((query, ask(place, "POST", f"/commands/{query}", {"queue": "q"}, token=look)[0]), (query, 200))
+        for change in ("Pause", "PauseGroup", "RemoveDeduplicationRule", "Cancel", "CompactMemory", "PULL"):
+            same((change, ask(place, "POST", f"/commands/{change}", {"queue": "q"}, token=look)[0]), (change, 403))
         for path in ("/queues/q/jobs", "/commands/PUSH", "/commands/Nonsense"):
             same(ask(place, "POST", path, {"queue": "q"}, token=look)[0], 403)
         same(ask(place, "POST", "/commands/PUSH", {"queue": "q"}, token=broker.token)[0], 200)

@@ -1,9 +1,11 @@
 //! The backend for a bunqueue server. bunqueue has no key list and no add log, and its response to an add has only a job ID, so
 //! this crate derives keys and decisions from jobs and events.
 
+mod background;
 mod keys;
 mod live;
 
+use crate::background::Background;
 use crate::keys::KeyPages;
 use crate::live::LiveAdds;
 use onceover_backend::{
@@ -18,11 +20,18 @@ const NO_ADD_LOG: &str =
 /// A connection to a bunqueue server.
 pub struct Bunqueue {
     client: Client,
+    /// Key scans and bulk changes can wait a minute for the rate limit, so each has a connection that other requests do not use.
+    scan_client: Client,
+    bulk_client: Client,
 }
 
 impl Bunqueue {
     pub fn new(client: Client) -> Bunqueue {
-        Bunqueue { client }
+        Bunqueue { scan_client: client.with_own_connection(), bulk_client: client.with_own_connection(), client }
+    }
+
+    fn client_for_change(&self, items: usize) -> &Client {
+        if items > 1 { &self.bulk_client } else { &self.client }
     }
 }
 
@@ -44,7 +53,7 @@ impl Backend for Bunqueue {
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
-        Box::new(KeyPages::new(&self.client, queue))
+        Box::new(Background::new(Box::new(KeyPages::new(&self.scan_client, queue))))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
@@ -131,6 +140,6 @@ impl Backend for Bunqueue {
     }
 
     async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
-        self.client.change_jobs(jobs, change).await
+        self.client_for_change(jobs.len()).change_jobs(jobs, change).await
     }
 }

@@ -2,9 +2,9 @@
 //! or matched.
 
 use crate::keys::key_of_job;
-use onceover_backend::{Add, Decision, Error, Page, Pages, QueueName, async_trait};
+use onceover_backend::{Add, Decision, Error, ErrorKind, Omission, Page, Pages, QueueName, async_trait};
 use onceover_client::{Client, Subscription};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 /// Each queue needs its own connection.
@@ -22,12 +22,27 @@ pub struct LiveAdds {
     subscriptions: BTreeMap<QueueName, Subscription>,
     queues_read_at: Option<Instant>,
     received: u64,
+    /// Adds that were received but not yet returned, because a request failed.
+    pending: Vec<Add>,
+    /// The queues beyond [`QUEUES_MAX`].
+    unfollowed: Vec<QueueName>,
+    /// The queues whose subscription was lost at some time.
+    interrupted: BTreeSet<QueueName>,
 }
 
 impl LiveAdds {
     pub fn new(client: &Client, queue: Option<&str>) -> LiveAdds {
         let (client, queue) = (client.clone(), queue.map(str::to_owned));
-        LiveAdds { client, queue, subscriptions: BTreeMap::new(), queues_read_at: None, received: 0 }
+        LiveAdds {
+            client,
+            queue,
+            subscriptions: BTreeMap::new(),
+            queues_read_at: None,
+            received: 0,
+            pending: Vec::new(),
+            unfollowed: Vec::new(),
+            interrupted: BTreeSet::new(),
+        }
     }
 
     /// Subscribes to new queues, and again to those whose connection was lost.
@@ -35,13 +50,31 @@ impl LiveAdds {
         if self.queues_read_at.is_some_and(|at| at.elapsed() < QUEUE_REFRESH_INTERVAL) {
             return Ok(());
         }
-        for queue in self.client.queue_names(self.queue.as_deref()).await?.into_iter().take(QUEUES_MAX) {
-            if !self.subscriptions.contains_key(&queue) {
+        let queues: BTreeSet<QueueName> = self.client.queue_names(self.queue.as_deref()).await?.into_iter().collect();
+        self.unfollowed.clear();
+        for queue in queues {
+            if self.subscriptions.contains_key(&queue) {
+                continue;
+            }
+            if self.subscriptions.len() < QUEUES_MAX {
                 let subscription = self.client.connection().subscribe(&queue.name).await?;
                 self.subscriptions.insert(queue, subscription);
+            } else {
+                self.unfollowed.push(queue);
             }
         }
         self.queues_read_at = Some(Instant::now());
+        Ok(())
+    }
+
+    /// Describes as many adds as the limits of one page allow.
+    async fn describe_first(&self, adds: &mut [Add]) -> Result<(), Error> {
+        let mut bytes = 0;
+        for add in adds.iter_mut().take(JOB_LOOKUPS_MAX) {
+            if bytes < JOB_BYTES_MAX {
+                bytes += self.describe(add).await?;
+            }
+        }
         Ok(())
     }
 
@@ -66,7 +99,7 @@ impl LiveAdds {
 impl Pages<Add> for LiveAdds {
     async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
         self.subscribe().await?;
-        let mut rows = Vec::new();
+        let mut rows = std::mem::take(&mut self.pending);
         self.subscriptions.retain(|queue, subscription| {
             let (events, is_open) = subscription.take();
             for event in events {
@@ -76,16 +109,38 @@ impl Pages<Add> for LiveAdds {
             }
             if !is_open {
                 self.queues_read_at = None;
+                self.interrupted.insert(queue.clone());
             }
             is_open
         });
-        let mut bytes = 0;
-        for add in rows.iter_mut().take(JOB_LOOKUPS_MAX) {
-            if bytes < JOB_BYTES_MAX {
-                bytes += self.describe(add).await?;
-            }
+        if let Err(error) = self.describe_first(&mut rows).await {
+            self.pending = rows;
+            return Err(error);
         }
         rows.sort_by_key(|add| add.at);
         Ok(Some(Page { rows, scanned: self.received, total: None }))
     }
+
+    fn omissions(&self) -> Vec<Omission> {
+        let omission = |prefix: &str, queues: Vec<&QueueName>, reason: String| {
+            let part = format!("{prefix}{}", name_queues(&queues)?);
+            Some(Omission::Unreadable { part, error: Error::new(ErrorKind::Other, reason) })
+        };
+        let limit = format!(
+            "bunqueue needs a connection for each queue, so only {QUEUES_MAX} queues are followed. To follow another, run \
+             `onceoverd adds --follow` with `--queue`."
+        );
+        let lost = "The event subscription was interrupted, and bunqueue does not resend events.".to_owned();
+        let omissions = [
+            omission("", self.unfollowed.iter().collect(), limit),
+            omission("any adds during an interruption in ", self.interrupted.iter().collect(), lost),
+        ];
+        omissions.into_iter().flatten().collect()
+    }
+}
+
+/// Names the first queue and counts the others. Returns `None` if there are none.
+fn name_queues(queues: &[&QueueName]) -> Option<String> {
+    let (first, others) = queues.split_first()?;
+    Some(if others.is_empty() { format!("queue {first}") } else { format!("queue {first} and {} more", others.len()) })
 }

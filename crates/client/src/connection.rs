@@ -43,6 +43,11 @@ impl Connection {
         Connection { address, transport: Mutex::new(None) }
     }
 
+    /// Returns another connection to the same address.
+    pub(crate) fn duplicate(&self) -> Connection {
+        Connection::new(self.address.clone())
+    }
+
     pub(crate) fn endpoint(&self) -> String {
         self.address.endpoint()
     }

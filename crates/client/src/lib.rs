@@ -76,6 +76,13 @@ impl Client {
         Ok(Client { connection: Arc::new(connection), cache: Arc::default(), kind, title })
     }
 
+    /// Returns a client with the same cache and its own connection, which opens on first use. Long tasks use one, so that other
+    /// requests do not wait behind them.
+    #[must_use]
+    pub fn with_own_connection(&self) -> Client {
+        Client { connection: Arc::new(self.connection.duplicate()), ..self.clone() }
+    }
+
     pub fn kind(&self) -> ServerKind {
         self.kind
     }

@@ -210,6 +210,7 @@ const TYPES: &[Exported] = &types![
     ConnectionProblem,
     ConnectionView,
     ConnectionsView,
+    IncompleteList,
     StuckKeys,
 ];
 

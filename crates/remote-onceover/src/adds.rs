@@ -1,6 +1,6 @@
 //! Reads the add log with `ListAdds`.
 
-use onceover_backend::{Add, AddsMode, Content, Decision, Error, Page, Pages, async_trait};
+use onceover_backend::{Add, AddsMode, Content, Decision, Error, ErrorKind, Omission, Page, Pages, async_trait};
 use onceover_client::{Client, parse};
 use serde_json::{Value, json};
 
@@ -14,11 +14,13 @@ pub struct AddPages {
     mode: AddsMode,
     /// The sequence number that the next page starts after.
     cursor: Option<u64>,
+    /// Whether the broker has dropped new adds from its log before they were read.
+    has_gap: bool,
 }
 
 impl AddPages {
     pub fn new(client: &Client, queue: Option<&str>, mode: AddsMode) -> AddPages {
-        AddPages { client: client.clone(), queue: queue.map(str::to_owned), mode, cursor: None }
+        AddPages { client: client.clone(), queue: queue.map(str::to_owned), mode, cursor: None, has_gap: false }
     }
 
     /// Returns the newest adds between two sequence numbers, and the newest sequence number in the log.
@@ -43,6 +45,10 @@ impl AddPages {
             }
             adds.append(&mut older);
         }
+        if newest.is_some_and(|newest| newest > after + PAGE_ADDS_MAX) {
+            let next = json!({ "cmd": "ListAdds", "after": after, "before": after + 2, "limit": 1 });
+            self.has_gap |= self.client.connection().query(next).await?["data"]["adds"][0].is_null();
+        }
         adds.reverse();
         self.cursor = newest;
         Ok(adds)
@@ -62,6 +68,11 @@ impl Pages<Add> for AddPages {
             }
         };
         Ok(Some(Page { rows, scanned: 0, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        let error = Error::new(ErrorKind::Other, "The broker dropped them from its add log before they were read.");
+        self.has_gap.then(|| Omission::Unreadable { part: "some adds".to_owned(), error }).into_iter().collect()
     }
 }
 

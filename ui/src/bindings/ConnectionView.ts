@@ -4,6 +4,7 @@ import type { CapabilitiesView } from "./CapabilitiesView";
 import type { CaptureStatus } from "./CaptureStatus";
 import type { ConnectionList } from "./ConnectionList";
 import type { ConnectionProblem } from "./ConnectionProblem";
+import type { IncompleteList } from "./IncompleteList";
 import type { KeyScan } from "./KeyScan";
 import type { StuckKeys } from "./StuckKeys";
 
@@ -50,4 +51,8 @@ trouble: ConnectionProblem | null,
 /**
  * Absent if no key is stuck.
  */
-stuck: StuckKeys | null, pass: KeyScan, };
+stuck: StuckKeys | null, pass: KeyScan, 
+/**
+ * The lists of keys, adds and queues that lack rows. Pages of jobs and schedules have their own note.
+ */
+incomplete?: Array<IncompleteList>, };

@@ -44,4 +44,8 @@ found: SearchMatch | null,
 /**
  * The payload's size, if it is too large to load with a list from a remote server.
  */
-largeBytes: number | null, };
+largeBytes: number | null, 
+/**
+ * Whether `attemptsMade` is a placeholder, because the server did not report it.
+ */
+attemptsUnknown?: boolean, };

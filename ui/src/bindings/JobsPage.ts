@@ -26,4 +26,8 @@ counts: JobCounts,
 /**
  * Set if a search reached its time limit before it filled the page. `next` continues the search.
  */
-note: string | null, };
+note: string | null, 
+/**
+ * Whether `counts` are only lower bounds, because the server did not report all of them.
+ */
+countsUnknown?: boolean, };

@@ -32,4 +32,8 @@ workers: number | null, paused: boolean, limits: QueueLimits,
 /**
  * A short warning, such as `no workers`.
  */
-note: string | null, rule: ActiveRule | null, config: QueueConfig, can: Array<ActionStatus>, };
+note: string | null, rule: ActiveRule | null, config: QueueConfig, can: Array<ActionStatus>, 
+/**
+ * The fields, such as `failed` or `paused`, that the server did not report. Their values are placeholders.
+ */
+unknown?: Array<string>, };

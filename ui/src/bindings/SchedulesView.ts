@@ -13,4 +13,8 @@ total: number, hidden: number,
 /**
  * The source and version of the time zone database.
  */
-zoneRules: string, rows: Array<ScheduleRow>, next: string | null, };
+zoneRules: string, rows: Array<ScheduleRow>, next: string | null, 
+/**
+ * Explains why the list is incomplete.
+ */
+note?: string, };

@@ -5,7 +5,7 @@
   import { perform } from '../lib/actions';
   import { clock } from '../lib/format';
   import { live } from '../lib/live.svelte';
-  import { here, nameOf as placeName, places, setProduction, visit } from '../lib/places.svelte';
+  import { here, incompleteNote, nameOf as placeName, places, setProduction, visit } from '../lib/places.svelte';
   import { goAt, route } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
@@ -18,6 +18,7 @@
   const broker = $derived(live.overview?.broker);
   const place = $derived(here());
   const away = $derived(live.overview?.place?.trouble);
+  const incomplete = $derived(incompleteNote(route.place.screen));
   const known = $derived(places.recent.some((one) => one.address === place?.address));
   const shell = theHost().shell;
   const trouble = $derived(live.overview?.storageTrouble ?? null);
@@ -99,6 +100,9 @@
     <button class="btn" type="button" data-testid="production.yes" onclick={() => setProduction(true)}>Yes</button>
     <button class="btn" type="button" data-testid="production.no" onclick={() => setProduction(false)}>No</button>
   </Banner>
+{/if}
+{#if incomplete}
+  <Banner kind="warn" testid="banner.incomplete"><span><Sentence text={incomplete} /></span></Banner>
 {/if}
 {#each notices as notice (nameOf(notice))}
   <Banner kind="warn" testid="banner.notice">

@@ -348,6 +348,7 @@
           what={p.what}
           filtered={filter !== '' || chip !== '' || narrowed}
           hidden={page?.hidden ?? 0}
+          partial={route.place.at !== undefined && p.pager.note !== null}
           onclear={clearFilter}
         >
           {@render p.nothing()}

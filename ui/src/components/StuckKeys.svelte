@@ -3,6 +3,7 @@
   import { bulk } from '../keys/keyActions.svelte';
   import { count, plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import { incompleteNote } from '../lib/places.svelte';
   import { route, setParams } from '../lib/route.svelte';
   import Icon from './Icon.svelte';
   import Sentence from './Sentence.svelte';
@@ -55,7 +56,7 @@
     {/if}
     <span class="cut num" title={place.pass.text}>{place.pass.text}</span>
   </div>
-{:else if place && !stuck && place.pass.done && live.overview && live.overview.counts.keys > 0}
+{:else if place && !stuck && place.pass.done && !incompleteNote('keys') && live.overview && live.overview.counts.keys > 0}
   <div class="line" data-testid="keys.pass">
     <span class="good"><Icon name="check" /></span>
     <span class="num">No stuck keys ({count(live.overview.counts.keys)} checked)</span>

@@ -84,7 +84,9 @@
 <h3>Job</h3>
 <dl class="facts-list">
   <dt>Attempts</dt>
-  <dd data-testid="jobs.attempts">{row.attemptsMade}{row.attemptsMax === null ? '' : ` of ${row.attemptsMax}`}</dd>
+  <dd data-testid="jobs.attempts">
+    {row.attemptsUnknown ? 'unknown' : row.attemptsMade}{row.attemptsMax === null ? '' : ` of ${row.attemptsMax}`}
+  </dd>
   <dt>Stalls</dt>
   <dd class:warn={row.stalls > 0} data-testid="jobs.stalls">
     {row.stalls === 0 ? 'none' : `lost its worker or lock ${plural(row.stalls, 'time')}`}

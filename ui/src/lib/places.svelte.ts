@@ -210,3 +210,8 @@ export async function mayChange(target = currentTarget()): Promise<boolean> {
   if (yes) await allowChanges(target);
   return yes;
 }
+
+/** Explains why the current connection's list of keys, adds or queues lacks rows. */
+export function incompleteNote(list: string): string | undefined {
+  return live.overview?.place?.incomplete?.find((one) => one.list === list)?.text;
+}

@@ -84,7 +84,11 @@ async function post(path: string, body: unknown, keepalive = false): Promise<Res
       credentials: 'omit',
       cache: 'no-store',
       keepalive,
-      headers: { 'content-type': 'application/json', authorization: `Bearer ${session()}`, 'x-onceover-window': windowId },
+      headers: {
+        'content-type': 'application/json',
+        authorization: `Bearer ${session()}`,
+        'x-onceover-window': windowId,
+      },
       body: JSON.stringify(body),
     });
   } catch {

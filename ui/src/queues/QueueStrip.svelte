@@ -31,8 +31,10 @@
           >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}
       {#if rateOf(row)}<span class="t2">rate limit: {rateOf(row)}</span>{/if}
-      {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>{/if}
-      <span class="t2">{plural(row.keys, 'key')} held</span>
+      {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>
+      {:else}<span class="t3">workers unknown</span>{/if}
+      {#if row.unknown?.includes('paused')}<span class="t3">paused state unknown</span>{/if}
+      <span class="t2">{row.unknown?.includes('keys') ? 'at least ' : ''}{plural(row.keys, 'key')} held</span>
       {#if row.oldestWaitingAt !== null}<span class="t2"
           >oldest waiting job: {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
         >{/if}

@@ -11,6 +11,7 @@
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
+  import Unknown from '../components/Unknown.svelte';
   import WordMark from '../components/WordMark.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import { JOB_ACTIONS, byState } from '../jobs/jobActions.svelte';
@@ -112,14 +113,16 @@
     if (pager.last?.rows.some((row) => row.largeBytes !== null)) hasLargeData = true;
     if (pager.last?.rows.some((row) => row.state === 'waiting-children')) hasParents = true;
   });
-  const counts = $derived(pager.last?.counts);
+  const counts = $derived(pager.last?.countsUnknown ? undefined : pager.last?.counts);
   const chips = $derived([
     { id: '', label: 'All', n: counts?.all },
-    ...CHIPS.filter((chip) => !chip.rare || (counts?.[chip.count] ?? 0) > 0 || jobState === chip.state).map((chip) => ({
-      id: chip.state,
-      label: chip.label,
-      n: counts?.[chip.count],
-    })),
+    ...CHIPS.filter((chip) => !chip.rare || (pager.last?.counts[chip.count] ?? 0) > 0 || jobState === chip.state).map(
+      (chip) => ({
+        id: chip.state,
+        label: chip.label,
+        n: counts?.[chip.count],
+      }),
+    ),
   ]);
 
   let clearSelection = $state(0);
@@ -205,7 +208,9 @@
       {#if row.stalls > 0}<span class="warn" title="Lost its worker or lock {plural(row.stalls, 'time')}"
           ><Icon name="warn" size={12} /><span class="num">{row.stalls}</span></span
         >{/if}
-      <span class="t2 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span>
+      {#if row.attemptsUnknown}<Unknown />
+      {:else}<span class="t2 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span
+        >{/if}
     {:else if column === 'created'}<span class="t2"
         >{#if row.createdAt !== null}<Moment at={row.createdAt} ago />{/if}</span
       >

@@ -10,6 +10,7 @@
   import ListMenu from '../components/ListMenu.svelte';
   import MoreMenu from '../components/MoreMenu.svelte';
   import Sparkline from '../components/Sparkline.svelte';
+  import Unknown from '../components/Unknown.svelte';
   import { copyText } from '../lib/actions';
   import { supports } from '../lib/capabilities';
   import { secondsSince, timeSince } from '../lib/clock.svelte';
@@ -95,6 +96,11 @@
     return made + none > 0 ? `${Math.round((100 * none) / (made + none))}%` : '';
   }
 
+  function stateOf(row: QueueRow): string {
+    if (row.unknown?.includes('paused')) return 'unknown';
+    return row.paused ? 'paused' : 'running';
+  }
+
   function toggleSort(next: string) {
     if (next !== sort) setParams({ sort: next === 'name' ? '' : next, rev: '' });
     else setParams({ rev: reverse ? '' : '1' });
@@ -126,7 +132,7 @@
       {rows}
       total={rows.length}
       rowKey={(row) => row.name}
-      rowAttrs={(row) => ({ 'data-queue': row.name, 'data-state': row.paused ? 'paused' : 'running' })}
+      rowAttrs={(row) => ({ 'data-queue': row.name, 'data-state': stateOf(row) })}
       nameOf={(row) => `queue ${row.name}`}
       actions={QUEUE_ACTIONS}
       {choice}
@@ -141,6 +147,7 @@
     >
       {#snippet cell(row, column)}
         {#if column === 'name'}<Ident text={row.name} strong />
+        {:else if row.unknown?.includes(column) || (column === 'workers' && row.workers === null)}<Unknown />
         {:else if column === 'waiting'}<span title={count(row.waiting)}>{brief(row.waiting)}</span>
         {:else if column === 'active'}<span class:t3={row.active === 0}
             >{brief(row.active)}{#if row.limits.concurrency !== null}<span class="t3" title="Concurrency limit"
@@ -158,12 +165,13 @@
         {:else if column === 'oldest'}<span class="t2"
             >{row.oldestWaitingAt === null ? '' : age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
           >
-        {:else if column === 'workers'}<span class:t3={row.workers === 0}>{row.workers ?? ''}</span>
+        {:else if column === 'workers'}<span class:t3={row.workers === 0}>{row.workers}</span>
         {:else if column === 'note'}
           {#if row.paused}<span class="t2"><Icon name="pause" size={12} /> paused</span>
           {:else if row.note}<span class="warn" title="Jobs are waiting, but no worker is pulling them"
               ><Icon name="warn" size={13} /> {row.note}</span
             >{/if}
+          {#if row.unknown?.includes('paused')}<span class="t3">paused state unknown</span>{/if}
           {#if row.rule}<span class="t2" title={row.rule.text.replaceAll('`', '')}
               ><Icon name="whatif" size={12} /> has rule</span
             >{/if}
@@ -181,7 +189,8 @@
           hidden={all.length - rows.length}
           onclear={() => setParams({ q: '' })}
         >
-          <p>No queues yet. A queue is created when its first job is added.</p>
+          {#if live.overview?.place?.pass.done === false}<p>Searching for queues…</p>
+          {:else}<p>No queues yet. A queue is created when its first job is added.</p>{/if}
         </Empty>
       {/snippet}
     </DataTable>

@@ -143,6 +143,7 @@
       <button class="btn" type="button" onclick={() => pager.reset()}>Retry</button>
     </Banner>
   {/if}
+  {#if view?.note}<Banner kind="warn" testid="schedules.note"><span>{view.note}</span></Banner>{/if}
   <div class="under">
     <DataTable
       bind:this={table}
@@ -205,7 +206,13 @@
         {/if}
       {/snippet}
       {#snippet empty()}
-        <Empty what="schedules" filtered={filter !== ''} hidden={view?.all ?? 0} onclear={() => setParams({ q: '' })}>
+        <Empty
+          what="schedules"
+          filtered={filter !== ''}
+          hidden={view?.all ?? 0}
+          partial={view?.note !== undefined}
+          onclear={() => setParams({ q: '' })}
+        >
           <p>No schedules yet. Create one from a client with <code>upsertJobScheduler</code>.</p>
         </Empty>
       {/snippet}

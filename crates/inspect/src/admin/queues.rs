@@ -71,6 +71,7 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
             action_status(Action::Clean, jobs == 0, "The queue has no jobs."),
             action_status(Action::Obliterate, false, ""),
         ],
+        unknown: Vec::new(),
     }
 }
 

@@ -65,6 +65,7 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
                 zone_rules: core.engine.config().zones.rules.to_string(),
                 rows: Vec::new(),
                 next: None,
+                note: None,
             },
             next,
             local_zone,

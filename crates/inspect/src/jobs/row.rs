@@ -188,6 +188,7 @@ fn empty_page(core: &CoreView<'_>, query: &ParsedQuery) -> JobsPage {
         hidden: total_count(core.engine.counts(None)).saturating_sub(total),
         counts,
         note: None,
+        counts_unknown: false,
     }
 }
 
@@ -336,6 +337,7 @@ pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobR
         reason: job.failure().map(|failure| failure.reason.as_str().to_owned()),
         found: None,
         large_bytes: None,
+        attempts_unknown: false,
     }
 }
 

@@ -241,6 +241,24 @@ impl Token {
     }
 }
 
+/// Returns the values without wildcards that a filter requires of the field `name`, or with `None` its search words.
+pub fn literal_values(text: &str, name: Option<&str>) -> Vec<String> {
+    let mut literals = Vec::new();
+    for token in tokenize(text).unwrap_or_default().iter().filter(|token| token.characters[0] != ('-', false)) {
+        match token.field(0) {
+            None if name.is_none() => literals.push(to_text(&token.characters)),
+            Some((field, values)) if name == Some(&*field) => {
+                literals.extend(values.split(|character| *character == (',', false)).filter_map(|value| match value {
+                    [('=', false), literal @ ..] => Some(to_text(literal)),
+                    _ => (!value.contains(&('*', false))).then(|| to_text(value)),
+                }));
+            }
+            None | Some(_) => {}
+        }
+    }
+    literals
+}
+
 fn tokenize(text: &str) -> Result<Vec<Token>, ApiError> {
     let mut tokens = vec![Token::default()];
     let mut quoted = false;

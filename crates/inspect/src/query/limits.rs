@@ -49,8 +49,12 @@ pub const KEY_ALERT_ROWS_MAX: usize = 200;
 pub const KEY_TTL_MS_MAX: i64 = Millis::YEAR.0;
 /// Groups shown with a queue's limits.
 pub const GROUPS_SHOWN_MAX: usize = 200;
-/// Keys cached per remote connection (about 60 MB). Stuck keys are cached even beyond this limit.
+/// Keys that are not stuck, cached per remote connection. Further keys are only counted.
 pub const REMOTE_KEYS_MAX: usize = 200_000;
+/// Stuck keys cached per remote connection. They have their own limit so that other keys cannot crowd them out.
+pub const REMOTE_STUCK_KEYS_MAX: usize = 50_000;
+/// Keys learned from adds after which a remote connection scans early, to drop those that have been freed since.
+pub const REMOTE_UNSCANNED_KEYS_MAX: u64 = 10_000;
 /// Adds cached per remote connection.
 pub const REMOTE_ADDS_MAX: usize = 50_000;
 /// Payload bytes cached per remote add. The job has the complete payload.

@@ -22,7 +22,8 @@ impl Cache {
                     count(JobState::Waiting) + count(JobState::Prioritized)
                 },
                 ready_since: None,
-                has_worker: queue.workers.unwrap_or_default() + count(JobState::Active) > 0,
+                // Workers that the server does not report can run short jobs without ever being seen.
+                has_worker: queue.workers != Some(0) || count(JobState::Active) > 0,
                 pulled: count(JobState::Completed) + count(JobState::Failed),
                 failed: count(JobState::Failed),
                 stuck_keys: stuck.get(&queue.name).copied().unwrap_or_default(),
@@ -36,6 +37,9 @@ impl Cache {
             AlertCause::LongWait => Some("This server does not report when its jobs became ready to run.".to_owned()),
             AlertCause::FailuresRise => {
                 Some("Detected only while the number of retained failed jobs is growing.".to_owned())
+            }
+            AlertCause::NoWorker if self.queues.values().any(|queue| queue.workers.is_none()) => {
+                Some("Not detected for queues whose workers this server does not report.".to_owned())
             }
             AlertCause::StuckKeys | AlertCause::NoWorker => None,
         };

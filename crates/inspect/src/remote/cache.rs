@@ -2,11 +2,13 @@
 
 use crate::alerts::monitor::AlertMonitor;
 use crate::api::request::KeyRef;
-use crate::query::limits::{BULK_KEYS_MAX, REMOTE_KEYS_MAX};
+use crate::query::limits::BULK_KEYS_MAX;
+use crate::remote::key_limits::{KeyLimits, Tally};
 use crate::remote::log::Log;
 use crate::remote::names::Names;
+use crate::remote::omissions::Source;
 use crate::text::words::duration;
-use onceover_backend::{Add, Decision, Error, ErrorKind, Key, KeyKind, Page, Queue, QueueName};
+use onceover_backend::{Add, Decision, Error, ErrorKind, Key, KeyKind, Omission, Page, Queue, QueueName};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -16,6 +18,9 @@ use std::time::{Duration, Instant};
 const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(3);
 /// How long a freed key is still listed, with the reason.
 const FREED_KEY_RETENTION: Duration = Duration::from_secs(3);
+
+/// The statistics of freed keys are pruned each time that this many keys have been added to them.
+const STATS_PRUNE_STEP: usize = 5_000;
 
 /// Identifies a row. A key and a job ID in one queue can have the same text.
 pub type KeyName = (QueueName, String, KeyKind);
@@ -105,7 +110,11 @@ pub struct Cache {
     pub polling_since: Option<Instant>,
     outage: Option<Outage>,
     pub keys: BTreeMap<KeyName, CachedKey>,
+    pub limits: KeyLimits,
+    pub omissions: BTreeMap<Source, Vec<Omission>>,
     stats: HashMap<KeyName, Stats>,
+    /// The size of `stats` after it was last pruned.
+    pruned_stats: usize,
     pub names: Names,
     pub queues: BTreeMap<QueueName, Queue>,
     freed: VecDeque<FreedKey>,
@@ -167,13 +176,14 @@ impl Cache {
     pub fn insert_keys(&mut self, batch: Page<Key>) {
         (self.scan.scanned, self.scan.total) = (batch.scanned, batch.total);
         for key in batch.rows {
-            self.insert_key(key);
+            self.offer_key(key, true);
         }
         self.revision += 1;
     }
 
     pub fn begin_scan(&mut self) {
         self.scan = Scan { number: self.scan.number + 1, ..Scan::default() };
+        self.limits.begin_scan();
     }
 
     /// Finishes the scan and, unless there is a `note`, removes the keys that it did not find.
@@ -181,26 +191,42 @@ impl Cache {
         let scan = self.scan.number;
         if note.is_none() {
             self.keys.retain(|_, held| held.scan == scan);
+            self.limits.cached = Tally::default();
+            self.keys.values().for_each(|held| *self.limits.cached.of(&held.key) += 1);
+            self.limits.complete_scan();
         }
         (self.scan.is_done, self.scan.note) = (true, note);
         self.revision += 1;
     }
 
-    /// Stores a key. A full cache accepts a new key only if it is stuck.
+    /// Stores a key that was requested by name. In a full cache, it replaces the key that was read the longest ago.
     pub fn insert_key(&mut self, key: Key) {
         self.names.register(&key.queue);
-        let (scan, read_at, is_full) = (self.scan.number, Instant::now(), self.keys.len() >= REMOTE_KEYS_MAX);
-        let name = key_name(&key);
+        let (scan, read_at, name) = (self.scan.number, Instant::now(), key_name(&key));
         if let Some(held) = self.keys.get_mut(&name) {
             if !key.is_unchanged_since(&held.key) {
                 self.revision += 1;
             }
+            self.limits.uncount(&held.key);
+            *self.limits.cached.of(&key) += 1;
             (held.key, held.read_at, held.scan) = (key, read_at, scan);
-        } else if !is_full || key.is_stuck() {
-            self.last_id += 1;
-            self.revision += 1;
-            self.keys.insert(name, CachedKey { id: self.last_id, key, read_at, scan });
+            return;
         }
+        if !self.limits.has_room_for(&key) {
+            let alike = self.keys.iter().filter(|(_, held)| held.key.is_stuck() == key.is_stuck());
+            let oldest = alike.min_by_key(|(_, held)| held.read_at).map(|(name, _)| name.clone());
+            if let Some(evicted) = oldest.and_then(|name| self.take_key(&name)) {
+                self.limits.record_excess(&evicted.key, false);
+            }
+        }
+        *self.limits.cached.of(&key) += 1;
+        self.last_id += 1;
+        self.revision += 1;
+        self.keys.insert(name, CachedKey { id: self.last_id, key, read_at, scan });
+    }
+
+    fn take_key(&mut self, name: &KeyName) -> Option<CachedKey> {
+        self.keys.remove(name).inspect(|held| self.limits.uncount(&held.key))
     }
 
     pub fn insert_queues(&mut self, queues: Vec<Queue>) {
@@ -219,7 +245,7 @@ impl Cache {
 
     /// Removes a key, and briefly remembers why for the UI.
     pub fn remove_key(&mut self, name: &KeyName, reason: &'static str) {
-        let Some(held) = self.keys.remove(name) else { return };
+        let Some(held) = self.take_key(name) else { return };
         self.freed.retain(|freed| freed.at.elapsed() < FREED_KEY_RETENTION);
         let freed = FreedKey { name: name.clone(), generation: generation(&held.key), reason, at: Instant::now() };
         self.freed.push_front(freed);
@@ -274,7 +300,7 @@ impl Cache {
             self.names.register(&add.queue);
             // The attached key is current, however old the add is.
             if let Some(key) = add.held_key.take() {
-                self.insert_key(key);
+                self.offer_key(key, false);
             }
             if add.client.is_some() && self.log.replace(&add) {
                 self.revision += 1;
@@ -291,6 +317,16 @@ impl Cache {
                 self.stats.entry(name).or_default().record(&decision, at, count);
             }
         }
+        if self.stats.len() >= self.pruned_stats + STATS_PRUNE_STEP {
+            self.prune_stats();
+        }
+    }
+
+    /// Forgets the statistics of keys that are neither held nor in the add log.
+    fn prune_stats(&mut self) {
+        let oldest = self.log.oldest().map_or(i64::MAX, |add| add.at);
+        self.stats.retain(|name, stats| stats.last_at >= oldest || self.keys.contains_key(name));
+        self.pruned_stats = self.stats.len();
     }
 }
 

@@ -1,6 +1,7 @@
 //! Caching of keys and adds.
 
 use super::*;
+use crate::query::limits::REMOTE_ADDS_MAX;
 use crate::remote::testing::{NOW, add, key, queue};
 use onceover_backend::JobState;
 
@@ -44,4 +45,15 @@ fn adds_count_for_their_key_once() {
     cache.insert_adds(vec![duplicate.clone()], false);
     cache.insert_adds(vec![duplicate], true);
     assert_eq!((cache.stats(&(queue(), "a".to_owned(), KeyKind::Key)).deduplicated, cache.adds), (1, 1));
+}
+
+#[test]
+fn statistics_are_pruned_with_the_add_log() {
+    let mut cache = Cache::default();
+    cache.insert_key(key("0", JobState::Waiting, None));
+    let adds = (REMOTE_ADDS_MAX + 2 * STATS_PRUNE_STEP) as i64;
+    let duplicate = |n: i64| Add { decision: Decision::ExistingKey, key: Some(n.to_string()), ..add(NOW + n, "7") };
+    cache.insert_adds((0..adds).map(duplicate).collect(), false);
+    assert_eq!(cache.stats.len(), REMOTE_ADDS_MAX + 1);
+    assert_eq!(cache.stats(&(queue(), "0".to_owned(), KeyKind::Key)).deduplicated, 1, "a held key keeps its count");
 }

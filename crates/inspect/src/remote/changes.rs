@@ -10,10 +10,9 @@ use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::connection::{Connection, locked};
 use crate::remote::job::read;
-use crate::remote::jobs::{JobItem, backend_query};
+use crate::remote::jobs::{JobItem, backend_query, missing_jobs_note};
 use crate::remote::keys::state;
 use crate::remote::names::qualified_id;
-use crate::text::content::unsearched_note;
 use crate::text::words::count;
 use onceover_backend::{Backend, ErrorKind, Job, JobChange};
 use serde_json::Value;
@@ -31,13 +30,16 @@ pub async fn apply_one(connection: &Connection, action: Action, name: String) ->
 /// Applies an action to the selected jobs.
 pub async fn apply(connection: &Connection, action: Action, selection: JobSelection) -> Result<ActionResult, ApiError> {
     let change = job_change(action)?;
-    let Matches { jobs, unsearched, .. } = find(connection, selection).await?;
+    let Matches { jobs, has_more, missing } = find(connection, selection).await?;
     let report =
         require_write_access(actions::apply(&connection.backend, jobs, change, ActiveJobs::Skip, |_, _| {}).await)?;
     // Cached job lists are now out of date.
     locked(&connection.searches).clear();
     let mut message = actions::summary(&report, change);
-    if let Some(note) = unsearched_note(unsearched, "job") {
+    if has_more {
+        message += &format!(" Only the first {} matching jobs were selected.", count(BULK_JOBS_MAX as u64));
+    }
+    if let Some(note) = missing {
         message += &format!(" {note}");
     }
     let has_failed = report.has_failed() || (report.applied.is_empty() && !report.skipped.is_empty());
@@ -75,7 +77,7 @@ pub async fn preview(
     selection: JobSelection,
 ) -> Result<JobsPreview, ApiError> {
     let change = job_change(action)?;
-    let Matches { jobs, has_more, unsearched } = find(connection, selection).await?;
+    let Matches { jobs, has_more, missing } = find(connection, selection).await?;
     let more = has_more
         .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64)));
     let (capabilities, cache) = (connection.backend.capabilities(), connection.cache());
@@ -104,10 +106,7 @@ pub async fn preview(
         counts,
         keys: rows.iter().filter(|row| row.key.as_ref().is_some_and(|key| key.held)).count() as u64,
         sample: rows.into_iter().take(SAMPLE_ROWS).collect(),
-        note: more
-            .into_iter()
-            .chain(unsearched_note(unsearched, "job"))
-            .reduce(|first, second| format!("{first} {second}")),
+        note: more.into_iter().chain(missing).reduce(|first, second| format!("{first} {second}")),
     })
 }
 
@@ -116,8 +115,8 @@ struct Matches {
     jobs: Vec<Job>,
     /// More jobs match than one action takes.
     has_more: bool,
-    /// Jobs that were left out because a value that could match was not loaded.
-    unsearched: u64,
+    /// Explains why other jobs may match too.
+    missing: Option<String>,
 }
 
 /// Resolves a selection. A job from a cached list is used as it was displayed, so that a later change is detected.
@@ -142,21 +141,23 @@ async fn find(connection: &Connection, selection: JobSelection) -> Result<Matche
     };
     let filter = parse_filter(&query)?;
     let mut pages = connection.backend.jobs(backend_query(connection, &query, &filter));
+    let mut unsearched = 0;
     while let Some(batch) = pages.next().await? {
         let cache = connection.cache();
         for job in batch.rows {
             match filter.decide(&JobItem::new(&cache, &job)) {
                 Some(true) => matches.jobs.push(job.truncated(REMOTE_ROW_BYTES_MAX)),
                 Some(false) => {}
-                None => matches.unsearched += 1,
+                None => unsearched += 1,
             }
         }
         if matches.jobs.len() > BULK_JOBS_MAX {
             matches.jobs.truncate(BULK_JOBS_MAX);
-            return Ok(Matches { has_more: true, ..matches });
+            matches.has_more = true;
+            break;
         }
     }
-    Ok(matches)
+    Ok(Matches { missing: missing_jobs_note(&pages.omissions(), unsearched), ..matches })
 }
 
 fn cached_job(connection: &Connection, name: &str) -> Option<Job> {

@@ -267,6 +267,7 @@ impl Connection {
             }),
             stuck: stuck(cache),
             pass: scan_status(cache),
+            incomplete: cache.incomplete_lists(),
         }
     }
 
@@ -310,7 +311,7 @@ impl Connection {
 /// Summarizes the stuck keys, if there are any.
 fn stuck(cache: &Cache) -> Option<StuckKeys> {
     let stuck = cache.keys.iter().filter(|(_, held)| held.key.is_stuck());
-    let (mut keys, mut deduplicated, mut since) = (0, 0, i64::MAX);
+    let (mut keys, mut deduplicated, mut since) = (cache.limits.excess.stuck as u64, 0, i64::MAX);
     for (name, _) in stuck {
         let stats = cache.stats(name);
         (keys, deduplicated) = (keys + 1, deduplicated + stats.deduplicated);
@@ -339,8 +340,9 @@ fn scan_status(cache: &Cache) -> KeyScan {
         .total
         .filter(|total| *total > 0)
         .map(|total| u8::try_from((scan.scanned * 100 / total).min(100)).unwrap_or(100));
-    let text = match (&scan.note, scan.is_done, scan.total) {
-        (Some(note), _, _) => note.clone(),
+    let note = cache.missing_keys_note().filter(|_| scan.is_done).or_else(|| scan.note.clone());
+    let text = match (note, scan.is_done, scan.total) {
+        (Some(note), _, _) => note,
         (None, true, _) => format!("All keys checked ({}).", count(keys)),
         (None, false, Some(total)) if scan.scanned > 0 => {
             let scanned = count(scan.scanned.min(total));

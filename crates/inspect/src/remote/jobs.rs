@@ -11,15 +11,19 @@ use crate::remote::cache::Cache;
 use crate::remote::connection::{Connection, locked};
 use crate::remote::keys::state;
 use crate::remote::names::qualified_id;
-use crate::text::content::{text_or_size, unsearched_note};
+use crate::text::content::{incomplete_note, text_or_size};
 use crate::text::words::count;
-use onceover_backend::{Backend, Content, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Pages};
+use onceover_backend::{
+    Backend, Content, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
+};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
 /// How long results are reused. Filtered searches are more expensive, so they are kept longer.
 const LIST_MAX_AGE: Duration = Duration::from_secs(1);
 const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
+/// How long a list without a filter is read before an empty page is returned, for example across many empty queues.
+const FIRST_ROW_TIME_MAX: Duration = Duration::from_secs(3);
 /// Searches that are kept for their next pages.
 const SEARCHES_MAX: usize = 4;
 
@@ -34,6 +38,8 @@ pub struct Search {
     scanned: u64,
     /// Jobs that were left out because a value that could match was not loaded.
     unsearched: u64,
+    /// What the backend has left out so far.
+    omissions: Vec<Omission>,
     rest: Option<Box<dyn Pages<Job>>>,
 }
 
@@ -48,7 +54,9 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
     let started = Instant::now();
     while search.rows.len() <= from + limit && (limit > 0 || !filter.is_empty()) {
         let Some(rest) = &mut search.rest else { break };
-        let Some(batch) = rest.next().await? else {
+        let batch = rest.next().await?;
+        search.omissions = rest.omissions();
+        let Some(batch) = batch else {
             search.rest = None;
             break;
         };
@@ -65,7 +73,8 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
             }
         }
         drop(cache);
-        if started.elapsed() >= SEARCH_TIME_MAX {
+        let awaits_first_row = filter.is_empty() && search.rows.len() <= from;
+        if started.elapsed() >= if awaits_first_row { FIRST_ROW_TIME_MAX } else { SEARCH_TIME_MAX } {
             break;
         }
     }
@@ -77,14 +86,21 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
     Ok(page)
 }
 
+/// Explains which jobs a search left out. `unsearched` counts those that the filter could not decide.
+pub fn missing_jobs_note(omissions: &[Omission], unsearched: u64) -> Option<String> {
+    let undecided = (unsearched > 0).then_some(Omission::Unsearched(unsearched));
+    incomplete_note(&omissions.iter().cloned().chain(undecided).collect::<Vec<_>>(), "job")
+}
+
 /// Resumes a recent search for the same query, or starts a new one.
 fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> Search {
     let base_query = JobsQuery { after: None, limit: 0, ..query.clone() };
-    let max_age = if filter.is_empty() { LIST_MAX_AGE } else { SEARCH_MAX_AGE };
+    // A list that has yet to reach its first row would never get there if it started over.
+    let is_slow = |search: &Search| !filter.is_empty() || (search.rows.is_empty() && search.rest.is_some());
+    let is_recent =
+        |search: &Search| search.started.elapsed() < if is_slow(search) { SEARCH_MAX_AGE } else { LIST_MAX_AGE };
     let mut searches = locked(&connection.searches);
-    if let Some(found) =
-        searches.iter().position(|search| search.base_query == base_query && search.started.elapsed() < max_age)
-    {
+    if let Some(found) = searches.iter().position(|search| search.base_query == base_query && is_recent(search)) {
         return searches.remove(found);
     }
     let rest = connection.backend.jobs(backend_query(connection, query, filter));
@@ -95,6 +111,7 @@ fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) ->
         found: Vec::new(),
         scanned: 0,
         unsearched: 0,
+        omissions: Vec::new(),
         rest: Some(rest),
     }
 }
@@ -131,6 +148,15 @@ impl Cache {
         counts
     }
 
+    /// Returns whether [`Cache::job_counts`] lacks a queue or one of its states.
+    fn lacks_job_counts(&self, queue: Option<&str>) -> bool {
+        let is_partial = |queue: &Queue| JobState::LISTED.iter().any(|state| !queue.counts.contains_key(state));
+        match queue {
+            Some(queue) => self.names.find(queue).and_then(|name| self.queues.get(name)).is_none_or(is_partial),
+            None => self.missing_queues_note().is_some() || self.queues.values().any(is_partial),
+        }
+    }
+
     fn jobs_page(
         &self,
         query: &JobsQuery,
@@ -141,7 +167,10 @@ impl Cache {
         let counts = self.job_counts(query.queue.as_deref());
         let available = query.state.map_or(counts.all, |state| count_in_state(&counts, state));
         let is_complete = search.rest.is_none();
-        let total = if filter.is_empty() { available } else { search.rows.len() as u64 };
+        let counts_unknown = self.lacks_job_counts(query.queue.as_deref());
+        let is_counted_by_server = filter.is_empty() && !counts_unknown;
+        let found = search.rows.len() as u64;
+        let total = if filter.is_empty() { available.max(if counts_unknown { found } else { 0 }) } else { found };
         let rows = search.rows.iter().zip(&search.found).skip(page.start).take(page.len());
         let row = |(job, found): (&Job, &Option<SearchMatch>)| JobRow {
             found: found.clone(),
@@ -149,16 +178,21 @@ impl Cache {
         };
         let rows: Vec<JobRow> = rows.map(row).collect();
         let end = page.start + rows.len();
-        let is_stopped = !is_complete && search.rows.len() <= page.end && !filter.is_empty();
+        let is_short =
+            if filter.is_empty() { rows.is_empty() && !page.is_empty() } else { search.rows.len() <= page.end };
+        let is_stopped = !is_complete && is_short;
         let progress = is_stopped
             .then(|| format!("Searched {} of {} jobs.", count(search.scanned.min(available)), count(available)));
-        let notes = progress.into_iter().chain(unsearched_note(search.unsearched, "job"));
+        let missing = missing_jobs_note(&search.omissions, search.unsearched);
+        let counted = is_counted_by_server || (is_complete && missing.is_none());
+        let notes = progress.into_iter().chain(missing);
         JobsPage {
             revision: self.revision,
             now: self.now(),
             next: (!is_complete || end < search.rows.len()).then(|| end.to_string()),
             total,
-            counted: filter.is_empty() || is_complete,
+            counted,
+            counts_unknown,
             hidden: self.job_counts(None).all.saturating_sub(total),
             counts,
             note: notes.reduce(|first, second| format!("{first} {second}")),
@@ -188,6 +222,7 @@ impl Cache {
             started_at: job.started_at,
             finished_at: job.finished_at,
             error: job.error.as_ref().and_then(|error| text_or_size(error).lines().next().map(str::to_owned)),
+            attempts_unknown: job.attempts.is_none(),
             stalls: 0,
             holder: None,
             reason: None,

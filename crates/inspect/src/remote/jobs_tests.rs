@@ -88,7 +88,7 @@ async fn data_that_is_not_loaded_neither_matches_nor_fails_to_match() {
         let page = listed(&connection, filter).await;
         assert_eq!(
             (page.rows.len(), page.note.as_deref()),
-            (rows, Some("Skipped 1 job with values too large to search."))
+            (rows, Some("The job list is incomplete. Skipped 1 job with values too large to search."))
         );
     }
     assert_eq!(listed(&connection, "köln state:failed").await.note, None);

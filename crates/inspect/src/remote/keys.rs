@@ -17,6 +17,7 @@ use crate::query::paging::Rank;
 use crate::remote::adds;
 use crate::remote::cache::{Cache, CachedKey, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
 use crate::remote::connection::Connection;
+use crate::remote::key_limits;
 use crate::remote::names::qualified_id;
 use crate::text::key::holder;
 use crate::text::words::plural;
@@ -40,6 +41,7 @@ pub struct KeyItem<'a> {
 /// Returns a page of keys, rereading its outdated rows unless there is an outage.
 pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
     let parsed = parse_query(query)?;
+    key_limits::look_up(connection, &query.filter).await?;
     let outdated: Vec<Key> = {
         let cache = connection.cache();
         let (rows, _, _) = cache.sorted_page(&parsed);

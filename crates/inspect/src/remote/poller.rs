@@ -2,6 +2,7 @@
 
 use crate::query::limits::{REMOTE_BATCH_SIZE, REMOTE_POLL_TIME_MAX};
 use crate::remote::connection::Connection;
+use crate::remote::omissions::Source;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind, Key, Page, Pages, Queue, QueueName};
 use std::time::{Duration, Instant};
 
@@ -69,7 +70,7 @@ impl Poller {
         let now = connection.backend.now().await?;
         connection.cache().record_response(now);
         self.begin(connection);
-        if let Some(page) = next_page(&mut self.live_adds).await? {
+        if let Some(page) = next_page(connection, Source::LiveAdds, &mut self.live_adds).await? {
             connection.cache().insert_adds(page.rows, false);
         }
         self.read_capture(connection).await?;
@@ -86,10 +87,10 @@ impl Poller {
 
     async fn read_queues_and_past_adds(&mut self, connection: &Connection) -> Result<(), Error> {
         self.other_pages = self.other_pages.saturating_add(1);
-        if let Some(page) = next_page(&mut self.queues).await? {
+        if let Some(page) = next_page(connection, Source::Queues, &mut self.queues).await? {
             connection.cache().insert_queues(page.rows);
         }
-        if let Some(page) = next_page(&mut self.past_adds).await? {
+        if let Some(page) = next_page(connection, Source::PastAdds, &mut self.past_adds).await? {
             let mut cache = connection.cache();
             cache.insert_adds(page.rows, true);
             if cache.log.is_full() {
@@ -108,7 +109,8 @@ impl Poller {
             self.past_adds = supports(Capability::PastAdds).then(|| connection.backend.adds(None, AddsMode::Past));
             self.queues = Some(connection.backend.queues());
         }
-        if self.keys.is_none() && self.scan_finished_at.is_none_or(|finished| finished.elapsed() >= SCAN_INTERVAL) {
+        let is_due = self.scan_finished_at.is_none_or(|finished| finished.elapsed() >= SCAN_INTERVAL);
+        if self.keys.is_none() && (is_due || connection.cache().needs_scan()) {
             connection.cache().begin_scan();
             self.keys = Some(connection.backend.keys(None));
             self.scan_finished_at = None;
@@ -142,11 +144,15 @@ impl Poller {
                 return Ok(());
             }
             Ok(None) => {
+                connection.cache().record_omissions(Source::Keys, keys.omissions());
                 let is_empty = connection.cache().keys.is_empty();
                 if is_empty { Some(connection.backend.explain_empty(None).await?) } else { None }
             }
             // A retry would not help, for example with a missing permission.
-            Err(error) if !is_disconnected(&error) => Some(error.message),
+            Err(error) if !is_disconnected(&error) => {
+                connection.cache().record_omissions(Source::Keys, vec![Source::Keys.failure(error.clone())]);
+                Some(error.message)
+            }
             Err(error) => return Err(error),
         };
         connection.cache().end_scan(note);
@@ -202,15 +208,21 @@ pub fn is_disconnected(error: &Error) -> bool {
     matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated)
 }
 
-/// Reads the next page. Closes the cursor at its end, or if the server refuses the request.
-async fn next_page<T>(cursor: &mut Cursor<T>) -> Result<Option<Page<T>>, Error> {
+/// Reads the next page, and records what the list lacks. Closes the cursor at its end, or if the server refuses the request.
+async fn next_page<T>(
+    connection: &Connection,
+    source: Source,
+    cursor: &mut Cursor<T>,
+) -> Result<Option<Page<T>>, Error> {
     let Some(pages) = cursor else { return Ok(None) };
-    match pages.next().await {
-        Ok(Some(page)) => Ok(Some(page)),
-        Err(error) if is_disconnected(&error) => Err(error),
-        Ok(None) | Err(_) => {
-            *cursor = None;
-            Ok(None)
-        }
+    let (page, failure) = match pages.next().await {
+        Ok(page) => (page, None),
+        Err(error) if is_disconnected(&error) => return Err(error),
+        Err(error) => (None, Some(source.failure(error))),
+    };
+    connection.cache().record_omissions(source, pages.omissions().into_iter().chain(failure).collect());
+    if page.is_none() {
+        *cursor = None;
     }
+    Ok(page)
 }

@@ -7,8 +7,9 @@ use crate::api::view::{
 use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
+use crate::text::content::incomplete_note;
 use crate::text::words::exact_duration;
-use onceover_backend::{Backend, JobState, Queue, Schedule};
+use onceover_backend::{Backend, JobState, Omission, Queue, Schedule};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -32,7 +33,7 @@ pub fn view(connection: &Connection) -> QueuesView {
 fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
-    let is_idle = waiting > 0 && queue.workers == Some(0) && jobs_in(JobState::Active) == 0;
+    let is_idle = waiting > 0 && queue.workers == Some(0) && queue.counts.get(&JobState::Active) == Some(&0);
     let note = if queue.is_paused == Some(true) { Some("paused") } else { is_idle.then_some("no workers") };
     QueueRow {
         name: cache.names.display(&queue.name).to_owned(),
@@ -54,7 +55,23 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         config: QueueConfig::default(),
         can: Vec::new(),
         rule: None,
+        unknown: unknown_fields(cache, queue),
     }
+}
+
+fn unknown_fields(cache: &Cache, queue: &Queue) -> Vec<String> {
+    let lacks = |state| !queue.counts.contains_key(&state);
+    let fields = [
+        ("waiting", lacks(JobState::Waiting) || lacks(JobState::Prioritized)),
+        ("active", lacks(JobState::Active)),
+        ("delayed", lacks(JobState::Delayed)),
+        ("waitingChildren", lacks(JobState::WaitingChildren)),
+        ("failed", lacks(JobState::Failed)),
+        ("completed", lacks(JobState::Completed)),
+        ("paused", queue.is_paused.is_none()),
+        ("keys", !cache.has_all_keys()),
+    ];
+    fields.into_iter().filter(|(_, is_unknown)| *is_unknown).map(|(name, _)| name.to_owned()).collect()
 }
 
 /// Returns a page of the matching schedules.
@@ -64,13 +81,16 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let word = Needle::new(&query.filter)?;
     let mut schedules: Vec<Schedule> = Vec::new();
-    let mut pages = connection.backend.schedules(None);
+    let (mut pages, mut omissions) = (connection.backend.schedules(None), Vec::new());
     while let Some(batch) = pages.next().await? {
         schedules.extend(batch.rows);
-        if schedules.len() >= SCHEDULES_MAX {
+        if schedules.len() > SCHEDULES_MAX {
+            schedules.truncate(SCHEDULES_MAX);
+            omissions.push(Omission::RowLimit(SCHEDULES_MAX as u64));
             break;
         }
     }
+    omissions.extend(pages.omissions());
     let mut cache = connection.cache();
     // A server need not list a queue that has a schedule but no jobs yet.
     schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
@@ -95,6 +115,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
         total,
         hidden: all - total,
         zone_rules: String::new(),
+        note: incomplete_note(&omissions, "schedule"),
         next: (end < rows.len()).then(|| end.to_string()),
         rows: rows.into_iter().skip(from).take(query.limit as usize).collect(),
     })

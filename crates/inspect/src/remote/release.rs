@@ -21,6 +21,7 @@ const HOUR_MS: i64 = 3_600_000;
 /// Previews the release of the selected keys.
 pub async fn preview(connection: &Connection, selection: KeySelection) -> Result<KeysPreview, ApiError> {
     let cache = connection.cache();
+    let unlisted = matches!(selection, KeySelection::Matching { .. }).then(|| cache.unlisted_keys_warning()).flatten();
     let (keys, refs, more) = match selection {
         KeySelection::Refs { keys } => {
             let refs = check_limit(keys)?;
@@ -43,7 +44,10 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
         active,
         sample: keys.iter().take(SAMPLE_ROWS).filter_map(|key| cache.row(&key_name(key))).collect(),
         note: more
-            .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64))),
+            .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)))
+            .into_iter()
+            .chain(unlisted)
+            .reduce(|first, second| format!("{first} {second}")),
         outlook: forecast(&cache, &keys),
         undoable: keys.iter().all(|key| can_restore(&connection.backend, key)),
         keys: refs,

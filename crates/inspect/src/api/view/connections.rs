@@ -31,6 +31,10 @@ pub struct ConnectionView {
     /// Absent if no key is stuck.
     pub stuck: Option<StuckKeys>,
     pub pass: KeyScan,
+    /// The lists of keys, adds and queues that lack rows. Pages of jobs and schedules have their own note.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub incomplete: Vec<IncompleteList>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -130,4 +134,13 @@ pub struct PollResult {
     pub now: i64,
     /// The time to wait before polling again.
     pub again_ms: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct IncompleteList {
+    pub list: ConnectionList,
+    /// What was not read, and why.
+    pub text: String,
 }

@@ -25,6 +25,10 @@ pub struct JobsPage {
     pub counts: JobCounts,
     /// Set if a search reached its time limit before it filled the page. `next` continues the search.
     pub note: Option<String>,
+    /// Whether `counts` are only lower bounds, because the server did not report all of them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub counts_unknown: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,6 +89,10 @@ pub struct JobRow {
     pub found: Option<SearchMatch>,
     /// The payload's size, if it is too large to load with a list from a remote server.
     pub large_bytes: Option<u64>,
+    /// Whether `attemptsMade` is a placeholder, because the server did not report it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub attempts_unknown: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -30,8 +30,8 @@ pub use alerts::{Alert, AlertCause, AlertedQueue};
 pub use capabilities::{CapabilitiesView, Support};
 pub use compose::{DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
 pub use connections::{
-    CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView, KeyScan,
-    ParsedAddress, PollResult, StuckKeys,
+    CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView,
+    IncompleteList, KeyScan, ParsedAddress, PollResult, StuckKeys,
 };
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};

@@ -17,6 +17,10 @@ pub struct SchedulesView {
     pub zone_rules: String,
     pub rows: Vec<ScheduleRow>,
     pub next: Option<String>,
+    /// Explains why the list is incomplete.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub note: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

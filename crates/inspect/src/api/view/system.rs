@@ -153,6 +153,10 @@ pub struct QueueRow {
     pub rule: Option<super::ActiveRule>,
     pub config: QueueConfig,
     pub can: Vec<ActionStatus>,
+    /// The fields, such as `failed` or `paused`, that the server did not report. Their values are placeholders.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub unknown: Vec<String>,
 }
 
 /// A queue's settings for stalled jobs and dead letters.

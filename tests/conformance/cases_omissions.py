@@ -1,0 +1,38 @@
+"""Cases in which an empty or short list would be a wrong result."""
+import subprocess
+
+from session import case
+
+from kit.checks import PATIENCE_S, contains, same
+
+
+@case
+def misspelled_queue(t):
+    """a misspelled queue is an error that names the similar queue, and an empty name is an error too"""
+    t.server.add("orders", key="order")
+    t.queue = "ordres"
+    for command in ("keys", "jobs"):
+        done = subprocess.run(t.command(command), env={}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        same((command, done.returncode, done.stdout), (command, 1, ""))
+        contains(done.stderr, "ordres", "Did you mean", "orders")
+    with t.mcp() as mcp:
+        for tool in ("list_keys", "list_jobs"):
+            is_ok, text = mcp.call(tool, queue="ordres")
+            same((tool, is_ok), (tool, False))
+            contains(text, "Did you mean", "orders")
+        same(mcp.call("list_jobs", queue="")[0], False)
+        assert "None found" not in mcp.call("list_jobs", queue="unrelated")[1], "an unknown queue looks like an empty one"
+        same(mcp.call("list_jobs", queue="orders", state="failed"), (True, "None found."))
+
+
+@case
+def complete_lists(t):
+    """a list that was read completely is not called incomplete, and a requested limit is not an error"""
+    for key in ("first", "second"):
+        t.server.add(t.queue, key=key)
+    t.connect()
+    row = t.queue_row()
+    same((t.status().get("incomplete"), row.get("unknown"), row["keys"]), (None, None, 2))
+    page = t.rpc("jobs", queue=t.queue, limit=10)
+    same((page["total"], page["counted"], page["note"]), (2, True, None))
+    same(len(t.cli("jobs", "--limit", "1")), 1)
