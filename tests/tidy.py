@@ -33,7 +33,7 @@ OURS = {
     "onceover-version": {"onceover-broker"},
     "onceover-args": {"onceover-terminal", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
     "onceover-cli": {"onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
-    "onceover-headless": {"onceover-terminal", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
+    "onceover-headless": {"onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},

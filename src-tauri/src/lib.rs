@@ -44,7 +44,7 @@ const CONNECTION_EVENT: &str = "dispatchEvent(new Event('onceover-place'))";
 
 /// Runs the program until its window is closed.
 pub fn run() -> ExitCode {
-    match desktop::parse(std::env::args().skip(1).collect(), &|name| std::env::var(name).ok()) {
+    match onceover_args::arguments().and_then(|args| desktop::parse(args, &|name| std::env::var(name).ok())) {
         Ok(Action::Run(launch)) => {
             display::prepare();
             open(*launch, init_logging()).err().unwrap_or(ExitCode::SUCCESS)
@@ -173,7 +173,9 @@ fn show<R: Runtime>(app: &AppHandle<R>) {
 }
 
 fn init_logging() -> LogTail {
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("info"));
+    let level = std::env::var("RUST_LOG").ok().filter(|level| !level.trim().is_empty());
+    let filter =
+        level.and_then(|level| EnvFilter::try_new(level.trim()).ok()).unwrap_or_else(|| EnvFilter::new("info"));
     let tail = LogTail::default();
     let writer = tail.clone();
     tracing_subscriber::fmt().with_env_filter(filter).with_writer(move || writer.writer()).with_ansi(false).init();

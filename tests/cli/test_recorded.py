@@ -20,6 +20,7 @@ import tempfile
 import threading
 from pathlib import Path
 
+import broker_commands
 import commands
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
@@ -35,9 +36,10 @@ TABLES = {
     "local": commands.EVERY_SERVER.replace(" {address}", "") + commands.LOCAL,
     "bullmq": commands.EVERY_SERVER + commands.BULLMQ,
     "bunqueue": commands.EVERY_SERVER + commands.BUNQUEUE,
-    "mcp": commands.MCP,
-    "broker": commands.BROKER,
-    "maintenance": commands.MAINTENANCE,
+    # All lines of this table are in `commands.CHANGED`.
+    "mcp": "",
+    "broker": broker_commands.BROKER,
+    "maintenance": broker_commands.MAINTENANCE,
 }
 JOBS = {"completed": {}, "failed": {}, "active": {}, "waiting": {"key": "plain"}, "delayed": {"key": "timed", "ttl": HOUR},
         "prioritized": {"key": "-dash"}}

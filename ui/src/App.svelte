@@ -18,6 +18,7 @@
   import { supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
   import { attention } from './lib/attention.svelte';
+  import { guardTextDirection } from './lib/bidi';
   import { ask, live } from './lib/live.svelte';
   import { here, nameOf, places, redactSaved, visit } from './lib/places.svelte';
   import { go, goAt, parsePlace, route, setParams, startRoute, SCREENS, type Screen } from './lib/route.svelte';
@@ -90,7 +91,7 @@
 
   onMount(() => {
     const last = SCREENS.find((screen) => screen === settings.lastScreen);
-    const stops = [startRoute(last ?? 'start'), live.start()];
+    const stops = [startRoute(last ?? 'start'), live.start(), guardTextDirection(document.documentElement)];
     void lookElsewhere();
     void redactSaved();
     // A second start of the program with the address of a place.

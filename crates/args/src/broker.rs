@@ -1,11 +1,12 @@
 //! The broker flags that both programs accept, and how they combine with the environment.
 
-use crate::{Env, Result};
+use crate::choice::parse_choice;
+use crate::{Env, Result, environment};
 use clap::{Arg, Args, ValueHint};
 use onceover_broker::Explainer;
 use onceover_broker::common::config::{
-    BrokerConfig, DataPlace, DedupWindow, Environment, NamedFile, data_file, default_data_folder, parse_completed_max,
-    parse_connections_max, parse_host, parse_path, parse_port, redact, tls_files,
+    BrokerConfig, DataPlace, DedupWindow, data_file, default_data_folder, parse_completed_max, parse_connections_max,
+    parse_host, parse_path, parse_port, tls_files,
 };
 use onceover_inspect::text::decision::sentence;
 use onceover_maintenance::TargetFlags;
@@ -65,10 +66,12 @@ impl Location {
     pub fn data_place(&self, env: Env) -> Result<DataPlace> {
         const NO_HOME: &str =
             "cannot choose a data folder because the current user has no home folder. Specify one with --data FOLDER.";
-        Ok(match (&self.data, data_file(&env)?) {
-            (Some(folder), _) => DataPlace::Folder(parse_path("--data", folder, &env)?),
-            (None, Some(file)) => DataPlace::File(file),
-            (None, None) => DataPlace::Folder(default_data_folder(env).ok_or(NO_HOME)?),
+        if let Some(folder) = &self.data {
+            return Ok(DataPlace::Folder(parse_path("--data", folder, &env)?));
+        }
+        Ok(match data_file(&env)? {
+            Some(file) => DataPlace::File(file),
+            None => DataPlace::Folder(default_data_folder(env).ok_or(NO_HOME)?),
         })
     }
 
@@ -114,25 +117,23 @@ pub struct BrokerFlags {
 
 impl BrokerFlags {
     /// Combines the flags, the environment and the defaults, in that order of precedence.
-    pub fn config(&self, env: Env) -> Result<BrokerConfig> {
-        let vars = Environment::read(env)?;
-        let file = |setting, flag: &Option<String>| {
-            flag.as_ref()
-                .map(|text| parse_path(setting, text, &env).map(|path| NamedFile { setting, path }))
-                .transpose()
-        };
-        let cert = file("--tls-cert", &self.tls_cert)?.or(vars.tls_cert);
-        let key = file("--tls-key", &self.tls_key)?.or(vars.tls_key);
-        let defaults = BrokerConfig::new(self.location.data_place(env)?);
+    pub fn config(&self, data: DataPlace, env: Env) -> Result<BrokerConfig> {
+        let cert = environment::file(("--tls-cert", self.tls_cert.as_deref()), env, "TLS_CERT_FILE")?;
+        let key = environment::file(("--tls-key", self.tls_key.as_deref()), env, "TLS_KEY_FILE")?;
+        let connections_max =
+            environment::flag_or(self.max_connections, env, "MAX_CONNECTIONS", parse_connections_max)?;
+        let completed_max =
+            environment::flag_or(self.max_completed_jobs, env, "MAX_COMPLETED_JOBS", parse_completed_max)?;
+        let defaults = BrokerConfig::new(data);
         Ok(BrokerConfig {
-            host: self.location.host.or(vars.host).unwrap_or(defaults.host),
-            port: self.location.port.or(vars.tcp_port).unwrap_or(defaults.port),
-            auth_tokens: vars.auth_tokens,
+            host: environment::host(self.location.host, env)?.unwrap_or(defaults.host),
+            port: environment::client_port(self.location.port, env)?.unwrap_or(defaults.port),
+            auth_tokens: environment::auth_tokens(env),
             tls: tls_files(cert, key)?,
-            connections_max: self.max_connections.or(vars.connections_max).unwrap_or(defaults.connections_max),
-            completed_max: self.max_completed_jobs.or(vars.completed_max).unwrap_or(defaults.completed_max),
-            connection: vars.connection,
-            webhooks: vars.webhooks,
+            connections_max: connections_max.unwrap_or(defaults.connections_max),
+            completed_max: completed_max.unwrap_or(defaults.completed_max),
+            connection: environment::connection_settings(env)?,
+            webhooks: environment::webhook_settings(env)?,
             dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
             explainer: Some(Explainer(sentence)),
             ..defaults
@@ -141,9 +142,5 @@ impl BrokerFlags {
 }
 
 fn parse_dedup_window(text: &str) -> Result<DedupWindow, String> {
-    match text {
-        "ttl" => Ok(DedupWindow::Ttl),
-        "until-done" => Ok(DedupWindow::UntilDone),
-        _ => Err(format!("--dedup-window must be ttl or until-done, not {:?}.", redact(text))),
-    }
+    parse_choice("--dedup-window", text, &[("ttl", DedupWindow::Ttl), ("until-done", DedupWindow::UntilDone)])
 }

@@ -1,9 +1,10 @@
 //! The commands of `onceoverd` that connect to a server: from `keys` to `mcp`.
 
+use crate::choice::parse_state;
 use crate::server::ServerArgs;
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
-use onceover_backend::{JobChange, JobState, JobsQuery};
+use onceover_backend::{JobChange, JobsQuery};
 
 use onceover_connect::ServerUrl;
 use onceover_inspect::duration::parse_duration;
@@ -320,7 +321,7 @@ impl JobsArgs {
         }
         let mut states = Vec::new();
         for state in &self.state {
-            let state = JobState::parse(state).ok_or("--state must be a job state, such as failed.")?;
+            let state = parse_state("--state", state)?;
             if !states.contains(&state) {
                 states.push(state);
             }

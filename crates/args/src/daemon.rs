@@ -2,10 +2,11 @@
 
 use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location};
 use crate::client::{self, ClientCommand, Request};
+use crate::health::{self, HealthCheck};
 use crate::maintenance::{self, EXIT_CODES_HELP, MaintenanceCommand, SELECTION_HELP};
-use crate::{Env, Exit, Result, parser};
+use crate::{Env, Exit, Result, environment, parser};
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use onceover_broker::common::config::{BrokerConfig, Environment, parse_flag, parse_host};
+use onceover_broker::common::config::{BrokerConfig, parse_flag, parse_host};
 use onceover_http::{Cors, ListenConfig, ListenOptions, PORT_DEFAULT};
 use onceover_maintenance::{Maintenance, Move, TargetFlags};
 use std::net::IpAddr;
@@ -27,18 +28,6 @@ Examples:
   onceoverd serve --data ./queues --port 7000
   AUTH_TOKENS=secret onceoverd serve --host 0.0.0.0";
 
-const HEALTH_HELP: &str = "\
-Requests /health from the HTTP API on the port in HTTP_PORT [default: 6790].
-Other arguments are ignored.
-
-Examples:
-  onceoverd health
-  HTTP_PORT=7001 onceoverd health
-
-Exit codes:
-  0  The broker is healthy
-  1  The broker is unhealthy or did not respond";
-
 const MOVE_EXAMPLES: &str = "\
 Examples:
   onceoverd move bunqueue://TOKEN@queue.example:6789
@@ -48,7 +37,7 @@ Examples:
 #[derive(Debug)]
 pub enum Action {
     Serve(Box<Settings>),
-    Health,
+    Health(HealthCheck),
     /// `yes` skips the confirmation of a move.
     Maintain {
         command: Maintenance,
@@ -100,9 +89,12 @@ enum Command {
         "{SERVE_EXAMPLES}\n\n{ENVIRONMENT_HELP}\n  BEHIND_PROXY             If true, same as --behind-proxy\n\n{EXIT_CODES_HELP}"
     ))]
     Serve(ServeFlags),
-    /// Check the health of the local broker
-    #[command(after_help = HEALTH_HELP)]
-    Health,
+    /// Check the health of a broker
+    Health {
+        #[command(flatten)]
+        flags: ServeFlags,
+        ignored: Vec<String>,
+    },
     #[command(flatten)]
     Client(ClientCommand),
     #[command(flatten)]
@@ -147,6 +139,7 @@ pub fn command() -> clap::Command {
     let root = maintenance::document(Cli::command(), EXIT_CODES_HELP);
     root.mut_subcommands(|command| match command.get_name() {
         "move" => command.mut_args(maintenance::describe_selector),
+        "health" => health::document(command),
         _ => command,
     })
 }
@@ -166,14 +159,18 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
         };
         match cli.command.unwrap_or(Command::Serve(cli.flags)) {
             Command::Serve(flags) => Ok(Action::Serve(Box::new(flags.settings(env)?))),
-            Command::Health => Ok(Action::Health),
+            Command::Health { flags, ignored } => Ok(Action::Health(HealthCheck {
+                plan: health::plan(&flags.broker, env).map_err(|error| error.to_string()),
+                token: environment::auth_tokens(env).into_iter().next(),
+                ignored: ignored.len(),
+            })),
             Command::Client(command) => Ok(Action::Client(Box::new(client::resolve(command, env)?))),
             Command::Maintenance(command) => {
                 let (command, ServeFlags { broker, ui_host, .. }) = command.resolve(env)?;
                 maintain(command, false, &broker.location, broker.ui_port.is_some() || ui_host.is_some())
             }
             Command::Move { address, queue, yes, location } => {
-                let token = Environment::read(env)?.auth_tokens.into_iter().next();
+                let token = environment::auth_tokens(env).into_iter().next();
                 maintain(Maintenance::Move(Move { address, token, queue, dry_run: false }), yes, &location, false)
             }
         }
@@ -182,19 +179,23 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
 
 impl ServeFlags {
     fn settings(self, env: Env) -> Result<Settings> {
-        let broker = self.broker.config(env)?;
-        let ui = match self.broker.ui_port.or(Environment::read(env)?.http_port) {
-            _ if self.broker.no_ui => UiPort::Off,
-            Some(port) => UiPort::Exactly(port),
-            None => UiPort::Prefer(PORT_DEFAULT),
-        };
+        let broker = self.broker.config(self.broker.location.data_place(env)?, env)?;
+        let read_only = self.read_only;
+        if self.broker.no_ui {
+            return Ok(Settings {
+                broker,
+                ui: UiPort::Off,
+                ui_opening: ListenConfig::default(),
+                read_only,
+                cors: Cors::default(),
+            });
+        }
+        let ui =
+            environment::http_port(self.broker.ui_port, env)?.map_or(UiPort::Prefer(PORT_DEFAULT), UiPort::Exactly);
         let cors = Cors::read(env, broker.auth_tokens.is_empty())?;
-        let behind_proxy = env("BEHIND_PROXY").filter(|value| !value.is_empty());
-        let behind_proxy = behind_proxy.map(|value| parse_flag("BEHIND_PROXY", &value)).transpose()?;
-        let options =
-            ListenOptions { host: self.ui_host, behind_proxy: self.behind_proxy || behind_proxy == Some(true) };
-        // Without an HTTP server, its requirements for tokens and TLS do not apply.
-        let ui_opening = if ui == UiPort::Off { ListenConfig::default() } else { options.resolve(&broker)? };
-        Ok(Settings { broker, ui, ui_opening, read_only: self.read_only, cors })
+        let behind_proxy = environment::flag_or(self.behind_proxy.then_some(true), env, "BEHIND_PROXY", parse_flag)?;
+        let ui_opening =
+            ListenOptions { host: self.ui_host, behind_proxy: behind_proxy == Some(true) }.resolve(&broker)?;
+        Ok(Settings { broker, ui, ui_opening, read_only, cors })
     }
 }

@@ -2,9 +2,9 @@
 
 use crate::broker::{BrokerFlags, ENVIRONMENT_HELP};
 use crate::maintenance::{self, MaintenanceCommand};
-use crate::{Env, Exit, Result, parser};
+use crate::{Env, Exit, Result, environment, parser};
 use clap::{Command, CommandFactory, Parser, Subcommand};
-use onceover_broker::common::config::{BrokerConfig, Environment};
+use onceover_broker::common::config::{BrokerConfig, data_file};
 use onceover_http::PORT_DEFAULT;
 use onceover_maintenance::{Maintenance, TargetFlags};
 
@@ -23,6 +23,9 @@ Exit codes:
   2    Invalid flag or environment variable
   4    Another broker is using the database
   130  An import was interrupted";
+
+/// The variables that matter only to a broker that serves clients. A maintenance command does not validate them.
+const SERVING_PREFIXES: [&str; 7] = ["HOST", "TCP_", "HTTP_", "TLS_", "MAX_CONNECTIONS", "RATE_LIMIT_", "WEBHOOK_"];
 
 /// What the desktop app should do.
 #[derive(Debug)]
@@ -75,7 +78,9 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
     parser::parse(command(), args, |cli: Cli| match (cli.command, cli.address) {
         (Some(command), _) => {
             let (command, flags) = command.resolve(env)?;
-            Ok(Action::Maintain(command, flags.location.target(flags.ui_port.is_some()), launch(&flags, None, env)?))
+            let env =
+                |name: &str| env(name).filter(|_| !SERVING_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
+            Ok(Action::Maintain(command, flags.location.target(flags.ui_port.is_some()), launch(&flags, None, &env)?))
         }
         (None, Some(word)) if !is_address(&word) => {
             // A mistyped command. Parsing it without the ADDRESS argument makes clap suggest the right one.
@@ -94,19 +99,23 @@ pub fn is_address(arg: &str) -> bool {
 }
 
 fn launch(flags: &BrokerFlags, address: Option<String>, env: Env) -> Result<Box<Launch>> {
-    let (vars, location) = (Environment::read(env)?, &flags.location);
-    let http_port = flags.ui_port.or(vars.http_port);
+    let location = &flags.location;
+    let config = flags.config(location.data_place(env)?, env)?;
+    let http_port = match environment::http_port(flags.ui_port, env) {
+        Err(_) if flags.no_ui => None,
+        port => port?,
+    };
     // Naming a port enables the HTTP API even if the saved setting disables it.
     let http_enabled = if flags.no_ui { Some(false) } else { http_port.map(|_| true) };
     let overrides = [
-        ("host", location.host.or(vars.host).is_some()),
-        ("port", location.port.or(vars.tcp_port).is_some()),
+        ("host", environment::host(location.host, env)?.is_some()),
+        ("port", environment::client_port(location.port, env)?.is_some()),
         ("http", http_enabled.is_some()),
-        ("authTokens", !vars.auth_tokens.is_empty()),
-        ("dataFile", location.data.is_some() || vars.data_file.is_some()),
+        ("authTokens", !config.auth_tokens.is_empty()),
+        ("dataFile", location.data.is_some() || data_file(&env)?.is_some()),
         ("dedupWindow", flags.dedup_window.is_some()),
     ];
     let pinned = overrides.into_iter().filter_map(|(name, is_set)| is_set.then_some(name)).collect();
     let http_port = http_port.unwrap_or(PORT_DEFAULT);
-    Ok(Box::new(Launch { config: flags.config(env)?, http_port, http_enabled, pinned, address }))
+    Ok(Box::new(Launch { config, http_port, http_enabled, pinned, address }))
 }

@@ -7,9 +7,12 @@
 #![allow(rustdoc::broken_intra_doc_links, rustdoc::bare_urls)]
 
 mod broker;
+pub mod choice;
 pub mod client;
 pub mod daemon;
 pub mod desktop;
+mod environment;
+pub mod health;
 mod maintenance;
 mod parser;
 mod server;
@@ -24,6 +27,12 @@ pub type Env<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 /// The error is a message for the user, and must not contain a password.
 type Result<T, E = Box<dyn std::error::Error>> = std::result::Result<T, E>;
+
+/// Returns the program's arguments, without its name.
+pub fn arguments() -> Result<Vec<String>, Exit> {
+    let arguments = std::env::args_os().skip(1).map(std::ffi::OsString::into_string);
+    arguments.collect::<Result<_, _>>().map_err(|_| Exit::Usage("error: an argument is not valid UTF-8.".to_owned()))
+}
 
 /// A command line that only prints text and exits.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@ use crate::{Exit, Result};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, Command, FromArgMatches};
 use onceover_broker::common::config::redact;
+use onceover_inspect::duration::parse_duration;
 use std::error::Error as _;
 
 /// Parses the arguments after the program name, and converts them with `resolve`, whose errors are shown like clap's.
@@ -82,18 +83,28 @@ fn normalize(command: &Command, args: &mut Vec<String>) -> Vec<String> {
             flag.get_action().takes_values()
                 && (flag.is_allow_hyphen_values_set() || find_flag(command, next).is_none())
         };
-        let value = value.map(str::to_owned).or_else(|| words.next_if(is_value));
+        let mut value = value.map(str::to_owned).or_else(|| words.next_if(is_value));
+        if let Some(number) =
+            value.as_mut().filter(|_| flag.get_value_names().is_some_and(|names| names == ["DURATION"]))
+        {
+            // Without this, the unquoted `2 hours` would mean 2ms, followed by a positional argument.
+            let is_unit = |next: &String| {
+                next.chars().all(char::is_alphabetic) && parse_duration(&format!("{number}{next}")).is_ok()
+            };
+            let unit = words.next_if(|next| !number.contains(char::is_alphabetic) && is_unit(next));
+            number.extend(unit);
+        }
         let normalized = value.map_or_else(|| format!("--{long}"), |value| format!("--{long}={value}"));
         if !matches!(flag.get_action(), ArgAction::Append) {
             args.retain(|earlier| *earlier != normalized);
         }
         args.push(normalized);
     }
-    // Health checks are often given the broker's flags, which `health` ignores.
+    // A container's health check must not fail because of an extra argument, so `health` takes unknown ones as positionals.
     if command.get_name() == "health" {
-        args.retain(|arg| arg == "health" || arg == "--help");
-        args.dedup();
-        return Vec::new();
+        let is_unknown = |arg: &mut String| find_flag(command, arg.split('=').next().unwrap_or(arg)).is_none();
+        let unknown: Vec<String> = args.extract_if(1.., is_unknown).collect();
+        return ["--".to_owned()].into_iter().chain(unknown).chain(words.skip(1)).collect();
     }
     words.collect()
 }
@@ -122,6 +133,10 @@ fn without_secrets(mut error: clap::Error, command: &mut Command) -> clap::Error
                     error.insert(kind, ContextValue::String(redact(&text).to_owned()));
                     error.remove(ContextKind::Suggested);
                 }
+            }
+            // clap's own usage line lists the arguments that were given, as if they were required.
+            if error.get(ContextKind::Usage).is_some() {
+                error.insert(ContextKind::Usage, ContextValue::StyledStr(command.render_usage()));
             }
             return error;
         }

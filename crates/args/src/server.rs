@@ -1,8 +1,8 @@
 //! Selects the server for a client command, from ADDRESS, `--host`, `--port` and the environment.
 
-use crate::{Env, Result};
+use crate::{Env, Result, environment};
 use clap::Args;
-use onceover_broker::common::config::{Environment, PORT_DEFAULT, parse_host, parse_port};
+use onceover_broker::common::config::{PORT_DEFAULT, parse_host, parse_port};
 use onceover_connect::{ServerUrl, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -33,11 +33,10 @@ impl ServerArgs {
     pub fn resolve(&self, env: Env) -> Result<ServerUrl> {
         let port = self.port.as_ref().map(|port| parse_port("--port", port)).transpose()?;
         let Some(typed) = &self.address else {
-            let vars = Environment::read(env)?;
             let host = self.host.as_ref().map(|host| parse_host("--host", host)).transpose()?;
-            let host = host.or(vars.host).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
-            let address = SocketAddr::new(host, port.or(vars.tcp_port).unwrap_or(PORT_DEFAULT));
-            return Ok(ServerUrl::broker(address).or_password(vars.auth_tokens.into_iter().next()));
+            let host = environment::host(host, env)?.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
+            let address = SocketAddr::new(host, environment::client_port(port, env)?.unwrap_or(PORT_DEFAULT));
+            return Ok(ServerUrl::broker(address).or_password(environment::auth_tokens(env).into_iter().next()));
         };
         let mut url = ServerUrl::parse(typed)?;
         let conflict = |flag| format!("{flag} and ADDRESS refer to different servers. Pass only one of them.").into();
@@ -47,10 +46,15 @@ impl ServerArgs {
         if port.is_some_and(|port| !url.default_port(port)) {
             return Err(conflict("--port"));
         }
-        let password = match broker_address(&url)? {
-            Some(_) => Environment::read(env)?.auth_tokens.into_iter().next(),
-            None => env("REDISCLI_AUTH").filter(|password| !password.is_empty()),
-        };
-        Ok(url.or_password(password))
+        with_default_password(url, env)
     }
+}
+
+/// Completes an address that has no password or token with the one from the environment.
+pub(crate) fn with_default_password(url: ServerUrl, env: Env) -> Result<ServerUrl> {
+    let password = match broker_address(&url)? {
+        Some(_) => environment::auth_tokens(env).into_iter().next(),
+        None => environment::redis_password(env),
+    };
+    Ok(url.or_password(password))
 }

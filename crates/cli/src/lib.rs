@@ -61,7 +61,7 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
         Operation::Change(options) => change::change(&connect().await?, &options).await,
         Operation::Replay(options) => replay::replay(&connect().await?, &options).await,
         Operation::Rule { action, json } => rule::run(&address, action, json).await,
-        Operation::Mcp { allow_changes } => mcp::serve(connect().await?, allow_changes).await,
+        Operation::Mcp { allow_changes } => mcp::serve(address.clone(), allow_changes).await,
     }
 }
 

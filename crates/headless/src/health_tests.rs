@@ -6,7 +6,7 @@ use std::net::TcpListener;
 
 fn check_with_status(status: &'static str) -> Result<String, HealthError> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
-    let port = listener.local_addr().unwrap().port().to_string();
+    let port = listener.local_addr().unwrap().port();
     let server = std::thread::spawn(move || {
         let (mut stream, _) = listener.accept().unwrap();
         // The request can arrive in several segments. Closing before the last one would reset the connection.
@@ -17,7 +17,7 @@ fn check_with_status(status: &'static str) -> Result<String, HealthError> {
         write!(stream, "HTTP/1.1 {status}\r\nConnection: close\r\n\r\n{{}}").unwrap();
         request
     });
-    let health = check(|name| (name == "HTTP_PORT").then(|| port.clone()));
+    let health = check(&Plan::All(vec![Probe::Http(port)]), None);
     assert!(server.join().unwrap().starts_with("GET /health HTTP/1.1\r\n"));
     health
 }

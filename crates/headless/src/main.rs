@@ -3,10 +3,14 @@
 //! Once the broker is ready, it prints its address and the web UI's links to stdout, where scripts read them. Logs go to stderr. A
 //! signal such as SIGTERM shuts it down cleanly.
 
+mod banner;
 mod health;
+mod logging;
 
+use crate::banner::Addresses;
 use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
+use onceover_args::health::HealthCheck;
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
 use onceover_http::{Access, HttpConfig, HttpServer, RemoteAccess, Sockets};
@@ -19,7 +23,6 @@ use std::net::IpAddr;
 use std::process::ExitCode;
 use std::sync::Arc;
 use tokio::runtime::Handle;
-use tracing_subscriber::EnvFilter;
 
 const PROGRAM: &str = "onceoverd";
 
@@ -31,27 +34,35 @@ const INTERRUPTED: u8 = 130;
 
 fn main() -> ExitCode {
     let env = |name: &str| std::env::var(name).ok();
-    let code = match daemon::parse(std::env::args().skip(1).collect(), &env) {
+    let code = match onceover_args::arguments().and_then(|args| daemon::parse(args, &env)) {
         Ok(Action::Client(request)) => onceover_cli::run(*request),
-        Ok(Action::Health) => health::check(env).map_or_else(|error| fail(&error.to_string(), FAILURE), succeed),
+        Ok(Action::Health(check)) => check_health(check),
         Ok(Action::Generate(folder)) => match onceover_cli::generate(&folder) {
             Ok(()) => 0,
             Err(error) => fail(&format!("cannot write to {}: {error}", folder.display()), FAILURE),
         },
         Ok(Action::Serve(settings)) => {
-            init_logging("info");
+            logging::init("info");
             // The broker's result does not depend on stdout, which may be a terminal that was closed.
             return ExitCode::from(
                 run(*settings).map_or_else(|error| fail(&error.to_string(), error.exit_code()), |()| 0),
             );
         }
         Ok(Action::Maintain { command, yes, target, config }) => {
-            init_logging("warn");
+            logging::init("warn");
             maintain(command, yes, target, &config)
         }
         Err(exit) => exit.print(|| onceover_version::text(PROGRAM)),
     };
     terminal::finish(PROGRAM, code)
+}
+
+fn check_health(HealthCheck { plan, token, ignored }: HealthCheck) -> u8 {
+    if ignored > 0 {
+        terminal::warn("Unknown arguments were ignored. See 'onceoverd health --help'.");
+    }
+    let result = plan.and_then(|plan| health::check(&plan, token.as_deref()).map_err(|error| error.to_string()));
+    result.map_or_else(|message| fail(&message, FAILURE), succeed)
 }
 
 /// Runs a maintenance command. A move is previewed first, and has to be confirmed unless `yes` is set.
@@ -139,15 +150,13 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let broker = Broker::start(settings.broker)?;
     let handle = broker.handle();
     let maintenance = maintenance::Server::start(handle.clone());
-    if let BrokerStatus::Listening { addr } = handle.status() {
-        terminal::print(format!("onceoverd listening on {addr}"));
-    }
     if let Some(missing) = opening.disabled_because {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone()).with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
+    addresses(&handle, interface.as_deref(), opening.remote_access).print();
     let result = tokio::select! {
         () = wait_for_shutdown(signals, handle.clone()) => Ok(()),
         error = wait_for_error(handle) => Err(error),
@@ -178,23 +187,24 @@ fn serve_ui(
     inspector: Inspector,
     rules: HttpConfig,
 ) -> Result<Arc<HttpServer>, Error> {
-    let (settings, outside) = (UiSettings::transient(rules.read_only), rules.listen.remote_access);
+    let settings = UiSettings::transient(rules.read_only);
     let connections = Connections::new(None);
     let inspector = inspector.with_settings(settings.clone()).with_connections(connections);
     let port = sockets.addr().port();
     let interface = HttpServer::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;
-    if let Some(link) = interface.web_ui_link() {
-        terminal::print(format!("window at {link}"));
-    }
-    let link = |right| interface.share_link(right);
-    if let Some(link) = link(Access::ReadWrite).filter(|_| outside == RemoteAccess::Tls) {
-        terminal::print(format!("from elsewhere at {link}"));
-    }
-    if let Some(link) = link(Access::ReadOnly) {
-        terminal::print(format!("only to look at {link}"));
-    }
     Ok(interface)
+}
+
+fn addresses(broker: &BrokerHandle, http: Option<&HttpServer>, remote_access: RemoteAccess) -> Addresses {
+    Addresses {
+        clients: if let BrokerStatus::Listening { addr } = broker.status() { Some(addr) } else { None },
+        has_tls: broker.uses_tls(),
+        web_ui: http.and_then(HttpServer::web_ui_link),
+        remote: http.and_then(|http| http.share_link(Access::ReadWrite)).filter(|_| remote_access == RemoteAccess::Tls),
+        read_only: http.and_then(|http| http.share_link(Access::ReadOnly)),
+        ..Addresses::default()
+    }
 }
 
 /// Waits until the broker stops with an error.
@@ -216,17 +226,6 @@ async fn wait_for_shutdown(mut signals: Signals, broker: BrokerHandle) {
         // Success and failure are both logged by the broker.
         let _ = broker.renew_certificate();
     }
-}
-
-/// Logs to stderr at `default_level`, unless `RUST_LOG` is set.
-fn init_logging(default_level: &str) {
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default_level));
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(|| terminal::LogWriter)
-        .with_ansi(false)
-        .with_target(false)
-        .init();
 }
 
 /// Prints a result and returns the exit code for success.

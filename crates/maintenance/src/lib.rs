@@ -8,6 +8,7 @@ mod client;
 mod command;
 mod control_file;
 mod error;
+mod health;
 mod protocol;
 mod run;
 mod server;
@@ -17,7 +18,9 @@ mod terminal;
 
 pub use command::Maintenance;
 pub use error::Error;
+pub use health::{address_of, health_at};
 pub use onceover_migrate::{Import, Move};
+pub use protocol::Health;
 pub use server::Server;
 pub use target::TargetFlags;
 pub use terminal::run;

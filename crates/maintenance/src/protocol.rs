@@ -45,10 +45,18 @@ pub(crate) enum Response {
     Failed(String),
 }
 
-/// The only message of an address socket: the database of the broker that listens on that address.
+/// The first message of an address socket: the database of the broker that listens on that address.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Location {
     pub(crate) database: PathBuf,
+}
+
+/// The result of a health check. An address socket sends it if the caller replies to the database's location.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Health {
+    pub is_healthy: bool,
+    /// The body of `GET /health`.
+    pub report: serde_json::Value,
 }
 
 /// Returns the name of the socket on which the broker that listens on `address` sends its [`Location`].

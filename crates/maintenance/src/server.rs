@@ -2,9 +2,10 @@
 
 use crate::command::Maintenance;
 use crate::control_file::{self, Credentials};
-use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Hello, Location, Response, Welcome, address_socket};
+use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Health, Hello, Location, Response, Welcome, address_socket};
 use crate::socket::{Listener, Stream};
 use onceover_broker::common::secret::same_secret;
+use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerHandle, BrokerStatus, Progress};
 use onceover_store::{beside, is_same, remove};
 use serde::de::IgnoredAny;
@@ -122,13 +123,10 @@ impl Sockets {
                 continue;
             };
             let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else { continue };
-            let (shared, mut connection) = (Arc::clone(&self.shared), Connection::new(stream));
+            let (shared, connection) = (Arc::clone(&self.shared), Connection::new(stream));
             tokio::spawn(async move {
-                let served = if is_command {
-                    shared.serve(connection).await
-                } else {
-                    connection.send(&Location { database: shared.broker.data_file() }).await
-                };
+                let served =
+                    if is_command { shared.serve(connection).await } else { shared.describe(connection).await };
                 if let Err(error) = served {
                     tracing::debug!("a maintenance connection closed: {error}");
                 }
@@ -181,6 +179,14 @@ impl Shared {
             BrokerStatus::Listening { addr } => Some(addr),
             BrokerStatus::NotListening { .. } | BrokerStatus::Failed { .. } | BrokerStatus::Stopped => None,
         }
+    }
+
+    /// Serves a connection to the address socket. Like `GET /health` on loopback, it needs no credentials.
+    async fn describe(&self, mut connection: Connection) -> io::Result<()> {
+        connection.send(&Location { database: self.broker.data_file() }).await?;
+        timeout(HANDSHAKE_TIMEOUT, connection.receive::<IgnoredAny>()).await??;
+        let (is_healthy, report) = self.broker.view(monitor::health).await.map_err(io::Error::other)?;
+        connection.send(&Health { is_healthy, report }).await
     }
 
     async fn serve(&self, mut connection: Connection) -> io::Result<()> {

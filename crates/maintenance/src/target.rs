@@ -99,14 +99,20 @@ fn not_on(database: &Path, address: SocketAddr) -> String {
     format!("the broker that uses {} is not listening on {address}", database.display())
 }
 
-/// Returns the database of the broker that a client would reach at `address`.
-async fn find(address: SocketAddr) -> Result<Option<PathBuf>, Error> {
+/// Returns the addresses that a broker on this machine may listen on, if clients reach it at `address`.
+pub(crate) fn listening_addresses(address: SocketAddr) -> Vec<SocketAddr> {
     let host = address.ip();
     // A broker on 127.0.0.1 also serves ::1.
     let loopback = (host.is_unspecified() || host == Ipv6Addr::LOCALHOST).then_some(LOOPBACK);
     let wildcards = [IpAddr::V4(Ipv4Addr::UNSPECIFIED), IpAddr::V6(Ipv6Addr::UNSPECIFIED)];
-    for listening_on in [host].into_iter().chain(loopback).chain(wildcards.into_iter().filter(|_| is_local(host))) {
-        if let Some(database) = find_database(SocketAddr::new(listening_on, address.port())).await? {
+    let hosts = [host].into_iter().chain(loopback).chain(wildcards.into_iter().filter(|_| is_local(host)));
+    hosts.map(|host| SocketAddr::new(host, address.port())).collect()
+}
+
+/// Returns the database of the broker that a client would reach at `address`.
+async fn find(address: SocketAddr) -> Result<Option<PathBuf>, Error> {
+    for candidate in listening_addresses(address) {
+        if let Some(database) = find_database(candidate).await? {
             return Ok(Some(database));
         }
     }

@@ -110,6 +110,12 @@ pub fn is_interactive() -> bool {
     Stream::Stdout.is_terminal()
 }
 
+/// Returns whether a person, not a log collector, is reading stderr.
+#[must_use]
+pub fn is_stderr_interactive() -> bool {
+    Stream::Stderr.is_terminal()
+}
+
 /// Removes the progress line and returns the program's exit code: `code`, or 1 if results could not be written.
 ///
 /// A closed pipe is not an error, because a reader such as `head` closes it on purpose.

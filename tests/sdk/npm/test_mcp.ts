@@ -38,7 +38,7 @@ match(await looker.ask('list_adds', { key: 'order-42', limit: 1 }), /Deduplicate
 match(await looker.ask('list_queues'), /orders: 1 waiting/);
 match(await looker.ask('list_jobs', { words: 'charge' }), new RegExp(`^${first} charge \\(waiting\\) in orders`));
 match(await looker.ask('show_job', { queue: 'orders', id: first }), /"amount":10/);
-match(await looker.ask('list_jobs', { state: 'fail' }), /^refused: state must be a job state, such as failed, not fail/);
+match(await looker.ask('list_jobs', { state: 'fail' }), /^refused: state must be .*\. Did you mean failed\?/);
 await rejects(looker.ask('release_key', { queue: 'orders', key: 'order-42', owner: first }), /release_key|tool/i);
 same(await add(30), first);
 await looker.close();

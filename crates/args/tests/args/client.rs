@@ -126,7 +126,9 @@ fn a_rule_is_shown_set_or_removed() {
         ("mails --remove", RuleAction::Remove("mails".to_owned())),
         ("mails --stop", RuleAction::Remove("mails".to_owned())),
         ("mails --same user,mail.kind --within 10m --extend --mark", RuleAction::Set(fields.clone())),
-        ("mails --same user --same=mail.kind --within 10m --extend --dry-run", RuleAction::Set(fields)),
+        ("mails --same user --same=mail.kind --within 10m --extend --dry-run", RuleAction::Set(fields.clone())),
+        ("mails --same user,mail.kind --within 600,000 --extend --mark", RuleAction::Set(fields.clone())),
+        ("--within 10 minutes mails --same user,mail.kind --extend --mark", RuleAction::Set(fields)),
         ("--all --replace mails", RuleAction::Set(all)),
     ] {
         assert_eq!(operation(&format!("rule {args}")), Operation::Rule { action, json: false }, "{args}");

@@ -37,7 +37,7 @@ fn remote_http_requires_tokens_and_tls() {
     for (args, vars, missing) in [
         ("--ui-host 0.0.0.0", &[token][..], "--tls-cert"),
         ("--behind-proxy", &[], "AUTH_TOKENS"),
-        ("", &[("BEHIND_PROXY", "yes")], "BEHIND_PROXY must be true or false"),
+        ("", &[("BEHIND_PROXY", "perhaps")], "BEHIND_PROXY must be true or false"),
     ] {
         let error = usage_error(run(args, vars));
         assert!(error.contains(missing), "{args}: {error}");

@@ -3,7 +3,9 @@
 mod client;
 mod daemon;
 mod desktop;
+mod environment;
 mod manual;
+mod reference;
 mod snapshots;
 
 use onceover_args::Exit;

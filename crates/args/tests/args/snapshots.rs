@@ -13,6 +13,7 @@ onceoverd --port x
 onceoverd --no-ui=1
 onceoverd --tls-key k
 onceoverd --dedup-window always
+onceoverd --dedup-window untildone
 onceoverd --data=~ada/jobs
 onceoverd --rename-queue a=b
 onceoverd keys --stuk
@@ -23,6 +24,7 @@ onceoverd keys --queue a --queue b
 onceoverd keys localhost extra
 onceoverd adds --stray
 onceoverd jobs --state lost
+onceoverd jobs --state faild
 onceoverd jobs --limit many
 onceoverd jobs --id 7
 onceoverd release k
@@ -67,9 +69,14 @@ fn run(line: &str) -> Result<(), Exit> {
 
 fn assert_snapshot(name: &str, lines: impl Iterator<Item = String>, output: impl Fn(&str) -> String) {
     let actual: String = lines.map(|line| format!("$ {line}\n{}\n", output(&line))).collect();
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/args/snapshots").join(name);
+    assert_generated(&format!("tests/args/snapshots/{name}"), &actual);
+}
+
+/// Compares a file, whose path is relative to this crate, with the text that it is generated from.
+pub fn assert_generated(name: &str, actual: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
     if std::env::var_os("UPDATE_SNAPSHOTS").is_some() {
-        std::fs::write(&path, &actual).expect("the snapshot is writable");
+        std::fs::write(&path, actual).expect("the snapshot is writable");
     }
     let expected = std::fs::read_to_string(&path).expect("the snapshot is readable");
     let difference = actual.lines().zip(expected.lines()).find(|(actual, expected)| actual != expected);

@@ -1,7 +1,6 @@
-//! Settings of a broker, and the environment names they have.
+//! The settings of a broker, and parsers for their values.
 //!
-//! The names are bunqueue's, where the meaning is the same, so that scripts written for a bunqueue server start this
-//! broker instead. Nothing here reads the environment itself: the host passes a lookup, which tests replace.
+//! Nothing here reads the environment directly: the caller passes a lookup function, which tests replace.
 
 use crate::common::explainer::Explainer;
 use crate::common::limits::{CONNECTIONS_MAX, PARTIAL_FRAME_TIMEOUT};
@@ -13,9 +12,6 @@ use std::time::Duration;
 
 /// Port for clients when nothing else is said.
 pub const PORT_DEFAULT: u16 = 6789;
-
-/// The time in which a rate is limited, when nothing else is said.
-const RATE_WINDOW_DEFAULT: Duration = Duration::from_secs(60);
 
 /// Name of the data file inside a data folder.
 pub const DATA_FILE_NAME: &str = "onceover.db";
@@ -141,33 +137,6 @@ impl BrokerConfig {
     }
 }
 
-/// What the environment says; absent = nothing was said.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Environment {
-    /// `TCP_PORT`.
-    pub tcp_port: Option<u16>,
-    /// `HTTP_PORT`: the app's HTTP server.
-    pub http_port: Option<u16>,
-    /// `HOST`.
-    pub host: Option<IpAddr>,
-    /// `BUNQUEUE_DATA_PATH`, else `DATA_PATH`: the data file itself.
-    pub data_file: Option<PathBuf>,
-    /// `AUTH_TOKENS`, separated by commas.
-    pub auth_tokens: Vec<String>,
-    /// `MAX_CONNECTIONS`.
-    pub connections_max: Option<usize>,
-    /// `MAX_COMPLETED_JOBS`.
-    pub completed_max: Option<usize>,
-    /// `TCP_IDLE_TIMEOUT_MS`, `RATE_LIMIT_MAX_REQUESTS` and `RATE_LIMIT_WINDOW_MS`.
-    pub connection: ConnSettings,
-    /// `WEBHOOK_STRICT`, `WEBHOOK_MAX_RETRIES` and `WEBHOOK_RETRY_DELAY_MS`.
-    pub webhooks: WebhookSettings,
-    /// `TLS_CERT_FILE`.
-    pub tls_cert: Option<NamedFile>,
-    /// `TLS_KEY_FILE`.
-    pub tls_key: Option<NamedFile>,
-}
-
 /// A setting that cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {
@@ -224,79 +193,18 @@ pub enum ConfigError {
     },
 }
 
-impl Environment {
-    /// Reads the names with `lookup`. Empty values count as not set.
-    ///
-    /// # Errors
-    /// A value that cannot be used.
-    pub fn read(lookup: impl Fn(&str) -> Option<String>) -> Result<Environment, ConfigError> {
-        let get = |name: &str| lookup(name).filter(|value| !value.is_empty());
-        let path = |name| get(name).map(|value| parse_path(name, &value, &lookup)).transpose();
-        let file = |setting| path(setting).map(|path| path.map(|path| NamedFile { setting, path }));
-        let port = |name| get(name).map(|value| parse_port(name, &value)).transpose();
-        let tokens = get("AUTH_TOKENS").unwrap_or_default();
-        Ok(Environment {
-            tcp_port: port("TCP_PORT")?,
-            http_port: port("HTTP_PORT")?,
-            host: get("HOST").map(|value| parse_host("HOST", &value)).transpose()?,
-            data_file: data_file(&lookup)?,
-            auth_tokens: tokens
-                .split(',')
-                .map(str::trim)
-                .filter(|token| !token.is_empty())
-                .map(str::to_owned)
-                .collect(),
-            connections_max: get("MAX_CONNECTIONS")
-                .map(|value| parse_connections_max("MAX_CONNECTIONS", &value))
-                .transpose()?,
-            completed_max: get("MAX_COMPLETED_JOBS")
-                .map(|value| parse_completed_max("MAX_COMPLETED_JOBS", &value))
-                .transpose()?,
-            connection: conn_settings(&get)?,
-            webhooks: webhook_settings(&get)?,
-            tls_cert: file("TLS_CERT_FILE")?,
-            tls_key: file("TLS_KEY_FILE")?,
-        })
-    }
-}
-
-/// `BUNQUEUE_DATA_PATH`, else `DATA_PATH`; empty values count as not set.
+/// Returns the database that `BUNQUEUE_DATA_PATH`, or else `DATA_PATH`, names. An empty variable counts as unset.
 ///
 /// # Errors
-/// As [`parse_path`].
+/// See [`parse_path`].
 pub fn data_file(lookup: &impl Fn(&str) -> Option<String>) -> Result<Option<PathBuf>, ConfigError> {
     let mut names = ["BUNQUEUE_DATA_PATH", "DATA_PATH"].into_iter();
-    let given = names.find_map(|name| Some((name, lookup(name).filter(|value| !value.is_empty())?)));
-    given.map(|(name, value)| parse_path(name, &value, lookup)).transpose()
-}
-
-/// The names are bunqueue's, but that no rate is limited unless it is requested.
-fn conn_settings(get: &impl Fn(&str) -> Option<String>) -> Result<ConnSettings, ConfigError> {
-    let number = |name, min| get(name).map(|value| parse_number(name, &value, (min, u32::MAX))).transpose();
-    let millis = |number: u32| Duration::from_millis(number.into());
-    let window = number("RATE_LIMIT_WINDOW_MS", 1)?.map_or(RATE_WINDOW_DEFAULT, millis);
-    let rate_limit = number("RATE_LIMIT_MAX_REQUESTS", 0)?.filter(|frames_max| *frames_max > 0);
-    Ok(ConnSettings {
-        partial_frame_timeout: match number("TCP_IDLE_TIMEOUT_MS", 0)? {
-            None => ConnSettings::default().partial_frame_timeout,
-            Some(0) => None,
-            Some(number) => Some(millis(number)),
-        },
-        rate_limit: rate_limit.map(|frames_max| RateLimit { frames_max, window }),
-    })
-}
-
-/// The names are bunqueue's but for the first; its MAX_RETRIES counts the first try too.
-fn webhook_settings(get: &impl Fn(&str) -> Option<String>) -> Result<WebhookSettings, ConfigError> {
-    let number = |name, bounds| get(name).map(|value| parse_number(name, &value, bounds)).transpose();
-    let default = WebhookSettings::default();
-    let strict = get("WEBHOOK_STRICT").map(|value| parse_flag("WEBHOOK_STRICT", &value)).transpose()?;
-    let delay = number("WEBHOOK_RETRY_DELAY_MS", (0, 3_600_000))?;
-    Ok(WebhookSettings {
-        strict: strict.unwrap_or(default.strict),
-        tries: number("WEBHOOK_MAX_RETRIES", (1, 20))?.unwrap_or(default.tries),
-        retry_delay: delay.map_or(default.retry_delay, |millis| Duration::from_millis(millis.into())),
-    })
+    let given = names.find_map(|name| Some((name, lookup(name).filter(|value| !value.trim().is_empty())?)));
+    // Trimming must not hide an existing database whose name ends in whitespace.
+    let path = |(name, value): (_, String)| {
+        parse_path(name, if Path::new(&value).exists() { &value } else { value.trim() }, lookup)
+    };
+    given.map(path).transpose()
 }
 
 /// A path, where `~/` is the home folder: shells put it in only where a word begins, so not in `--data=~/jobs`, and services
@@ -321,12 +229,16 @@ pub fn parse_path(
     found.ok_or_else(|| ConfigError::Home { name, value: redact(value).to_owned() })
 }
 
-/// `true` or `false`.
+/// Parses `true`, `yes`, `on`, `1` or their opposites, in any case.
 ///
 /// # Errors
-/// Anything else.
+/// The value is none of these.
 pub fn parse_flag(name: &'static str, value: &str) -> Result<bool, ConfigError> {
-    value.parse().map_err(|_| ConfigError::Flag { name, value: redact(value).to_owned() })
+    match value.trim().to_lowercase().as_str() {
+        "true" | "t" | "yes" | "y" | "on" | "1" => Ok(true),
+        "false" | "f" | "no" | "n" | "off" | "0" => Ok(false),
+        _ => Err(ConfigError::Flag { name, value: redact(value).to_owned() }),
+    }
 }
 
 /// Hides an argument that may contain a password, so that an error message can quote it.
@@ -335,8 +247,12 @@ pub fn redact(arg: &str) -> &str {
     if arg.contains("://") || arg.contains(['@', '=']) { "<redacted>" } else { arg }
 }
 
-fn parse_number(name: &'static str, value: &str, (min, max): (u32, u32)) -> Result<u32, ConfigError> {
-    let number = value.parse().ok().filter(|number| (min..=max).contains(number));
+/// Parses an integer within inclusive bounds.
+///
+/// # Errors
+/// The value is not such an integer.
+pub fn parse_number(name: &'static str, value: &str, (min, max): (u32, u32)) -> Result<u32, ConfigError> {
+    let number = value.trim().parse().ok().filter(|number| (min..=max).contains(number));
     number.ok_or_else(|| ConfigError::Number { name, min, max, value: redact(value).to_owned() })
 }
 
@@ -361,7 +277,7 @@ pub fn parse_completed_max(name: &'static str, value: &str) -> Result<usize, Con
 /// # Errors
 /// Not a number from 0 to 65535.
 pub fn parse_port(name: &'static str, value: &str) -> Result<u16, ConfigError> {
-    value.parse().map_err(|_| ConfigError::Port { name, value: redact(value).to_owned() })
+    value.trim().parse().map_err(|_| ConfigError::Port { name, value: redact(value).to_owned() })
 }
 
 /// An IP address, or `localhost` for 127.0.0.1.
@@ -369,10 +285,10 @@ pub fn parse_port(name: &'static str, value: &str) -> Result<u16, ConfigError> {
 /// # Errors
 /// Anything else: names are not looked up.
 pub fn parse_host(name: &'static str, value: &str) -> Result<IpAddr, ConfigError> {
-    if value == "localhost" {
+    if value.trim().eq_ignore_ascii_case("localhost") {
         return Ok(IpAddr::V4(Ipv4Addr::LOCALHOST));
     }
-    value.parse().map_err(|_| ConfigError::Host { name, value: redact(value).to_owned() })
+    value.trim().parse().map_err(|_| ConfigError::Host { name, value: redact(value).to_owned() })
 }
 
 /// Both files, or neither. A flag has won over its environment name before.

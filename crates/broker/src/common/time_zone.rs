@@ -66,7 +66,7 @@ pub fn zones() -> Zones {
 fn own(zones: &Zones) -> Zone {
     jiff::tz::db().reset();
     jiff::tz::reset_system_time_zone_cache();
-    let asked = std::env::var("TZ").ok().map(|text| text.trim_start_matches(':').to_owned());
+    let asked = std::env::var("TZ").ok().map(|text| text.trim().trim_start_matches(':').to_owned());
     if let Ok(rules) = TimeZone::try_system() {
         let name = rules.iana_name().map(str::to_owned);
         return Zone::new(&name.or(asked).unwrap_or_else(|| LOCALTIME.to_owned()), rules);
@@ -102,7 +102,7 @@ impl ZoneWatch {
     /// Knows the zones as they are.
     #[must_use]
     pub fn new() -> ZoneWatch {
-        let given = std::env::var("TZ").ok().map(|text| PathBuf::from(text.trim_start_matches(':')));
+        let given = std::env::var("TZ").ok().map(|text| PathBuf::from(text.trim().trim_start_matches(':')));
         let own = given.filter(|file| file.is_absolute()).unwrap_or_else(|| PathBuf::from(LOCALTIME));
         let folder = System::find().map_or_else(|| PathBuf::from(FOLDERS[0]), |system| system.folder);
         let files = [own, folder.join(VERSION_FILES[0])];

@@ -26,13 +26,14 @@ pub struct ReplayArgs {
     queue: String,
     /// The ID of the job whose add to replay.
     id: String,
-    /// A replacement payload, as JSON. Defaults to the job's payload.
+    /// A replacement payload, as JSON text or an object. Defaults to the job's payload.
     data: Option<String>,
 }
 
 #[tool_router(router = change_tools, vis = "pub(super)")]
 impl McpServer {
     #[tool(
+        title = "Unblock a deduplication key",
         description = "Releases a deduplication key so that the next add with it creates a job. The key's owner is not removed.",
         annotations(destructive_hint = true)
     )]
@@ -42,22 +43,35 @@ impl McpServer {
         Ok("Released.".to_owned())
     }
 
-    #[tool(description = "Retries a failed job.", annotations(destructive_hint = true))]
+    #[tool(
+        title = "Run a failed job again",
+        description = "Retries a failed job.",
+        annotations(destructive_hint = true)
+    )]
     async fn retry_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
         self.change(&args, JobChange::Retry, "Retried. The job is waiting for a worker.").await
     }
 
-    #[tool(description = "Promotes a delayed job so that it can run now.", annotations(destructive_hint = true))]
+    #[tool(
+        title = "Run a delayed job now",
+        description = "Promotes a delayed job so that it can run now.",
+        annotations(destructive_hint = true)
+    )]
     async fn promote_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
         self.change(&args, JobChange::Promote, "Promoted. The job is waiting for a worker.").await
     }
 
-    #[tool(description = "Removes a job and releases its deduplication key.", annotations(destructive_hint = true))]
+    #[tool(
+        title = "Delete a job and release its key",
+        description = "Removes a job and releases its deduplication key.",
+        annotations(destructive_hint = true)
+    )]
     async fn remove_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
         self.change(&args, JobChange::Remove, "Removed.").await
     }
 
     #[tool(
+        title = "Send a job's add again",
         description = "Sends a job's add again, optionally with a different payload. Deduplication applies as it does to any other add.",
         annotations(destructive_hint = true)
     )]

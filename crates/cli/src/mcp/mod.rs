@@ -1,50 +1,108 @@
 //! `onceoverd mcp`: a Model Context Protocol server on stdin and stdout.
 //!
 //! Responses are text, in the same words as the UI. Tools that make changes are offered only with `--allow-changes`.
+//!
+//! Every call passes through [`Session`], which normalizes the arguments, connects, and escapes and limits the result.
 
+mod arguments;
 mod change;
 mod read;
 mod response;
+mod size;
 
 use onceover_backend::{Backend, Error, ErrorKind, Guarded, WriteAccess};
+use onceover_connect::ServerUrl;
+use onceover_terminal as terminal;
 use rmcp::handler::server::router::tool::ToolRouter;
-use rmcp::model::{Implementation, ServerCapabilities, ServerConfig};
+use rmcp::handler::server::tool::ToolCallContext;
+use rmcp::model::{
+    CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation, ServerCapabilities,
+    ServerConfig,
+};
+use rmcp::service::RequestContext;
 use rmcp::transport::stdio;
-use rmcp::{ServerHandler, ServiceExt, tool_handler};
+use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt, tool_handler};
 use std::sync::Arc;
+use tokio::sync::OnceCell;
 
 const INSTRUCTIONS: &str = "\
 Onceover explains the decision for each add (a request to create a job in a queue). An add with a deduplication key normally creates \
 no job while another job holds that key. A stuck key never expires, and blocks new jobs until it is released. Call explain_key first \
 if an add with a known key created no job. Call list_keys with stuck: true if jobs are missing.";
 
-#[derive(Clone)]
+/// The tools of a connected server.
 struct McpServer {
     backend: Arc<Guarded>,
+}
+
+/// One client's session. It connects on first use, so the client can start before the server does.
+struct Session {
+    address: ServerUrl,
+    allow_changes: bool,
     tools: ToolRouter<McpServer>,
+    server: OnceCell<McpServer>,
+}
+
+impl Session {
+    async fn connect(&self) -> Result<McpServer, Error> {
+        let backend = onceover_connect::open(&self.address).await?;
+        if self.allow_changes {
+            backend.set_write_access(WriteAccess::Always);
+        }
+        backend.warnings().iter().for_each(|warning| terminal::warn(warning));
+        Ok(McpServer { backend: Arc::new(backend) })
+    }
 }
 
 #[tool_handler(router = self.tools)]
-impl ServerHandler for McpServer {
+impl ServerHandler for Session {
     fn get_info(&self) -> ServerConfig {
-        let title = format!("Onceover: {}", self.backend.title());
+        let title = format!("Onceover: {}", self.address);
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
             .with_server_info(Implementation::new("onceover", env!("CARGO_PKG_VERSION")).with_title(title))
             .with_instructions(INSTRUCTIONS)
     }
+
+    async fn call_tool(
+        &self,
+        mut request: CallToolRequestParams,
+        context: RequestContext<RoleServer>,
+    ) -> Result<CallToolResponse, ErrorData> {
+        let Some(tool) = self.tools.get(&request.name) else {
+            let needs_flag = McpServer::change_tools().has_route(&request.name);
+            let message = if needs_flag { "tool not found: it requires --allow-changes" } else { "tool not found" };
+            return Err(ErrorData::invalid_params(message, None));
+        };
+        let prepared = async {
+            request.arguments = Some(arguments::normalize(tool, request.arguments.take().unwrap_or_default())?);
+            self.server.get_or_try_init(|| self.connect()).await.map_err(|error| error.to_string())
+        };
+        let mut response = match prepared.await {
+            Ok(server) => self.tools.call(ToolCallContext::new(server, request, context)).await?,
+            Err(message) => CallToolResult::error(vec![ContentBlock::text(message)]).into(),
+        };
+        if let CallToolResponse::Complete(result) = &mut response {
+            let texts: Vec<&str> =
+                result.content.iter().filter_map(|block| Some(block.as_text()?.text.as_str())).collect();
+            result.content = vec![ContentBlock::text(size::limit(terminal::escape(&texts.join("\n"))))];
+        }
+        Ok(response)
+    }
 }
 
 /// Serves requests until the client disconnects.
-pub async fn serve(backend: Guarded, allow_changes: bool) -> Result<u8, Error> {
+pub async fn serve(address: ServerUrl, allow_changes: bool) -> Result<u8, Error> {
     let mut tools = McpServer::read_tools();
     if allow_changes {
-        backend.set_write_access(WriteAccess::Always);
         tools += McpServer::change_tools();
     }
-    let server = McpServer { backend: Arc::new(backend), tools };
+    for route in tools.map.values_mut() {
+        route.attr.input_schema = Arc::new(arguments::portable(&route.attr.input_schema));
+    }
+    let session = Session { address, allow_changes, tools, server: OnceCell::new() };
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
-    let service = server.serve(stdio()).await.map_err(|error| error_message(&error))?;
+    let service = session.serve(stdio()).await.map_err(|error| error_message(&error))?;
     service.waiting().await.map_err(|error| error_message(&error))?;
     Ok(0)
 }

@@ -2,8 +2,9 @@
 
 use crate::listing::Listing;
 use crate::mcp::McpServer;
-use crate::mcp::response::{self, Response, error_message, list};
-use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobState, JobsQuery, Key, Queue};
+use crate::mcp::response::{self, Range, Response, error_message, list};
+use onceover_args::choice::parse_state;
+use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobsQuery, Key, Queue};
 use onceover_inspect::actions::jobs;
 use onceover_inspect::actions::keys::{self, DeferredAdd};
 use onceover_inspect::text::visible;
@@ -21,8 +22,8 @@ pub struct KeysArgs {
     /// Return only stuck keys, which never expire and block new jobs.
     #[serde(default)]
     stuck: bool,
-    /// Maximum number of results, up to 500. Defaults to 50.
-    limit: Option<usize>,
+    #[serde(flatten)]
+    range: Range,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -41,8 +42,14 @@ pub struct AddsArgs {
     key: Option<String>,
     /// Return only adds that created, or were duplicates of, the job with this ID.
     job: Option<String>,
-    /// Maximum number of results, up to 500, newest first. Defaults to 50.
-    limit: Option<usize>,
+    #[serde(flatten)]
+    range: Range,
+}
+
+#[derive(Deserialize, schemars::JsonSchema)]
+pub struct QueuesArgs {
+    /// Number of queues to skip, to continue a list that was cut off. Defaults to 0.
+    offset: Option<usize>,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -54,8 +61,8 @@ pub struct JobsArgs {
     /// Return only jobs with all of these words in their ID, name, key, error or payload.
     #[serde(default)]
     words: String,
-    /// Maximum number of results, up to 500. Defaults to 50.
-    limit: Option<usize>,
+    #[serde(flatten)]
+    range: Range,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -69,17 +76,19 @@ pub struct JobArgs {
 #[tool_router(router = read_tools, vis = "pub(super)")]
 impl McpServer {
     #[tool(
+        title = "Find held and stuck deduplication keys",
         description = "Lists held deduplication keys, with each key's owner, its remaining TTL and whether it is stuck.",
         annotations(read_only_hint = true)
     )]
     async fn list_keys(&self, Parameters(args): Parameters<KeysArgs>) -> Response {
         let filter = |key: &Key| !args.stuck || key.is_stuck();
         let queue = args.queue.as_deref();
-        list(Listing::new(&*self.backend, queue, "key", self.backend.keys(queue)), args.limit, filter, response::key)
+        list(Listing::new(&*self.backend, queue, "key", self.backend.keys(queue)), args.range, filter, response::key)
             .await
     }
 
     #[tool(
+        title = "Explain why a key blocks adds",
         description = "Explains one deduplication key: its owner, the effect of releasing it, and the decisions for its recent adds.",
         annotations(read_only_hint = true)
     )]
@@ -103,31 +112,33 @@ impl McpServer {
     }
 
     #[tool(
+        title = "Show recent adds and their decisions",
         description = "Lists recent adds, newest first, and explains each decision, such as created, deduplicated, replaced or rejected.",
         annotations(read_only_hint = true)
     )]
     async fn list_adds(&self, Parameters(args): Parameters<AddsArgs>) -> Response {
         let is = |filter: &Option<String>, actual: &Option<String>| filter.is_none() || filter == actual;
         let filter = |add: &Add| is(&args.key, &add.key) && is(&args.job, &add.job);
-        list(self.past_adds(args.queue.as_deref()), args.limit, filter, response::add).await
+        list(self.past_adds(args.queue.as_deref()), args.range, filter, response::add).await
     }
 
     #[tool(
+        title = "Show job counts and workers by queue",
         description = "Lists queues with their job counts by state and their worker counts.",
         annotations(read_only_hint = true)
     )]
-    async fn list_queues(&self) -> Response {
+    async fn list_queues(&self, Parameters(args): Parameters<QueuesArgs>) -> Response {
         let queues = Listing::new(&*self.backend, None, "queue", self.backend.queues());
-        list(queues, Some(usize::MAX), |_: &Queue| true, response::queue).await
+        list(queues, Range { limit: Some(usize::MAX), offset: args.offset }, |_: &Queue| true, response::queue).await
     }
 
     #[tool(
+        title = "Search jobs by queue, state or text",
         description = "Lists jobs, optionally filtered by queue, state and search words.",
         annotations(read_only_hint = true)
     )]
     async fn list_jobs(&self, Parameters(args): Parameters<JobsArgs>) -> Response {
-        let unknown = |state: &str| format!("state must be a job state, such as failed, not {}", visible(state));
-        let state = args.state.map(|state| JobState::parse(&state).ok_or_else(|| unknown(&state))).transpose()?;
+        let state = args.state.map(|state| parse_state("state", &state.trim().to_lowercase())).transpose()?;
         let query = JobsQuery {
             queue: args.queue.clone(),
             states: state.into_iter().collect(),
@@ -135,10 +146,11 @@ impl McpServer {
             skip_data: true,
         };
         let jobs = Listing::new(&*self.backend, args.queue.as_deref(), "job", self.backend.jobs(query));
-        list(jobs, args.limit, |_: &Job| true, response::job).await
+        list(jobs, args.range, |_: &Job| true, response::job).await
     }
 
     #[tool(
+        title = "Read a job's payload, errors and logs",
         description = "Returns one job's details: its payload, options, result, errors and logs. Large values are truncated.",
         annotations(read_only_hint = true)
     )]

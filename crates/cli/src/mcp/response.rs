@@ -3,17 +3,18 @@
 use crate::adds::time;
 use crate::jobs::{as_text, excerpt};
 use crate::listing::Listing;
+use crate::mcp::size::{BODY_BYTES_MAX, encoded_len};
 use onceover_backend::{Add, Job, JobDetail, JobState, Key, LARGE_BYTES, Omission, Queue, format_bytes};
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::key::{holder, time_left};
 use onceover_inspect::text::visible;
+use rmcp::schemars;
+use serde::Deserialize;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 const ROWS_DEFAULT: usize = 50;
 const ROWS_MAX: usize = 500;
-/// Bytes of a response. Clients reject responses above about 25,000 tokens.
-const RESPONSE_BYTES_MAX: usize = 60_000;
 /// Bytes of one row of a list, and of the data or error in it.
 const ROW_BYTES_MAX: usize = 4_000;
 const ROW_VALUE_BYTES_MAX: usize = 500;
@@ -22,6 +23,24 @@ const VALUE_BYTES_MAX: usize = 8_000;
 const LINE_BYTES_MAX: usize = 2_000;
 /// Time limit for a search. Clients time out after a minute.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(20);
+
+const TRUNCATED_VALUES_NOTE: &str = "Long values are truncated. show_job returns more of one job, and `onceoverd jobs --json` \
+or `onceoverd adds --json` prints values in full.";
+
+/// The part of a list to return.
+#[derive(Deserialize, schemars::JsonSchema)]
+pub struct Range {
+    /// Maximum number of results, up to 500. Defaults to 50.
+    pub limit: Option<usize>,
+    /// Number of results to skip, to continue a list that was cut off. Defaults to 0.
+    pub offset: Option<usize>,
+}
+
+impl From<Option<usize>> for Range {
+    fn from(limit: Option<usize>) -> Range {
+        Range { limit, offset: None }
+    }
+}
 
 /// A tool's output, or its error message.
 pub type Response = Result<String, String>;
@@ -33,10 +52,12 @@ pub fn error_message(error: impl std::error::Error) -> String {
 /// Formats the first matching rows, one per line, and adds a note if the list is incomplete.
 pub async fn list<T>(
     mut pages: Listing<'_, T>,
-    limit: Option<usize>,
+    range: impl Into<Range>,
     filter: impl Fn(&T) -> bool,
     write: impl Fn(&T) -> String,
 ) -> Response {
+    let Range { limit, offset } = range.into();
+    let (offset, mut skipped) = (offset.unwrap_or(0), 0);
     let (limit, deadline) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
     let (mut lines, mut timed_out) = (Vec::new(), false);
     while lines.len() <= limit {
@@ -47,25 +68,30 @@ pub async fn list<T>(
             break;
         };
         let Some(page) = page.map_err(error_message)? else { break };
-        lines.extend(page.rows.iter().filter(|row| filter(row)).map(|row| truncated(write(row), ROW_BYTES_MAX)));
+        let mut rows = page.rows.iter().filter(|row| filter(row));
+        skipped += rows.by_ref().take(offset - skipped).count();
+        lines.extend(rows.map(|row| truncated(write(row), ROW_BYTES_MAX)));
     }
     let has_more = lines.len() > limit;
     lines.truncate(limit);
     let mut bytes = 0;
     let fits = |line: &&String| {
-        bytes += line.len() + 1;
-        bytes <= RESPONSE_BYTES_MAX
+        bytes += encoded_len(line) + 2;
+        bytes <= BODY_BYTES_MAX
     };
     let fitting = lines.iter().take_while(fits).count();
     let is_too_long = fitting < lines.len();
     lines.truncate(fitting);
     if lines.is_empty() {
-        lines.push(pages.empty_note("None found."));
+        lines.push(pages.empty_note(if offset > 0 { "No more results." } else { "None found." }));
+    } else if lines.iter().any(|line| line.contains("truncated)") || line.contains("not loaded)")) {
+        lines.push(TRUNCATED_VALUES_NOTE.to_owned());
     }
+    let next = format!("For the rest, repeat the call with offset: {}, or narrow the request.", offset + fitting);
     if is_too_long {
-        lines.push(format!("Only the first {fitting} rows fit in a response. Narrow the request."));
+        lines.push(format!("Only {fitting} rows fit in a response; the others were cut. {next}"));
     } else if has_more {
-        lines.push(format!("There are more than {limit} results. Specify a queue or a higher limit."));
+        lines.push(format!("There are more than {limit} results. {next}"));
     }
     lines.extend(pages.incomplete_note());
     if timed_out {
@@ -82,10 +108,10 @@ pub fn job_detail(mut detail: JobDetail) -> Response {
     detail.errors.iter_mut().chain(&mut detail.logs).for_each(|line| line.truncate(LINE_BYTES_MAX));
     let mut text = Vec::new();
     as_text(&mut text, &detail).map_err(|error| error.to_string())?;
-    let is_complete = detail.not_loaded().is_empty() && text.len() <= RESPONSE_BYTES_MAX;
+    let is_complete = detail.not_loaded().is_empty();
     let hint =
         "\nLarge values are truncated or not loaded. `onceoverd jobs --queue QUEUE --id ID` prints them in full.";
-    Ok(truncated(String::from_utf8_lossy(&text).into_owned(), RESPONSE_BYTES_MAX) + if is_complete { "" } else { hint })
+    Ok(String::from_utf8_lossy(&text).into_owned() + if is_complete { "" } else { hint })
 }
 
 fn truncated(mut text: String, max_bytes: usize) -> String {

@@ -112,7 +112,8 @@ enum Operator {
 impl<F: Copy + PartialEq + 'static> Filter<F> {
     /// Parses `text`. Invalid input returns a `BadFilter` error that names the term and what was expected.
     pub fn parse(text: &str, fields: Fields<F>) -> Result<Filter<F>, ApiError> {
-        let terms = tokenize(text)?.iter().map(|token| parse_term(token, fields)).collect::<Result<_, _>>()?;
+        let tokens = join_durations(tokenize(text)?, fields);
+        let terms = tokens.iter().map(|token| parse_term(token, fields)).collect::<Result<_, _>>()?;
         Ok(Filter { terms })
     }
 
@@ -285,6 +286,29 @@ fn tokenize(text: &str) -> Result<Vec<Token>, ApiError> {
     Ok(tokens)
 }
 
+/// Joins the words of an unquoted duration, as in `left:>2 hours`. Otherwise that would mean 2ms and a search for "hours".
+fn join_durations<F>(mut tokens: Vec<Token>, fields: Fields<F>) -> Vec<Token> {
+    const WORDS_MAX: usize = 10;
+    let mut index = 0;
+    while let Some(token) = tokens.get(index) {
+        let field = token.field(usize::from(token.characters[0] == ('-', false)));
+        let is_duration = |name: &str| fields.iter().any(|(field, kind, _)| *field == name && *kind == Kind::Duration);
+        if let Some((_, value)) = field.filter(|(name, _)| is_duration(name)) {
+            let value = to_text(value);
+            let (value, following) = (value.rsplit(['<', '>', '=']).next().unwrap_or_default(), &tokens[index + 1..]);
+            let unquoted =
+                following.iter().take(WORDS_MAX).take_while(|next| next.characters.iter().all(|(_, quoted)| !quoted));
+            let words: Vec<String> = unquoted.map(|next| format!(" {}", to_text(&next.characters))).collect();
+            let is_valid = |count: &usize| parse_duration(&format!("{value}{}", words[..*count].concat())).is_ok();
+            let count = (1..=words.len()).rfind(is_valid).unwrap_or(0);
+            tokens.drain(index + 1..index + 1 + count);
+            tokens[index].characters.extend(words[..count].concat().chars().map(|character| (character, true)));
+        }
+        index += 1;
+    }
+    tokens
+}
+
 fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
     let negated = token.characters.len() > 1 && token.characters[0] == ('-', false);
     let start = usize::from(negated);
@@ -338,7 +362,7 @@ fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -
         let is_grouped = ungrouped(joined.trim_start_matches(['<', '>', '=', '-'])).is_some();
         let is_one_number = last.starts_with(['<', '>']) || last.contains(',') || item.starts_with('0');
         match kind {
-            // Every duration ends with a unit.
+            // In a list of durations, a comma after a digit is part of a number.
             Kind::Duration => *last = joined,
             Kind::Number if is_grouped && is_one_number => *last = joined,
             Kind::Number if is_grouped => {

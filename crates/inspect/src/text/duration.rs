@@ -38,12 +38,12 @@ impl DurationError {
     }
 }
 
-/// Parses a duration such as `90sec`, `1h 30m`, `1,5 hours` or `600,000ms` into milliseconds. Every number needs a unit.
+/// Parses a duration such as `90sec`, `1h 30m`, `1,5 hours` or `600,000` into milliseconds. A lone number is in milliseconds.
 ///
 /// # Errors
 /// The text is not a duration, or has more than one possible meaning.
 pub fn parse_duration(text: &str) -> Result<u64, DurationError> {
-    let text = text.to_lowercase();
+    let text = text.to_lowercase() + if text.contains(char::is_alphabetic) { "" } else { "ms" };
     let (mut rest, mut total) = (text.trim(), 0);
     loop {
         let (number, after) = rest.split_at(rest.find(char::is_alphabetic).ok_or(DurationError::Syntax)?);

@@ -1,0 +1,28 @@
+//! Parses a value that must be one of a few words.
+
+use onceover_backend::JobState;
+
+/// The Jaro similarity above which a word is suggested. clap uses the same for commands and flags.
+const SIMILARITY_MIN: f64 = 0.7;
+
+/// Returns the value of the word that `text` names. The error lists the words, and suggests the most similar one. It does not
+/// repeat `text`, which may be a misplaced password.
+pub fn parse_choice<T: Copy>(setting: &str, text: &str, choices: &[(&str, T)]) -> Result<T, String> {
+    if let Some((_, value)) = choices.iter().find(|(word, _)| *word == text) {
+        return Ok(*value);
+    }
+    let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
+    let scores = words.iter().map(|word| (strsim::jaro(&text.to_lowercase(), word), word));
+    let closest = scores.filter(|(score, _)| *score > SIMILARITY_MIN).max_by(|a, b| a.0.total_cmp(&b.0));
+    let expected = match &words[..] {
+        [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
+        only => only.concat(),
+    };
+    let suggestion = closest.map(|(_, word)| format!(" Did you mean {word}?")).unwrap_or_default();
+    Err(format!("{setting} must be {expected}.{suggestion}"))
+}
+
+/// Parses the name of a job state.
+pub fn parse_state(setting: &str, text: &str) -> Result<JobState, String> {
+    parse_choice(setting, text, &JobState::LISTED.map(|state| (state.as_str(), state)))
+}

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""The MCP server as an assistant uses it: before its broker starts, with imprecise arguments, and with large results."""
+import contextlib
+import json
+import re
+import sys
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
+from drivers import Onceover  # noqa: E402
+
+from kit.broker import Broker  # noqa: E402
+from kit.checks import Checks, contains, same  # noqa: E402
+from kit.mcp import Mcp  # noqa: E402
+
+checks = Checks("mcp")
+
+
+def succeeds(mcp, tool, **arguments):
+    is_ok, text = mcp.call(tool, **arguments)
+    assert is_ok, text
+    return text
+
+
+def fails(mcp, tool, **arguments):
+    is_ok, text = mcp.call(tool, **arguments)
+    assert not is_ok, text
+    return text
+
+
+@checks
+def starts_first(*_):
+    """the server lists its tools while the broker is down, reports the outage, and connects once the broker runs"""
+    broker = Broker()
+    with Mcp("mcp", "--port", str(broker.port), env={}) as mcp:
+        assert "explain_key" in mcp.tools()
+        contains(fails(mcp, "list_queues"), str(broker.port))
+        with broker:
+            succeeds(mcp, "list_queues")
+    same(mcp.process.returncode, 0)
+
+
+@checks
+def schemas(_, mcp):
+    """each argument has one type and no format, and each tool has a title of its own"""
+    for name, tool in mcp.tools().items():
+        assert tool["title"].lower().replace(" ", "_") != name, name
+        for argument in tool["inputSchema"]["properties"].values():
+            assert isinstance(argument["type"], str) and "format" not in argument, (name, argument)
+
+
+@checks
+def arguments(server, mcp):
+    """numbers, strings, null and objects are accepted where their meaning is clear"""
+    server.add("7", jobId="42")
+    contains(succeeds(mcp, "show_job", queue=7, id=42), "ship")
+    contains(succeeds(mcp, "list_jobs", queue="7", limit="10", state=None, words=None, offset=0.0), "42 ship")
+    succeeds(mcp, "list_keys", stuck=None, queue="")
+    contains(succeeds(mcp, "list_keys", stuck="true"), "None found")
+    job = server.add("replayed")
+    succeeds(mcp, "replay_add", queue="replayed", id=job, data={"to": "zoe"})
+    same(len(succeeds(mcp, "list_jobs", queue="replayed", words="zoe").splitlines()), 1)
+
+
+@checks
+def invalid_arguments(_, mcp):
+    """unknown, missing and invalid arguments are named"""
+    contains(fails(mcp, "list_jobs", status="failed"), 'Unknown argument "status"', "state", "words")
+    contains(fails(mcp, "list_jobs", state="faild"), "waiting", "Did you mean failed?")
+    contains(fails(mcp, "list_jobs", limit="many"), "limit must be a whole number")
+    contains(fails(mcp, "show_job", queue="q", id=None), "id is missing")
+    contains(fails(mcp, "show_job", queue="q", id=2.0**70), "id must be a string")
+
+
+@checks
+def size(server, mcp):
+    """results stay under 50,000 characters, say what was cut, and lists continue at an offset"""
+    jobs = {server.add("large", name=str(number), key=f"{number}" + '"' * 400, data={"text": '"' * 9_000}) for number in range(60)}
+    for _ in range(30):
+        server.log("large", min(jobs), '"' * 1_500)
+    seen, offset = [], "0"
+    while offset:
+        text = succeeds(mcp, "list_adds", queue="large", limit=500, offset=offset)
+        assert len(json.dumps(text, ensure_ascii=False)) < 49_000, len(text)
+        contains(text, "Long values are truncated")
+        seen += re.findall(r"job: ([\w-]+)", text)
+        offset = "".join(re.findall(r"the others were cut.*offset: (\d+)", text))
+    same(sorted(seen), sorted(jobs))
+    for is_ok, text in (mcp.call("show_job", queue="large", id=min(jobs)), mcp.call("show_job", queue="large", id="x" * 60_000)):
+        assert len(json.dumps(text, ensure_ascii=False)) < 49_000, (is_ok, len(text))
+    contains(succeeds(mcp, "show_job", queue="large", id=min(jobs)), "characters were cut", "onceoverd jobs")
+
+
+def main():
+    with contextlib.ExitStack() as stack:
+        server = Onceover(stack)
+        return checks.run(server, stack.enter_context(Mcp("mcp", server.address(), "--allow-changes", env={})))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,181 @@
+#!/usr/bin/env python3
+"""Output on a real pseudo-terminal, in pipes and on a full disk, and the health check."""
+import contextlib
+import fcntl
+import json
+import os
+import pty
+import re
+import struct
+import subprocess
+import sys
+import tempfile
+import termios
+import threading
+import unicodedata
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
+from drivers import TOKEN, BullMq, Onceover  # noqa: E402
+
+from kit.broker import Broker, closed_port, free_port, program  # noqa: E402
+from kit.certificates import authority  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+
+checks = Checks("terminal")
+RAW = "\x1b]0;title\x07\x9b2J\u202e\u2066"
+COLOR = re.compile(r"\x1b\[\d+m")
+ERASE = "\r\x1b[K"
+
+
+class Terminal:
+    """Runs `onceoverd` with stdout and stderr on a terminal of this width."""
+
+    def __init__(self, *args, columns=80, **env):
+        reader, writer = pty.openpty()
+        fcntl.ioctl(writer, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
+        self.process = subprocess.Popen([program(), *map(str, args)], stdin=subprocess.DEVNULL, stdout=writer, stderr=writer, env=env)
+        os.close(writer)
+        self.data, self.thread = b"", threading.Thread(target=self._read, args=(reader,), daemon=True)
+        self.thread.start()
+
+    def _read(self, reader):
+        # Linux reports the end of a terminal's output as an error.
+        with contextlib.suppress(OSError), open(reader, "rb", buffering=0) as stream:
+            while chunk := stream.read(4096):
+                self.data += chunk
+
+    def finish(self):
+        """Waits for the program to exit, and returns all its output."""
+        self.process.wait(PATIENCE_S)
+        self.thread.join(PATIENCE_S)
+        return self.data.decode().replace("\r\n", "\n")
+
+
+def run(*args, stdout=subprocess.PIPE, **env):
+    return subprocess.run([program(), *map(str, args)], stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.PIPE, text=True, env=env,
+                          timeout=PATIENCE_S)
+
+
+def visible_lines(output):
+    """Returns the lines that remain on the screen."""
+    return [COLOR.sub("", line.split(ERASE)[-1]) for line in output.split("\n")]
+
+
+def width(line):
+    return sum(2 if unicodedata.east_asian_width(character) == "W" else 1 for character in line)
+
+
+@checks
+def color(_, bullmq):
+    """a terminal gets color, unless NO_COLOR is set or it is dumb, and a pipe gets none"""
+    for args in (["jobs", bullmq.address()], ["keys", bullmq.address()], ["--help"], ["kyes"]):
+        assert COLOR.search(Terminal(*args).finish()), args
+        assert not COLOR.search(Terminal(*args, NO_COLOR="1").finish()), args
+        assert "\x1b" not in Terminal(*args, TERM="dumb").finish(), args
+        piped = run(*args)
+        assert "\x1b" not in piped.stdout + piped.stderr, args
+
+
+@checks
+def tables(local, _):
+    """tables fit the terminal, keep job IDs whole, and are not shortened in a pipe"""
+    key = "注文-" * 30
+    job = local.add("notifications", name="send-welcome-email", key=key, data={"text": "word " * 40})
+    for command in ("keys", "jobs"):
+        for columns in (40, 80, 120):
+            lines = visible_lines(Terminal(command, local.address(), columns=columns).finish())
+            table = [line for line in lines if not line.startswith("Onceover at")]
+            assert 0 < max(map(width, table)) <= columns, (columns, table)
+    contains(Terminal("jobs", local.address()).finish(), job)
+    contains(run("keys", local.address(), COLUMNS="40").stdout, key)
+
+
+@checks
+def progress(_, bullmq):
+    """scans show progress on a terminal and erase it"""
+    for command in ("keys", "jobs", "adds"):
+        output = Terminal(command, bullmq.address()).finish()
+        assert re.search(re.escape(ERASE) + r"[^\r\n]*\d[^\r\n]*" + re.escape(ERASE), output), (command, output)
+
+
+@checks
+def write_errors(_, bullmq):
+    """a full disk is an error, and a closed pipe is not"""
+    address = bullmq.address()
+    lines = [[command, address, *json_flag] for command in ("keys", "adds", "jobs") for json_flag in ([], ["--json"])]
+    for args in [*lines, ["jobs", address, "--queue", "mail", "--id", "1"], ["--help"], ["--version"]]:
+        with open("/dev/full", "wb") as full:
+            done = run(*args, stdout=full)
+        same((args, done.returncode), (args, 1))
+        contains(done.stderr, "cannot write to stdout", "no space left")
+        reader, writer = os.pipe()
+        os.close(reader)
+        done = run(*args, stdout=writer)
+        os.close(writer)
+        same((args, done.returncode, "cannot write" in done.stderr), (args, 0, False))
+
+
+@checks
+def escaping(_, bullmq):
+    """text from a server is escaped in tables, prompts and errors, and --json has one equal object per line"""
+    queue, address = f"raw{RAW}", bullmq.address()
+    job = bullmq.add(queue, name=RAW, key=RAW, data={"text": RAW})
+    bullmq.redis("HSET", f"bull:{queue}:{job}", "data", json.dumps({"text": RAW}, indent=2, ensure_ascii=False))
+    for args in (["keys"], ["adds"], ["jobs"], ["jobs", "--id", job], ["remove", job], ["release", RAW], ["retry", RAW]):
+        for json_flag in ([], ["--json"]):
+            done = run(args[0], address, "--queue", queue, *args[1:], *json_flag)
+            output = done.stdout + done.stderr
+            assert output and not set(output) & set("\x1b\x07\x9b\u202e\u2066"), (args, output)
+    misspelled = run("keys", address, "--queue", f"rax{RAW}")
+    assert misspelled.returncode == 1 and "\x1b" not in misspelled.stderr, misspelled
+    (line,) = run("jobs", address, "--queue", queue, "--json").stdout.splitlines()
+    same((json.loads(line)["queue"], json.loads(line)["data"]), (queue, {"text": RAW}))
+
+
+@checks
+def banner(*_):
+    """on a terminal the broker prints its addresses and no log lines, unless RUST_LOG is set"""
+    def start(**env):
+        with tempfile.TemporaryDirectory(prefix="onceover-test-") as data:
+            terminal = Terminal("--port", 0, "--ui-port", 0, "--data", data, **env)
+            try:
+                until("the banner is printed", lambda: b"Ctrl-C" in terminal.data)
+            finally:
+                terminal.process.terminate()
+            return "\n".join(line for line in visible_lines(terminal.finish()) if "open-file limit" not in line)
+
+    link = r"http://127\.0\.0\.1:\d+/#token=\S+"
+    expected = rf"Onceover [\d.]+\n\n  Broker +127\.0\.0\.1:\d+\n  Web UI +{link}\n  Read-only link +{link}\n\nPress Ctrl-C to stop\.\n"
+    output = start()
+    assert re.fullmatch(expected, output), output
+    contains(start(RUST_LOG="info"), " INFO stopping")
+
+
+@checks
+def health(local, _):
+    """health checks the broker that is named, including one with TLS, tokens and no HTTP API"""
+    http = local.broker.url.rsplit(":", 1)[1]
+    with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder, closed_port() as closed:
+        cert, key = authority(folder, "test")[1:]
+        flags = ["--no-ui", "--tls-cert", cert, "--tls-key", key]
+        with Broker(args=flags, env={"AUTH_TOKENS": TOKEN}) as broker:
+            for done in (run("health", "--port", broker.port, *flags), run("health", "--data", broker.data),
+                         run("health", TCP_PORT=str(broker.port), HTTP_PORT=str(closed)), run("health", "--ui-port", http, HTTP_PORT=str(closed))):
+                same((done.args, done.returncode, done.stderr), (done.args, 0, ""))
+                same((json.loads(done.stdout)["status"], "queues" in json.loads(done.stdout)), ("healthy", True))
+        for flags in (["--port", closed], ["--ui-port", closed], ["--data", folder], ["--port", free_port(), "--ui-port", http]):
+            done = run("health", *flags, HTTP_PORT=http, TCP_PORT=str(local.port))
+            same((flags, done.returncode, done.stdout), (flags, 1, ""))
+
+
+def main():
+    with contextlib.ExitStack() as stack:
+        local, bullmq = Onceover(stack), BullMq(stack, "bullmq5")
+        bullmq.add_in_state("mail", "failed")
+        bullmq.add("mail", key="order")
+        return checks.run(local, bullmq)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
