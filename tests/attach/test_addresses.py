@@ -28,14 +28,16 @@ WITH_TLS = [
     "redis-cli --tls -u redis://default:s3cret@{}",
     "redis://default:s3cret@{}?ssl=true",
     "redis://{}?password=s3cret&tls=true",
+    "redis://:s3cret@{}?sni=shop",
+    "bunqueues://s3cret@{}",
+    "bunqueue://s3cret@{}?tls=true",
 ]
 REJECTED = [
     "redis+tls://:s3cret@{}",
     "rediss:/default:s3cret@{}",
     "redis://:s3cret@{} --tls",
     "redis://:s3cret@{}?ssl_cert_reqs=required",
-    "bunqueues://s3cret@{}",
-    "bunqueue://s3cret@{}?tls=true",
+    "http://{}/?cacert=ca.pem#token=s3cret",
     "http://{}/?tls=true#token=s3cret",
 ]
 
@@ -157,7 +159,7 @@ def web_ui():
             connect(form.format(listener.at))
             listener.expect_tls(form)
             until("the password is hidden", lambda: SECRET not in stage.at("connect.address").input_value())
-            contains(stage.at("connect.address").input_value(), "rediss://")
+            contains(stage.at("connect.address").input_value(), "bunqueues://" if "bunqueue" in form else "rediss://")
         connect(f"redis://{listener.at}")
         assert listener.received and SECRET.encode() not in b"".join(listener.received), listener.received
 

@@ -140,7 +140,7 @@ pub fn command() -> clap::Command {
     root.mut_subcommands(|command| match command.get_name() {
         "move" => command.mut_args(maintenance::describe_selector),
         "health" => health::document(command),
-        _ => command,
+        _ => crate::tls::with_key_alias(command),
     })
 }
 

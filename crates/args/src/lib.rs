@@ -16,6 +16,7 @@ pub mod health;
 mod maintenance;
 mod parser;
 mod server;
+mod tls;
 
 use onceover_terminal::{self as terminal, Style, Text};
 

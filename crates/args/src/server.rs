@@ -1,9 +1,10 @@
 //! Selects the server for a client command, from ADDRESS, `--host`, `--port` and the environment.
 
+use crate::tls::TlsArgs;
 use crate::{Env, Result, environment};
 use clap::Args;
 use onceover_broker::common::config::{PORT_DEFAULT, parse_host, parse_port};
-use onceover_connect::{ServerUrl, broker_address};
+use onceover_connect::{ServerUrl, TlsOptions, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// The arguments that every client command has.
@@ -20,6 +21,8 @@ pub(crate) struct ServerArgs {
     /// Port of the local broker [default: 6789]
     #[arg(long, display_order = 102)]
     port: Option<String>,
+    #[command(flatten)]
+    tls: TlsArgs,
 }
 
 impl ServerArgs {
@@ -31,12 +34,24 @@ impl ServerArgs {
     }
 
     pub fn resolve(&self, env: Env) -> Result<ServerUrl> {
+        self.tls.apply(self.select(env)?, env)
+    }
+
+    fn select(&self, env: Env) -> Result<ServerUrl> {
         let port = self.port.as_ref().map(|port| parse_port("--port", port)).transpose()?;
         let Some(typed) = &self.address else {
             let host = self.host.as_ref().map(|host| parse_host("--host", host)).transpose()?;
             let host = environment::host(host, env)?.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
             let address = SocketAddr::new(host, environment::client_port(port, env)?.unwrap_or(PORT_DEFAULT));
-            return Ok(ServerUrl::broker(address).or_password(environment::auth_tokens(env).into_iter().next()));
+            let mut url = with_default_password(ServerUrl::broker(address), env)?;
+            // On loopback, TLS is detected. Elsewhere, the token must not be sent before the certificate is verified.
+            if !host.is_loopback()
+                && !host.is_unspecified()
+                && let Some(file) = environment::file(("--cacert", None), env, "TLS_CERT_FILE")?
+            {
+                url.use_tls(TlsOptions { cacert: Some(file.path), ..TlsOptions::default() })?;
+            }
+            return Ok(url);
         };
         let mut url = ServerUrl::parse(typed)?;
         let conflict = |flag| format!("{flag} and ADDRESS refer to different servers. Pass only one of them.").into();
@@ -52,9 +67,12 @@ impl ServerArgs {
 
 /// Completes an address that has no password or token with the one from the environment.
 pub(crate) fn with_default_password(url: ServerUrl, env: Env) -> Result<ServerUrl> {
-    let password = match broker_address(&url)? {
-        Some(_) => environment::auth_tokens(env).into_iter().next(),
-        None => environment::redis_password(env),
-    };
-    Ok(url.or_password(password))
+    if !url.is_broker() {
+        let url = url.or_password(environment::redis_password(env));
+        return Ok(url.or_sentinel_password(environment::text(env, "REDIS_SENTINEL_PASSWORD")));
+    }
+    let url = url.or_password(environment::auth_tokens(env).into_iter().next());
+    // An incomplete link is a usage error.
+    broker_address(&url)?;
+    Ok(url)
 }

@@ -1,101 +1,118 @@
 //! Redis addresses and credentials. The password is sent only to the server and never appears in text, errors or logs.
 
-use onceover_backend::{Error, ErrorKind};
-use redis::{ConnectionAddr, ConnectionInfo, IntoConnectionInfo, RedisConnectionInfo};
+use onceover_backend::Error;
+use onceover_tls::{TlsClient, TlsOptions};
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// The settings for connecting to Redis.
 pub struct Settings {
     pub endpoint: Endpoint,
-    pub user: Option<String>,
-    pub password: Option<String>,
+    /// `None` connects without TLS.
+    pub tls: Option<TlsOptions>,
+    pub login: Login,
     pub database: u32,
     /// The master's name, if the endpoint is a Sentinel.
     pub master: Option<String>,
+    /// The Sentinel's own credentials, if they differ from the primary's.
+    pub sentinel_login: Login,
+    /// Pairs of an endpoint that a cluster or Sentinel announces and the endpoint at which that server can be reached.
+    pub nat: Vec<(Endpoint, Endpoint)>,
+}
+
+/// Credentials. Without a password, none are sent.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Login {
+    pub user: Option<String>,
+    pub password: Option<String>,
 }
 
 /// Where a Redis server listens.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Endpoint {
-    Tcp { host: String, port: u16, tls: bool },
+    Tcp { host: String, port: u16 },
     Unix(PathBuf),
 }
 
 /// A Redis endpoint with its credentials. `Display` and `Debug` omit the credentials.
 #[derive(Clone)]
 pub struct Address {
-    pub(crate) info: ConnectionInfo,
-    /// The master's name, if this is a Sentinel address.
-    pub(crate) master: Option<String>,
+    pub(crate) endpoint: Endpoint,
+    pub(crate) tls: Option<TlsClient>,
+    pub(crate) login: Login,
+    /// Whether a cluster or Sentinel supplied this address, which may then be valid only in their network.
+    pub(crate) is_announced: bool,
+    database: u32,
+    nat: Arc<[(Endpoint, Endpoint)]>,
 }
 
 impl Address {
-    pub(crate) fn new(settings: Settings) -> Result<Address, Error> {
-        let server = match settings.endpoint {
-            Endpoint::Tcp { host, port, tls: false } => ConnectionAddr::Tcp(host, port),
-            Endpoint::Tcp { host, port, tls: true } => {
-                ConnectionAddr::TcpTls { host, port, insecure: false, tls_params: None }
-            }
-            Endpoint::Unix(path) => ConnectionAddr::Unix(path),
-        };
-        // Sending the library name (`CLIENT SETINFO`) would need an extra permission.
-        let login = RedisConnectionInfo::default().set_db(settings.database.into()).set_skip_set_lib_name();
-        let login = settings.user.iter().fold(login, RedisConnectionInfo::set_username);
-        let login = settings.password.iter().fold(login, RedisConnectionInfo::set_password);
-        let info =
-            server.into_connection_info().map_err(|error| Error::new(ErrorKind::InvalidInput, error.to_string()))?;
-        Ok(Address { info: info.set_redis_settings(login), master: settings.master })
+    /// Reads the certificate files that the settings name.
+    pub(crate) fn new(settings: &Settings) -> Result<Address, Error> {
+        let tls = settings.tls.as_ref().map(|options| TlsClient::new(options, &settings.endpoint.host(), None));
+        Ok(Address {
+            endpoint: settings.endpoint.clone(),
+            tls: tls.transpose()?,
+            login: settings.login.clone(),
+            is_announced: false,
+            database: settings.database,
+            nat: settings.nat.as_slice().into(),
+        })
     }
 
-    /// Returns the address of another server with the same credentials, database and TLS settings.
-    pub(crate) fn with_host(&self, host: &str, port: u16) -> Address {
-        let addr = match self.info.addr() {
-            ConnectionAddr::TcpTls { insecure, tls_params, .. } => ConnectionAddr::TcpTls {
-                host: host.to_owned(),
-                port,
-                insecure: *insecure,
-                tls_params: tls_params.clone(),
-            },
-            _ => ConnectionAddr::Tcp(host.to_owned(), port),
-        };
-        Address { info: self.info.clone().set_addr(addr), master: None }
+    /// Returns the address of a server that this one announces, with the same credentials, database and TLS settings.
+    pub(crate) fn announced(&self, host: &str, port: u16) -> Address {
+        // A node that does not know its own host name omits it.
+        let host = if matches!(host, "" | "?") { self.host() } else { host.trim_matches(['[', ']']).to_owned() };
+        let announced = Endpoint::Tcp { host, port };
+        let mapped = self.nat.iter().find(|(from, _)| *from == announced).map(|(_, to)| to.clone());
+        Address { is_announced: mapped.is_none(), endpoint: mapped.unwrap_or(announced), ..self.clone() }
     }
 
-    /// Returns this address without credentials. A Sentinel often requires none even if the servers it monitors do.
-    pub(crate) fn without_login(&self) -> Address {
-        let login = RedisConnectionInfo::default().set_db(self.database()).set_skip_set_lib_name();
-        Address { info: self.info.clone().set_redis_settings(login), master: self.master.clone() }
+    /// Returns this address as that of a Sentinel, which has no databases.
+    pub(crate) fn as_sentinel(&self, login: Login) -> Address {
+        Address { login, database: 0, ..self.clone() }
     }
 
     pub(crate) fn is_tls(&self) -> bool {
-        matches!(self.info.addr(), ConnectionAddr::TcpTls { .. })
+        self.tls.is_some()
     }
 
     pub(crate) fn database(&self) -> i64 {
-        self.info.redis_settings().db()
+        self.database.into()
     }
 
-    /// Returns the host name or IP address, or the path of a Unix socket.
     pub(crate) fn host(&self) -> String {
-        match self.info.addr() {
-            ConnectionAddr::Tcp(host, _) | ConnectionAddr::TcpTls { host, .. } => host.clone(),
-            other => other.to_string(),
+        self.endpoint.host()
+    }
+}
+
+impl Endpoint {
+    /// Returns the host name or IP address, or the path of a Unix socket.
+    fn host(&self) -> String {
+        match self {
+            Endpoint::Tcp { host, .. } => host.clone(),
+            Endpoint::Unix(path) => path.display().to_string(),
+        }
+    }
+}
+
+impl fmt::Display for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Endpoint::Tcp { host, port } if host.contains(':') => write!(f, "[{host}]:{port}"),
+            Endpoint::Tcp { host, port } => write!(f, "{host}:{port}"),
+            Endpoint::Unix(path) => write!(f, "{}", path.display()),
         }
     }
 }
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.info.addr() {
-            ConnectionAddr::Tcp(host, port) | ConnectionAddr::TcpTls { host, port, .. } if host.contains(':') => {
-                write!(f, "[{host}]:{port}")?;
-            }
-            other => write!(f, "{other}")?,
-        }
-        match self.database() {
-            0 => Ok(()),
-            database => write!(f, "/{database}"),
+        match self.database {
+            0 => write!(f, "{}", self.endpoint),
+            database => write!(f, "{}/{database}", self.endpoint),
         }
     }
 }

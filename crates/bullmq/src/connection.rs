@@ -1,16 +1,18 @@
-//! The connection to one Redis server. It opens on first use and reconnects after it is lost.
+//! The connection to one Redis server. It opens on first use, reconnects after it is lost, and follows redirects and failovers.
 
 use crate::address::Address;
 use crate::budget::Headroom;
 use crate::cache::Cache;
 use crate::error;
-use crate::value::text;
-use onceover_backend::budget::REDIS_TIMEOUT;
+use crate::redirect;
+use crate::socket::Socket;
+use crate::topology::Topology;
+use crate::value::{list, text};
 use onceover_backend::{Error, ErrorKind};
-use redis::{Client, ConnectionInfo, ConnectionLike, Pipeline, RedisResult, Value};
+use redis::{ConnectionLike, Pipeline, RedisResult, Value};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 
 /// How long a reading of the server's free memory is reused.
@@ -24,7 +26,9 @@ const FULL_MAX_AGE: Duration = Duration::from_secs(30);
 #[derive(Clone)]
 pub struct Connection {
     pub address: Address,
-    socket: Arc<Mutex<Option<redis::Connection>>>,
+    socket: Arc<Mutex<Option<Socket>>>,
+    /// The cluster or Sentinel that this server belongs to, if any.
+    topology: Weak<Topology>,
     lost: Arc<AtomicBool>,
     headroom: Arc<Mutex<Option<(Headroom, Instant)>>>,
     denied: Arc<Mutex<HashMap<&'static str, Instant>>>,
@@ -46,11 +50,17 @@ impl Connection {
         Connection {
             address,
             socket: Arc::default(),
+            topology: Weak::new(),
             lost: Arc::default(),
             headroom: Arc::default(),
             denied: Arc::default(),
             cache: Arc::default(),
         }
+    }
+
+    /// Makes this connection follow the redirects and failovers of a topology.
+    pub fn within(self, topology: &Arc<Topology>) -> Connection {
+        Connection { topology: Arc::downgrade(topology), ..self }
     }
 
     /// Returns the server's free memory, reusing a recent reading.
@@ -115,39 +125,42 @@ impl Connection {
         self.lost.load(Ordering::Relaxed)
     }
 
+    pub fn mark_lost(&self) {
+        self.lost.store(true, Ordering::Relaxed);
+    }
+
     /// Returns whether both handles share one socket.
     pub fn is_same(&self, other: &Connection) -> bool {
         Arc::ptr_eq(&self.socket, &other.socket)
     }
 
-    /// Runs `work` with exclusive access to the underlying connection.
-    ///
-    /// Redis responds in request order and one connection is enough, so a blocking thread does as well as an async
-    /// client with a third of the dependencies.
+    /// Runs `work` with exclusive access to the socket. Does not follow a cluster's redirects.
     pub async fn with_raw<T: Send + 'static>(
         &self,
         retry: Retry,
-        work: impl Fn(&mut redis::Connection) -> RedisResult<T> + Send + 'static,
+        work: impl Fn(&mut Socket) -> RedisResult<T> + Send + 'static,
     ) -> Result<T, Error> {
-        let (socket, info) = (Arc::clone(&self.socket), self.address.info.clone());
-        let result = tokio::task::spawn_blocking(move || {
-            let mut socket = locked(&socket);
-            exchange(&mut socket, info, retry, &work)
-        });
-        let result = match result.await {
-            Ok(result) => result.map_err(|error| error::from_redis(&error, &self.address)),
-            Err(join_error) => Err(Error::new(ErrorKind::Other, join_error.to_string())),
-        };
-        let is_lost = matches!(&result, Err(error) if error.kind == ErrorKind::Unreachable);
-        self.lost.store(is_lost, Ordering::Relaxed);
-        result
+        self.current(retry).await?.with_socket(retry, work).await
     }
 
-    /// Sends read-only commands in one round trip. Individual responses can be errors.
+    /// Sends read-only commands in one round trip. Individual responses can be errors, but only about that command or key: if the
+    /// server as a whole cannot respond, the call fails.
     pub async fn try_query(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
-        let mut commands = commands.clone();
-        commands.ignore_errors();
-        self.with_raw(Retry::Yes, move |raw| commands.query(raw)).await
+        let conn = self.current(Retry::Yes).await?;
+        // A cursor is valid only on the server that returned it.
+        if !conn.is_same(self) && commands.cmd_iter().any(|command| redirect::is_named(command, "SCAN")) {
+            let message =
+                format!("The primary changed from {} to {} during a scan. Try again.", self.address, conn.address);
+            return Err(Error::new(ErrorKind::Unreachable, message));
+        }
+        let mut responses = conn.send(commands, Retry::Yes).await?;
+        conn.follow_redirects(commands, &mut responses, Retry::Yes).await?;
+        for response in responses.iter().flat_map(|response| [response].into_iter().chain(list(response))) {
+            if error::is_outage(response) {
+                conn.check(response.clone())?;
+            }
+        }
+        Ok(responses)
     }
 
     /// Sends read-only commands in one round trip, and fails if any response is an error.
@@ -158,9 +171,24 @@ impl Connection {
 
     /// Sends commands that modify data, at most once. Individual responses can be errors.
     pub async fn write(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
+        let conn = self.current(Retry::No).await?;
+        let mut responses = conn.send(commands, Retry::No).await?;
+        conn.follow_redirects(commands, &mut responses, Retry::No).await?;
+        Ok(responses)
+    }
+
+    /// Sends commands to exactly this server. Individual responses can be errors, including redirects.
+    pub async fn send(&self, commands: &Pipeline, retry: Retry) -> Result<Vec<Value>, Error> {
         let mut commands = commands.clone();
         commands.ignore_errors();
-        self.with_raw(Retry::No, move |raw| commands.query(raw)).await
+        self.with_socket(retry, move |socket| commands.query(socket)).await
+    }
+
+    /// Sends one read-only command to exactly this server. The response can be an error.
+    pub async fn command(&self, words: &[&str]) -> Result<Value, Error> {
+        let mut command = Pipeline::new();
+        command.cmd(words[0]).arg(&words[1..]);
+        Ok(self.send(&command, Retry::Yes).await?.pop().unwrap_or_default())
     }
 
     /// Converts an error response into an `Err`.
@@ -168,12 +196,45 @@ impl Connection {
         match response {
             Value::ServerError(error) => {
                 if matches!(error.code(), "READONLY" | "MOVED") {
-                    self.lost.store(true, Ordering::Relaxed);
+                    self.mark_lost();
                 }
                 Err(error::from_response(&error, &self.address))
             }
             response => Ok(response),
         }
+    }
+
+    /// Returns the server that a Sentinel has put in this one's place, or else this one.
+    async fn current(&self, retry: Retry) -> Result<Connection, Error> {
+        let Some(topology) = self.topology.upgrade() else { return Ok(self.clone()) };
+        let conn = topology.current(self, retry).await?;
+        if !conn.is_same(self) {
+            self.mark_lost();
+        }
+        Ok(conn)
+    }
+
+    async fn follow_redirects(&self, commands: &Pipeline, responses: &mut [Value], retry: Retry) -> Result<(), Error> {
+        let is_needed = responses.len() == commands.len() && responses.iter().any(redirect::is_needed);
+        match self.topology.upgrade().filter(|_| is_needed) {
+            Some(topology) => redirect::follow(&topology, self, commands, responses, retry).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Runs `work` on a blocking thread. Redis responds in request order and one connection is enough, so that does as well as an
+    /// async client with a third of the dependencies.
+    async fn with_socket<T: Send + 'static>(
+        &self,
+        retry: Retry,
+        work: impl Fn(&mut Socket) -> RedisResult<T> + Send + 'static,
+    ) -> Result<T, Error> {
+        let (socket, address) = (Arc::clone(&self.socket), self.address.clone());
+        let task = tokio::task::spawn_blocking(move || exchange(&mut locked(&socket), &address, retry, &work));
+        let result = task.await.unwrap_or_else(|cause| Err(Error::new(ErrorKind::Other, cause.to_string())));
+        let is_lost = matches!(&result, Err(error) if error.kind == ErrorKind::Unreachable);
+        self.lost.store(is_lost, Ordering::Relaxed);
+        result
     }
 }
 
@@ -183,11 +244,12 @@ pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 fn exchange<T>(
-    socket: &mut Option<redis::Connection>,
-    info: ConnectionInfo,
+    socket: &mut Option<Socket>,
+    address: &Address,
     retry: Retry,
-    work: &impl Fn(&mut redis::Connection) -> RedisResult<T>,
-) -> RedisResult<T> {
+    work: &impl Fn(&mut Socket) -> RedisResult<T>,
+) -> Result<T, Error> {
+    let failed = |cause| error::from_redis(&cause, address);
     // An idle connection may have been closed, which only shows on use. Writes cannot be retried, so check before
     // sending one.
     if let Some(mut raw) = socket.take()
@@ -199,14 +261,12 @@ fn exchange<T>(
                 return Ok(result);
             }
             // After an error, responses may be out of step with requests, so the connection is dropped.
-            Err(error) if retry == Retry::No || !error.is_connection_dropped() => return Err(error),
+            Err(error) if retry == Retry::No || !error.is_connection_dropped() => return Err(failed(error)),
             Err(_) => {}
         }
     }
-    let mut raw = Client::open(info)?.get_connection_with_timeout(REDIS_TIMEOUT)?;
-    raw.set_read_timeout(Some(REDIS_TIMEOUT))?;
-    raw.set_write_timeout(Some(REDIS_TIMEOUT))?;
-    let result = work(&mut raw)?;
+    let mut raw = Socket::open(address)?;
+    let result = work(&mut raw).map_err(failed)?;
     *socket = Some(raw);
     Ok(result)
 }

@@ -3,56 +3,95 @@
 use crate::address::Address;
 use onceover_backend::{Error, ErrorKind};
 use redis::{ErrorKind as RedisKind, RedisError, ServerError, Value};
+use std::io;
 
-/// Converts a connection error, or the error of a single command.
+/// Converts an error while opening a socket.
+pub fn from_connect(error: &io::Error, address: &Address) -> Error {
+    let (cause, hint) = match error.kind() {
+        io::ErrorKind::ConnectionRefused => {
+            ("connection refused".to_owned(), " Check that Redis is running and that any tunnel is open.")
+        }
+        io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock => ("the connection timed out".to_owned(), ""),
+        _ => (error.to_string(), ""),
+    };
+    unreachable(format!("Cannot connect to {address}: {cause}.{}", announced_hint(address).as_deref().unwrap_or(hint)))
+}
+
+pub fn unresolved(address: &Address) -> Error {
+    let hint = announced_hint(address).unwrap_or_else(|| " Check the host name.".to_owned());
+    unreachable(format!("Cannot resolve host {}.{hint}", address.host()))
+}
+
+/// Converts an error on an open socket, or the error of a single command.
 pub fn from_redis(error: &RedisError, address: &Address) -> Error {
-    let text = error.to_string();
-    if error.kind() == RedisKind::AuthenticationFailed {
-        return auth_error(&text, address);
-    }
     if let Some(code) = error.code() {
         return server_error(code, error.detail().unwrap_or_default(), address);
     }
-    let unreachable = |text: String| Error::new(ErrorKind::Unreachable, text);
-    if text.contains("UnknownIssuer") {
-        let text = format!(
-            "The TLS certificate of {address} is not signed by a trusted CA. Set SSL_CERT_FILE to the CA's certificate file."
-        );
-        return Error::new(ErrorKind::Other, text);
-    }
-    if text.contains("certificate") {
-        return Error::new(ErrorKind::Other, format!("The TLS certificate of {address} was rejected: {text}."));
-    }
-    if error.is_connection_refusal() {
-        return unreachable(format!(
-            "Cannot connect to {address}: connection refused. Check that Redis is running and that any tunnel is open."
-        ));
-    }
-    if text.contains("lookup address") || text.contains("resolve") {
-        return unreachable(format!("Cannot resolve host {}. Check the host name.", address.host()));
-    }
-    let is_timeout = error.is_timeout();
-    if is_timeout && address.is_tls() {
-        return unreachable(format!(
-            "The TLS connection to {address} timed out. If the server does not use TLS, use redis://."
-        ));
-    }
-    if is_timeout {
+    if error.is_timeout() {
         return unreachable(format!("The connection to {address} timed out."));
     }
     if matches!(error.kind(), RedisKind::Parse | RedisKind::UnexpectedReturnType) {
         return Error::new(ErrorKind::Other, format!("{address} is not a Redis server."));
     }
-    if address.is_tls() && text.contains("InvalidContentType") {
-        return Error::new(ErrorKind::Other, format!("{address} does not support TLS. Use redis://."));
+    unreachable(format!("The connection to {address} was closed."))
+}
+
+/// Converts an error on the first round trip of a connection without TLS.
+pub fn from_first_request(error: &RedisError, address: &Address) -> Error {
+    let mut converted = from_redis(error, address);
+    if error.is_connection_dropped() {
+        converted.message.push_str(" If the server requires TLS, use rediss://.");
     }
-    let hint = if address.is_tls() { "" } else { " If the server requires TLS, use rediss://." };
-    unreachable(format!("The connection to {address} was closed.{hint}"))
+    converted
+}
+
+/// Converts the response to `AUTH`. Its text is never shown, because the response to an unknown command repeats the arguments.
+pub fn from_auth(error: &ServerError, address: &Address) -> Error {
+    let detail = error.details().unwrap_or_default();
+    let message = if detail.contains("without any password configured") || detail.contains("no password is set") {
+        format!("{address} does not require a password, but one was provided. Connect without it.")
+    } else if detail.starts_with("unknown command") {
+        format!("{address} has disabled or renamed the AUTH command. Connect without a password.")
+    } else if detail.starts_with("max number of clients") {
+        return unreachable(format!("{address} has reached its maximum number of clients."));
+    } else if error.code() == "DENIED" {
+        return Error::new(
+            ErrorKind::Forbidden,
+            format!("{address} is in protected mode and accepts only local clients."),
+        );
+    } else {
+        format!("Authentication failed for {address}: wrong username or password.")
+    };
+    Error::new(ErrorKind::Unauthenticated, message)
+}
+
+/// Converts the response to `SELECT`.
+pub fn from_select(error: &ServerError, address: &Address) -> Error {
+    let (detail, server) = (error.details().unwrap_or_default(), &address.endpoint);
+    let message = if detail.contains("out of range") {
+        format!("{server} has no database {}. Check the number at the end of the address.", address.database())
+    } else if detail.contains("cluster mode") {
+        format!("{server} is a cluster node, which has only database 0. Remove the database from the address.")
+    } else {
+        return from_response(error, address);
+    };
+    Error::new(ErrorKind::InvalidInput, message)
 }
 
 /// Converts an error response within a pipeline.
 pub fn from_response(error: &ServerError, address: &Address) -> Error {
     server_error(error.code(), error.details().unwrap_or_default(), address)
+}
+
+/// Returns the text of an error response after its code, or an empty string for any other response.
+pub fn details(response: &Value) -> &str {
+    if let Value::ServerError(error) = response { error.details().unwrap_or_default() } else { "" }
+}
+
+/// Returns whether a response says that the server cannot serve requests now, which says nothing about the data.
+pub fn is_outage(response: &Value) -> bool {
+    let codes = ["MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "BUSY", "NOAUTH"];
+    matches!(response, Value::ServerError(error) if codes.contains(&error.code()))
 }
 
 /// Returns whether a response says that this user may not run the command on any key.
@@ -73,14 +112,18 @@ pub fn is_unavailable(response: &Value) -> bool {
         || ["unknown command", "unknown subcommand", "not allowed"].iter().any(|text| details.contains(text))
 }
 
-fn auth_error(text: &str, address: &Address) -> Error {
-    let text = match text {
-        text if text.contains("without any password configured") => {
-            format!("{address} does not require a password, but one was provided. Connect without it.")
-        }
-        _ => format!("Authentication failed for {address}: wrong username or password."),
-    };
-    Error::new(ErrorKind::Unauthenticated, text)
+fn unreachable(message: String) -> Error {
+    Error::new(ErrorKind::Unreachable, message)
+}
+
+fn announced_hint(address: &Address) -> Option<String> {
+    address.is_announced.then(|| {
+        format!(
+            " The cluster or Sentinel announces this address. If the server is up but behind a tunnel or NAT, add \
+             ?nat={}=HOST:PORT to your address.",
+            address.endpoint
+        )
+    })
 }
 
 fn server_error(code: &str, detail: &str, address: &Address) -> Error {
@@ -92,17 +135,26 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
                 if address.is_tls() { "rediss" } else { "redis" }
             ),
         ),
-        "WRONGPASS" => return auth_error(detail, address),
         "NOPERM" => (ErrorKind::Forbidden, explain_noperm(detail)),
         "READONLY" => (
             ErrorKind::Forbidden,
             format!("{address} is a read-only replica. To make changes, connect to its primary."),
         ),
-        "MOVED" | "ASK" | "CLUSTERDOWN" => {
+        "MOVED" | "ASK" | "TRYAGAIN" | "CLUSTERDOWN" => {
             (ErrorKind::Unreachable, format!("The Redis cluster at {address} is resharding or unavailable: {detail}"))
         }
-        "LOADING" | "MASTERDOWN" | "BUSY" | "TRYAGAIN" => {
+        "LOADING" | "MASTERDOWN" | "BUSY" => {
             (ErrorKind::Unreachable, format!("{address} is temporarily unavailable: {detail}"))
+        }
+        "ERR" if detail.starts_with("unknown command") => {
+            let command = detail.split(['\'', '`']).nth(1).unwrap_or_default().to_uppercase();
+            (
+                ErrorKind::Forbidden,
+                format!("{address} has disabled or renamed the {command} command, which this request needs."),
+            )
+        }
+        "ERR" if detail.starts_with("max number of clients") => {
+            (ErrorKind::Unreachable, format!("{address} has reached its maximum number of clients."))
         }
         _ => (ErrorKind::Other, format!("{address} returned an error: {code} {detail}")),
     };
@@ -115,9 +167,11 @@ fn explain_noperm(detail: &str) -> String {
     match command {
         "scan" => "This Redis user does not have permission to list keys. Grant `+scan`.".to_owned(),
         "eval" | "del" | "watch" => "This Redis user is read-only.".to_owned(),
-        "" => format!("This Redis user does not have permission to read these queues: {detail}"),
+        _ if !detail.contains("command") => {
+            format!("This Redis user does not have permission to read these queues: {detail}")
+        }
         other => format!(
-            "This Redis user does not have permission to run `{other}`. See docs/bullmq.md for the required permissions."
+            "This Redis user does not have permission to run `{other}`. Grant `+{other}`, and see docs/bullmq.md for the required permissions."
         ),
     }
 }

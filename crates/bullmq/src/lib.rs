@@ -13,6 +13,7 @@ mod cache;
 mod capture;
 mod change;
 mod children;
+mod cluster;
 mod connection;
 mod decide;
 mod describe;
@@ -22,6 +23,7 @@ mod error;
 mod events;
 mod fields;
 mod flavor;
+mod identify;
 mod jobs;
 mod key_scan;
 mod keyspace;
@@ -31,18 +33,21 @@ mod monitor;
 mod owners;
 mod queues;
 mod ranges;
+mod redirect;
 mod release;
 mod replay;
 mod scan;
 mod schedules;
+mod sentinel;
 mod servers;
+mod socket;
 mod state;
+mod topology;
 mod value;
 mod waiting;
 
-pub use address::{Endpoint, Settings};
+pub use address::{Endpoint, Login, Settings};
 
-use crate::address::Address;
 use crate::connection::Connection;
 use crate::detail::Scope;
 use crate::discovery::Discovery;
@@ -66,7 +71,7 @@ impl BullMq {
     /// # Errors
     /// The server is unreachable, authentication fails, or the address does not identify one of a Sentinel's masters.
     pub async fn open(settings: Settings) -> Result<BullMq, Error> {
-        let servers = Servers::open(Address::new(settings)?).await?;
+        let servers = Servers::open(&settings).await?;
         for conn in servers.all().await? {
             // The reading is only for `warnings`. A node that is down is reported by the request that needs it.
             conn.headroom().await.ok();
@@ -99,7 +104,12 @@ impl Backend for BullMq {
                 "This Redis server evicts keys when its memory is full (`{policy}`). BullMQ requires `maxmemory-policy noeviction`."
             )
         };
-        policy.map(text).chain(self.servers.memory_warning()).chain(self.servers.missing_permissions()).collect()
+        policy
+            .map(text)
+            .chain(self.servers.memory_warning())
+            .chain(self.servers.missing_permissions())
+            .chain(self.servers.resharding_warning())
+            .collect()
     }
 
     fn capabilities(&self) -> Capabilities {
@@ -121,9 +131,7 @@ impl Backend for BullMq {
     }
 
     async fn now(&self) -> Result<i64, Error> {
-        let conns = self.servers.all().await?;
-        let conn = conns.first().ok_or_else(|| Error::new(ErrorKind::Other, "The cluster has no servers."))?;
-        now(conn).await
+        now(&self.servers.any().await?).await
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {

@@ -8,6 +8,7 @@ use crate::capture::{AddRequest, CapturedAdd, Event, Parser};
 use crate::connection::{Connection, Retry, locked};
 use crate::decide::DecidedAdd;
 use crate::keyspace::Keyspace;
+use crate::socket::Socket;
 use onceover_backend::{Decision, Error, ErrorKind, format_bytes};
 use redis::{RedisResult, Value};
 use std::collections::{HashMap, VecDeque};
@@ -121,7 +122,7 @@ async fn check_headroom(conn: &Connection) -> Result<(), Error> {
 }
 
 /// Reads `MONITOR` output until polling stops. Returns `false` if it gave up because of too much traffic.
-fn capture(raw: &mut redis::Connection, database: i64, shared: &Mutex<Shared>) -> RedisResult<bool> {
+fn capture(raw: &mut Socket, database: i64, shared: &Mutex<Shared>) -> RedisResult<bool> {
     redis::cmd("MONITOR").exec(raw)?;
     let (mut parser, mut started, mut bytes) = (Parser::new(database), Instant::now(), 0);
     loop {

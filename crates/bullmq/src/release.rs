@@ -5,6 +5,7 @@ use crate::connection::{Connection, Retry};
 use crate::keyspace::Keyspace;
 use crate::owners::{KeyRef, key_batches, read};
 use crate::servers::Servers;
+use crate::socket::Socket;
 use crate::value::{list, number, text};
 use crate::waiting::WaitingJobs;
 use onceover_backend::{Error, JobState, Key, Outcome, Verdict};
@@ -155,7 +156,7 @@ async fn batches_by_server<'a>(servers: &Servers, keys: &'a [Key]) -> Result<Vec
 
 /// Releases a key with `WATCH` and `MULTI`, for users who may not run scripts.
 async fn release_without_script(conn: &Connection, expected: Expected, with_deferred: bool) -> Result<bool, Error> {
-    let exchange = move |raw: &mut redis::Connection| {
+    let exchange = move |raw: &mut Socket| {
         let [key, hash, deferred] = &expected.redis_keys;
         let (mut check, mut change) = (Pipeline::new(), Pipeline::new());
         check.cmd("WATCH").arg(key).arg(hash);

@@ -1,11 +1,12 @@
 //! Sends requests and reads their responses, as MessagePack frames over TCP or as JSON over HTTP.
 
-use crate::address::Address;
+use crate::address::{Address, Security};
 use crate::link::Link;
 use crate::pipeline;
 use crate::rate_limit;
 use crate::response::{Response, classify, is_rate_limited};
 use crate::subscription::Subscription;
+use crate::transport::{Dial, Stream};
 use bytes::{Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::Request;
@@ -20,12 +21,13 @@ use onceover_wire::json::{read_answer, to_tree, write_json};
 use serde_json::{Value, json};
 use std::io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
 /// Accepts every response that the protocol allows.
 const ANY_SIZE: usize = usize::MAX;
+/// The start of a TLS alert, which is how a server that requires TLS responds to a plain request.
+const TLS_ALERT: [u8; 2] = [0x15, 0x03];
 
 /// A connection that sends one request at a time. It connects on first use, and reconnects after an error.
 pub struct Connection {
@@ -34,9 +36,13 @@ pub struct Connection {
 }
 
 enum Transport {
-    Tcp(TcpStream, FrameDecoder),
+    Tcp(Stream, FrameDecoder),
     Http(SendRequest<Full<Bytes>>),
 }
+
+#[derive(Debug, thiserror::Error)]
+#[error("the server requires TLS")]
+struct TlsAlert;
 
 impl Connection {
     pub(crate) fn new(address: Address) -> Connection {
@@ -112,10 +118,10 @@ impl Connection {
 
     /// Subscribes to a queue's events on a separate TCP connection.
     pub async fn subscribe(&self, queue: &str) -> Result<Subscription, Error> {
-        let Address::Clients { at, token } = &self.address else {
+        let Address::Clients { at, token, security } = &self.address else {
             return Err(self.io_error(&io::ErrorKind::Unsupported.into()));
         };
-        let transport = self.connect_tcp(at, token.as_deref()).await?;
+        let transport = self.connect_tcp(at, token.as_deref(), security).await?;
         let request = json!({ "cmd": "SubscribeEvents", "queue": queue });
         let (transport, response) =
             self.exchange(transport, &request, ANY_SIZE).await.map_err(|error| self.io_error(&error))?;
@@ -135,7 +141,9 @@ impl Connection {
     ) -> Result<Response, Error> {
         let transport = match (slot.take(), &self.address) {
             (Some(transport), _) => transport,
-            (None, Address::Clients { at, token }) => self.connect_tcp(at, token.as_deref()).await?,
+            (None, Address::Clients { at, token, security }) => {
+                self.connect_tcp(at, token.as_deref(), security).await?
+            }
             (None, Address::Http(link)) => {
                 let (sender, connection) = handshake(TokioIo::new(link.connect().await?))
                     .await
@@ -152,17 +160,9 @@ impl Connection {
     }
 
     /// Connects to the client port, and authenticates if there is a token.
-    async fn connect_tcp(&self, address: &str, token: Option<&str>) -> Result<Transport, Error> {
-        let connected = timeout(BROKER_TIMEOUT, TcpStream::connect(address)).await;
-        let stream = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())).map_err(|error| {
-            let message = match error.kind() {
-                io::ErrorKind::ConnectionRefused => {
-                    format!("Cannot connect to {address}: connection refused. Check that the broker is running.")
-                }
-                _ => format!("Cannot connect to {address}: {error}."),
-            };
-            Error::new(ErrorKind::Unreachable, message)
-        })?;
+    async fn connect_tcp(&self, at: &str, token: Option<&str>, security: &Security) -> Result<Transport, Error> {
+        let tls = if let Security::Tls(options) = security { Some(options) } else { None };
+        let stream = Dial { at, name: at, tls, pinned: None, plain_scheme: "bunqueue" }.connect().await?;
         let transport = Transport::Tcp(stream, FrameDecoder::new());
         let Some(token) = token else { return Ok(transport) };
         let login = json!({ "cmd": "Auth", "token": token });
@@ -172,12 +172,20 @@ impl Connection {
         Ok(transport)
     }
 
+    /// Returns the error for a server that responds to a plain request with a TLS alert.
+    pub(crate) fn tls_required(&self) -> Error {
+        Error::new(ErrorKind::Unreachable, format!("{} requires TLS. Use bunqueues:// or --tls.", self.endpoint()))
+    }
+
     fn io_error(&self, error: &io::Error) -> Error {
+        if error.get_ref().is_some_and(|cause| cause.is::<TlsAlert>()) {
+            return self.tls_required();
+        }
         if error.kind() == io::ErrorKind::FileTooLarge {
             return Error::new(ErrorKind::TooLarge, format!("Cannot read from {}: {error}.", self.endpoint()));
         }
-        let hint = if matches!(self.address, Address::Clients { .. }) {
-            " Check whether the server requires TLS."
+        let hint = if matches!(self.address, Address::Clients { security: Security::Plain | Security::Detect, .. }) {
+            " If the server requires TLS, use bunqueues://."
         } else {
             ""
         };
@@ -227,7 +235,7 @@ pub(crate) async fn with_timeout<T>(future: impl Future<Output = io::Result<T>>)
 }
 
 async fn exchange_tcp(
-    mut stream: TcpStream,
+    mut stream: Stream,
     mut frames: FrameDecoder,
     max_bytes: usize,
     write: impl FnOnce(&mut BytesMut),
@@ -235,6 +243,7 @@ async fn exchange_tcp(
     let mut frame = BytesMut::new();
     write_frame(&mut frame, write);
     stream.write_all(&frame).await?;
+    stream.flush().await?;
     let length = loop {
         if let Some(header) = frames.buffer().first_chunk() {
             break u32::from_be_bytes(*header);
@@ -243,6 +252,9 @@ async fn exchange_tcp(
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     };
+    if length.to_be_bytes().starts_with(&TLS_ALERT) {
+        return Err(io::Error::other(TlsAlert));
+    }
     if length as usize > max_bytes {
         return Err(too_large(max_bytes));
     }
@@ -250,7 +262,7 @@ async fn exchange_tcp(
     Ok((Transport::Tcp(stream, frames), response))
 }
 
-pub(crate) async fn read_response(stream: &mut TcpStream, frames: &mut FrameDecoder) -> io::Result<Value> {
+pub(crate) async fn read_response(stream: &mut Stream, frames: &mut FrameDecoder) -> io::Result<Value> {
     loop {
         match frames.next_frame() {
             NextFrame::Payload(response) => return Ok(to_tree(response)),

@@ -21,10 +21,10 @@ mod rate_limit;
 mod replay;
 mod response;
 mod subscription;
-mod tls;
+mod transport;
 mod tunnel;
 
-pub use crate::address::Address;
+pub use crate::address::{Address, Security};
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::job_list::JobList;
@@ -59,8 +59,13 @@ pub struct Client {
 impl Client {
     /// Connects, authenticates and identifies the server.
     pub async fn connect(address: Address) -> Result<Client, Error> {
-        let connection = Connection::new(address);
-        let (hello, endpoint) = (connection.query(json!({ "cmd": "Hello" })).await?, connection.endpoint());
+        let mut connection = Connection::new(address.clone());
+        let mut hello = connection.query(json!({ "cmd": "Hello" })).await;
+        if let Some(secure) = address.with_detected_tls().filter(|_| hello == Err(connection.tls_required())) {
+            connection = Connection::new(secure);
+            hello = connection.query(json!({ "cmd": "Hello" })).await;
+        }
+        let (hello, endpoint) = (hello?, connection.endpoint());
         // Onceover also reports `server: "bunqueue"`, which the official clients expect.
         let (kind, title) = match (hello["implementation"].as_str(), hello["server"].as_str()) {
             (Some("onceover"), _) => (ServerKind::Onceover, format!("Onceover at {endpoint}")),

@@ -2,6 +2,7 @@
 
 use crate::connection::{read_response, with_timeout};
 use crate::response::is_rate_limited;
+use crate::transport::Stream;
 use bytes::{BufMut, BytesMut};
 use onceover_backend::budget::Backoff;
 use onceover_wire::frame::{FrameDecoder, write_frame};
@@ -10,11 +11,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io;
 use tokio::io::AsyncWriteExt;
-use tokio::net::TcpStream;
 
 /// Returns the response to each command, or `None` for one that the rate limit still refused when the waiting ended.
 pub async fn run(
-    stream: &mut TcpStream,
+    stream: &mut Stream,
     frames: &mut FrameDecoder,
     commands: &[&[u8]],
     keep_waiting: &(dyn Fn() -> bool + Sync),
@@ -33,6 +33,7 @@ pub async fn run(
             write_frame(&mut out, |out| write_with_request_id(out, fields, body, index));
         }
         with_timeout(stream.write_all(&out)).await?;
+        with_timeout(stream.flush()).await?;
         let mut accepted = 0;
         for (index, response) in read_responses(stream, frames, &pending).await? {
             if !is_rate_limited(&response) {
@@ -55,7 +56,7 @@ pub async fn run(
 
 /// Reads one response for each request ID, and pairs them up.
 async fn read_responses(
-    stream: &mut TcpStream,
+    stream: &mut Stream,
     frames: &mut FrameDecoder,
     ids: &[usize],
 ) -> io::Result<Vec<(usize, Value)>> {

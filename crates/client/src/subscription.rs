@@ -3,13 +3,13 @@
 //! bunqueue sends all events of a queue, results included, and buffers up to 64 MiB for a subscriber that does not read. A task
 //! therefore reads them as they come, and keeps only those of adds.
 
+use crate::transport::Stream;
 use bytes::BytesMut;
 use onceover_backend::Decision;
 use onceover_wire::json::to_tree;
 use serde_json::Value;
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, BufReader};
-use tokio::net::TcpStream;
 use tokio::sync::mpsc::{Receiver, Sender, channel, error::TryRecvError};
 use tokio::task::JoinHandle;
 
@@ -32,7 +32,7 @@ pub struct Subscription {
 
 impl Subscription {
     /// Starts reading events. `received` holds the bytes that were already read from `stream` after the response to `SubscribeEvents`.
-    pub(crate) fn new(stream: TcpStream, received: BytesMut) -> Subscription {
+    pub(crate) fn new(stream: Stream, received: BytesMut) -> Subscription {
         let (sender, adds) = channel(UNREAD_ADDS_MAX);
         let stream = BufReader::new(io::Cursor::new(received).chain(stream));
         Subscription { adds, reader: tokio::spawn(read_events(stream, sender)) }

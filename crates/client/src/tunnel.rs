@@ -1,4 +1,4 @@
-//! Opens a remote Onceover's web UI in a webview. Webviews cannot pin certificates, so a link that pins one gets a local tunnel.
+//! Opens a remote Onceover's web UI in a webview. Webviews take no TLS settings, so a link that has some gets a local tunnel.
 
 use crate::Client;
 use crate::address::Address;
@@ -30,7 +30,7 @@ impl WebUi {
     pub async fn open(link: Link) -> Result<WebUi, Error> {
         // A webview would show a blank page instead of the error.
         Client::connect(Address::Http(link.clone())).await?;
-        if !link.pins_certificate() {
+        if !link.has_custom_tls() {
             return Ok(WebUi { url: link.web_ui_url(&link.endpoint()), _tunnel: None });
         }
         let bind_error = |error| Error::new(ErrorKind::Other, format!("Cannot open a local port: {error}."));

@@ -13,13 +13,14 @@ mod server_url;
 
 pub use onceover_client::WebUi;
 pub use onceover_remote_onceover::RuleClient;
+pub use onceover_tls::TlsOptions;
 pub use server_url::{AddressError, ServerUrl};
 
 use crate::server_url::{HostPort, Server};
 use onceover_backend::{Backend, Error, ErrorKind, Guarded, Result};
-use onceover_bullmq::{BullMq, Endpoint, Settings};
+use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
 use onceover_bunqueue::Bunqueue;
-use onceover_client::{Client, Link, ServerKind};
+use onceover_client::{Client, Link, Security, ServerKind};
 use onceover_remote_onceover::RemoteOnceover;
 use std::sync::Arc;
 
@@ -69,24 +70,34 @@ pub fn broker_address(url: &ServerUrl) -> Result<Option<onceover_client::Address
 }
 
 fn target(url: &ServerUrl) -> Result<Target> {
-    let ServerUrl { server, user, password, database, master, .. } = url.clone();
+    let ServerUrl { server, user, password, database, master, tls, sentinel_user, sentinel_password, nat, .. } =
+        url.clone();
+    let tcp = |at: HostPort| Endpoint::Tcp { host: at.host, port: at.port.unwrap_or(REDIS_PORT) };
     let endpoint = match server {
-        Server::Redis { at, tls } => Endpoint::Tcp { host: at.host, port: at.port.unwrap_or(REDIS_PORT), tls },
+        Server::Redis(at) => tcp(at),
         Server::RedisSocket(path) => Endpoint::Unix(path.into()),
         Server::Bunqueue(at) => {
             let at = HostPort { port: at.port.or(Some(BROKER_PORT)), ..at }.to_string();
-            return Ok(Target::Broker(onceover_client::Address::Clients { at, token: password }));
+            let security =
+                tls.map_or(if url.is_loopback_broker { Security::Detect } else { Security::Plain }, Security::Tls);
+            return Ok(Target::Broker(onceover_client::Address::Clients { at, token: password, security }));
         }
         Server::Link(link) => {
-            let field = |name| server_url::link_field(&link, name);
-            return Ok(Target::Broker(onceover_client::Address::Http(Link::new(
-                &link,
-                field("token"),
-                field("cert"),
-            )?)));
+            let field = |name| server_url::link_field(&link, name).filter(|value| !value.is_empty());
+            let token = field("token").or(password.as_deref());
+            let link = Link::new(&link, token, server_url::link_field(&link, "cert"), tls.unwrap_or_default())?;
+            return Ok(Target::Broker(onceover_client::Address::Http(link)));
         }
     };
-    Ok(Target::Redis(Settings { endpoint, user, password, database: database.unwrap_or(0), master }))
+    Ok(Target::Redis(Settings {
+        endpoint,
+        tls,
+        login: Login { user, password },
+        database: database.unwrap_or(0),
+        master,
+        sentinel_login: Login { user: sentinel_user, password: sentinel_password },
+        nat: nat.into_iter().map(|(announced, reachable)| (tcp(announced), tcp(reachable))).collect(),
+    }))
 }
 
 #[cfg(test)]

@@ -9,10 +9,12 @@ fn parse(text: &str) -> ServerUrl {
 #[test]
 fn redis_addresses_get_default_values() {
     let settings = |url: ServerUrl| match target(&url) {
-        Ok(Target::Redis(settings)) => (settings.endpoint, settings.database, settings.password),
+        Ok(Target::Redis(settings)) => {
+            ((settings.endpoint, settings.tls.is_some()), settings.database, settings.login.password)
+        }
         _ => panic!("{url} is not a Redis address"),
     };
-    let tcp = |host: &str, port, tls| Endpoint::Tcp { host: host.to_owned(), port, tls };
+    let tcp = |host: &str, port, tls| (Endpoint::Tcp { host: host.to_owned(), port }, tls);
     let fallback = || Some("fallback".to_owned());
     assert_eq!(settings(parse("").or_password(fallback())), (tcp("localhost", 6379, false), 0, fallback()));
     assert_eq!(
@@ -23,12 +25,21 @@ fn redis_addresses_get_default_values() {
 
 #[test]
 fn broker_addresses_carry_their_token() {
-    let tcp = |at: &str, token: Option<&str>| {
-        Ok(Some(onceover_client::Address::Clients { at: at.to_owned(), token: token.map(str::to_owned) }))
+    let tcp = |at: &str, token: Option<&str>, security| {
+        Ok(Some(onceover_client::Address::Clients { at: at.to_owned(), token: token.map(str::to_owned), security }))
     };
-    assert_eq!(broker_address(&parse(" bunqueue://queue.example\n")), tcp("queue.example:6789", None));
-    assert_eq!(broker_address(&parse("bunqueue://a%2Cb+c@[::1]:7000")), tcp("[::1]:7000", Some("a,b+c")));
-    assert_eq!(broker_address(&ServerUrl::broker("[::1]:7000".parse().unwrap())), tcp("[::1]:7000", None));
+    assert_eq!(broker_address(&parse(" bunqueue://queue.example\n")), tcp("queue.example:6789", None, Security::Plain));
+    assert_eq!(
+        broker_address(&parse("bunqueue://a%2Cb+c@[::1]:7000")),
+        tcp("[::1]:7000", Some("a,b+c"), Security::Plain)
+    );
+    assert_eq!(
+        broker_address(&ServerUrl::broker("[::1]:7000".parse().unwrap())),
+        tcp("[::1]:7000", None, Security::Detect)
+    );
+    let remote = ServerUrl::broker("192.0.2.1:7000".parse().unwrap());
+    assert_eq!(broker_address(&remote), tcp("192.0.2.1:7000", None, Security::Plain));
+    assert_eq!(broker_address(&parse("bunqueues://db")), tcp("db:6789", None, Security::Tls(TlsOptions::default())));
     assert_eq!(broker_address(&parse("localhost:6379")), Ok(None));
 }
 

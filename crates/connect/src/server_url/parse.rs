@@ -1,25 +1,14 @@
 //! Parses one bare address. Unlike a standard URL parser, this accepts passwords with an unencoded `/`, `#`, `?` or `@`.
 
+use super::options::{self, has_known_option};
 use super::{AddressError, HostPort, Server, ServerUrl};
+use onceover_tls::TlsOptions;
 use percent_encoding::percent_decode_str;
 use std::net::Ipv6Addr;
-use url::{Url, form_urlencoded};
+use url::Url;
 
-/// Parts of option names that only tune a client library and affect neither the server nor encryption.
-const TUNING: &str = "family protocol timeout retr keepalive pool connect clientname nodelay enable auto lazy max \
-                      health decode encoding idle admin";
 /// Words that indicate a mistyped scheme when they appear where the user name belongs.
-const TLS_SCHEMES: [&str; 6] = ["rediss", "valkeys", "https", "tls", "ssl", "bunqueue"];
-
-#[derive(Clone, Copy, PartialEq)]
-enum OptionKind {
-    Tls,
-    Database,
-    User,
-    Password,
-    Tuning,
-    Unknown,
-}
+const TLS_SCHEMES: [&str; 7] = ["rediss", "valkeys", "https", "tls", "ssl", "bunqueue", "bunqueues"];
 
 pub(super) fn address(text: &str) -> Result<ServerUrl, AddressError> {
     let Some((scheme, rest)) = text.split_once("://") else { return without_scheme(text) };
@@ -28,10 +17,11 @@ pub(super) fn address(text: &str) -> Result<ServerUrl, AddressError> {
         "redis" | "valkey" => with_location(rest, |at| redis(at, false)),
         "rediss" | "valkeys" => with_location(rest, |at| redis(at, true)),
         "unix" | "redis+unix" | "valkey+unix" => with_location(rest, socket),
-        "bunqueue" => {
-            with_location(rest, |at| Ok(ServerUrl::new(Server::Bunqueue(host_port(at.trim_end_matches('/'))?))))
+        "bunqueue" => with_location(rest, |at| bunqueue(at, false)),
+        "bunqueues" | "bunqueue+tls" | "bunqueue+ssl" => with_location(rest, |at| bunqueue(at, true)),
+        "redis+sentinel" | "rediss+sentinel" | "redis-sentinel" | "rediss-sentinel" | "sentinel" => {
+            Err(AddressError::SentinelScheme)
         }
-        "bunqueues" | "bunqueue+tls" | "bunqueue+ssl" => Err(AddressError::TlsUnsupported),
         _ => Err(AddressError::Scheme),
     }
 }
@@ -53,7 +43,7 @@ fn without_scheme(text: &str) -> Result<ServerUrl, AddressError> {
     // The connection string of Azure and StackExchange.Redis: `HOST:PORT,password=…,ssl=True`.
     if let Some((at, rest)) = text.split_once(',').filter(|(at, rest)| !at.contains('@') && has_known_option(rest)) {
         let mut url = redis(at, false)?;
-        options(&mut url, rest.split(',').map(|option| option.split_once('=').unwrap_or((option, ""))))?;
+        options::apply(&mut url, rest.split(',').map(|option| option.split_once('=').unwrap_or((option, ""))))?;
         return Ok(url);
     }
     let mut url = match text.strip_prefix(':').unwrap_or(text) {
@@ -61,7 +51,7 @@ fn without_scheme(text: &str) -> Result<ServerUrl, AddressError> {
         port if port.bytes().all(|byte| byte.is_ascii_digit()) => redis(&format!("localhost:{port}"), false)?,
         _ => with_location(text, |at| redis(at, false))?,
     };
-    url.has_scheme = matches!(url.server, Server::Redis { tls: true, .. });
+    url.has_scheme = url.tls.is_some();
     Ok(url)
 }
 
@@ -88,8 +78,7 @@ fn with_location(
         let user = url.user.take();
         url.password = url.password.take().or(user);
     }
-    let pairs: Vec<_> = form_urlencoded::parse(query.as_bytes()).collect();
-    options(&mut url, pairs.iter().map(|(name, value)| (name.as_ref(), value.as_ref())))?;
+    options::apply_query(&mut url, query)?;
     Ok(url)
 }
 
@@ -118,9 +107,15 @@ fn split_login(text: &str) -> Result<(&str, &str), AddressError> {
 
 fn redis(location: &str, tls: bool) -> Result<ServerUrl, AddressError> {
     let (at, path) = location.split_once('/').unwrap_or((location, ""));
-    let mut url = ServerUrl::new(Server::Redis { at: host_port(at)?, tls });
+    let mut url = ServerUrl::new(Server::Redis(host_port(at)?));
+    url.tls = tls.then(TlsOptions::default);
     url.database = non_empty(path.trim_end_matches('/')).as_deref().map(database).transpose()?;
     Ok(url)
+}
+
+fn bunqueue(location: &str, tls: bool) -> Result<ServerUrl, AddressError> {
+    let url = ServerUrl::new(Server::Bunqueue(host_port(location.trim_end_matches('/'))?));
+    Ok(ServerUrl { tls: tls.then(TlsOptions::default), ..url })
 }
 
 fn socket(location: &str) -> Result<ServerUrl, AddressError> {
@@ -139,19 +134,33 @@ fn link(text: &str) -> Result<ServerUrl, AddressError> {
         url::ParseError::InvalidPort => AddressError::Port,
         _ => AddressError::Host,
     })?;
-    let fragment = url.fragment().unwrap_or_default();
-    let mut options = url.query().unwrap_or_default().split('&').chain(fragment.split([',', '&', '?']));
-    let asks_for_tls = |option: &str| {
-        let (name, value) = option.split_once('=').unwrap_or((option, ""));
-        name == "cert" || (kind_of(name) == OptionKind::Tls && is_on(value) != Ok(false))
-    };
-    if url.scheme() == "http" && options.any(asks_for_tls) {
-        return Err(AddressError::PlainLink);
+    let query: Vec<&str> =
+        url.query().unwrap_or_default().split('&').filter(|option| options::is_about_tls(option)).collect();
+    let mut link = ServerUrl::new(Server::Link(url.clone()));
+    options::apply_query(&mut link, &query.join("&"))?;
+    // In the fragment, `cert` pins the server's certificate. Any other TLS option is misplaced there.
+    let mut fields =
+        url.fragment().unwrap_or_default().split([',', '&', '?']).filter(|field| options::is_about_tls(field));
+    match (link.tls.is_some(), fields.clone().next()) {
+        (false, Some(_)) => Err(AddressError::PlainLink),
+        (true, _) if fields.any(|field| !field.starts_with("cert=")) => Err(AddressError::LinkOption),
+        _ => Ok(link),
     }
-    Ok(ServerUrl::new(Server::Link(url)))
 }
 
 pub(super) fn host_port(text: &str) -> Result<HostPort, AddressError> {
+    if text.contains([',', ';']) {
+        return Err(AddressError::SeveralHosts);
+    }
+    if text.contains(['$', '{']) {
+        return Err(AddressError::Variable);
+    }
+    if text.contains(['"', '\'']) {
+        return Err(AddressError::Quote);
+    }
+    if text.contains("::") && !text.starts_with('[') {
+        return Err(AddressError::Ipv6);
+    }
     let (host, port) = match text.rsplit_once(':').filter(|_| !text.ends_with(']')) {
         Some((host, port)) => (host, non_empty(port).as_deref().map(self::port).transpose()?),
         None => (text, None),
@@ -170,59 +179,10 @@ pub(super) fn database(text: &str) -> Result<u32, AddressError> {
     text.parse().map_err(|_| AddressError::Database)
 }
 
-/// Applies options. As in ioredis, a value in the URL itself wins over an option. No option turns TLS off.
-fn options<'a>(url: &mut ServerUrl, pairs: impl Iterator<Item = (&'a str, &'a str)>) -> Result<(), AddressError> {
-    let mut has_unknown = false;
-    for (name, value) in pairs {
-        // Options that were joined with the wrong separator end up inside a value.
-        has_unknown |= value.split(['?', ';', ',']).skip(1).any(has_known_option);
-        match kind_of(name) {
-            OptionKind::Tls if is_on(value)? => url.require_tls()?,
-            OptionKind::Database => url.database = url.database.or(Some(database(value)?)),
-            OptionKind::User => url.user = url.user.take().or_else(|| non_empty(value)),
-            OptionKind::Password => url.password = url.password.take().or_else(|| non_empty(value)),
-            OptionKind::Tls | OptionKind::Tuning => {}
-            OptionKind::Unknown => has_unknown = true,
-        }
-    }
-    // An unknown option may be another library's way to ask for TLS.
-    if has_unknown && !matches!(url.server, Server::Redis { tls: true, .. }) {
-        return Err(AddressError::UnknownOption);
-    }
-    Ok(())
-}
-
-fn kind_of(name: &str) -> OptionKind {
-    let name = name.trim().to_ascii_lowercase().replace(['_', '-'], "");
-    match name.as_str() {
-        "tls" | "ssl" | "usetls" | "usessl" | "secure" | "sslmode" => OptionKind::Tls,
-        "db" | "database" | "defaultdatabase" => OptionKind::Database,
-        "user" | "username" => OptionKind::User,
-        "pass" | "password" | "token" => OptionKind::Password,
-        "" | "name" => OptionKind::Tuning,
-        _ if ["tls", "ssl", "cert", "secur", "crypt"].iter().any(|part| name.contains(part)) => OptionKind::Unknown,
-        _ if TUNING.split_whitespace().any(|part| name.contains(part)) => OptionKind::Tuning,
-        _ => OptionKind::Unknown,
-    }
-}
-
-fn has_known_option(text: &str) -> bool {
-    let mut names = text.split(['&', ',']).filter_map(|option| Some(option.split_once('=')?.0));
-    names.any(|name| !matches!(kind_of(name), OptionKind::Unknown | OptionKind::Tuning))
-}
-
-fn is_on(value: &str) -> Result<bool, AddressError> {
-    match value.to_ascii_lowercase().as_str() {
-        "" | "true" | "1" | "yes" | "on" | "require" | "required" | "{}" => Ok(true),
-        "false" | "0" | "no" | "off" | "disable" => Ok(false),
-        _ => Err(AddressError::UnknownOption),
-    }
-}
-
 fn decode(text: &str) -> Result<String, AddressError> {
     percent_decode_str(text).decode_utf8().map(String::from).map_err(|_| AddressError::Credentials)
 }
 
-fn non_empty(text: &str) -> Option<String> {
+pub(super) fn non_empty(text: &str) -> Option<String> {
     (!text.is_empty()).then(|| text.to_owned())
 }

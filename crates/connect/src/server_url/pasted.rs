@@ -1,8 +1,8 @@
 //! Finds the address in a line from a `.env`, YAML or JSON file, a shell command or a `redis-cli` command.
 
-use super::{AddressError, Server, ServerUrl, parse};
+use super::{AddressError, Server, ServerUrl, options, parse};
 
-/// Shell prompts, list markers and keywords that may precede an address. `onceoverd` prints its link after the last c.
+/// Shell prompts, list markers and keywords that may precede an address. `onceoverd` prints its link after the last one.
 const PREFIXES: [&str; 9] = ["$ ", "> ", "- ", "export ", "set ", "ENV ", "-e ", "$env:", "window at "];
 const QUOTES: [(char, char); 6] = [('"', '"'), ('\'', '\''), ('`', '`'), ('“', '”'), ('‘', '’'), ('<', '>')];
 /// Endings of setting names whose value is an address even without a scheme. Other values may be passwords.
@@ -23,6 +23,15 @@ pub(super) fn parse(text: &str) -> Result<ServerUrl, AddressError> {
     let (program, arguments) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
     if matches!(program.rsplit('/').next(), Some("redis-cli" | "valkey-cli")) && !program.contains(':') {
         return redis_cli(arguments);
+    }
+    if QUOTES.iter().any(|(open, _)| rest.starts_with(*open)) && !rest.contains(char::is_whitespace) {
+        return Err(AddressError::Quote);
+    }
+    // Without this check, `REDIS_PASSWORD=p@ss` would be displayed as a user name and a host.
+    let is_name =
+        |name: &str| !name.is_empty() && name.trim_end().chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+    if rest.split_once('=').or_else(|| rest.split_once(": ")).is_some_and(|(name, _)| is_name(name)) {
+        return Err(AddressError::OtherSetting);
     }
     let is_comment = |(_, comment): &(&str, &str)| !comment.contains(['\n', '@']);
     parse::address(rest.split_once(" #").filter(is_comment).map_or(rest, |(address, _)| address.trim_end()))
@@ -68,29 +77,30 @@ fn redis_cli(arguments: &str) -> Result<ServerUrl, AddressError> {
             "--tls" => tls = true,
             // A single-line text field turns the line break after a backslash into a space.
             "-c" | "-2" | "-3" | "--raw" | "--no-raw" | "--no-auth-warning" | "ping" | "PING" | " " => {}
-            "--cacert" | "--cacertdir" | "--cert" | "--key" | "--sni" | "--insecure" => {
-                return Err(AddressError::CliCertificate);
-            }
+            "--insecure" => flags.push((flag, String::new())),
             "-u" => {
                 url = cli_url(&words.next().ok_or(AddressError::CliArgument)?)?;
-                tls |= matches!(url.server, Server::Redis { tls: true, .. });
+                tls |= url.tls.is_some();
             }
             _ => flags.push((flag, words.next().ok_or(AddressError::CliArgument)?)),
         }
     }
     for (flag, value) in flags {
         match (flag.as_str(), &mut url.server) {
-            ("-h", Server::Redis { at, .. }) if value.parse::<std::net::Ipv6Addr>().is_ok() => at.host = value,
-            ("-h", Server::Redis { at, .. }) if !value.contains(':') => at.host = parse::host_port(&value)?.host,
-            ("-p", Server::Redis { at, .. }) => at.port = Some(parse::port(&value)?),
+            ("-h", Server::Redis(at)) if value.parse::<std::net::Ipv6Addr>().is_ok() => at.host = value,
+            ("-h", Server::Redis(at)) if !value.contains(':') => at.host = parse::host_port(&value)?.host,
+            ("-p", Server::Redis(at)) => at.port = Some(parse::port(&value)?),
             ("-s", server) if value.starts_with('/') => *server = Server::RedisSocket(value),
             ("-n", _) => url.database = Some(parse::database(&value)?),
             ("-a" | "--pass", _) => url.password = Some(value),
+            ("--cacert" | "--cacertdir" | "--cert" | "--key" | "--sni" | "--insecure", _) => {
+                options::apply(&mut url, [(flag.as_str(), value.as_str())].into_iter())?;
+            }
             ("--user", _) => url.user = Some(value),
             _ => return Err(AddressError::CliArgument),
         }
     }
-    if tls {
+    if tls || url.tls.is_some() {
         url.require_tls()?;
     }
     Ok(url)
@@ -98,7 +108,7 @@ fn redis_cli(arguments: &str) -> Result<ServerUrl, AddressError> {
 
 fn cli_url(text: &str) -> Result<ServerUrl, AddressError> {
     let mut url = parse::address(text)?;
-    if !matches!(url.server, Server::Redis { .. }) {
+    if !matches!(url.server, Server::Redis(_)) {
         return Err(AddressError::Scheme);
     }
     // redis-cli reads a login without a colon as the password.

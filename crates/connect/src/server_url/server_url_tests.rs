@@ -6,7 +6,7 @@ use super::*;
 fn check(text: &str, displayed: &str, password: Option<&str>) {
     let url = ServerUrl::parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!((url.to_string().as_str(), url.password.as_deref()), (displayed, password), "{text}");
-    assert_eq!(ServerUrl::parse(displayed), Ok(ServerUrl { password: None, ..url }), "{text}");
+    assert_eq!(ServerUrl::parse(displayed), Ok(ServerUrl { password: None, sentinel_password: None, ..url }), "{text}");
 }
 
 #[test]
@@ -69,6 +69,27 @@ fn short_forms_and_options_select_the_server() {
 }
 
 #[test]
+fn tls_options_turn_tls_on_and_stay_in_the_displayed_address() {
+    let displayed = "rediss://db:6380/2?cacert=/a%20b/c%2B%2B.pem&cert=c.pem&key=k.pem&sni=shop&insecure=true";
+    for text in [
+        "redis://:pw@db:6380/2?insecure&sni=shop&key=k.pem&cert=c.pem&cacert=/a%20b/c++.pem",
+        "redis-cli -h db -p 6380 -n 2 -a pw --tls --cacert '/a b/c++.pem' --cert c.pem --key k.pem --sni shop --insecure",
+    ] {
+        check(text, displayed, Some("pw"));
+    }
+    check("bunqueue://pw@db?cacert=ca.pem", "bunqueues://db?cacert=ca.pem", Some("pw"));
+    let link = ServerUrl::parse("https://db/?a=b&sni=shop#token=pw").expect("a valid link");
+    assert_eq!(link.to_string(), "https://db/?sni=shop");
+}
+
+#[test]
+fn sentinel_options_are_displayed_without_the_password() {
+    let options = "sentinelUsername=ada&nat=10.0.0.1:6379=[::1]:7001";
+    check(&format!("redis://db/3?sentinelPassword=pw&{options}#shop"), &format!("redis://db/3?{options}#shop"), None);
+    assert!(ServerUrl::parse("redis://db?sentinelPassword=pw").is_ok_and(|url| url.has_secret()));
+}
+
+#[test]
 fn text_that_is_not_understood_is_rejected() {
     use AddressError::*;
     for (text, error) in [
@@ -82,7 +103,19 @@ fn text_that_is_not_understood_is_rejected() {
         ("redis://:pw@db --tls", ExtraText),
         ("redis://db:6379 --tls -a p@ss", ExtraText),
         ("REDIS_URL=redis://:pw@db\nREDIS_TLS=true", ExtraText),
-        ("REDIS_PASSWORD=pw", Host),
+        ("REDIS_PASSWORD=p@ss", OtherSetting),
+        ("password: p@ss", OtherSetting),
+        ("redis://:pw@a:26379,b:26379", SeveralHosts),
+        ("redis+sentinel://:pw@a:26379/shop", SentinelScheme),
+        ("redis://:pw@${REDIS_HOST}:6379", Variable),
+        ("$REDIS_URL", Variable),
+        ("\"redis://:pw@db", Quote),
+        ("redis://:pw@db:6379'", Quote),
+        ("redis://::1:6379", Ipv6),
+        ("redis://db?nat=10.0.0.1:6379", Nat),
+        ("rediss://db?cacert=", EmptyTlsOption),
+        ("rediss://db?cacert=ca.pem?password=pw", UnknownOption),
+        ("rediss://db?username=ada;password=pw", UnknownOption),
         ("REDIS_URL=", Host),
         ("redis://ada:pw", Port),
         ("redis://db/x", Database),
@@ -93,9 +126,10 @@ fn text_that_is_not_understood_is_rejected() {
         ("redis://:pw@db?tls=maybe", UnknownOption),
         ("redis://:pw@db?family=0?tls=true", UnknownOption),
         ("redis-cli -u redis://:pw@db -tls", CliArgument),
-        ("redis-cli -u redis://:pw@db --cacert ca.pem", CliCertificate),
-        ("bunqueues://pw@db", TlsUnsupported),
-        ("bunqueue://pw@db?tls=true", TlsUnsupported),
+        ("unix:///run/redis.sock?cacert=ca.pem", TlsUnsupported),
+        ("redis-cli --insecure -s /run/redis.sock", TlsUnsupported),
+        ("http://db/?cacert=ca.pem#token=pw", PlainLink),
+        ("https://db/#token=pw?cacert=ca.pem", LinkOption),
         ("http://db/?ssl=true#token=pw", PlainLink),
         ("http://db/#token=pw,cert=ab", PlainLink),
     ] {
