@@ -142,9 +142,9 @@ impl AddsMode {
     }
 }
 
-/// The result of a replay.
+/// The result of an add or a replay.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Replayed {
+pub struct AddResult {
     pub decision: Decision,
     /// The ID of the created or existing job.
     pub job: String,

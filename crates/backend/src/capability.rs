@@ -30,6 +30,14 @@ pub enum Capability {
     RemoveCompleted,
     /// Sending a job's add again.
     Replay,
+    /// Adding a new job.
+    Add,
+    /// Pausing and resuming a queue.
+    Pause,
+    /// Removing a queue's old completed or failed jobs.
+    Clean,
+    /// Removing a queue's old waiting, prioritized or delayed jobs.
+    CleanUnfinished,
 }
 
 /// The capabilities of one connection. Each missing capability has a reason that is shown to users.

@@ -17,6 +17,8 @@ pub struct Error {
 pub enum ErrorKind {
     /// The server did not respond. A later retry may succeed.
     Unreachable,
+    /// A change was sent, but the server did not confirm it. It may have been applied, so it must not be repeated automatically.
+    Unconfirmed,
     /// A password is missing or wrong.
     Unauthenticated,
     /// The user lacks a permission, or the server does not support the request.
@@ -34,5 +36,11 @@ pub enum ErrorKind {
 impl Error {
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
         Error { kind, message: message.into() }
+    }
+
+    /// Returns the error for a change that was sent to `server` and got no response.
+    pub fn unconfirmed(server: &impl std::fmt::Display) -> Error {
+        let message = format!("The connection to {server} was lost or timed out before the server responded.");
+        Error::new(ErrorKind::Unconfirmed, message)
     }
 }

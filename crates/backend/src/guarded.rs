@@ -3,9 +3,9 @@
 use crate::budget::{BATCH_SIZE, CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
 use crate::pages::Failing;
 use crate::{
-    Add, AddsMode, Backend, Capabilities, Capability, Content, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
-    JobsQuery, Key, KeyKind, MinuteCount, Omission, Outcome, Page, Pages, Queue, QueueName, Replayed, Result, Schedule,
-    async_trait,
+    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Content, Error,
+    ErrorKind, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob,
+    Omission, Outcome, Page, Pages, Queue, QueueName, Result, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -90,8 +90,15 @@ impl Guarded {
         Box::new(GuardedPages { pages: open(), limit_row, time_limit, timeout_error, was_interrupted: false })
     }
 
-    /// Applies a change in batches, and stops at the first batch that fails. Only the first batch can fail the call, because an error
-    /// would hide the outcomes of the batches before it.
+    /// Sends one change. A timeout is [`ErrorKind::Unconfirmed`], because `Unreachable` would invite a retry.
+    async fn write_one<T>(&self, capability: Capability, change: impl Future<Output = Result<T>>) -> Result<T> {
+        self.check_write(capability)?;
+        let timed_out = |_| Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
+        timeout(self.time_limit, change).await.unwrap_or_else(timed_out)
+    }
+
+    /// Applies a change in batches, and stops at the first error. The call fails only if nothing was changed, because an error would
+    /// hide the earlier outcomes.
     async fn write<'a, T, F: Future<Output = Result<Vec<Outcome>>>>(
         &self,
         capability: Capability,
@@ -101,26 +108,25 @@ impl Guarded {
         self.check_write(capability)?;
         let mut outcomes = Vec::with_capacity(items.len());
         for batch in items.chunks(BATCH_SIZE) {
-            let reason = match timeout(self.time_limit, apply(batch)).await {
-                Ok(Ok(results)) if results.len() == batch.len() => {
+            let error = match self.write_one(capability, async { apply(batch).await }).await {
+                Ok(results) if results.len() == batch.len() => {
+                    let error = results.iter().rev().find_map(Outcome::error);
                     outcomes.extend(results);
-                    match self.check_write(capability) {
-                        Ok(()) => continue,
-                        Err(error) => outcomes.resize(items.len(), Outcome::Refused(error.message)),
-                    }
+                    let Some(error) = error else { continue };
+                    outcomes.resize(items.len(), Outcome::Failed(error));
                     break;
                 }
-                Ok(Ok(results)) => {
-                    format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len())
-                }
-                Ok(Err(error)) if outcomes.is_empty() => return Err(error),
-                Ok(Err(error)) => error.message,
-                Err(_) => self.timed_out().message,
+                Ok(results) => Error::new(
+                    ErrorKind::Unconfirmed,
+                    format!("{} returned {} results for {} changes.", self.title(), results.len(), batch.len()),
+                ),
+                Err(error) => error,
             };
-            outcomes.resize(outcomes.len() + batch.len(), Outcome::Unknown(reason));
-            outcomes
-                .resize(items.len(), Outcome::Refused("Not attempted because an earlier change failed.".to_owned()));
-            break;
+            if error.kind == ErrorKind::Unconfirmed {
+                // `complete` marks the batch's last item.
+                outcomes.resize(outcomes.len() + batch.len() - 1, Outcome::Unknown(error.message.clone()));
+            }
+            return Outcome::complete(outcomes, items.len(), Err(error));
         }
         Ok(outcomes)
     }
@@ -232,12 +238,41 @@ impl Backend for Guarded {
         self.write(Capability::ChangeJobs, jobs, |batch| self.backend.change_jobs(batch, change)).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed> {
-        self.check_write(Capability::Replay)?;
-        // The kind is not `Unreachable`, which would invite a retry.
-        timeout(self.time_limit, self.backend.replay(job, data)).await.unwrap_or_else(|_| {
-            Err(Error::new(ErrorKind::Other, format!("{} The add may have been applied.", self.timed_out())))
-        })
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult> {
+        self.write_one(Capability::Replay, self.backend.replay(job, data)).await
+    }
+
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
+        self.read(self.backend.job_links(jobs, actions)).await
+    }
+
+    async fn add_target(&self, queue: &str) -> Result<AddTarget> {
+        self.capabilities().require(Capability::Add)?;
+        self.read(self.backend.add_target(queue)).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult> {
+        self.write_one(Capability::Add, self.backend.add(queue, job)).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {
+        self.write_one(Capability::Pause, self.backend.set_paused(queue, is_paused)).await
+    }
+
+    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
+        let mut total = Cleaned::default();
+        while total.removed < cleanup.limit {
+            let batch = Cleanup { limit: (cleanup.limit - total.removed).min(Cleanup::BATCH_SIZE), ..cleanup };
+            let change = async { Ok(self.backend.clean(queue, batch).await) };
+            let cleaned = self.write_one(cleanup.capability(), change).await.unwrap_or_else(Cleaned::from);
+            let is_last = cleaned.error.is_some() || cleaned.removed < batch.limit;
+            // Each batch meets the kept jobs again.
+            total = Cleaned { removed: total.removed + cleaned.removed, kept: total.kept.max(cleaned.kept), ..cleaned };
+            if is_last {
+                break;
+            }
+        }
+        total
     }
 }
 

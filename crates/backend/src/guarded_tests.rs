@@ -82,12 +82,12 @@ impl Backend for Careless {
         match if is_first { Fault::None } else { self.fault } {
             Fault::None => Ok(vec![Outcome::Applied; jobs.len()]),
             Fault::Hang => pending().await,
-            Fault::Fail => Err(Error::new(ErrorKind::Unreachable, "Connection lost.")),
+            Fault::Fail => Err(Error::new(ErrorKind::Unconfirmed, "Connection lost.")),
             Fault::DropOutcome => Ok(vec![Outcome::Applied; jobs.len() - 1]),
         }
     }
 
-    async fn replay(&self, _: &Job, _: Option<&str>) -> Result<Replayed> {
+    async fn replay(&self, _: &Job, _: Option<&str>) -> Result<AddResult> {
         pending().await
     }
 }
@@ -135,7 +135,7 @@ async fn a_failed_batch_is_unknown_and_stops_the_change() {
         let outcomes = guarded.change_jobs(&vec![job("", ""); 250], JobChange::Retry).await.unwrap();
         let runs: Vec<_> = outcomes.chunk_by(PartialEq::eq).map(|run| (&run[0], run.len())).collect();
         assert!(
-            matches!(runs[..], [(Outcome::Applied, 100), (Outcome::Unknown(_), 100), (Outcome::Refused(_), 50)]),
+            matches!(runs[..], [(Outcome::Applied, 100), (Outcome::Unknown(_), 100), (Outcome::Failed(_), 50)]),
             "{runs:?}"
         );
         assert_eq!(*backend.batches.lock().unwrap(), [100, 100]);
@@ -147,7 +147,7 @@ async fn calls_time_out() {
     let (guarded, _) = open(Fault::None);
     guarded.set_write_access(WriteAccess::Always);
     assert_eq!(guarded.now().await.unwrap_err().kind, ErrorKind::Unreachable);
-    assert!(guarded.replay(&job("", ""), None).await.unwrap_err().message.ends_with("may have been applied."));
+    assert_eq!(guarded.replay(&job("", ""), None).await.unwrap_err().kind, ErrorKind::Unconfirmed);
     let mut queues = guarded.queues();
     assert_eq!(queues.omissions(), []);
     assert_eq!(queues.next().await.unwrap_err().kind, ErrorKind::Unreachable);

@@ -210,7 +210,7 @@ impl JobsQuery {
 /// A change to a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JobChange {
-    /// Runs a failed job again.
+    /// Runs a failed or completed job again.
     Retry,
     /// Runs a delayed job now.
     Promote,

@@ -7,7 +7,8 @@
 //!   that failed with [`ErrorKind::Unreachable`] can be repeated.
 //! - **Lists** are read through [`Pages`]. A list that lacks rows says why with an [`Omission`].
 //! - **Changes** take the [`Key`] or [`Job`] as it was read, and are applied only if it is still unchanged. Each item has its own
-//!   [`Outcome`].
+//!   [`Outcome`]. An error means that nothing was changed, unless it is [`ErrorKind::Unconfirmed`]; see [`Outcome::complete`].
+//! - **Refusals.** [`JobAction::refusal`] decides which actions a job allows, from the facts in [`JobLinks`].
 //!
 //! ```
 //! use onceover_backend::{Backend, Key, Result};
@@ -24,6 +25,7 @@
 mod add;
 pub mod budget;
 mod capability;
+mod change;
 mod content;
 mod error;
 mod guarded;
@@ -31,11 +33,13 @@ mod job;
 mod key;
 mod pages;
 mod queue;
+mod refusal;
 
-pub use add::{Add, AddsMode, Decision, Replayed};
+pub use add::{Add, AddResult, AddsMode, Decision};
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
+pub use change::{AddTarget, Cleaned, Cleanup, NewJob, Outcome};
 pub use content::{Content, format_bytes};
 pub use error::{Error, ErrorKind, Result};
 pub use guarded::{Guarded, WriteAccess};
@@ -43,6 +47,7 @@ pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, StuckReason, Verdict};
 pub use pages::{Omission, Page, Pages};
 pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
+pub use refusal::{JobAction, JobLinks, Refusal};
 
 use crate::pages::Failing;
 
@@ -172,26 +177,40 @@ pub trait Backend: Send + Sync {
         Err(self.capabilities().unsupported(Capability::Restore))
     }
 
-    /// Applies the same change to each job.
+    /// Returns the links of each job, in the same order. Links that none of the `actions` depends on may be left out.
+    async fn job_links(&self, jobs: &[Job], _actions: &[JobAction]) -> Result<Vec<JobLinks>> {
+        Ok(jobs.iter().map(JobLinks::of_state).collect())
+    }
+
+    /// Applies the same change to each job. The caller has checked [`JobAction::refusal`].
     async fn change_jobs(&self, _jobs: &[Job], _change: JobChange) -> Result<Vec<Outcome>> {
         Err(self.capabilities().unsupported(Capability::ChangeJobs))
     }
 
-    /// Sends a job's add again, optionally with other JSON data. The add is deduplicated like any other.
-    async fn replay(&self, _job: &Job, _data: Option<&str>) -> Result<Replayed> {
+    /// Sends a job's add again, optionally with other JSON data. The add is deduplicated like any other. The caller has checked
+    /// [`JobAction::refusal`].
+    async fn replay(&self, _job: &Job, _data: Option<&str>) -> Result<AddResult> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
-}
 
-/// The result of a change to one key or job.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// The change was applied.
-    Applied,
-    /// Not applied, because the key or job has changed since it was read.
-    Stale,
-    /// Not applied, for this reason.
-    Refused(String),
-    /// The change may have been applied. The text says why that is unknown, such as a timeout.
-    Unknown(String),
+    /// Returns the queue that an add to `queue` would go to, even if it does not exist yet.
+    async fn add_target(&self, queue: &str) -> Result<AddTarget> {
+        let exists = self.has_queue(queue).await?;
+        Ok(AddTarget { queue: QueueName { prefix: None, name: queue.to_owned() }, exists })
+    }
+
+    /// Adds a job, and creates the queue if necessary. The caller has checked that the payload is JSON.
+    async fn add(&self, _queue: &QueueName, _job: &NewJob) -> Result<AddResult> {
+        Err(self.capabilities().unsupported(Capability::Add))
+    }
+
+    /// Pauses or resumes a queue. Active jobs continue, and adds are still accepted.
+    async fn set_paused(&self, _queue: &QueueName, _is_paused: bool) -> Result<()> {
+        Err(self.capabilities().unsupported(Capability::Pause))
+    }
+
+    /// Removes old jobs, oldest first, and releases their keys. Removes fewer than the limit only if no more can be removed.
+    async fn clean(&self, _queue: &QueueName, cleanup: Cleanup) -> Cleaned {
+        self.capabilities().unsupported(cleanup.capability()).into()
+    }
 }

@@ -40,7 +40,7 @@ pub struct Connection {
 pub enum Retry {
     /// The commands only read.
     Yes,
-    /// The commands must run at most once.
+    /// The commands must run at most once. A lost response is [`ErrorKind::Unconfirmed`].
     No,
 }
 
@@ -173,8 +173,12 @@ impl Connection {
     pub async fn write(&self, commands: &Pipeline) -> Result<Vec<Value>, Error> {
         let conn = self.current(Retry::No).await?;
         let mut responses = conn.send(commands, Retry::No).await?;
-        conn.follow_redirects(commands, &mut responses, Retry::No).await?;
-        Ok(responses)
+        match conn.follow_redirects(commands, &mut responses, Retry::No).await {
+            Ok(()) => Ok(responses),
+            // The commands that were not redirected have run.
+            Err(error) if commands.len() > 1 => Err(Error { kind: ErrorKind::Unconfirmed, ..error }),
+            Err(error) => Err(error),
+        }
     }
 
     /// Sends commands to exactly this server. Individual responses can be errors, including redirects.
@@ -232,7 +236,8 @@ impl Connection {
         let (socket, address) = (Arc::clone(&self.socket), self.address.clone());
         let task = tokio::task::spawn_blocking(move || exchange(&mut locked(&socket), &address, retry, &work));
         let result = task.await.unwrap_or_else(|cause| Err(Error::new(ErrorKind::Other, cause.to_string())));
-        let is_lost = matches!(&result, Err(error) if error.kind == ErrorKind::Unreachable);
+        let is_lost =
+            matches!(&result, Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unconfirmed));
         self.lost.store(is_lost, Ordering::Relaxed);
         result
     }
@@ -249,7 +254,10 @@ fn exchange<T>(
     retry: Retry,
     work: &impl Fn(&mut Socket) -> RedisResult<T>,
 ) -> Result<T, Error> {
-    let failed = |cause| error::from_redis(&cause, address);
+    let failed = |cause: redis::RedisError| match retry {
+        Retry::No if cause.code().is_none() => Error::unconfirmed(address),
+        _ => error::from_redis(&cause, address),
+    };
     // An idle connection may have been closed, which only shows on use. Writes cannot be retried, so check before
     // sending one.
     if let Some(mut raw) = socket.take()

@@ -4,6 +4,7 @@
 //! since it was read. Every round trip is limited in rows and bytes, regardless of how much Redis holds. Passwords are
 //! never displayed.
 
+mod add;
 mod address;
 mod adds;
 mod atomic;
@@ -15,6 +16,7 @@ mod change;
 mod children;
 mod cluster;
 mod connection;
+mod control;
 mod decide;
 mod describe;
 mod detail;
@@ -27,6 +29,7 @@ mod identify;
 mod jobs;
 mod key_scan;
 mod keyspace;
+mod links;
 mod logs;
 mod metrics;
 mod monitor;
@@ -38,12 +41,14 @@ mod release;
 mod replay;
 mod scan;
 mod schedules;
+mod script;
 mod sentinel;
 mod servers;
 mod socket;
 mod state;
 mod topology;
 mod value;
+mod version;
 mod waiting;
 
 pub use address::{Endpoint, Login, Settings};
@@ -55,8 +60,9 @@ use crate::owners::KeyRef;
 use crate::servers::Servers;
 use crate::waiting::WaitingJobs;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Job, JobChange, JobDetail, JobField, JobsQuery,
-    Key, MinuteCount, Outcome, Owner, Pages, Queue, Replayed, Schedule, async_trait,
+    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job,
+    JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, MinuteCount, NewJob, Outcome, Owner, Pages,
+    Queue, QueueName, Schedule, async_trait,
 };
 use redis::Pipeline;
 
@@ -126,6 +132,10 @@ impl Backend for BullMq {
             Capability::ChangeJobs,
             Capability::RemoveCompleted,
             Capability::Replay,
+            Capability::Add,
+            Capability::Pause,
+            Capability::Clean,
+            Capability::CleanUnfinished,
         ];
         changes.into_iter().fold(capabilities, |capabilities, change| capabilities.without(change, reason))
     }
@@ -211,8 +221,28 @@ impl Backend for BullMq {
         change::change(&self.servers, jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
         replay::replay(&self.servers, job, data).await
+    }
+
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+        links::read(&self.servers, jobs, actions).await
+    }
+
+    async fn add_target(&self, queue: &str) -> Result<AddTarget, Error> {
+        add::target(&self.servers, queue).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+        add::add(&self.servers, queue, job).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        control::set_paused(&self.servers, queue, is_paused).await
+    }
+
+    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
+        control::clean(&self.servers, queue, cleanup).await
     }
 
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String, Error> {

@@ -68,6 +68,11 @@ impl Monitor {
                 Ok(()) => dedicated.with_raw(Retry::No, move |raw| capture(raw, database, &state)).await,
                 Err(error) => Err(error),
             };
+            // `MONITOR` changes nothing, so a lost connection is an ordinary outage.
+            let result = result.map_err(|error| match error.kind {
+                ErrorKind::Unconfirmed => Error { kind: ErrorKind::Unreachable, ..error },
+                _ => error,
+            });
             let busy = || {
                 Error::new(ErrorKind::Other, format!("Live capture stopped because {address} has too much traffic."))
             };

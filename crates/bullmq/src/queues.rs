@@ -38,14 +38,20 @@ pub async fn find_exact(conn: &Connection, queue: &str) -> Result<Option<Keyspac
     Ok(exists.then(|| Keyspace::new(exact)))
 }
 
+/// Resolves the name of a queue that must exist.
+pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keyspace), Error> {
+    let missing = || format!("BullMQ queue `{queue}` was not found on {}.", servers.info.title);
+    find(servers, queue).await?.ok_or_else(|| Error::new(ErrorKind::InvalidInput, missing()))
+}
+
 /// Resolves `PREFIX:QUEUE` or a bare queue name to its server and keyspace. A bare name is tried under the default
 /// prefix first, because other prefixes require a scan.
-pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keyspace), Error> {
+pub async fn find(servers: &Servers, queue: &str) -> Result<Option<(Connection, Keyspace)>, Error> {
     let has_prefix = queue.contains(':');
     let exact = if has_prefix { Keyspace::new(queue) } else { Keyspace::new(&format!("{DEFAULT_PREFIX}:{queue}")) };
     let conn = servers.for_queue(&exact).await?;
     if let Some(keyspace) = find_exact(&conn, queue).await? {
-        return Ok((conn, keyspace));
+        return Ok(Some((conn, keyspace)));
     }
     let mut found = Vec::new();
     if !has_prefix {
@@ -68,8 +74,8 @@ pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keys
     found.dedup_by(|(_, a), (_, b)| a == b);
     let fail = |text| Err(Error::new(ErrorKind::InvalidInput, text));
     match &found[..] {
-        [] => fail(format!("BullMQ queue `{queue}` was not found on {}.", conn.address)),
-        [only] => Ok(only.clone()),
+        [] => Ok(None),
+        [only] => Ok(Some(only.clone())),
         [(_, first), (_, second), ..] => fail(format!(
             "More than one queue is named `{queue}`, including {} and {}. Use the full name with its prefix.",
             first.queue(),

@@ -8,7 +8,8 @@ use crate::servers::Servers;
 use crate::socket::Socket;
 use crate::value::{list, number, text};
 use crate::waiting::WaitingJobs;
-use onceover_backend::{Error, JobState, Key, Outcome, Verdict};
+use crate::{error, script};
+use onceover_backend::{Error, ErrorKind, JobState, Key, Outcome, Verdict};
 use redis::{Pipeline, Value};
 use std::ops::Range;
 
@@ -38,40 +39,59 @@ impl Expected {
 /// Releases keys, and also deletes their deferred adds if `with_deferred` is set.
 pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
-    for (conn, batch) in batches_by_server(servers, keys).await? {
-        // The script checks the owner's ID and version. The owner's state is checked here, because the verdict depends
-        // on it.
-        let current = read_current(&conn, &mut WaitingJobs::default(), batch).await?;
-        let unchanged: Vec<bool> = batch
-            .iter()
-            .zip(current)
-            .map(|(key, current)| current.is_some_and(|current| current.is_unchanged_since(key)))
-            .collect();
-        let mut commands = Pipeline::new();
-        for (key, _) in batch.iter().zip(&unchanged).filter(|(_, unchanged)| **unchanged) {
-            let expected = Expected::new(key);
-            commands
-                .cmd("EVAL")
-                .arg(RELEASE)
-                .arg(3)
-                .arg(&expected.redis_keys)
-                .arg(expected.owner)
-                .arg(expected.version)
-                .arg(u8::from(with_deferred));
+    let result = async {
+        for (conn, batch) in batches_by_server(servers, keys).await? {
+            outcomes.extend(release_batch(&conn, batch, with_deferred).await?);
+            if let Some(error) = outcomes.iter().rev().find_map(Outcome::error) {
+                outcomes.resize(keys.len(), Outcome::Failed(error));
+                break;
+            }
         }
-        let responses = if commands.is_empty() { Vec::new() } else { conn.write(&commands).await? };
-        let mut responses = responses.into_iter();
-        for (key, unchanged) in batch.iter().zip(unchanged) {
-            let response = if unchanged { responses.next() } else { None };
-            let is_released = match response {
-                None => false,
-                Some(Value::ServerError(error)) if error.code() == "NOPERM" => {
-                    release_without_script(&conn, Expected::new(key), with_deferred).await?
+        Ok(())
+    };
+    let result = result.await;
+    Outcome::complete(outcomes, keys.len(), result)
+}
+
+/// Releases keys in one round trip, so a lost response leaves the outcome of each unknown. Fails only if nothing was sent.
+async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
+    // The script checks the owner's ID and version. The owner's state is checked here, because the verdict depends on it.
+    let current = read_current(conn, &mut WaitingJobs::default(), keys).await?;
+    let is_unchanged =
+        |index: &usize| current[*index].as_ref().is_some_and(|now| now.is_unchanged_since(&keys[*index]));
+    let unchanged: Vec<usize> = (0..keys.len()).filter(is_unchanged).collect();
+    let (mut outcomes, mut commands) = (vec![Outcome::Stale; keys.len()], Pipeline::new());
+    for &index in &unchanged {
+        let Expected { owner, version, redis_keys } = Expected::new(&keys[index]);
+        commands.cmd("EVAL").arg(RELEASE).arg(3).arg(&redis_keys).arg(owner).arg(version).arg(u8::from(with_deferred));
+    }
+    let responses: Vec<Result<Value, Error>> = match unchanged.is_empty() {
+        true => Vec::new(),
+        false => match conn.write(&commands).await {
+            Ok(responses) => responses.into_iter().map(Ok).collect(),
+            Err(error) if error.kind == ErrorKind::Unconfirmed => vec![Err(error); unchanged.len()],
+            Err(error) => return Err(error),
+        },
+    };
+    let mut stopped_by = None;
+    for (index, response) in unchanged.into_iter().zip(responses) {
+        let result = match response {
+            Ok(response) if error::is_unavailable(&response) => match &stopped_by {
+                Some(error) => {
+                    outcomes[index] = Outcome::Failed(Error::clone(error));
+                    continue;
                 }
-                Some(response) => number(&conn.check(response)?) == Some(1),
-            };
-            outcomes.push(if is_released { Outcome::Applied } else { Outcome::Stale });
-        }
+                None => release_without_script(conn, Expected::new(&keys[index]), with_deferred).await,
+            },
+            response => response.and_then(|response| script::check(conn, response)).map(|n| number(&n) == Some(1)),
+        };
+        outcomes[index] = match result {
+            Ok(true) => Outcome::Applied,
+            Ok(false) => Outcome::Stale,
+            Err(error) if error.kind == ErrorKind::Unconfirmed => Outcome::Unknown(error.message),
+            Err(error) => Outcome::Failed(error),
+        };
+        stopped_by = stopped_by.or_else(|| outcomes[index].error());
     }
     Ok(outcomes)
 }
@@ -79,33 +99,31 @@ pub async fn release(servers: &Servers, keys: &[Key], with_deferred: bool) -> Re
 /// Restores released keys to their owners, with the remaining TTL.
 pub async fn restore(servers: &Servers, keys: &[Key]) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(keys.len());
-    for (conn, batch) in batches_by_server(servers, keys).await? {
-        let now = crate::now(&conn).await?;
-        for key in batch {
-            let remaining_ms = key.expires_at().map(|expiry| expiry - now);
-            outcomes.push(match (key.verdict(), remaining_ms) {
-                (Verdict::LeftOver, _) => Outcome::Refused("The key had no owner.".to_owned()),
-                (Verdict::Stray, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
-                (_, Some(..=0)) => Outcome::Refused("The key's TTL has already expired.".to_owned()),
-                (_, remaining_ms) => {
-                    let expected = Expected::new(key);
-                    let mut command = Pipeline::new();
-                    let redis_keys = &expected.redis_keys[..2];
-                    command
-                        .cmd("EVAL")
-                        .arg(RESTORE)
-                        .arg(2)
-                        .arg(redis_keys)
-                        .arg(expected.owner)
-                        .arg(expected.version)
-                        .arg(remaining_ms.unwrap_or(0));
-                    let response = conn.write(&command).await?.pop().unwrap_or_default();
-                    if number(&conn.check(response)?) == Some(1) { Outcome::Applied } else { Outcome::Stale }
-                }
-            });
+    let result = async {
+        for (conn, batch) in batches_by_server(servers, keys).await? {
+            let now = crate::now(&conn).await?;
+            for key in batch {
+                outcomes.push(restore_key(&conn, key, now).await?);
+            }
         }
-    }
-    Ok(outcomes)
+        Ok(())
+    };
+    let result = result.await;
+    Outcome::complete(outcomes, keys.len(), result)
+}
+
+async fn restore_key(conn: &Connection, key: &Key, now: i64) -> Result<Outcome, Error> {
+    Ok(match (key.verdict(), key.expires_at().map(|expiry| expiry - now)) {
+        (Verdict::LeftOver, _) => Outcome::Refused("The key had no owner.".to_owned()),
+        (Verdict::Stray, _) => Outcome::Refused("The key would be stuck again.".to_owned()),
+        (_, Some(..=0)) => Outcome::Refused("The key's TTL has already expired.".to_owned()),
+        (_, remaining_ms) => {
+            let Expected { owner, version, redis_keys } = Expected::new(key);
+            let args = [&*owner, &version, &remaining_ms.unwrap_or(0).to_string()];
+            let response = script::run(conn, RESTORE, &redis_keys[..2], &args).await?;
+            if number(&response) == Some(1) { Outcome::Applied } else { Outcome::Stale }
+        }
+    })
 }
 
 /// Reads keys again. A key that is free and has no deferred add is `None`.

@@ -9,8 +9,8 @@ use crate::background::Background;
 use crate::keys::KeyPages;
 use crate::live::LiveAdds;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobField,
-    JobsQuery, Key, Outcome, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail,
+    JobField, JobsQuery, Key, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
 };
 use onceover_client::{Client, protocol_capabilities, single_page};
 
@@ -73,18 +73,22 @@ impl Backend for Bunqueue {
 
     async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = Vec::with_capacity(keys.len());
-        for key in keys {
-            if let Some(owner) = &key.owner {
-                // A cached owner would hide that its ID was reused.
-                self.client.evict(&owner.id);
+        let result = async {
+            for key in keys {
+                if let Some(owner) = &key.owner {
+                    // A cached owner would hide that its ID was reused.
+                    self.client.evict(&owner.id);
+                }
+                let current = self.key(&key.queue.name, &key.key).await?;
+                outcomes.push(self.client.release(key, current).await?);
             }
-            let current = self.key(&key.queue.name, &key.key).await?;
-            outcomes.push(self.client.release(key, current).await?);
-        }
-        Ok(outcomes)
+            Ok(())
+        };
+        let result = result.await;
+        Outcome::complete(outcomes, keys.len(), result)
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
         let command = self.client.replay_command(job, data).await?;
         let sent_at = self.client.now().await?;
         let response = self.client.connection().execute(command).await??;
@@ -96,7 +100,7 @@ impl Backend for Bunqueue {
             _ if record["uniqueKey"].is_null() => Decision::ExistingJobId,
             _ => Decision::ExistingKey,
         };
-        Ok(Replayed { decision, job: id.to_owned() })
+        Ok(AddResult { decision, job: id.to_owned() })
     }
 
     async fn now(&self) -> Result<i64, Error> {

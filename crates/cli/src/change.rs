@@ -6,13 +6,17 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ChangeOptions;
 use onceover_backend::{Backend, Error, ErrorKind, Job, JobChange, JobState, JobsQuery, Outcome};
 use onceover_inspect::actions::ActionError;
-use onceover_inspect::actions::jobs::{self as actions, ActiveJobs};
+use onceover_inspect::actions::jobs::{self as actions, CompletedJobs};
 use onceover_inspect::text::visible;
 use serde_json::json;
 
 /// Applies a change to one job, or to every job of a queue that is in the required state.
 pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, Error> {
-    let state = actions::required_state(args.change);
+    let state = match args.change {
+        JobChange::Retry => Some(JobState::Failed),
+        JobChange::Promote => Some(JobState::Delayed),
+        JobChange::Remove => None,
+    };
     let jobs = find(backend, args, state).await?;
     let queue = visible(&args.queue);
     let kind = state.map_or_else(String::new, |state| format!("{} ", state.as_str()));
@@ -46,7 +50,8 @@ pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, E
             );
         }
     };
-    let report = actions::apply(backend, jobs, args.change, ActiveJobs::Attempt, print).await;
+    let plan = actions::plan(backend, jobs, args.change, CompletedJobs::Skip).await?;
+    let report = actions::apply(backend, plan, print).await;
     for (job, reason) in &report.skipped {
         note(&format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
     }

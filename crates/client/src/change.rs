@@ -19,10 +19,14 @@ impl Client {
 
     pub async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = Vec::with_capacity(jobs.len());
-        for job in jobs {
-            outcomes.push(self.change_job(job, change).await?);
-        }
-        Ok(outcomes)
+        let result = async {
+            for job in jobs {
+                outcomes.push(self.change_job(job, change).await?);
+            }
+            Ok(())
+        };
+        let result = result.await;
+        Outcome::complete(outcomes, jobs.len(), result)
     }
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
@@ -31,6 +35,9 @@ impl Client {
             return Ok(Outcome::Stale);
         }
         let command = match (change, job.state) {
+            (JobChange::Retry, JobState::Completed) => {
+                json!({ "cmd": "RetryCompleted", "queue": job.queue.name, "id": job.id })
+            }
             (JobChange::Retry, _) => json!({ "cmd": "RetryDlq", "queue": job.queue.name, "jobId": job.id }),
             (JobChange::Promote, _) => json!({ "cmd": "Promote", "id": job.id }),
             (JobChange::Remove, JobState::Failed) => {

@@ -88,7 +88,15 @@ impl Connection {
     /// Sends a command that changes state. It is not resent after a lost connection, so a ping checks the connection first.
     pub async fn execute(&self, command: Value) -> Result<Response, Error> {
         self.query(json!({ "cmd": "Ping" })).await?;
-        self.send_once(&mut *self.transport.lock().await, &command, ANY_SIZE).await
+        let mut slot = self.transport.lock().await;
+        // Another task's request may have lost the connection since the ping.
+        if slot.is_none() {
+            self.send_once(&mut slot, &json!({ "cmd": "Ping" }), ANY_SIZE).await??;
+        }
+        match self.send_once(&mut slot, &command, ANY_SIZE).await {
+            Err(_) if slot.is_none() => Err(Error::unconfirmed(&self.endpoint())),
+            response => response,
+        }
     }
 
     /// Sends MessagePack commands over TCP in one round trip, without reconnecting, and returns their responses in the same order.

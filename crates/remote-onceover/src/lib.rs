@@ -10,8 +10,8 @@ pub use rules::RuleClient;
 use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Decision, Error, Job, JobChange, JobDetail, JobField, JobsQuery, Key,
-    Outcome, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Decision, Error, Job, JobChange, JobDetail, JobField, JobsQuery,
+    Key, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
 };
 use onceover_client::{Client, protocol_capabilities};
 
@@ -59,13 +59,17 @@ impl Backend for RemoteOnceover {
 
     async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = Vec::with_capacity(keys.len());
-        for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
-            outcomes.push(self.client.release(key, current).await?);
-        }
-        Ok(outcomes)
+        let result = async {
+            for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
+                outcomes.push(self.client.release(key, current).await?);
+            }
+            Ok(())
+        };
+        let result = result.await;
+        Outcome::complete(outcomes, keys.len(), result)
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<Replayed, Error> {
+    async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
         let command = self.client.replay_command(job, data).await?;
         let response = self.client.connection().execute(command).await??;
         let decision = match response["duplicate"].as_str() {
@@ -76,7 +80,7 @@ impl Backend for RemoteOnceover {
             None if response["replaced"].is_null() => Decision::Created,
             None => Decision::Replaced,
         };
-        Ok(Replayed { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
+        Ok(AddResult { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
     }
 
     async fn now(&self) -> Result<i64, Error> {

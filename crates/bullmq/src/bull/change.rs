@@ -4,7 +4,7 @@ use crate::connection::Connection;
 use crate::keyspace::Keyspace;
 use crate::value::number;
 use onceover_backend::{Error, Job, JobChange, JobState, Outcome};
-use redis::{Pipeline, Value};
+use redis::Value;
 
 const RUN: &str = concat!(include_str!("scripts/shared.lua"), include_str!("scripts/run.lua"));
 const REMOVE: &str = concat!(include_str!("scripts/shared.lua"), include_str!("scripts/remove.lua"));
@@ -36,7 +36,5 @@ pub async fn change_job(conn: &Connection, job: &Job, change: JobChange) -> Resu
 
 /// Runs a script that starts with `scripts/shared.lua`, at most once.
 pub async fn run_script(conn: &Connection, keyspace: &Keyspace, script: &str, args: &[&str]) -> Result<Value, Error> {
-    let mut command = Pipeline::new();
-    command.cmd("EVAL").arg(script).arg(1).arg(keyspace.key("")).arg(args);
-    conn.check(conn.write(&command).await?.pop().unwrap_or_default())
+    crate::script::run(conn, script, &[keyspace.key("")], args).await
 }

@@ -67,8 +67,17 @@ local function deduplicate()
 end
 
 if ARGV[9] ~= '' and (redis.call('GET', KEYS[2]) or '') ~= owner then return {'again', ''} end
+local commands = 'INCR HSET XADD ZADD ' .. (delay > 0 and 'ZREVRANGEBYSCORE ZRANGE' or priority > 0 and '' or ARGV[8])
+  .. (meta[2] and ' LLEN' or '') .. (ARGV[9] ~= '' and ' SET' or '')
+if owner ~= '' then
+  commands = commands .. ' DEL PTTL' .. (replace and ' ZREM' or '') .. (keep_last and ' LPOS PERSIST' or '')
+    .. (reschedule and ' ZSCORE ZREVRANGEBYSCORE ZRANGE' or '')
+end
+local denied = denial(KEYS[4], commands)
+if denied then return denied end
 -- Every add takes a number in the same script that writes its events, so that the events are in the order of their numbers.
 local number = redis.call('INCR', KEYS[1])
+if not meta[3] then redis.call('HSET', KEYS[4], 'opts.maxLenEvents', 10000) end
 if id == '' then id = string.format('%d', number) end
 local hash = ARGV[18] .. id
 if redis.call('EXISTS', hash) == 1 then

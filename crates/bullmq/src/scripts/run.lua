@@ -1,33 +1,54 @@
--- Promotes a delayed job or retries a failed one.
--- KEYS: hash, the job's sorted set, wait, paused, prioritized, pc, marker, meta, events, active
+-- Promotes a delayed job, or retries a failed or completed one.
+-- KEYS: hash, the job's sorted set, wait, paused, prioritized, pc, marker, meta, events, active, repeat
 -- ARGV: job ID, job version, name of the sorted set
--- Returns: 1 applied, 0 changed since read, -1 in a flow
-local job = redis.call('HMGET', KEYS[1], 'timestamp', 'finishedOn', 'parentKey', 'priority', 'opts')
-if (job[2] or job[1] or '0') ~= ARGV[2] then return 0 end
-if job[3] then return -1 end
+-- Returns 'applied', 'stale' or the name of a refusal.
+local id, from = ARGV[1], ARGV[3]
+local job = redis.call('HMGET', KEYS[1], 'timestamp', 'finishedOn', 'parentKey', 'priority', 'opts', 'rjk', 'gid')
+if not job[1] or (job[2] or job[1]) ~= ARGV[2] then return 'stale' end
+if job[7] then return 'in-group' end
+if from == 'delayed' and is_next_run(KEYS[11], id, job[6]) then return 'next-run' end
 -- Redis does not roll a script back, so whatever can fail on unexpected data comes before the first write.
 local meta = redis.call('HMGET', KEYS[8], 'paused', 'concurrency', 'opts.maxLenEvents', 'version')
 local list, is_v5 = ready_list(KEYS[3], KEYS[4], meta[1], meta[4])
 local priority = tonumber(job[4] or '0') or 0
-local push = ARGV[3] == 'failed' and cjson.decode(job[5] or '{}').lifo == true and 'RPUSH' or 'LPUSH'
-local head = redis.call('LRANGE', list, 0, 0)[1]
-if redis.call('ZREM', KEYS[2], ARGV[1]) == 0 then return 0 end
-if ARGV[3] == 'delayed' then
+local push = from ~= 'delayed' and cjson.decode(job[5] or '{}').lifo == true and 'RPUSH' or 'LPUSH'
+local head = from == 'delayed' and redis.call('LRANGE', list, 0, 0)[1]
+-- BullMQ 4 announces delayed jobs with a marker in the list.
+local has_marker = head and string.sub(head, 1, 2) == '0:'
+local is_available = not meta[1] and not (meta[2] and redis.call('LLEN', KEYS[10]) >= tonumber(meta[2]))
+-- BullMQ ignored the priority of a retried job up to 6.3.13.
+if from ~= 'delayed' and (is_v5 or version_number(meta[4]) <= 6003013) then priority = 0 end
+-- A parent that has recorded the job's outcome waits for the job again.
+local parent, recorded_in, unrecord = from ~= 'delayed' and job[3], nil, 'HDEL'
+if parent and redis.call('EXISTS', parent) == 1 then
+  local outcomes = parent .. (from == 'failed' and ':failed' or ':processed')
+  if from == 'failed' and redis.call('ZSCORE', parent .. ':unsuccessful', KEYS[1]) then
+    recorded_in, unrecord = parent .. ':unsuccessful', 'ZREM'
+  elseif redis.call('HEXISTS', outcomes, KEYS[1]) == 1 then
+    recorded_in = outcomes
+  end
+end
+local writes = 'ZREM ZADD XADD ' .. (from == 'delayed' and 'HSET ' or 'HDEL ') .. (priority > 0 and 'INCR' or push)
+local denied = denial(KEYS[8], writes .. (has_marker and ' LREM' or ''))
+  or recorded_in and denial(parent, unrecord .. ' SADD')
+if denied then return denied end
+
+if redis.call('ZREM', KEYS[2], id) == 0 then return 'stale' end
+if from == 'delayed' then
   redis.call('HSET', KEYS[1], 'delay', 0)
-  -- BullMQ 4 announces delayed jobs with a marker in the list.
-  if head and string.sub(head, 1, 2) == '0:' then redis.call('LREM', list, 1, head) end
+  if has_marker then redis.call('LREM', list, 1, head) end
 else
-  redis.call('HDEL', KEYS[1], 'finishedOn', 'processedOn', 'failedReason')
-  -- BullMQ 5 ignores the priority of a retried job.
-  if is_v5 then priority = 0 end
+  redis.call('HDEL', KEYS[1], 'finishedOn', 'processedOn', from == 'failed' and 'failedReason' or 'returnvalue')
 end
 if priority > 0 then
-  redis.call('ZADD', KEYS[5], priority * 2 ^ 32 + redis.call('INCR', KEYS[6]) % 2 ^ 32, ARGV[1])
+  redis.call('ZADD', KEYS[5], priority * 2 ^ 32 + redis.call('INCR', KEYS[6]) % 2 ^ 32, id)
 else
-  redis.call(push, list, ARGV[1])
+  redis.call(push, list, id)
 end
-if not meta[1] and not (meta[2] and redis.call('LLEN', KEYS[10]) >= tonumber(meta[2])) then
-  redis.call('ZADD', KEYS[7], 0, '0')
+if is_available then redis.call('ZADD', KEYS[7], 0, '0') end
+if recorded_in then
+  redis.call(unrecord, recorded_in, KEYS[1])
+  redis.call('SADD', parent .. ':dependencies', KEYS[1])
 end
-redis.call('XADD', KEYS[9], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', 'waiting', 'jobId', ARGV[1], 'prev', ARGV[3])
-return 1
+redis.call('XADD', KEYS[9], 'MAXLEN', '~', meta[3] or 10000, '*', 'event', 'waiting', 'jobId', id, 'prev', from)
+return 'applied'

@@ -4,7 +4,8 @@ use crate::mcp::McpServer;
 use crate::mcp::read::JobArgs;
 use crate::mcp::response::{Response, error_message};
 use onceover_backend::JobChange;
-use onceover_inspect::actions::jobs::{self, ActiveJobs};
+use onceover_inspect::actions::adds;
+use onceover_inspect::actions::jobs::{self, CompletedJobs};
 use onceover_inspect::actions::keys::{self, DeferredAdd};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
@@ -77,15 +78,14 @@ impl McpServer {
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
         let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
-        Ok(jobs::replay(&*self.backend, &job, args.data.as_deref()).await.map_err(error_message)?.message)
+        Ok(adds::replay(&*self.backend, &job, args.data.as_deref()).await.map_err(error_message)?.message)
     }
 }
 
 impl McpServer {
     async fn change(&self, args: &JobArgs, change: JobChange, success: &str) -> Response {
         let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
-        let report = jobs::apply(&*self.backend, vec![job], change, ActiveJobs::Attempt, |_, _| {}).await;
-        report.into_result("job").map_err(error_message)?;
+        jobs::apply_one(&*self.backend, job, change, CompletedJobs::Skip).await.map_err(error_message)?;
         Ok(success.to_owned())
     }
 }

@@ -29,10 +29,10 @@ async fn an_error_stops_the_remaining_batches() {
 fn a_report_keeps_its_counts_after_an_error_and_never_calls_an_unknown_outcome_skipped() {
     let mut report = Report::new();
     let unknown = || Outcome::Unknown("The connection closed.".to_owned());
-    assert!(report.record(&[1, 2], Ok(vec![Outcome::Applied, unknown()])));
+    assert!(!report.record(&[1, 2], Ok(vec![Outcome::Applied, unknown()])));
     assert!(!report.record(&[3], Err(Error::new(ErrorKind::Unreachable, "Connection refused."))));
     assert_eq!((report.applied.len(), report.skipped.len()), (1, 0));
-    assert_eq!(report.unknown_note("job"), " The outcome is unknown for 1 job: The connection closed.");
+    assert!(report.unknown_note("job").starts_with(" The change may have been applied to 1 job,"));
     let mut single = Report::new();
     single.record(&[1], Ok(vec![unknown()]));
     assert!(matches!(single.into_result("job"), Err(ActionError::Unknown(_))));

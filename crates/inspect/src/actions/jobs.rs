@@ -1,19 +1,24 @@
-//! Retries, promotes, removes and replays jobs.
+//! Retries, promotes and removes jobs.
 
 use crate::actions::{ActionError, Report, SkipReason};
 use crate::jobs::bulk::{BulkAction, count_with_verb};
 use crate::query::limits::REMOTE_BATCH_SIZE;
-use crate::text::decision::replay_sentence;
-use crate::text::words::visible;
-use onceover_backend::{Backend, Decision, Error, Job, JobChange, JobDetail, JobState, Outcome, Replayed};
+use crate::text::words::{plural, visible};
+use onceover_backend::{Backend, Error, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Refusal};
 
-/// How to treat a request to remove an active job.
+/// Whether a retry includes completed jobs. Running one again repeats its effects, so the user must have asked for that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ActiveJobs {
-    /// Refuses without contacting the server.
+pub enum CompletedJobs {
     Skip,
-    /// Lets the server decide. BullMQ removes an active job whose worker no longer holds its lock.
-    Attempt,
+    Retry,
+}
+
+/// The jobs that a user selected, divided by whether they allow a change.
+#[derive(Debug)]
+pub struct Plan {
+    pub change: JobChange,
+    pub allowed: Vec<Job>,
+    pub refused: Vec<(Job, Refusal)>,
 }
 
 /// Reads a job that must exist.
@@ -25,15 +30,6 @@ pub async fn find(backend: &dyn Backend, queue: &str, id: &str) -> Result<JobDet
     job.ok_or_else(|| ActionError::Refused(format!("Job {} was not found in {}.", visible(id), visible(queue))))
 }
 
-/// Returns the only state in which a change applies, if it is limited to one.
-pub fn required_state(change: JobChange) -> Option<JobState> {
-    match change {
-        JobChange::Retry => Some(JobState::Failed),
-        JobChange::Promote => Some(JobState::Delayed),
-        JobChange::Remove => None,
-    }
-}
-
 /// Returns "retried", "promoted" or "removed". The command line also uses these as JSON keys.
 pub fn past_tense(change: JobChange) -> &'static str {
     match change {
@@ -43,44 +39,98 @@ pub fn past_tense(change: JobChange) -> &'static str {
     }
 }
 
-/// Explains why the job's state does not allow the change. The server may still refuse a change that passes this check.
-pub fn refusal(job: &Job, change: JobChange, active: ActiveJobs) -> Option<String> {
-    match required_state(change) {
-        Some(state) => (job.state != state).then(|| {
-            format!("The job is {}. Only {} jobs can be {}.", job.state.as_str(), state.as_str(), past_tense(change))
-        }),
-        None => (job.state == JobState::Active && active == ActiveJobs::Skip)
-            .then(|| "The job is active: a worker is processing it.".to_owned()),
-    }
+/// Returns why the job does not allow each of the actions. A backend can still refuse an action that passes this check.
+///
+/// # Errors
+/// The job's links cannot be read.
+pub async fn refusals<const N: usize>(
+    backend: &dyn Backend,
+    job: &Job,
+    actions: [JobAction; N],
+) -> Result<[Option<Refusal>; N], Error> {
+    let capabilities = backend.capabilities();
+    let open: Vec<JobAction> =
+        actions.into_iter().filter(|action| action.refusal_by_state(&capabilities, job).is_none()).collect();
+    let links = if open.is_empty() { None } else { backend.job_links(std::slice::from_ref(job), &open).await?.pop() };
+    let links = links.unwrap_or_default();
+    Ok(actions.map(|action| action.refusal(&capabilities, job, &links)))
 }
 
-/// Applies a change to each job that allows it and has not changed since it was read.
+/// Checks which of the jobs allow a change. Changes nothing.
 ///
-/// Calls `on_outcome` after each batch, for every job that the backend responded about.
-pub async fn apply(
+/// # Errors
+/// The jobs' links cannot be read.
+pub async fn plan(
     backend: &dyn Backend,
     jobs: Vec<Job>,
     change: JobChange,
-    active: ActiveJobs,
-    mut on_outcome: impl FnMut(&Job, &Outcome),
-) -> Report<Job> {
-    let (mut report, mut eligible) = (Report::new(), Vec::new());
+    completed: CompletedJobs,
+) -> Result<Plan, Error> {
+    let (action, capabilities) = (JobAction::Change(change), backend.capabilities());
+    let (mut plan, mut candidates) = (Plan { change, allowed: Vec::new(), refused: Vec::new() }, Vec::new());
     for job in jobs {
-        match refusal(&job, change, active) {
-            Some(reason) => report.skipped.push((job, SkipReason::Refused(reason))),
-            None => eligible.push(job),
+        let is_skipped = (change, job.state, completed) == (JobChange::Retry, JobState::Completed, CompletedJobs::Skip);
+        match action.refusal_by_state(&capabilities, &job).or(is_skipped.then_some(Refusal::Completed)) {
+            Some(refusal) => plan.refused.push((job, refusal)),
+            None => candidates.push(job),
         }
     }
-    for batch in eligible.chunks(REMOTE_BATCH_SIZE) {
-        let response = backend.change_jobs(batch, change).await;
-        for (job, outcome) in batch.iter().zip(response.iter().flatten()) {
-            on_outcome(job, outcome);
+    let links = if candidates.is_empty() { Vec::new() } else { backend.job_links(&candidates, &[action]).await? };
+    for (job, links) in candidates.into_iter().zip(links) {
+        match action.refusal(&capabilities, &job, &links) {
+            Some(refusal) => plan.refused.push((job, refusal)),
+            None => plan.allowed.push(job),
         }
+    }
+    Ok(plan)
+}
+
+/// Returns one sentence for each reason why jobs of a plan will be skipped.
+pub fn refusal_notes(plan: &Plan) -> Vec<String> {
+    let mut counts: Vec<(&Refusal, u64)> = Vec::new();
+    for (_, refusal) in &plan.refused {
+        match counts.iter_mut().find(|(counted, _)| *counted == refusal) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((refusal, 1)),
+        }
+    }
+    counts.into_iter().map(|(refusal, count)| format!("{} will be skipped: {refusal}", plural(count, "job"))).collect()
+}
+
+/// Applies a plan's change to each allowed job that has not changed since it was read.
+///
+/// Calls `on_outcome` for each refused job, and after each batch for every job that was attempted.
+pub async fn apply(backend: &dyn Backend, plan: Plan, mut on_outcome: impl FnMut(&Job, &Outcome)) -> Report<Job> {
+    let mut report = Report::new();
+    for (job, refusal) in plan.refused {
+        let reason = refusal.to_string();
+        on_outcome(&job, &refusal.into());
+        report.skipped.push((job, SkipReason::Refused(reason)));
+    }
+    for batch in plan.allowed.chunks(REMOTE_BATCH_SIZE) {
+        let response = backend.change_jobs(batch, plan.change).await;
+        let outcomes = batch.iter().zip(response.iter().flatten());
+        outcomes
+            .filter(|(_, outcome)| !matches!(outcome, Outcome::Failed(_)))
+            .for_each(|(job, outcome)| on_outcome(job, outcome));
         if !report.record(batch, response) {
             break;
         }
     }
     report
+}
+
+/// Checks and applies a change to one job.
+///
+/// # Errors
+/// The change was not applied, or may not have been.
+pub async fn apply_one(
+    backend: &dyn Backend,
+    job: Job,
+    change: JobChange,
+    completed: CompletedJobs,
+) -> Result<(), ActionError> {
+    apply(backend, plan(backend, vec![job], change, completed).await?, |_, _| {}).await.into_result("job")
 }
 
 /// Summarizes a report, for example "Retried 3 jobs. 1 was skipped."
@@ -99,31 +149,4 @@ pub fn summary(report: &Report<Job>, change: JobChange) -> String {
         text += &format!(" Stopped after an error: {error}");
     }
     text
-}
-
-/// The result of a replay.
-#[derive(Debug)]
-pub struct ReplayReport {
-    /// The server's decision and the job that it names.
-    pub replayed: Replayed,
-    /// The decision as a sentence.
-    pub message: String,
-    /// The add created a job.
-    pub is_created: bool,
-    /// The add will create a job when the key's owner finishes.
-    pub is_deferred: bool,
-}
-
-/// Sends a job's add again, with `payload` (JSON) instead of its own if given. Deduplication applies as to any other add.
-///
-/// # Errors
-/// The payload is not valid JSON, the job cannot be replayed, or the request failed.
-pub async fn replay(backend: &dyn Backend, job: &Job, payload: Option<&str>) -> Result<ReplayReport, Error> {
-    let replayed = backend.replay(job, payload).await?;
-    Ok(ReplayReport {
-        message: replay_sentence(&replayed),
-        is_created: matches!(replayed.decision, Decision::Created | Decision::Replaced),
-        is_deferred: matches!(replayed.decision, Decision::Deferred | Decision::DeferredUpdated),
-        replayed,
-    })
 }

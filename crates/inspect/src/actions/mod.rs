@@ -3,6 +3,7 @@
 //! A front end reads the keys or jobs, previews the change for its user, and passes them in exactly as they were read. The
 //! backend applies each change only if its target is still the same. The result is a [`Report`].
 
+pub mod adds;
 pub mod jobs;
 pub mod keys;
 pub mod queue_name;

@@ -1,10 +1,11 @@
 //! The result of an action on one or more keys or jobs.
 
 use crate::text::words::plural;
-use onceover_backend::{Error, Outcome};
+use onceover_backend::{Error, ErrorKind, Outcome};
 use std::fmt;
 
-/// What happened to each target of an action. Targets that were not reached because of `error` are in no list.
+/// What happened to each target of an action. An error or an unknown outcome stops the action, and the remaining targets are in no
+/// list.
 #[derive(Debug)]
 pub struct Report<T> {
     /// The targets that were changed.
@@ -52,12 +53,14 @@ impl<T: Clone> Report<T> {
                         Outcome::Stale => self.skipped.push((target, SkipReason::Stale)),
                         Outcome::Refused(reason) => self.skipped.push((target, SkipReason::Refused(reason))),
                         Outcome::Unknown(cause) => self.unknown.push((target, cause)),
+                        Outcome::Failed(error) if error.kind == ErrorKind::Unconfirmed => {}
+                        Outcome::Failed(error) => self.error = Some(error),
                     }
                 }
             }
             Err(error) => self.error = Some(error),
         }
-        self.error.is_none()
+        !self.has_failed()
     }
 
     /// Returns whether the action was stopped by an error or left an outcome unknown.
@@ -69,7 +72,8 @@ impl<T: Clone> Report<T> {
     pub(crate) fn unknown_note(&self, noun: &str) -> String {
         match self.unknown.first() {
             Some((_, cause)) => {
-                format!(" The outcome is unknown for {}: {cause}", plural(self.unknown.len() as u64, noun))
+                let targets = plural(self.unknown.len() as u64, noun);
+                format!(" The change may have been applied to {targets}, and any others were not attempted. {cause}")
             }
             None => String::new(),
         }
@@ -83,7 +87,7 @@ impl<T: Clone> Report<T> {
         if let Some(error) = self.error {
             Err(ActionError::Backend(error))
         } else if let Some((_, cause)) = self.unknown.pop() {
-            Err(ActionError::Unknown(format!("The change may have been applied: {cause}")))
+            Err(Error::new(ErrorKind::Unconfirmed, cause).into())
         } else if self.applied.is_empty() {
             let reason = self.skipped.pop().map_or(SkipReason::Stale, |(_, reason)| reason);
             Err(ActionError::Refused(format!("Nothing was changed. {}", reason.message(noun))))
@@ -105,7 +109,12 @@ impl SkipReason {
 
 impl From<Error> for ActionError {
     fn from(error: Error) -> ActionError {
-        ActionError::Backend(error)
+        match error.kind {
+            ErrorKind::Unconfirmed => {
+                ActionError::Unknown(format!("The change may have been applied. {error} Check before you repeat it."))
+            }
+            _ => ActionError::Backend(error),
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Handles the UI's requests to retry, promote, remove and replay jobs.
 
-use crate::actions::Report;
-use crate::actions::jobs::{self as actions, ActiveJobs};
+use crate::actions::jobs::{self as actions, CompletedJobs};
+use crate::actions::{ActionError, Report, adds};
 use crate::api::request::{JobSelection, JobsQuery, ReplayJob};
 use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::bulk::{BulkAction, bad_request};
@@ -30,9 +30,10 @@ pub async fn apply_one(connection: &Connection, action: Action, name: String) ->
 /// Applies an action to the selected jobs.
 pub async fn apply(connection: &Connection, action: Action, selection: JobSelection) -> Result<ActionResult, ApiError> {
     let change = job_change(action)?;
+    let completed = completed_jobs(&selection);
     let Matches { jobs, has_more, missing } = find(connection, selection).await?;
-    let report =
-        require_write_access(actions::apply(&connection.backend, jobs, change, ActiveJobs::Skip, |_, _| {}).await)?;
+    let plan = actions::plan(&connection.backend, jobs, change, completed).await?;
+    let report = require_write_access(actions::apply(&connection.backend, plan, |_, _| {}).await)?;
     // Cached job lists are now out of date.
     locked(&connection.searches).clear();
     let mut message = actions::summary(&report, change);
@@ -51,6 +52,16 @@ pub async fn apply(connection: &Connection, action: Action, selection: JobSelect
         reason: reason.message("job"),
     });
     Ok(ActionResult { left_alone: skipped.collect(), ..result })
+}
+
+/// A retry includes completed jobs only if they were selected individually or by their state.
+fn completed_jobs(selection: &JobSelection) -> CompletedJobs {
+    match selection {
+        JobSelection::Ids { .. } | JobSelection::Matching { state: Some(JobState::Completed), .. } => {
+            CompletedJobs::Retry
+        }
+        JobSelection::Matching { .. } => CompletedJobs::Skip,
+    }
 }
 
 fn job_change(action: Action) -> Result<JobChange, ApiError> {
@@ -77,10 +88,12 @@ pub async fn preview(
     selection: JobSelection,
 ) -> Result<JobsPreview, ApiError> {
     let change = job_change(action)?;
+    let completed = completed_jobs(&selection);
     let Matches { jobs, has_more, missing } = find(connection, selection).await?;
+    let plan = actions::plan(&connection.backend, jobs.clone(), change, completed).await?;
     let more = has_more
         .then(|| format!("Too many jobs match. This action applies to the first {}.", count(BULK_JOBS_MAX as u64)));
-    let (capabilities, cache) = (connection.backend.capabilities(), connection.cache());
+    let cache = connection.cache();
     let mut counts = JobCounts { all: jobs.len() as u64, ..JobCounts::default() };
     for job in &jobs {
         match state(job.state) {
@@ -99,14 +112,15 @@ pub async fn preview(
         revision: cache.revision,
         now: cache.now(),
         total: jobs.len() as u64,
-        possible: jobs
-            .iter()
-            .filter(|job| crate::remote::job::unavailable(&capabilities, job, change).is_none())
-            .count() as u64,
+        possible: plan.allowed.len() as u64,
         counts,
         keys: rows.iter().filter(|row| row.key.as_ref().is_some_and(|key| key.held)).count() as u64,
         sample: rows.into_iter().take(SAMPLE_ROWS).collect(),
-        note: more.into_iter().chain(missing).reduce(|first, second| format!("{first} {second}")),
+        note: more
+            .into_iter()
+            .chain(actions::refusal_notes(&plan))
+            .chain(missing)
+            .reduce(|first, second| format!("{first} {second}")),
     })
 }
 
@@ -170,12 +184,18 @@ fn cached_job(connection: &Connection, name: &str) -> Option<Job> {
 /// Replays a job's add, optionally with a different payload.
 pub async fn replay(connection: &Connection, request: ReplayJob) -> Result<ActionResult, ApiError> {
     let ReplayJob { id, data_text } = request;
-    if let Some(Err(error)) = data_text.as_deref().map(serde_json::from_str::<Value>) {
-        return Ok(refused(RefusalCode::Rejected, format!("The payload is not valid JSON: {error}")));
-    }
     let job = read(connection, &id).await?.job;
-    let report = actions::replay(&connection.backend, &job, data_text.as_deref()).await?;
-    let job_id = Some(qualified_id(connection.cache().names.display(&job.queue), &report.replayed.job));
+    let report = match adds::replay(&connection.backend, &job, data_text.as_deref()).await {
+        Ok(report) => report,
+        Err(ActionError::Refused(message) | ActionError::Unknown(message)) => {
+            return Ok(refused(RefusalCode::NotPossible, message));
+        }
+        Err(ActionError::Backend(error)) if error.kind == ErrorKind::InvalidInput => {
+            return Ok(refused(RefusalCode::Rejected, error.message));
+        }
+        Err(ActionError::Backend(error)) => return Err(error.into()),
+    };
+    let job_id = Some(qualified_id(connection.cache().names.display(&job.queue), &report.result.job));
     let result =
         if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
     Ok(ActionResult { job_id, ..result })

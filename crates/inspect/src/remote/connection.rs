@@ -396,7 +396,9 @@ impl From<onceover_backend::Error> for ApiError {
             ErrorKind::Unauthenticated => ApiErrorCode::Password,
             ErrorKind::ReadOnly => ApiErrorCode::LookingOnly,
             ErrorKind::InvalidInput => ApiErrorCode::NotFound,
-            ErrorKind::Forbidden | ErrorKind::TooLarge | ErrorKind::Other => ApiErrorCode::Refused,
+            ErrorKind::Forbidden | ErrorKind::TooLarge | ErrorKind::Unconfirmed | ErrorKind::Other => {
+                ApiErrorCode::Refused
+            }
         };
         ApiError { code, message: error.message }
     }

@@ -1,6 +1,6 @@
 //! The details of one remote job.
 
-use crate::actions::jobs::{ActiveJobs, refusal};
+use crate::actions::jobs::refusals;
 use crate::api::request::JobPart;
 use crate::api::view::{
     Action, ActionStatus, ApiError, ApiErrorCode, Family, JobDetail, JobError, JobState as ViewState, LifeSpan,
@@ -17,9 +17,7 @@ use crate::remote::names::split_qualified_id;
 use crate::text::content::text_or_size;
 use crate::text::decision::remote_sentence;
 use crate::text::words::{chip_label, count};
-use onceover_backend::{
-    Add, Backend, Capabilities, Capability, Content, Job, JobChange, JobDetail as BackendJob, JobField, JobState,
-};
+use onceover_backend::{Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState};
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.
@@ -28,6 +26,7 @@ const RECORD_FIELDS: [JobField; 5] =
 
 pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
     let detail = read(connection, name).await?;
+    let can = action_statuses(connection, &detail.job).await;
     let cache = connection.cache();
     let (job, options) = (&detail.job, parsed(&detail.options));
     let mut row = cache.job_row(job, &options);
@@ -61,7 +60,7 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
             .into_iter()
             .map(|(field, bytes)| NotLoaded { part: part_of(field), bytes })
             .collect(),
-        can: action_statuses(connection, job),
+        can,
         row,
     })
 }
@@ -135,28 +134,15 @@ fn raw(detail: &BackendJob) -> Text {
     raw
 }
 
-/// Explains why the UI does not offer a change for this job, or returns `None` if it does.
-pub fn unavailable(capabilities: &Capabilities, job: &Job, change: JobChange) -> Option<String> {
-    let removes_completed = change == JobChange::Remove && job.state == onceover_backend::JobState::Completed;
-    let capability = if removes_completed { Capability::RemoveCompleted } else { Capability::ChangeJobs };
-    capabilities.reason(capability).map(str::to_owned).or_else(|| refusal(job, change, ActiveJobs::Skip))
-}
-
-fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
-    let capabilities = connection.backend.capabilities();
-    let status = |action, change: Option<JobChange>| {
-        let reason = match change {
-            Some(change) => unavailable(&capabilities, job, change),
-            None => capabilities.reason(Capability::Replay).map(str::to_owned),
-        };
-        ActionStatus { action, allowed: reason.is_none(), reason }
+/// Returns the actions on a job, each disabled with its reason if it would be refused or that cannot be checked.
+async fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
+    let [retry, promote, remove] = [JobChange::Retry, JobChange::Promote, JobChange::Remove].map(JobAction::Change);
+    let reasons = match refusals(&connection.backend, job, [retry, promote, remove, JobAction::Replay]).await {
+        Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
+        Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
     };
-    vec![
-        status(Action::Retry, Some(JobChange::Retry)),
-        status(Action::Promote, Some(JobChange::Promote)),
-        status(Action::Remove, Some(JobChange::Remove)),
-        status(Action::Replay, None),
-    ]
+    let actions = [Action::Retry, Action::Promote, Action::Remove, Action::Replay].into_iter().zip(reasons);
+    actions.map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
 }
 
 /// Parses a JSON value. One that is not loaded becomes a string that says so.

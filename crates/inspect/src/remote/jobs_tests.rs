@@ -126,7 +126,7 @@ async fn ineligible_jobs_are_skipped() {
     let result =
         done(&connection, Request::QueueAction(QueueAction::BulkJobs { action: Action::Retry, jobs: all })).await;
     assert_eq!(result.message, "Retried 1 job. 1 was skipped.");
-    assert_eq!(result.left_alone[0].reason, "The job is waiting. Only failed jobs can be retried.");
+    assert_eq!(result.left_alone[0].reason, "The job is waiting. Only finished jobs can be retried.");
     assert_eq!(fake.0.lock().map(|content| content.jobs.len()).ok(), Some(1));
 }
 

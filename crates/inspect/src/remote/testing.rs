@@ -2,8 +2,8 @@
 
 use crate::remote::connection::Connection;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail, JobState,
-    JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Replayed, Schedule, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail,
+    JobState, JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex};
 
@@ -176,8 +176,8 @@ impl Backend for Fake {
         })
     }
 
-    async fn replay(&self, job: &Job, _: Option<&str>) -> Result<Replayed, Error> {
-        self.respond(|_| Replayed { decision: Decision::Created, job: format!("{}0", job.id) })
+    async fn replay(&self, job: &Job, _: Option<&str>) -> Result<AddResult, Error> {
+        self.respond(|_| AddResult { decision: Decision::Created, job: format!("{}0", job.id) })
     }
 
     async fn explain_empty(&self, _: Option<&str>) -> Result<String, Error> {

@@ -11,7 +11,7 @@ mod remote;
 pub(crate) use details::{facts, key_states, steps, warns};
 pub use local::sentence;
 pub(crate) use local::{short_rejection, short_sentence};
-pub use remote::{remote_sentence, replay_sentence};
+pub use remote::{add_result_sentence, remote_sentence};
 
 #[cfg(test)]
 mod long_tests;

@@ -4,7 +4,7 @@ use crate::text::decision::phrases;
 use crate::text::key::millis;
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{code, duration, plural, visible};
-use onceover_backend::{Add, Decision, JobState, Replayed};
+use onceover_backend::{Add, AddResult, Decision, JobState};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 
@@ -23,14 +23,15 @@ pub fn remote_sentence(add: &Add) -> String {
     text
 }
 
-/// Describes the decision for a replayed add.
-pub fn replay_sentence(replayed: &Replayed) -> String {
-    let job = job_phrase(&replayed.job);
-    match &replayed.decision {
+/// Describes the decision for an add or a replay that the user sent.
+pub fn add_result_sentence(result: &AddResult) -> String {
+    let job = job_phrase(&result.job);
+    match &result.decision {
         Decision::Created => format!("Created {job}."),
-        Decision::Replaced => format!("Replaced a delayed job with {job}."),
+        Decision::Replaced => format!("Created {job}, which replaced the job that held this key."),
         Decision::Deferred | Decision::DeferredUpdated => phrases::deferred(&job),
         Decision::ExistingJobId => phrases::duplicate_id(&job),
+        Decision::Extended => format!("Deduplicated: {job} holds this key. The TTL was reset."),
         _ => format!("Deduplicated: {job} holds this key."),
     }
 }

@@ -1,0 +1,112 @@
+//! The arguments and results of changes.
+
+use crate::{Capability, Error, ErrorKind, JobState, QueueName, Result};
+
+/// The result of a change to one key or job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// The change was applied.
+    Applied,
+    /// Not applied, because the key or job has changed since it was read.
+    Stale,
+    /// Not applied, for this reason.
+    Refused(String),
+    /// The change may have been applied. The text says why that is unknown, such as a timeout.
+    Unknown(String),
+    /// Not applied, because this error stopped the change.
+    Failed(Error),
+}
+
+impl Outcome {
+    /// Returns the error after which no further change should be sent, if one occurred.
+    pub fn error(&self) -> Option<Error> {
+        match self {
+            Outcome::Applied | Outcome::Stale | Outcome::Refused(_) => None,
+            Outcome::Unknown(cause) => Some(Error::new(ErrorKind::Unconfirmed, cause)),
+            Outcome::Failed(error) => Some(error.clone()),
+        }
+    }
+
+    /// Completes the outcomes of a change to `total` items that ended with `result`. If a response was lost
+    /// ([`ErrorKind::Unconfirmed`]), the first item without an outcome is the one that may have been changed.
+    ///
+    /// # Errors
+    /// The change failed before it reached any item.
+    pub fn complete(mut outcomes: Vec<Outcome>, total: usize, result: Result<()>) -> Result<Vec<Outcome>> {
+        match result {
+            Ok(()) => {}
+            Err(error) if error.kind == ErrorKind::Unconfirmed => {
+                outcomes.push(Outcome::Unknown(error.message.clone()));
+                outcomes.resize(total, Outcome::Failed(error));
+            }
+            Err(error) if outcomes.is_empty() => return Err(error),
+            Err(error) => outcomes.resize(total, Outcome::Failed(error)),
+        }
+        Ok(outcomes)
+    }
+}
+
+/// The arguments of an add. Options that are not listed have the server's defaults.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct NewJob {
+    pub name: String,
+    /// The payload as JSON.
+    pub data: String,
+    /// A custom job ID.
+    pub id: Option<String>,
+    pub delay_ms: Option<u64>,
+    /// The deduplication key, which the remaining fields apply to.
+    pub key: Option<String>,
+    pub ttl_ms: Option<u64>,
+    pub extend: bool,
+    pub replace: bool,
+}
+
+/// The queue that an add would go to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddTarget {
+    pub queue: QueueName,
+    /// Whether the server lists the queue. If not, the add creates it.
+    pub exists: bool,
+}
+
+/// Selects the jobs that [`Backend::clean`](crate::Backend::clean) removes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Cleanup {
+    /// One of [`Cleanup::STATES`].
+    pub state: JobState,
+    /// The latest timestamp at which a job may have finished, or have been added if it is unfinished.
+    pub until: i64,
+    /// The maximum number of jobs to remove. Above zero.
+    pub limit: u64,
+}
+
+impl Cleanup {
+    /// The states that can be cleaned.
+    pub const STATES: [JobState; 5] =
+        [JobState::Completed, JobState::Failed, JobState::Delayed, JobState::Waiting, JobState::Prioritized];
+    /// The largest `limit` that a backend is called with, as in BullMQ's `clean`.
+    pub const BATCH_SIZE: u64 = 10_000;
+
+    /// Returns the capability that this cleanup needs.
+    pub fn capability(self) -> Capability {
+        if self.state.is_unfinished() { Capability::CleanUnfinished } else { Capability::Clean }
+    }
+}
+
+/// The result of a cleanup.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Cleaned {
+    /// The number of jobs that were certainly removed.
+    pub removed: u64,
+    /// The number of selected jobs that the backend kept because a flow, a schedule or a group needs them.
+    pub kept: u64,
+    /// The error that stopped the cleanup. If it is [`ErrorKind::Unconfirmed`], more jobs may have been removed.
+    pub error: Option<Error>,
+}
+
+impl From<Error> for Cleaned {
+    fn from(error: Error) -> Cleaned {
+        Cleaned { error: Some(error), ..Cleaned::default() }
+    }
+}

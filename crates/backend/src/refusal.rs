@@ -1,0 +1,157 @@
+//! The rules for which actions a job allows. They are the same for every backend and every front end.
+
+use crate::{Capabilities, Capability, Job, JobChange, JobState, Outcome};
+use std::fmt;
+
+/// An action on one job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum JobAction {
+    Change(JobChange),
+    /// Sends the job's add again.
+    Replay,
+}
+
+/// What ties a job to a worker, a flow or a schedule. [`Backend::job_links`](crate::Backend::job_links) reads it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JobLinks {
+    /// A worker holds the job's lock.
+    pub is_locked: bool,
+    /// The job has a parent, children or dependencies.
+    pub is_in_flow: bool,
+    /// Another job cannot run until this one completes.
+    pub is_awaited: bool,
+    /// The server's own method for removing the job also removes its children.
+    pub owns_children: bool,
+    /// A schedule added the job.
+    pub is_scheduled: bool,
+    /// The job is the next run of its schedule, which adds the following run when a worker takes this one.
+    pub is_next_run: bool,
+    /// The job belongs to a group whose order and limits the backend cannot maintain.
+    pub is_in_group: bool,
+    /// Actions that the backend cannot perform on this job, each with a complete sentence that says why.
+    pub unsupported: Vec<(JobAction, String)>,
+}
+
+impl JobLinks {
+    /// Returns the links that follow from the job's state alone.
+    pub fn of_state(job: &Job) -> JobLinks {
+        JobLinks { is_locked: job.state == JobState::Active, ..JobLinks::default() }
+    }
+}
+
+/// Why a job does not allow an action. Displays as complete sentences.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    NotFinished(JobState),
+    NotDelayed(JobState),
+    /// The job has completed, and the user did not ask to retry completed jobs.
+    Completed,
+    /// The job is listed, but its record does not exist.
+    Gone,
+    Locked,
+    Awaited,
+    OwnsChildren,
+    NextRun,
+    InGroup,
+    InFlow,
+    Scheduled,
+    /// The backend or the connection lacks the feature, for this reason.
+    Unsupported(String),
+}
+
+impl JobAction {
+    /// Returns the refusal that follows from the connection and the job's state, without reading the job's links.
+    pub fn refusal_by_state(self, capabilities: &Capabilities, job: &Job) -> Option<Refusal> {
+        use JobChange::{Promote, Remove, Retry};
+        let capability = match (self, job.state) {
+            (JobAction::Replay, _) => Capability::Replay,
+            (JobAction::Change(Remove), JobState::Completed) => Capability::RemoveCompleted,
+            (JobAction::Change(_), _) => Capability::ChangeJobs,
+        };
+        if let Some(reason) = capabilities.reason(capability) {
+            return Some(Refusal::Unsupported(reason.to_owned()));
+        }
+        match (self, job.state) {
+            (JobAction::Change(Remove), _) => None,
+            (_, JobState::Gone) => Some(Refusal::Gone),
+            (JobAction::Change(Retry), JobState::Failed | JobState::Completed)
+            | (JobAction::Change(Promote), JobState::Delayed)
+            | (JobAction::Replay, _) => None,
+            (JobAction::Change(Retry), state) => Some(Refusal::NotFinished(state)),
+            (JobAction::Change(Promote), state) => Some(Refusal::NotDelayed(state)),
+        }
+    }
+
+    /// Returns why the job does not allow the action, or `None` if it does.
+    pub fn refusal(self, capabilities: &Capabilities, job: &Job, links: &JobLinks) -> Option<Refusal> {
+        let is_unfinished = job.state.is_unfinished();
+        let rules = match self {
+            JobAction::Change(JobChange::Retry) => vec![(links.is_in_group, Refusal::InGroup)],
+            JobAction::Change(JobChange::Promote) => {
+                vec![(links.is_next_run, Refusal::NextRun), (links.is_in_group, Refusal::InGroup)]
+            }
+            JobAction::Change(JobChange::Remove) => vec![
+                (links.is_locked, Refusal::Locked),
+                (links.is_awaited, Refusal::Awaited),
+                (links.owns_children && is_unfinished, Refusal::OwnsChildren),
+                (links.is_next_run && is_unfinished, Refusal::NextRun),
+                (links.is_in_group && is_unfinished, Refusal::InGroup),
+            ],
+            JobAction::Replay => vec![
+                (links.is_in_flow, Refusal::InFlow),
+                (links.is_scheduled, Refusal::Scheduled),
+                (links.is_in_group, Refusal::InGroup),
+            ],
+        };
+        let unsupported = links.unsupported.iter().find(|(action, _)| *action == self);
+        self.refusal_by_state(capabilities, job)
+            .or_else(|| rules.into_iter().find_map(|(applies, refusal)| applies.then_some(refusal)))
+            .or_else(|| unsupported.map(|(_, reason)| Refusal::Unsupported(reason.clone())))
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let state_name = |state: &JobState| match state {
+            JobState::InNoList => "in no list",
+            JobState::WaitingChildren => "waiting for children",
+            state => state.as_str(),
+        };
+        formatter.write_str(match self {
+            Refusal::NotFinished(state) => {
+                return write!(formatter, "The job is {}. Only finished jobs can be retried.", state_name(state));
+            }
+            Refusal::NotDelayed(state) => {
+                return write!(formatter, "The job is {}. Only delayed jobs can be promoted.", state_name(state));
+            }
+            Refusal::Completed => "The job has completed. Completed jobs are retried only when they are selected explicitly.",
+            Refusal::Gone => "The job's record no longer exists. Only its ID can be removed.",
+            Refusal::Locked => "The job is active and locked by a worker.",
+            Refusal::Awaited => {
+                "The job belongs to a flow. Removing it would leave the job that depends on it waiting forever."
+            }
+            Refusal::OwnsChildren => {
+                "The job is the unfinished parent of a flow. Use BullMQ's job.remove(), which also removes its children."
+            }
+            Refusal::NextRun => {
+                "The job is the next run of a schedule. Promoting it would skip that run, and removing it would stop the schedule."
+            }
+            Refusal::InGroup => "The job belongs to a BullMQ Pro group. Use BullMQ Pro to change it.",
+            Refusal::InFlow => "The job belongs to a flow, so it cannot be replayed on its own. Add the flow again.",
+            Refusal::Scheduled => "The job belongs to a schedule, which adds the next job automatically.",
+            Refusal::Unsupported(reason) => reason,
+        })
+    }
+}
+
+impl From<Refusal> for Outcome {
+    fn from(refusal: Refusal) -> Outcome {
+        Outcome::Refused(refusal.to_string())
+    }
+}
+
+impl From<Refusal> for crate::Error {
+    fn from(refusal: Refusal) -> crate::Error {
+        crate::Error::new(crate::ErrorKind::Forbidden, refusal.to_string())
+    }
+}

@@ -1,0 +1,174 @@
+//! Adds a job, leaving Redis in the same state as BullMQ's `add`.
+
+use crate::connection::Connection;
+use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
+use crate::links::CHILD_KEYS;
+use crate::script::{self, source};
+use crate::servers::Servers;
+use crate::value::{list, text};
+use crate::version::Version;
+use crate::{flavor, queues};
+use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName};
+use redis::Pipeline;
+use serde_json::{Value as Json, json};
+
+/// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
+const ATTEMPTS_MAX: usize = 10;
+/// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
+const RESERVED_IDS: [&str; 17] = [
+    "active",
+    "completed",
+    "delayed",
+    "events",
+    "failed",
+    "id",
+    "limiter",
+    "marker",
+    "meta",
+    "paused",
+    "pc",
+    "prioritized",
+    "repeat",
+    "stalled",
+    "stalled-check",
+    "wait",
+    "waiting-children",
+];
+
+/// A job as BullMQ stores it.
+pub struct StoredJob<'a> {
+    pub name: &'a str,
+    pub data: &'a str,
+    /// JSON, with BullMQ's short option names.
+    pub options: &'a str,
+    /// The deduplication key, or empty if there is none.
+    pub key: &'a str,
+}
+
+/// Returns the queue with this name, or the one that BullMQ would create for it.
+pub async fn target(servers: &Servers, queue: &str) -> Result<AddTarget, Error> {
+    if let Some((_, keyspace)) = queues::find(servers, queue).await? {
+        return Ok(AddTarget { queue: keyspace.queue(), exists: true });
+    }
+    let (prefix, name) = queue.rsplit_once(':').unwrap_or((DEFAULT_PREFIX, queue));
+    if prefix.is_empty() || name.is_empty() {
+        return Err(Error::new(ErrorKind::InvalidInput, "The queue must be NAME or PREFIX:NAME."));
+    }
+    Ok(AddTarget { queue: QueueName { prefix: Some(prefix.to_owned()), name: name.to_owned() }, exists: false })
+}
+
+pub async fn add(servers: &Servers, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+    let keyspace = Keyspace::from(queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    if flavor::current(&conn, &keyspace).await? == flavor::Flavor::Bull {
+        return Err(Error::new(ErrorKind::Forbidden, "Onceover cannot add jobs to a Bull queue."));
+    }
+    if let Some(problem) = job.id.as_deref().and_then(job_id_problem) {
+        return Err(Error::new(ErrorKind::InvalidInput, format!("BullMQ does not allow a job ID that {problem}.")));
+    }
+    let key = job.key.as_deref().unwrap_or_default();
+    send(&conn, &keyspace, &StoredJob { name: &job.name, data: &job.data, options: &options(job), key }).await
+}
+
+/// Returns the options that BullMQ stores for this add.
+fn options(job: &NewJob) -> String {
+    let without_nulls = |mut object: Json| {
+        object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
+        object
+    };
+    let (extend, replace) = (job.extend.then_some(true), job.replace.then_some(true));
+    let dedup = |key| without_nulls(json!({ "id": key, "ttl": job.ttl_ms, "extend": extend, "replace": replace }));
+    let dedup = job.key.as_ref().map(dedup);
+    without_nulls(json!({ "attempts": 0, "jobId": job.id, "delay": job.delay_ms, "de": dedup })).to_string()
+}
+
+fn job_id_problem(id: &str) -> Option<&'static str> {
+    if id.parse::<i64>().is_ok_and(|number| number.to_string() == id) {
+        Some("is an integer")
+    } else if id.contains(':') && (id.split(':').count() != 3 || id.starts_with("0:")) {
+        Some("contains a colon")
+    } else {
+        let is_reserved = RESERVED_IDS.contains(&id) || ["de:", "dn:"].iter().any(|start| id.starts_with(start));
+        is_reserved.then_some("is the name of one of its own Redis keys")
+    }
+}
+
+/// Runs `scripts/add.lua`.
+pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<AddResult, Error> {
+    let version = Version::read(conn, keyspace).await?;
+    if let Some(reason) = version.add_refusal() {
+        return Err(Error::new(ErrorKind::Forbidden, reason));
+    }
+    let options: Json = serde_json::from_str(job.options).unwrap_or_default();
+    if let Some(limit) = options["sizeLimit"].as_u64().filter(|limit| (1..job.data.len() as u64).contains(limit)) {
+        let message = format!("The payload is larger than the job's sizeLimit of {limit} bytes.");
+        return Err(Error::new(ErrorKind::InvalidInput, message));
+    }
+    let bytes = job.name.len() + job.data.len() + job.options.len() + job.key.len();
+    conn.current_headroom().await?.check_write("the job", bytes as u64)?;
+    for _ in 0..ATTEMPTS_MAX {
+        let owner = if job.key.is_empty() { String::new() } else { read_owner(conn, keyspace, job.key).await? };
+        let timestamp = match options["timestamp"].as_i64().filter(|timestamp| *timestamp != 0) {
+            Some(timestamp) => timestamp,
+            None => crate::now(conn).await?,
+        };
+        let args = script_args(keyspace, job, &options, &owner, timestamp, version);
+        let args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
+        let response = script::run(conn, source!("add.lua"), &script_keys(keyspace, job.key, &owner), &args).await?;
+        if let [Some(decision), Some(job)] = &list(&response).iter().map(text).collect::<Vec<_>>()[..]
+            && decision != "again"
+        {
+            return Ok(AddResult { decision: Decision::parse(decision), job: job.clone() });
+        }
+    }
+    Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
+}
+
+/// Returns the ID of a key's owner, or an empty string if the key is free.
+async fn read_owner(conn: &Connection, keyspace: &Keyspace, key: &str) -> Result<String, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("GET").arg(keyspace.dedup_key(key));
+    Ok(conn.query(&command).await?.first().and_then(text).unwrap_or_default())
+}
+
+fn script_keys(keyspace: &Keyspace, key: &str, owner: &str) -> Vec<String> {
+    let mut keys = vec![keyspace.key("id"), keyspace.dedup_key(key), keyspace.deferred_key(key)];
+    let queue_keys = ["meta", "wait", "paused", "active", "delayed", "prioritized", "pc", "marker", "events"];
+    keys.extend(queue_keys.map(|name| keyspace.key(name)));
+    keys.extend([keyspace.key(owner), keyspace.logs_key(owner)]);
+    keys.extend(CHILD_KEYS.map(|suffix| keyspace.key(&format!("{owner}:{suffix}"))));
+    keys
+}
+
+fn script_args<'a>(
+    keyspace: &Keyspace,
+    job: &StoredJob<'a>,
+    options: &'a Json,
+    owner: &'a str,
+    timestamp: i64,
+    version: Version,
+) -> [std::borrow::Cow<'a, str>; 18] {
+    let dedup = &options["de"];
+    let integer = |value: &Json| value.as_f64().unwrap_or(0.0).max(0.0).trunc().to_string().into();
+    let flag = |value: bool| if value { "1" } else { "0" }.into();
+    [
+        options["jobId"].as_str().unwrap_or_default().into(),
+        job.name.into(),
+        job.data.into(),
+        job.options.into(),
+        timestamp.to_string().into(),
+        integer(&options["delay"]),
+        integer(&options["priority"]),
+        if options["lifo"] == true { "RPUSH" } else { "LPUSH" }.into(),
+        job.key.into(),
+        integer(&dedup["ttl"]),
+        flag(dedup["extend"] == true),
+        flag(dedup["replace"] == true),
+        flag(dedup["keepLastIfActive"] == true),
+        flag(dedup["reschedule"] == true && !version.is_before_v6()),
+        owner.into(),
+        flag(version.frees_orphaned_keys()),
+        flag(version.is_before_v6()),
+        keyspace.key("").into(),
+    ]
+}

@@ -1,0 +1,74 @@
+//! Pauses, resumes and cleans a queue as BullMQ's own methods do.
+
+use crate::connection::Connection;
+use crate::flavor::{self, Flavor};
+use crate::keyspace::Keyspace;
+use crate::script::{self, source};
+use crate::servers::Servers;
+use crate::value::{list, number};
+use onceover_backend::{Cleaned, Cleanup, Error, ErrorKind, JobState, QueueName};
+
+/// Jobs that one call of `scripts/clean.lua` checks, which takes about a millisecond.
+const CLEAN_STEP: u64 = 100;
+
+pub async fn set_paused(servers: &Servers, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+    let (conn, keyspace) = connect(servers, queue).await?;
+    let keys = ["meta", "wait", "paused", "prioritized", "delayed", "marker", "events"].map(|name| keyspace.key(name));
+    let event = if is_paused { "paused" } else { "resumed" };
+    while number(&script::run(&conn, source!("pause.lua"), &keys, &[event]).await?) > Some(0) {}
+    Ok(())
+}
+
+pub async fn clean(servers: &Servers, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
+    let mut cleaned = Cleaned::default();
+    let result = async {
+        let (conn, keyspace) = connect(servers, queue).await?;
+        let collections = match cleanup.state {
+            JobState::Waiting => vec!["paused", "wait"],
+            state => vec![state.as_str()],
+        };
+        for (index, collection) in collections.iter().enumerate() {
+            clean_collection(&conn, &keyspace, collection, cleanup, index + 1 == collections.len(), &mut cleaned)
+                .await?;
+        }
+        Ok(())
+    };
+    let error = result.await.err();
+    Cleaned { error, ..cleaned }
+}
+
+/// Cleans one list or sorted set in steps. The last step of the last collection writes the `cleaned` event.
+async fn clean_collection(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    collection: &str,
+    cleanup: Cleanup,
+    is_last: bool,
+    cleaned: &mut Cleaned,
+) -> Result<(), Error> {
+    let keys = [collection, "events", "meta", "repeat"].map(|name| keyspace.key(name));
+    let (base, mut offset) = (keyspace.key(""), 0);
+    loop {
+        let numbers = [offset, CLEAN_STEP, cleanup.limit, cleaned.removed, is_last.into()].map(|n| n.to_string());
+        let until = cleanup.until.to_string();
+        let args: Vec<&str> =
+            [&base, collection, &until].into_iter().chain(numbers.iter().map(String::as_str)).collect();
+        let response = script::run(conn, source!("clean.lua"), &keys, &args).await?;
+        let count = |index: usize| list(&response).get(index).and_then(number).unwrap_or(0).unsigned_abs();
+        let (checked, removed, kept, has_more) = (count(0), count(1), count(2), count(3) == 1);
+        (cleaned.removed, cleaned.kept) = (cleaned.removed + removed, cleaned.kept + kept);
+        offset += checked - removed;
+        if !has_more {
+            return Ok(());
+        }
+    }
+}
+
+async fn connect(servers: &Servers, queue: &QueueName) -> Result<(Connection, Keyspace), Error> {
+    let keyspace = Keyspace::from(queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    match flavor::current(&conn, &keyspace).await? {
+        Flavor::BullMq => Ok((conn, keyspace)),
+        Flavor::Bull => Err(Error::new(ErrorKind::Forbidden, "Onceover cannot pause, resume or clean a Bull queue.")),
+    }
+}

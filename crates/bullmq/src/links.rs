@@ -1,0 +1,100 @@
+//! Reads what ties jobs to workers, flows, schedules and groups. The scripts check the same links again when they make a change.
+
+use crate::connection::Connection;
+use crate::flavor::{self, Flavor};
+use crate::keyspace::Keyspace;
+use crate::owners::BATCH_SIZE;
+use crate::servers::Servers;
+use crate::value::{list, number, text};
+use crate::version::Version;
+use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState};
+use redis::Pipeline;
+
+/// The suffixes of the Redis keys in which a parent lists its children.
+pub const CHILD_KEYS: [&str; 4] = ["dependencies", "processed", "failed", "unsuccessful"];
+
+/// Returns the links of each job.
+pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+    let mut links = Vec::with_capacity(jobs.len());
+    for same_queue in jobs.chunk_by(|a, b| a.queue == b.queue) {
+        let keyspace = Keyspace::from(&same_queue[0].queue);
+        let conn = servers.for_queue(&keyspace).await?;
+        if flavor::of(&conn, &keyspace).await? == Flavor::Bull {
+            links.extend(read_bull(&conn, &keyspace, same_queue).await?);
+            continue;
+        }
+        let mut unsupported = Vec::new();
+        if actions.contains(&JobAction::Replay) {
+            let reason = Version::read(&conn, &keyspace).await?.add_refusal();
+            unsupported.extend(reason.map(|reason| (JobAction::Replay, reason.to_owned())));
+        }
+        for batch in same_queue.chunks(BATCH_SIZE) {
+            let found = read_batch(&conn, &keyspace, batch).await?;
+            links.extend(found.into_iter().map(|links| JobLinks { unsupported: unsupported.clone(), ..links }));
+        }
+    }
+    Ok(links)
+}
+
+/// Bull has no flows, and adds a repeatable job's following run when a worker takes the delayed one.
+async fn read_bull(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<JobLinks>, Error> {
+    let mut links = Vec::with_capacity(jobs.len());
+    for batch in jobs.chunks(BATCH_SIZE) {
+        for (job, found) in batch.iter().zip(read_batch(conn, keyspace, batch).await?) {
+            let mut unsupported =
+                vec![(JobAction::Replay, "Onceover cannot replay the jobs of a Bull queue.".to_owned())];
+            if job.state == JobState::Completed {
+                unsupported.push((JobAction::Change(JobChange::Retry), "Bull retries only failed jobs.".to_owned()));
+            }
+            let is_next_run = found.is_scheduled && job.started_at.is_none();
+            links.push(JobLinks { is_next_run, unsupported, ..found });
+        }
+    }
+    Ok(links)
+}
+
+async fn read_batch(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<JobLinks>, Error> {
+    let mut commands = Pipeline::new();
+    for job in jobs {
+        // `rjk` names the job's schedule, and `gid` its group.
+        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&["parentKey", "rjk", "gid"]);
+        commands.cmd("EXISTS").arg(keyspace.lock_key(&job.id));
+        commands.cmd("EXISTS").arg(&CHILD_KEYS.map(|suffix| keyspace.key(&format!("{}:{suffix}", job.id))));
+    }
+    let responses = conn.query(&commands).await?;
+    let (mut links, mut follow_ups) = (Vec::with_capacity(jobs.len()), Pipeline::new());
+    for (job, responses) in jobs.iter().zip(responses.chunks(3)) {
+        let field = |index: usize| list(&responses[0]).get(index).and_then(text);
+        let (parent, schedule, has_children) = (field(0), field(1), number(&responses[2]) > Some(0));
+        if let Some(parent) = &parent {
+            follow_ups.cmd("SISMEMBER").arg(format!("{parent}:dependencies")).arg(keyspace.key(&job.id));
+        }
+        if let Some(schedule) = &schedule {
+            follow_ups.cmd("ZSCORE").arg(keyspace.key("repeat")).arg(schedule);
+        }
+        let found = JobLinks {
+            is_locked: number(&responses[1]) == Some(1),
+            is_in_flow: parent.is_some() || has_children,
+            owns_children: has_children,
+            is_scheduled: schedule.is_some() || job.id.starts_with("repeat:"),
+            is_in_group: field(2).is_some(),
+            ..JobLinks::default()
+        };
+        links.push((found, parent, schedule));
+    }
+    let responses = if follow_ups.is_empty() { Vec::new() } else { conn.try_query(&follow_ups).await? };
+    let mut responses = responses.into_iter();
+    let complete = |(job, (mut links, parent, schedule)): (&Job, (JobLinks, Option<String>, Option<String>))| {
+        if parent.is_some() {
+            // A user who may not read the parent cannot rule out that it waits.
+            let is_member = responses.next().as_ref().and_then(number);
+            links.is_awaited = is_member.map_or(job.state != JobState::Completed, |is_member| is_member == 1);
+        }
+        if let Some(schedule) = schedule {
+            let next_at = text(&conn.check(responses.next().unwrap_or_default())?);
+            links.is_next_run = next_at.is_some_and(|next_at| job.id == format!("repeat:{schedule}:{next_at}"));
+        }
+        Ok(links)
+    };
+    jobs.iter().zip(links).map(complete).collect()
+}

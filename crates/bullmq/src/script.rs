@@ -1,0 +1,63 @@
+//! Runs the Lua scripts that change a queue.
+
+use crate::connection::Connection;
+use onceover_backend::{Error, ErrorKind};
+use redis::{Pipeline, Value};
+
+/// Errors that Redis returns before a script has written anything. Redis 6 wraps them in an `ERR` if a script caused them.
+const REFUSALS: [&str; 16] = [
+    "NOPERM",
+    "NOAUTH",
+    "READONLY",
+    "OOM",
+    "MOVED",
+    "ASK",
+    "TRYAGAIN",
+    "CROSSSLOT",
+    "CLUSTERDOWN",
+    "LOADING",
+    "MASTERDOWN",
+    "BUSY",
+    "MISCONF",
+    "NOREPLICAS",
+    "unknown command",
+    "The user executing",
+];
+
+/// Returns the source of a script in `scripts/`, preceded by the shared functions.
+macro_rules! source {
+    ($name:literal) => {
+        concat!(
+            include_str!("scripts/access.lua"),
+            include_str!("scripts/layout.lua"),
+            include_str!("scripts/links.lua"),
+            include_str!(concat!("scripts/", $name)),
+        )
+    };
+}
+pub(crate) use source;
+
+/// Runs a script at most once. Fails with [`ErrorKind::Unconfirmed`] if it may have changed anything.
+pub async fn run(conn: &Connection, script: &str, keys: &[String], args: &[&str]) -> Result<Value, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("EVAL").arg(script).arg(keys.len()).arg(keys).arg(args);
+    check(conn, conn.write(&command).await?.pop().unwrap_or_default())
+}
+
+/// Converts a script's error response into an `Err`, whose kind says whether the script may have been applied in part.
+pub fn check(conn: &Connection, response: Value) -> Result<Value, Error> {
+    let Value::ServerError(error) = &response else { return Ok(response) };
+    let text = format!(" {} {}", error.code(), error.details().unwrap_or_default()).replace(" -", " ");
+    let refusal = REFUSALS.into_iter().find(|refusal| text.contains(&format!(" {refusal} ")));
+    conn.check(response).map_err(|error| match refusal {
+        Some("OOM") => Error::new(
+            ErrorKind::TooLarge,
+            format!(
+                "{} is out of memory. Free some with `onceoverd clean`, which works on a full server, or raise maxmemory.",
+                conn.address
+            ),
+        ),
+        Some(_) => error,
+        None => Error::new(ErrorKind::Unconfirmed, error.message),
+    })
+}
