@@ -5,6 +5,7 @@
 
 const readline = require('node:readline');
 const Redis = require('./npm/node_modules/ioredis');
+const { runBull } = require('./bull.js');
 const { randomAdds } = require('./random.js');
 
 const HOUR = 3_600_000;
@@ -94,7 +95,8 @@ const ACTIONS = {
 async function main() {
   for await (const line of readline.createInterface({ input: process.stdin })) {
     const asked = JSON.parse(line);
-    const answer = await ACTIONS[asked.do](await queueOf(asked), asked);
+    const isBull = !asked.bullmq.startsWith('bullmq');
+    const answer = isBull ? await runBull(redis, asked) : await ACTIONS[asked.do](await queueOf(asked), asked);
     process.stdout.write(`${JSON.stringify(answer ?? null)}\n`);
   }
 }

@@ -32,7 +32,8 @@ def complete_lists(t):
         t.server.add(t.queue, key=key)
     t.connect()
     row = t.queue_row()
-    same((t.status().get("incomplete"), row.get("unknown"), row["keys"]), (None, None, 2))
+    incomplete = [note["list"] for note in t.status().get("incomplete", [])]
+    same((incomplete, row.get("unknown"), row["keys"]), (["adds"] if "pastAdds" in t.server.lacks else [], None, 2))
     page = t.rpc("jobs", queue=t.queue, limit=10)
     same((page["total"], page["counted"], page["note"]), (2, True, None))
     same(len(t.cli("jobs", "--limit", "1")), 1)

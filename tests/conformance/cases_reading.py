@@ -11,14 +11,20 @@ STATES = ("completed", "failed", "active", "waiting", "delayed", "prioritized")
 MB = 1_000_000
 
 
+def distinct(t, states):
+    """Returns the states that the server distinguishes."""
+    return [state for state in states if state != "prioritized" or t.server.has_prioritized]
+
+
 def one_in_each_state(t):
-    return {state: t.server.add_in_state(t.queue, state, data={"kind": state}) for state in STATES}
+    return {state: t.server.add_in_state(t.queue, state, data={"kind": state}) for state in distinct(t, STATES)}
 
 
 @case
 def queue_counts(t):
     """a queue is listed with its job counts, which follow changes"""
-    one_in_each_state(t)
+    for state in STATES:
+        t.server.add_in_state(t.queue, state)
     t.server.add(t.queue, delay=HOUR)
     t.connect()
     row = t.queue_row()
@@ -47,7 +53,7 @@ def paused_queue(t):
 def keys_and_verdicts(t):
     """held keys are listed with their owner, its state and their TTL, and none is called stuck"""
     t.server.add_in_state(t.queue, "completed", key="finished")
-    owners = {state: t.server.add_in_state(t.queue, state, key=state) for state in ("active", "waiting", "delayed", "prioritized")}
+    owners = {state: t.server.add_in_state(t.queue, state, key=state) for state in distinct(t, ("active", "waiting", "delayed", "prioritized"))}
     timed = t.server.add(t.queue, key="timed", ttl=HOUR)
     t.connect()
     t.require_list("keys", "keys")
@@ -225,11 +231,11 @@ def flows(t):
 def schedules(t):
     """a schedule is listed with its pattern and next run"""
     t.server.add(t.queue)
-    t.server.add_schedule(t.queue, f"{t.queue}-yearly", "0 3 1 7 *")
+    name = t.server.add_schedule(t.queue, f"{t.queue}-yearly", "0 3 1 7 *") or f"{t.queue}-yearly"
     t.connect()
     t.require_list("schedules", "schedules")
     (row,) = t.rows("schedules")
-    same((row["name"], row["jobName"], row["pattern"]), (f"{t.queue}-yearly", "nightly", "0 3 1 7 *"))
+    same((row["name"], row["jobName"], row["pattern"]), (name, "nightly", "0 3 1 7 *"))
     assert row["nextRun"] > time.time() * 1000, row
 
 

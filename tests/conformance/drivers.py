@@ -2,7 +2,7 @@
 import json
 import os
 import sys
-from types import SimpleNamespace
+from types import MappingProxyType, SimpleNamespace
 from urllib.parse import quote, urlsplit
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "attach"))
@@ -20,6 +20,10 @@ class Driver:
     template: str
     port: int
     secret = TOKEN
+    # Whether a job with a priority has a state of its own.
+    has_prioritized = True
+    # Capabilities that the connection declares but this server's queues lack, each with the reason.
+    lacks = MappingProxyType({})
 
     def address(self, port=None, secret=None):
         return self.template.format(port=port or self.port, secret=quote(secret or self.secret))

@@ -89,6 +89,8 @@ class Session:
 
     def require(self, name, verify_refusal):
         """Skips the case if the backend lacks a capability, once `verify_refusal` has checked that the product does not offer it."""
+        if name in self.server.lacks:
+            raise Skipped(self.server.lacks[name])
         if reason := self.lacks(name):
             verify_refusal()
             raise Skipped(reason)

@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
+from driver_bull import Bull
 from drivers import BullMq, Bunqueue, Driver, Onceover, OnceoverLink
 from session import CASES, Session, Skipped
 
@@ -32,6 +33,7 @@ class Server:
 SERVERS = [
     Server("bullmq5", lambda stack: BullMq(stack, "bullmq5")),
     Server("bullmq6", lambda stack: BullMq(stack, "bullmq6")),
+    Server("bull4", lambda stack: Bull(stack, "bull4")),
     Server("bunqueue", Bunqueue),
     Server("onceover-link", OnceoverLink),
     Server("onceover-tcp", Onceover),

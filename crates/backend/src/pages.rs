@@ -43,6 +43,8 @@ pub enum Omission {
         /// Why, and how to avoid it, in complete sentences.
         cause: String,
     },
+    /// The server does not record some rows. The text says which, in complete sentences.
+    Unrecorded(String),
     /// Part of the server could not be read.
     Unreadable {
         /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.

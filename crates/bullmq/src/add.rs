@@ -7,7 +7,7 @@ use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::version::Version;
-use crate::{flavor, queues};
+use crate::{bull, flavor, queues};
 use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName};
 use redis::Pipeline;
 use serde_json::{Value as Json, json};
@@ -35,7 +35,7 @@ const RESERVED_IDS: [&str; 17] = [
     "waiting-children",
 ];
 
-/// A job as BullMQ stores it.
+/// A job as BullMQ or Bull stores it.
 pub struct StoredJob<'a> {
     pub name: &'a str,
     pub data: &'a str,
@@ -61,7 +61,7 @@ pub async fn add(servers: &Servers, queue: &QueueName, job: &NewJob) -> Result<A
     let keyspace = Keyspace::from(queue);
     let conn = servers.for_queue(&keyspace).await?;
     if flavor::current(&conn, &keyspace).await? == flavor::Flavor::Bull {
-        return Err(Error::new(ErrorKind::Forbidden, "Onceover cannot add jobs to a Bull queue."));
+        return bull::add(&conn, &keyspace, job).await;
     }
     if let Some(problem) = job.id.as_deref().and_then(job_id_problem) {
         return Err(Error::new(ErrorKind::InvalidInput, format!("BullMQ does not allow a job ID that {problem}.")));

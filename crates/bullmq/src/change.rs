@@ -12,7 +12,7 @@ use onceover_backend::{Error, Job, JobChange, JobState, Outcome, Refusal};
 use redis::Value;
 
 /// Number of list entries searched from each end, which takes less than a millisecond.
-const SEARCH_DEPTH: &str = "10000";
+pub const SEARCH_DEPTH: &str = "10000";
 
 /// Applies the change to each job, and returns one outcome per job.
 pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
@@ -44,7 +44,12 @@ async fn change_job(conn: &Connection, keyspace: &Keyspace, job: &Job, change: J
         (JobChange::Promote, state) => return Ok(Refusal::NotDelayed(state).into()),
         (JobChange::Remove, _) => remove(conn, keyspace, job).await?,
     };
-    Ok(match text(&response).as_deref() {
+    Ok(outcome(&response))
+}
+
+/// Converts the response of a script that changes a job.
+pub fn outcome(response: &Value) -> Outcome {
+    match text(response).as_deref() {
         Some("applied") => Outcome::Applied,
         Some("locked") => Refusal::Locked.into(),
         Some("awaited") => Refusal::Awaited.into(),
@@ -55,7 +60,7 @@ async fn change_job(conn: &Connection, keyspace: &Keyspace, job: &Job, change: J
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())
         }
         _ => Outcome::Stale,
-    })
+    }
 }
 
 async fn run(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Result<Value, Error> {

@@ -1,18 +1,22 @@
 //! Pauses, resumes and cleans a queue as BullMQ's own methods do.
 
+use crate::bull;
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, number};
-use onceover_backend::{Cleaned, Cleanup, Error, ErrorKind, JobState, QueueName};
+use onceover_backend::{Cleaned, Cleanup, Error, JobState, QueueName};
 
 /// Jobs that one call of `scripts/clean.lua` checks, which takes about a millisecond.
-const CLEAN_STEP: u64 = 100;
+pub const CLEAN_STEP: u64 = 100;
 
 pub async fn set_paused(servers: &Servers, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
-    let (conn, keyspace) = connect(servers, queue).await?;
+    let (conn, keyspace, flavor) = connect(servers, queue).await?;
+    if flavor == Flavor::Bull {
+        return bull::set_paused(&conn, &keyspace, is_paused).await;
+    }
     let keys = ["meta", "wait", "paused", "prioritized", "delayed", "marker", "events"].map(|name| keyspace.key(name));
     let event = if is_paused { "paused" } else { "resumed" };
     while number(&script::run(&conn, source!("pause.lua"), &keys, &[event]).await?) > Some(0) {}
@@ -22,7 +26,10 @@ pub async fn set_paused(servers: &Servers, queue: &QueueName, is_paused: bool) -
 pub async fn clean(servers: &Servers, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
     let mut cleaned = Cleaned::default();
     let result = async {
-        let (conn, keyspace) = connect(servers, queue).await?;
+        let (conn, keyspace, flavor) = connect(servers, queue).await?;
+        if flavor == Flavor::Bull {
+            return bull::clean(&conn, &keyspace, cleanup, &mut cleaned).await;
+        }
         let collections = match cleanup.state {
             JobState::Waiting => vec!["paused", "wait"],
             state => vec![state.as_str()],
@@ -64,11 +71,9 @@ async fn clean_collection(
     }
 }
 
-async fn connect(servers: &Servers, queue: &QueueName) -> Result<(Connection, Keyspace), Error> {
+async fn connect(servers: &Servers, queue: &QueueName) -> Result<(Connection, Keyspace, Flavor), Error> {
     let keyspace = Keyspace::from(queue);
     let conn = servers.for_queue(&keyspace).await?;
-    match flavor::current(&conn, &keyspace).await? {
-        Flavor::BullMq => Ok((conn, keyspace)),
-        Flavor::Bull => Err(Error::new(ErrorKind::Forbidden, "Onceover cannot pause, resume or clean a Bull queue.")),
-    }
+    let flavor = flavor::current(&conn, &keyspace).await?;
+    Ok((conn, keyspace, flavor))
 }

@@ -65,10 +65,13 @@ use onceover_backend::{
     Queue, QueueName, Schedule, async_trait,
 };
 use redis::Pipeline;
+use std::sync::{Arc, Mutex};
 
-/// The BullMQ queues in one Redis database, on a single server, a cluster or a primary that a Sentinel monitors.
+/// The BullMQ and Bull queues in one Redis database, on a single server, a cluster or a primary that a Sentinel monitors.
+#[derive(Clone)]
 pub struct BullMq {
     servers: Servers,
+    bull: Arc<Mutex<bull::Memory>>,
 }
 
 impl BullMq {
@@ -82,7 +85,7 @@ impl BullMq {
             // The reading is only for `warnings`. A node that is down is reported by the request that needs it.
             conn.headroom().await.ok();
         }
-        Ok(BullMq { servers })
+        Ok(BullMq { servers, bull: Arc::default() })
     }
 
     fn discover(&self, queue: Option<&str>) -> Discovery {
@@ -155,7 +158,8 @@ impl Backend for BullMq {
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
-        Box::new(key_scan::KeyScan::new(self.servers.clone(), queue))
+        let keys = Box::new(key_scan::KeyScan::new(self.servers.clone(), queue));
+        Box::new(bull::KeysWithJobIds::new(self.clone(), queue, keys))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
@@ -198,10 +202,16 @@ impl Backend for BullMq {
     }
 
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
-        match mode {
+        let adds: Box<dyn Pages<Add>> = match mode {
             AddsMode::Past => Box::new(adds::PastAdds::new(self.discover(queue))),
             AddsMode::Live => Box::new(adds::LiveAdds::new(self.discover(queue))),
             AddsMode::Capture => Box::new(adds::LiveAdds::with_capture(self.discover(queue))),
+        };
+        // A capture repeats the live adds with more details, of which Bull has none.
+        if mode == AddsMode::Capture {
+            adds
+        } else {
+            Box::new(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
         }
     }
 

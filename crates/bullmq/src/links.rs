@@ -1,5 +1,6 @@
 //! Reads what ties jobs to workers, flows, schedules and groups. The scripts check the same links again when they make a change.
 
+use crate::bull;
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
@@ -7,7 +8,7 @@ use crate::owners::BATCH_SIZE;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::version::Version;
-use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{Error, Job, JobAction, JobLinks, JobState};
 use redis::Pipeline;
 
 /// The suffixes of the Redis keys in which a parent lists its children.
@@ -20,7 +21,10 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
         let keyspace = Keyspace::from(&same_queue[0].queue);
         let conn = servers.for_queue(&keyspace).await?;
         if flavor::of(&conn, &keyspace).await? == Flavor::Bull {
-            links.extend(read_bull(&conn, &keyspace, same_queue).await?);
+            for batch in same_queue.chunks(BATCH_SIZE) {
+                let found = batch.iter().zip(read_batch(&conn, &keyspace, batch).await?);
+                links.extend(found.map(|(job, links)| bull::complete_links(job, links)));
+            }
             continue;
         }
         let mut unsupported = Vec::new();
@@ -31,23 +35,6 @@ pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Res
         for batch in same_queue.chunks(BATCH_SIZE) {
             let found = read_batch(&conn, &keyspace, batch).await?;
             links.extend(found.into_iter().map(|links| JobLinks { unsupported: unsupported.clone(), ..links }));
-        }
-    }
-    Ok(links)
-}
-
-/// Bull has no flows, and adds a repeatable job's following run when a worker takes the delayed one.
-async fn read_bull(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<JobLinks>, Error> {
-    let mut links = Vec::with_capacity(jobs.len());
-    for batch in jobs.chunks(BATCH_SIZE) {
-        for (job, found) in batch.iter().zip(read_batch(conn, keyspace, batch).await?) {
-            let mut unsupported =
-                vec![(JobAction::Replay, "Onceover cannot replay the jobs of a Bull queue.".to_owned())];
-            if job.state == JobState::Completed {
-                unsupported.push((JobAction::Change(JobChange::Retry), "Bull retries only failed jobs.".to_owned()));
-            }
-            let is_next_run = found.is_scheduled && job.started_at.is_none();
-            links.push(JobLinks { is_next_run, unsupported, ..found });
         }
     }
     Ok(links)

@@ -1,6 +1,7 @@
 //! Replays the add of a job with its stored name, payload and options.
 
 use crate::add::{self, StoredJob};
+use crate::bull;
 use crate::fields::{self, Selection};
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
@@ -12,9 +13,7 @@ use serde_json::Value as Json;
 pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
-    if flavor::current(&conn, &keyspace).await? == Flavor::Bull {
-        return Err(Error::new(ErrorKind::Forbidden, "Onceover cannot replay the jobs of a Bull queue."));
-    }
+    let flavor = flavor::current(&conn, &keyspace).await?;
     // `deid` is the job's deduplication key.
     let (hash, values) = (keyspace.key(&job.id), ["name", "opts", "deid", "data"]);
     let values = &values[..values.len() - usize::from(data.is_some())];
@@ -36,5 +35,9 @@ pub async fn replay(servers: &Servers, job: &Job, data: Option<&str>) -> Result<
             return Err(refusal.into());
         }
     }
-    add::send(&conn, &keyspace, &StoredJob { name, data, options, key: key.unwrap_or_default() }).await
+    let stored = StoredJob { name, data, options, key: key.unwrap_or_default() };
+    match flavor {
+        Flavor::BullMq => add::send(&conn, &keyspace, &stored).await,
+        Flavor::Bull => bull::replay(&conn, &keyspace, &stored).await,
+    }
 }

@@ -138,7 +138,7 @@ impl Servers {
     }
 
     /// Returns the last known servers, without a request.
-    fn known(&self) -> Vec<Connection> {
+    pub fn known(&self) -> Vec<Connection> {
         match &self.deployment {
             Deployment::Single(conn) => vec![conn.clone()],
             Deployment::Managed(topology) => topology.layout().primaries,

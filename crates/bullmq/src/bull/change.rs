@@ -1,40 +1,37 @@
 //! Retries, promotes and removes jobs as Bull's own methods do.
 
+use super::script;
+use crate::change::{SEARCH_DEPTH, outcome};
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
-use crate::value::number;
-use onceover_backend::{Error, Job, JobChange, JobState, Outcome};
-use redis::Value;
+use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState, Outcome, Refusal};
 
-const RUN: &str = concat!(include_str!("scripts/shared.lua"), include_str!("scripts/run.lua"));
-const REMOVE: &str = concat!(include_str!("scripts/shared.lua"), include_str!("scripts/remove.lua"));
-/// Number of list entries searched from each end, which takes less than a millisecond.
-const SEARCH_DEPTH: &str = "10000";
+const RETRY_COMPLETED: &str = "Bull can retry only failed jobs. To run the job again, remove it and add it again.";
 
 /// Applies a change to one job of a Bull queue.
 pub async fn change_job(conn: &Connection, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-    let refuse = |reason: &str| Ok(Outcome::Refused(reason.to_owned()));
-    let (script, argument) = match (change, job.state) {
+    let (source, argument) = match (change, job.state) {
         (JobChange::Retry, JobState::Failed) | (JobChange::Promote, JobState::Delayed) => {
-            (RUN, crate::now(conn).await?.to_string())
+            (include_str!("scripts/run.lua"), crate::now(conn).await?.to_string())
         }
-        (JobChange::Retry, _) => return refuse("Only a failed job can be retried."),
-        (JobChange::Promote, _) => return refuse("Only a delayed job can be promoted."),
-        (JobChange::Remove, state) if state.is_unfinished() && job.id.starts_with("repeat:") => {
-            return refuse("Removing the next job of a repeatable job would stop it. Use Bull's removeRepeatable.");
-        }
-        (JobChange::Remove, _) => (REMOVE, SEARCH_DEPTH.to_owned()),
+        (JobChange::Retry, JobState::Completed) => return Ok(Outcome::Refused(RETRY_COMPLETED.to_owned())),
+        (JobChange::Retry, state) => return Ok(Refusal::NotFinished(state).into()),
+        (JobChange::Promote, state) => return Ok(Refusal::NotDelayed(state).into()),
+        (JobChange::Remove, _) if is_next_run(job) => return Ok(Refusal::NextRun.into()),
+        (JobChange::Remove, _) => (include_str!("scripts/remove.lua"), SEARCH_DEPTH.to_owned()),
     };
     let args = [job.id.as_str(), &job.version, job.state.as_str(), &argument];
-    match number(&run_script(conn, &Keyspace::from(&job.queue), script, &args).await?) {
-        Some(1) => Ok(Outcome::Applied),
-        Some(-2) => refuse("The job is locked by a worker."),
-        Some(-3) => refuse("The job is too deep in a long list. Searching for it would block Redis."),
-        _ => Ok(Outcome::Stale),
-    }
+    Ok(outcome(&script::run(conn, &Keyspace::from(&job.queue), source, &args).await?))
 }
 
-/// Runs a script that starts with `scripts/shared.lua`, at most once.
-pub async fn run_script(conn: &Connection, keyspace: &Keyspace, script: &str, args: &[&str]) -> Result<Value, Error> {
-    crate::script::run(conn, script, &[keyspace.key("")], args).await
+/// Corrects the links of a job that were read as a BullMQ job's.
+pub fn complete_links(job: &Job, links: JobLinks) -> JobLinks {
+    let retry = (JobAction::Change(JobChange::Retry), RETRY_COMPLETED.to_owned());
+    let unsupported = (job.state == JobState::Completed).then_some(retry).into_iter().collect();
+    JobLinks { is_next_run: is_next_run(job), unsupported, ..links }
+}
+
+/// Bull adds a repeatable job's following run when a worker first takes this one.
+fn is_next_run(job: &Job) -> bool {
+    job.id.starts_with("repeat:") && job.state.is_unfinished() && job.started_at.is_none()
 }

@@ -4,12 +4,24 @@
 //! Bull has no event stream and records no version. It keeps prioritized jobs in the waiting list, and marks a paused queue
 //! with `meta-paused`. Where Bull 3 and 4 disagree, changes follow Bull 4, whose data Bull 3 workers also process.
 
+mod add;
+mod adds;
 mod change;
+mod control;
 mod detect;
+mod job_ids;
+mod memory;
 mod queues;
 mod schedules;
+mod script;
+mod subscription;
 
-pub use change::change_job;
+pub use add::{add, replay};
+pub use adds::AddsWithBull;
+pub use change::{change_job, complete_links};
+pub use control::{clean, set_paused};
 pub use detect::{Candidate, recognize};
+pub use job_ids::KeysWithJobIds;
+pub use memory::Memory;
 pub use queues::complete_queues;
 pub use schedules::parse_schedule;

@@ -49,6 +49,7 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
         Omission::MissedAdds { queue, adds, cause } => {
             format!("Missed {} in {}. {cause}", plural(*adds, "add"), visible(&queue.to_string()))
         }
+        Omission::Unrecorded(text) => text.clone(),
         Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
     }
 }

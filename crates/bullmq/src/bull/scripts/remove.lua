@@ -1,9 +1,9 @@
 -- Removes a job that is still in the state in which it was read.
 -- ARGV: job ID, job version, job state, list entries to search from each end
--- Returns: 1 removed, 0 changed since read, -2 locked, -3 too deep in a long list
+-- Returns "applied", "stale", "locked" or "too-deep".
 local id, depth, state = ARGV[1], tonumber(ARGV[4]), nil
-if not is_unchanged(id, ARGV[2]) then return 0 end
-if exists(id .. ':lock') then return -2 end
+if version(id) ~= ARGV[2] then return 'stale' end
+if exists(id .. ':lock') then return 'locked' end
 for _, set in ipairs({'completed', 'failed', 'delayed'}) do
   if redis.call('ZSCORE', base .. set, id) then
     state = state or set
@@ -25,7 +25,9 @@ for _, name in ipairs(state and {} or {'active', 'wait', 'paused'}) do
     write('LREM', list, direction, id)
   end
 end
-if not state and too_deep then return -3 end
-if (state or 'in-no-list') ~= ARGV[3] then return 0 end
+if not state and too_deep then return 'too-deep' end
+-- An ID can be listed although its record is gone.
+if not exists(id) then state = state and 'gone' else state = state or 'in-no-list' end
+if state ~= ARGV[3] then return 'stale' end
 delete_job(id, true)
-return commit(1)
+return commit('applied')

@@ -1,16 +1,16 @@
 -- Promotes a delayed job, or retries a failed one.
 -- ARGV: job ID, job version, "delayed" or "failed", now
--- Returns: 1 applied, 0 changed since read, -2 locked
+-- Returns "applied", "stale" or "locked".
 local id, set = ARGV[1], ARGV[3]
-if not is_unchanged(id, ARGV[2]) or not redis.call('ZSCORE', base .. set, id) then return 0 end
+if not exists(id) or version(id) ~= ARGV[2] or not redis.call('ZSCORE', base .. set, id) then return 'stale' end
 local job = redis.call('HMGET', base .. id, 'priority', 'opts')
 write('ZREM', base .. set, id)
 if set == 'delayed' then
   write('HSET', base .. id, 'delay', 0)
   enqueue(id, tonumber(job[1]) and job[1] or 0, 'LPUSH')
-  return commit(1)
+  return commit('applied')
 end
-if exists(id .. ':lock') then return -2 end
+if exists(id .. ':lock') then return 'locked' end
 local is_json, options = pcall(cjson.decode, job[2] or '{}')
 local lifo = is_json and type(options) == 'table' and options.lifo
 local is_lifo = lifo and lifo ~= cjson.null and lifo ~= 0 and lifo ~= ''
@@ -18,4 +18,4 @@ write('HDEL', base .. id, 'finishedOn', 'processedOn', 'failedReason')
 write('HSET', base .. id, 'retriedOn', ARGV[4])
 -- Bull ignores the priority of a retried job.
 enqueue(id, 0, is_lifo and 'RPUSH' or 'LPUSH')
-return commit(1)
+return commit('applied')

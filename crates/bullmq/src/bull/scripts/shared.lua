@@ -23,9 +23,10 @@ end
 
 local function exists(name) return redis.call('EXISTS', base .. name) == 1 end
 
-local function is_unchanged(id, version)
+-- Returns the token that `job_version` computes.
+local function version(id)
   local job = redis.call('HMGET', base .. id, 'timestamp', 'finishedOn')
-  return exists(id) and (job[2] or job[1] or '0') == version
+  return job[2] or job[1] or '0'
 end
 
 -- Plans to make a job ready. Workers take from the right end of the list, where the prioritized jobs are kept in order.
@@ -38,7 +39,7 @@ local function enqueue(id, priority, push)
     local ahead = redis.call('ZCOUNT', base .. 'priority', 0, priority)
     local previous = tonumber(redis.call('ZSCORE', base .. 'priority', id))
     if previous and previous >= 0 and previous <= tonumber(priority) then ahead = ahead - 1 end
-    -- Bull does not count a job with a negative priority as its own predecessor.
+    -- Bull puts a job with a negative priority first.
     if tonumber(priority) < 0 then ahead = -1 end
     local neighbor = redis.call('LINDEX', list, length - ahead)
     write('ZADD', base .. 'priority', priority, id)

@@ -1,0 +1,12 @@
+//! Runs the Lua scripts that change a Bull queue.
+
+use crate::connection::Connection;
+use crate::keyspace::Keyspace;
+use onceover_backend::Error;
+use redis::Value;
+
+/// Runs a script after the shared functions, at most once.
+pub async fn run(conn: &Connection, keyspace: &Keyspace, script: &str, args: &[&str]) -> Result<Value, Error> {
+    let source = [include_str!("scripts/shared.lua"), script].concat();
+    crate::script::run(conn, &source, &[keyspace.key("")], args).await
+}

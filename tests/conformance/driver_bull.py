@@ -1,0 +1,30 @@
+"""The driver for Bull, BullMQ's predecessor. A case that needs a feature that Bull lacks is skipped."""
+from types import MappingProxyType
+
+from drivers import BullMq
+from session import Skipped
+
+
+class Bull(BullMq):
+    has_prioritized = False
+    # tests/attach/test_bull.py checks how the product reports these.
+    lacks = MappingProxyType({
+        "pastAdds": "Bull does not record adds.",
+        "liveAdds": "Bull announces only duplicates.",
+        "liveCapture": "Live capture reads only BullMQ's adds.",
+    })
+
+    def add(self, queue, data=None, name="ship", key=None, ttl=None, replace=False, extend=False, **options):
+        if replace or extend:
+            raise Skipped("Bull has neither `replace` nor `extend`.")
+        if key:
+            options["debounce"] = {"id": key, **({"ttl": ttl} if ttl else {})}
+        return super().add(queue, data, name, **options)
+
+    def add_flow(self, queue):
+        raise Skipped("Bull has no flows.")
+
+    def add_schedule(self, queue, name, pattern):
+        """Returns the key that Bull gives the schedule instead of its name."""
+        super().add_schedule(queue, name, pattern)
+        return f"nightly:{name}:::{pattern}"
