@@ -120,7 +120,7 @@ STAGES = [
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"),
     ], ("build",)),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
-        python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"),
+        python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
     ], ("build",)),
     Stage("conformance", "The same cases pass on BullMQ 5, BullMQ 6, bunqueue and a remote Onceover",
           [python("tests/conformance/test_conformance.py")], ("build",)),

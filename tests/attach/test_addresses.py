@@ -16,6 +16,7 @@ from servers import Redis, onceoverd  # noqa: E402
 from kit.broker import Broker  # noqa: E402
 from kit.certificates import authority  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.mcp import Mcp  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
 
 checks = Checks("addresses")
@@ -96,8 +97,8 @@ def commands_use_tls():
         listener.expect_tls(form)
     onceoverd("keys", f"{listener.at}?tls=true", REDISCLI_AUTH=SECRET)
     listener.expect_tls("REDISCLI_AUTH")
-    call = '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"list_queues","arguments":{}}}\n'
-    onceoverd("mcp", f"redis://:{SECRET}@{listener.at}?ssl=true", answer=call)
+    with Mcp("mcp", f"redis://:{SECRET}@{listener.at}?ssl=true", env={}) as mcp:
+        same(mcp.call("list_queues")[0], False)
     listener.expect_tls("mcp")
 
 

@@ -82,11 +82,10 @@ def tables(local, _):
     """tables fit the terminal, keep job IDs whole, and are not shortened in a pipe"""
     key = "注文-" * 30
     job = local.add("notifications", name="send-welcome-email", key=key, data={"text": "word " * 40})
-    for command in ("keys", "jobs"):
+    for command in ("keys", "jobs", "adds"):
         for columns in (40, 80, 120):
             lines = visible_lines(Terminal(command, local.address(), columns=columns).finish())
-            table = [line for line in lines if not line.startswith("Onceover at")]
-            assert 0 < max(map(width, table)) <= columns, (columns, table)
+            assert 0 < max(map(width, lines)) <= columns, (columns, lines)
     contains(Terminal("jobs", local.address()).finish(), job)
     contains(run("keys", local.address(), COLUMNS="40").stdout, key)
 

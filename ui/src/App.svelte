@@ -25,6 +25,7 @@
   import { settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
   import { toasts } from './lib/toasts.svelte';
+  import { theHost } from './platform';
   import { presentation } from './playground/play.svelte';
   import Adds from './screens/Adds.svelte';
   import Clients from './screens/Clients.svelte';
@@ -91,20 +92,26 @@
 
   onMount(() => {
     const last = SCREENS.find((screen) => screen === settings.lastScreen);
+    const hasRoute = parsePlace(location.hash) !== null;
     const stops = [startRoute(last ?? 'start'), live.start(), guardTextDirection(document.documentElement)];
-    void lookElsewhere();
+    void lookElsewhere(hasRoute);
     void redactSaved();
     // A second start of the program with the address of a place.
-    addEventListener('onceover-place', lookElsewhere);
-    stops.push(() => removeEventListener('onceover-place', lookElsewhere));
+    const onAddress = () => void lookElsewhere(false);
+    addEventListener('onceover-place', onAddress);
+    stops.push(() => removeEventListener('onceover-place', onAddress));
     return () => stops.forEach((stop) => stop());
   });
 
   /** Places elsewhere can be looked at, unless the program says no. It may have been started with the address of one. */
-  async function lookElsewhere() {
+  async function lookElsewhere(hasRoute: boolean) {
     const view = await ask({ type: 'places' }).catch(() => null);
     places.allowed = view?.allowed ?? false;
-    if (view?.asked) await visit(view.asked);
+    if (!view?.asked) return;
+    const isWebUi = !theHost().shell;
+    if (isWebUi) places.home = view.asked;
+    // The web UI is told its server on every load, but a reload must stay where it is.
+    if (!isWebUi || !hasRoute || route.place.at === view.asked) await visit(view.asked);
   }
 
   $effect.pre(() => {

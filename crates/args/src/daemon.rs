@@ -4,29 +4,37 @@ use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location};
 use crate::client::{self, ClientCommand, Request};
 use crate::health::{self, HealthCheck};
 use crate::maintenance::{self, EXIT_CODES_HELP, MaintenanceCommand, SELECTION_HELP};
+use crate::server::with_default_password;
+use crate::tls::{self, TlsArgs};
 use crate::{Env, Exit, Result, environment, parser};
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use onceover_broker::common::config::{BrokerConfig, parse_flag, parse_host};
+use onceover_broker::common::config::{BrokerConfig, DataPlace, parse_flag, parse_host};
+use onceover_connect::ServerUrl;
 use onceover_http::{Cors, ListenConfig, ListenOptions, PORT_DEFAULT};
 use onceover_maintenance::{Maintenance, Move, TargetFlags};
 use std::net::IpAddr;
 use std::path::PathBuf;
 
 const HELP: &str = "\
-Without a command, onceoverd runs the broker. 'onceoverd serve --help' lists its environment
-variables and exit codes.
+Without a command, onceoverd runs the broker. With an ADDRESS, it serves the web UI connected to
+that server. 'onceoverd serve --help' lists the environment variables and exit codes.
 
 Examples:
   onceoverd                                Run the broker and its web UI
+  onceoverd redis://localhost:6379         Serve the web UI for BullMQ queues
   onceoverd keys --stuck                   Find stuck keys on the local broker
   onceoverd jobs redis://localhost:6379    List BullMQ jobs
 
 See 'onceoverd <COMMAND> --help' for more information on a specific command.";
 
 const SERVE_EXAMPLES: &str = "\
+With an ADDRESS, the web UI opens on that server and uses a free port. Your own broker can keep
+running, because its database and ports are not used unless you pass --data or --port.
+
 Examples:
   onceoverd serve --data ./queues --port 7000
-  AUTH_TOKENS=secret onceoverd serve --host 0.0.0.0";
+  AUTH_TOKENS=secret onceoverd serve --host 0.0.0.0
+  REDISCLI_AUTH=secret onceoverd serve redis://localhost:6379 --read-only";
 
 const MOVE_EXAMPLES: &str = "\
 Examples:
@@ -59,6 +67,8 @@ pub struct Settings {
     /// Applies to the web UI and the HTTP API, but not to clients.
     pub read_only: bool,
     pub cors: Cors,
+    /// The server that the web UI opens on.
+    pub server: Option<ServerUrl>,
 }
 
 /// The port for the web UI and the HTTP API.
@@ -74,7 +84,7 @@ pub enum UiPort {
 /// A job queue broker that explains its deduplication decisions
 #[derive(Parser)]
 #[command(name = "onceoverd", version, after_help = HELP, args_conflicts_with_subcommands = true)]
-#[command(override_usage = "onceoverd [OPTIONS]\n       onceoverd <COMMAND> [ARGS]")]
+#[command(override_usage = "onceoverd [OPTIONS] [ADDRESS]\n       onceoverd <COMMAND> [ARGS]")]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -88,7 +98,14 @@ enum Command {
     #[command(after_help = format!(
         "{SERVE_EXAMPLES}\n\n{ENVIRONMENT_HELP}\n  BEHIND_PROXY             If true, same as --behind-proxy\n\n{EXIT_CODES_HELP}"
     ))]
-    Serve(ServeFlags),
+    Serve {
+        /// Open the web UI on this server, such as redis://HOST:PORT or bunqueue://HOST:PORT
+        address: Option<String>,
+        #[command(flatten)]
+        flags: ServeFlags,
+        #[command(flatten)]
+        tls: TlsArgs,
+    },
     /// Check the health of a broker
     Health {
         #[command(flatten)]
@@ -139,8 +156,9 @@ pub fn command() -> clap::Command {
     let root = maintenance::document(Cli::command(), EXIT_CODES_HELP);
     root.mut_subcommands(|command| match command.get_name() {
         "move" => command.mut_args(maintenance::describe_selector),
+        "serve" => tls::beside_broker_flags(command),
         "health" => health::document(command),
-        _ => crate::tls::with_key_alias(command),
+        _ => tls::with_key_alias(command),
     })
 }
 
@@ -157,8 +175,14 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
             let config = Box::new(BrokerConfig::new(location.data_place(env)?));
             Ok(Action::Maintain { command, yes, target: location.target(has_ui_address), config })
         };
-        match cli.command.unwrap_or(Command::Serve(cli.flags)) {
-            Command::Serve(flags) => Ok(Action::Serve(Box::new(flags.settings(env)?))),
+        match cli.command.unwrap_or(Command::Serve { address: None, flags: cli.flags, tls: TlsArgs::default() }) {
+            Command::Serve { address: None, flags, .. } => {
+                Ok(Action::Serve(Box::new(flags.settings(flags.broker.location.data_place(env)?, env)?)))
+            }
+            Command::Serve { address: Some(address), flags, tls } => {
+                let server = tls.apply(with_default_password(ServerUrl::parse(&address)?, env)?, env)?;
+                Ok(Action::Serve(Box::new(flags.connected_settings(server, env)?)))
+            }
             Command::Health { flags, ignored } => Ok(Action::Health(HealthCheck {
                 plan: health::plan(&flags.broker, env).map_err(|error| error.to_string()),
                 token: environment::auth_tokens(env).into_iter().next(),
@@ -178,8 +202,31 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
 }
 
 impl ServeFlags {
-    fn settings(self, env: Env) -> Result<Settings> {
-        let broker = self.broker.config(self.broker.location.data_place(env)?, env)?;
+    /// Returns the settings for `onceoverd ADDRESS`, which must be able to run beside the user's own broker.
+    fn connected_settings(&self, server: ServerUrl, env: Env) -> Result<Settings> {
+        let location = &self.broker.location;
+        if self.broker.no_ui {
+            return Err("--no-ui cannot be used with ADDRESS, which serves the web UI for that server.".into());
+        }
+        // Clients may be told about a fixed port, and their jobs must not end up in a temporary database.
+        if location.port.is_some_and(|port| port != 0) {
+            return Ok(Settings { server: Some(server), ..self.settings(location.data_place(env)?, env)? });
+        }
+        let data = if location.data.is_some() { location.data_place(env)? } else { DataPlace::temporary() };
+        let own_env = |name: &str| match name {
+            "HOST" => None,
+            "TCP_PORT" | "HTTP_PORT" => Some("0".to_owned()),
+            _ => env(name),
+        };
+        let mut settings = Settings { server: Some(server), ..self.settings(data, &own_env)? };
+        if let (None, Some(port)) = (self.broker.ui_port, environment::http_port(self.broker.ui_port, env)?) {
+            settings.ui = UiPort::Prefer(port);
+        }
+        Ok(settings)
+    }
+
+    fn settings(&self, data: DataPlace, env: Env) -> Result<Settings> {
+        let broker = self.broker.config(data, env)?;
         let read_only = self.read_only;
         if self.broker.no_ui {
             return Ok(Settings {
@@ -188,6 +235,7 @@ impl ServeFlags {
                 ui_opening: ListenConfig::default(),
                 read_only,
                 cors: Cors::default(),
+                server: None,
             });
         }
         let ui =
@@ -196,6 +244,6 @@ impl ServeFlags {
         let behind_proxy = environment::flag_or(self.behind_proxy.then_some(true), env, "BEHIND_PROXY", parse_flag)?;
         let ui_opening =
             ListenOptions { host: self.ui_host, behind_proxy: behind_proxy == Some(true) }.resolve(&broker)?;
-        Ok(Settings { broker, ui, ui_opening, read_only, cors })
+        Ok(Settings { broker, ui, ui_opening, read_only, cors, server: None })
     }
 }

@@ -19,6 +19,9 @@ pub fn parse<P: FromArgMatches, T>(
     if let Some(index) = first_positional(&root, &args) {
         // Flags can come before the subcommand.
         args[..=index].rotate_right(1);
+        if root.find_subcommand("serve").is_some() && is_address(&args[0]) {
+            args.insert(0, "serve".to_owned());
+        }
     }
     let mut command = args.first().and_then(|name| root.find_subcommand(name)).unwrap_or(&root).clone();
     let escaped = normalize(&command, &mut args);
@@ -41,6 +44,11 @@ pub fn parse<P: FromArgMatches, T>(
         ErrorKind::DisplayVersion => Exit::Version,
         _ => Exit::Usage(without_secrets(error, &mut command).to_string()),
     })
+}
+
+/// Returns whether an argument in place of a command is a server address. Any other single word is a mistyped command.
+fn is_address(arg: &str) -> bool {
+    arg == "localhost" || arg.contains([':', '.', '/', '@'])
 }
 
 /// Finds a flag by its exact spelling, such as `--stuck`, its alias `--stray`, or `-h`.
@@ -121,6 +129,9 @@ fn without_secrets(mut error: clap::Error, command: &mut Command) -> clap::Error
     let message = match (error.kind(), error.source()) {
         _ if is_surplus && command.get_positionals().next().is_none() => {
             format!("{} takes no arguments other than options.", command.get_name())
+        }
+        _ if is_surplus && command.get_name() == "serve" => {
+            "too many arguments. Put the command before ADDRESS, and quote any value that contains spaces.".to_owned()
         }
         _ if is_surplus => "too many arguments. Quote any value that contains spaces.".to_owned(),
         (ErrorKind::TooManyValues, _) => format!("{arg} takes no value."),

@@ -7,7 +7,7 @@ use onceover_connect::{ServerUrl, TlsOptions};
 
 const HEADING: &str = "TLS options (each implies --tls)";
 
-#[derive(Args)]
+#[derive(Args, Default)]
 pub(crate) struct TlsArgs {
     /// Connect with TLS
     #[arg(long = "tls", display_order = 110, help_heading = HEADING)]
@@ -50,6 +50,21 @@ impl TlsArgs {
         }
         Ok(url)
     }
+}
+
+/// Adapts the flags to `serve`, where they apply to ADDRESS, and where `--tls-cert` and `--tls-key` are the broker's own.
+pub(crate) fn beside_broker_flags(command: Command) -> Command {
+    command.mut_args(|arg| {
+        if arg.get_help_heading() != Some(HEADING) {
+            return arg;
+        }
+        let arg = arg.requires("address").help_heading("TLS options for ADDRESS (each implies --tls)");
+        match arg.get_id().as_str() {
+            "client_cert" => arg.alias(None),
+            "client_key" => arg.long("key"),
+            _ => arg,
+        }
+    })
 }
 
 /// Makes `--key` an alias of `--tls-key`, unless the command uses `--key` for a deduplication key.

@@ -1,7 +1,7 @@
 //! `onceoverd adds`: lists adds, oldest first, with one sentence about each decision.
 
 use crate::listing::Listing;
-use crate::{FAILURE, note, progress};
+use crate::{FAILURE, note};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Error, ErrorKind};
@@ -63,7 +63,6 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
             }
         }
         adds.extend(page.rows);
-        progress(&format!("{} adds found", adds.len()));
     }
     if adds.is_empty() {
         note(&pages.empty_note("No adds found."));
@@ -110,6 +109,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
             }
             Err(error) => return Err(error),
         }
+        terminal::progress("");
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
@@ -125,7 +125,7 @@ fn print(adds: &[Add], json: bool) {
             let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
             let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
             let start = Text::styled(Style::Dim, time(add.at)).then(format!("  {}", visible(&add.queue.to_string())));
-            terminal::print(
+            terminal::print_wrapped(
                 start
                     .then(Text::styled(Style::Accent, key))
                     .then(format!("  {why}"))
@@ -159,4 +159,12 @@ fn print_json(add: &Add, why: &str) {
 pub fn time(at: i64) -> String {
     let local = Timestamp::from_millisecond(at).unwrap_or_default().to_zoned_datetime(TimeZone::system());
     local.strftime("%Y-%m-%d %H:%M:%S%.3f").to_string()
+}
+
+/// Formats a timestamp for a table. On a terminal, where room is short, it has the time if it is from today and otherwise the date.
+pub fn table_time(at: i64) -> String {
+    let full = time(at);
+    let Some((date, clock)) = full.split_once(' ').filter(|_| terminal::is_interactive()) else { return full };
+    let is_today = time(Timestamp::now().as_millisecond()).starts_with(date);
+    if is_today { clock.split('.').next().unwrap_or(clock) } else { date }.to_owned()
 }

@@ -1,8 +1,8 @@
 //! `onceoverd jobs`: lists jobs, or shows one job in detail.
 
-use crate::adds::time;
+use crate::adds::{table_time, time};
 use crate::listing::Listing;
-use crate::{CHANGED, note, progress, scan_progress};
+use crate::{CHANGED, note};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::content::text_or_size;
@@ -67,7 +67,6 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
         // Jobs are not collected, because their payloads could exhaust memory.
         let remaining = limit - found;
         found += page.rows.len();
-        progress(&format!("{} Jobs found: {found}", scan_progress(page.scanned, page.total)));
         for mut job in page.rows.into_iter().take(remaining) {
             if !json {
                 rows.push(cells(&job));
@@ -217,7 +216,7 @@ fn cells(job: &Job) -> [Text; 6] {
         Some((end, _)) => format!("{}…", &summary[..end]),
         None => summary.into_owned(),
     };
-    let (queue, added) = (job.queue.to_string(), job.added_at.map(time).unwrap_or_default());
+    let (queue, added) = (job.queue.to_string(), job.added_at.map(table_time).unwrap_or_default());
     let state = Text::styled(state_style(job.state), job.state.as_str());
     [Text::from(&job.id), queue.into(), Text::from(&job.name), state, Text::styled(Style::Dim, added), summary.into()]
 }

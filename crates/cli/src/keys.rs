@@ -52,7 +52,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, 
         false => terminal::print_table(["KEY", "QUEUE", "TIME LEFT", "STATUS"], keys.iter().map(cells)),
     }
     if !terminal::is_closed() && !json {
-        note(&format!("{}: {totals}", backend.title()));
+        terminal::note_wrapped(format!("{}: {totals}", backend.title()));
     }
     Ok(pages.finish())
 }

@@ -1,6 +1,6 @@
 //! Reads a list for a command or an MCP tool, so that an incomplete list or a misspelled queue never looks like an empty result.
 
-use crate::FAILURE;
+use crate::{FAILURE, progress, scan_progress};
 use onceover_backend::{Backend, Error, Omission, Page, Pages};
 use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::content::incomplete_note;
@@ -25,9 +25,13 @@ impl<'a, T> Listing<'a, T> {
         Listing { backend, queue, pages, noun, has_rows: false, own_omissions: Vec::new(), unknown_queue: None }
     }
 
-    /// Returns the next page, or `None` at the end. Fails at the end of an empty list if the queue name is misspelled.
+    /// Returns the next page, or `None` at the end, and shows the progress on a terminal. Fails at the end of an empty list if the
+    /// queue name is misspelled.
     pub async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
         let page = self.pages.next().await;
+        if let Ok(Some(page)) = &page {
+            progress(&format!("Reading {}s. {}", self.noun, scan_progress(page.scanned, page.total)));
+        }
         self.has_rows |= matches!(&page, Ok(Some(page)) if !page.rows.is_empty());
         let Some(queue) = self.queue.filter(|_| !self.has_rows) else { return page };
         match page {

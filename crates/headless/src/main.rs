@@ -12,7 +12,8 @@ use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
 use onceover_broker::signals::{Asked, Signals};
-use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, ListenError, StartError};
+use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, ListenError, StartError};
+use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, RemoteAccess, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
 use onceover_maintenance::Move;
@@ -95,6 +96,8 @@ enum Error {
     Maintenance(#[from] maintenance::Error),
     #[error("{message} {remedy}")]
     Broker { message: String, remedy: String },
+    #[error("{0}")]
+    Connection(String),
     #[error("operating system error: {0}")]
     System(#[from] io::Error),
 }
@@ -126,7 +129,7 @@ impl Error {
                 maintenance::Error::Interrupted(_) => INTERRUPTED,
                 _ => FAILURE,
             },
-            Error::Start(_) | Error::Broker { .. } | Error::System(_) => FAILURE,
+            Error::Start(_) | Error::Broker { .. } | Error::Connection(_) | Error::System(_) => FAILURE,
         }
     }
 }
@@ -138,7 +141,9 @@ fn run(settings: Settings) -> Result<(), Error> {
 }
 
 async fn serve(settings: Settings) -> Result<(), Error> {
-    // Listens first, so that an early signal is not missed.
+    let (connections, title) = connect(settings.server).await?;
+    let is_temporary = matches!(settings.broker.data, DataPlace::Temporary(_));
+    // Listens before the broker starts, so that an early signal is not missed.
     let signals = Signals::listen()?;
     if !settings.broker.host.is_loopback() && settings.broker.auth_tokens.is_empty() {
         // The broker would also reject this, but only after opening the database.
@@ -154,9 +159,12 @@ async fn serve(settings: Settings) -> Result<(), Error> {
         tracing::info!("the HTTP API accepts only local connections. {missing}");
     }
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
-    let inspector = Inspector::new(handle.clone()).with_alerts(|title, text| tracing::warn!("{title}. {text}"));
+    let inspector = Inspector::new(handle.clone())
+        .with_connections(connections)
+        .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
-    addresses(&handle, interface.as_deref(), opening.remote_access).print();
+    Addresses { connection: title, is_temporary, ..addresses(&handle, interface.as_deref(), opening.remote_access) }
+        .print();
     let result = tokio::select! {
         () = wait_for_shutdown(signals, handle.clone()) => Ok(()),
         error = wait_for_error(handle) => Err(error),
@@ -166,6 +174,13 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     // Stops on another thread, because this one must keep running to close the WebSockets. The broker catches its own panics.
     let _ = tokio::task::spawn_blocking(move || broker.stop()).await;
     result
+}
+
+/// Connects to the server that the web UI opens on, if any, so that a wrong address fails at once. Also returns the server's title.
+async fn connect(server: Option<ServerUrl>) -> Result<(Connections, Option<String>), Error> {
+    let connections = server.map_or_else(|| Connections::new(None), Connections::with_home);
+    let title = connections.open_home().await.map_err(|error| Error::Connection(error.message))?;
+    Ok((connections, title))
 }
 
 fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Error> {
@@ -188,8 +203,7 @@ fn serve_ui(
     rules: HttpConfig,
 ) -> Result<Arc<HttpServer>, Error> {
     let settings = UiSettings::transient(rules.read_only);
-    let connections = Connections::new(None);
-    let inspector = inspector.with_settings(settings.clone()).with_connections(connections);
+    let inspector = inspector.with_settings(settings.clone());
     let port = sockets.addr().port();
     let interface = HttpServer::new(broker, (inspector, &settings), rules, port, Handle::current())?;
     interface.open(sockets)?;

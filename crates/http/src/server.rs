@@ -61,7 +61,9 @@ impl HttpServer {
         let read_only_settings = Settings::transient(true);
         let ui = WebUi {
             guard: Arc::clone(&guard),
-            read_only_inspector: Inspector::new(broker.clone()).with_settings(read_only_settings.clone()),
+            read_only_inspector: Inspector::new(broker.clone())
+                .with_settings(read_only_settings.clone())
+                .with_connections(inspector.read_only_connections()),
             inspector,
             broker: broker.clone(),
         };

@@ -9,7 +9,7 @@ use crate::admin::settings::{self, Settings};
 use crate::admin::{self, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
 use crate::alerts::local::{Alerts, Notifier};
 use crate::api::request::{
-    AppRequest, BrokerAction, BrokerQuery, Envelope, QueueAction, QueueQuery, QueueRef, Request,
+    AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, QueueAction, QueueQuery, QueueRef, Request,
 };
 use crate::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
@@ -78,6 +78,12 @@ impl Inspector {
         Inspector { connections, ..self }
     }
 
+    /// Returns the connections that the read-only link may use.
+    #[must_use]
+    pub fn read_only_connections(&self) -> Connections {
+        self.connections.for_read_only_link()
+    }
+
     /// Returns an inspector for one browser tab, whose passwords and write access on remote servers are its own.
     #[must_use]
     pub fn for_window(&self, id: &str) -> Inspector {
@@ -115,10 +121,23 @@ impl Inspector {
     }
 
     async fn handle_remote(&self, address: &str, request: Request) -> Result<Reply, ApiError> {
-        if self.settings.read_only() {
+        let read_only = self.settings.read_only();
+        if read_only && !self.connections.is_home(address) {
             return Err(error(ApiErrorCode::ReadOnly, "Cannot connect to remote servers in read-only mode."));
         }
-        self.connections.get(address)?.handle(request).await
+        let only_reads = matches!(
+            request,
+            Request::QueueQuery(_)
+                | Request::Connection(ConnectionRequest::Poll | ConnectionRequest::AllowChanges { allowed: false, .. })
+        );
+        if read_only && !only_reads {
+            return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
+        }
+        let mut reply = self.connections.get(address)?.handle(request).await?;
+        if let Reply::Overview(overview) = &mut reply {
+            overview.read_only |= read_only;
+        }
+        Ok(reply)
     }
 
     async fn handle_local(&self, request: Request) -> Result<Reply, ApiError> {

@@ -24,6 +24,11 @@ pub fn print(text: impl Into<Text>) {
     Stream::Stdout.write_line(&text.into());
 }
 
+/// Writes a result like [`print()`], and on a terminal wraps it at spaces. Do not use it for text that users copy, such as a command.
+pub fn print_wrapped(text: impl Into<Text>) {
+    Stream::Stdout.write_wrapped(text.into());
+}
+
 /// Writes a value to stdout as JSON on one line.
 pub fn print_json(value: &impl Serialize) {
     match serde_json::to_string(value) {
@@ -35,6 +40,11 @@ pub fn print_json(value: &impl Serialize) {
 /// Writes a message to stderr, followed by a line break.
 pub fn note(text: impl Into<Text>) {
     Stream::Stderr.write_line(&text.into());
+}
+
+/// Writes a message like [`note`], and on a terminal wraps it at spaces.
+pub fn note_wrapped(text: impl Into<Text>) {
+    Stream::Stderr.write_wrapped(text.into());
 }
 
 /// Writes a message to stderr in the warning color.

@@ -61,6 +61,13 @@ impl Stream {
         self.write(&(text.render(self.has_color()) + "\n"));
     }
 
+    pub fn write_wrapped(self, text: Text) {
+        match self.width() {
+            Some(width) => text.wrapped(width).iter().for_each(|line| self.write_line(line)),
+            None => self.write_line(&text),
+        }
+    }
+
     /// Writes text that is already escaped. An error on stderr is ignored, because there is nowhere to report it.
     pub fn write(self, text: &str) {
         if self.is_terminal() {

@@ -20,6 +20,13 @@ fn control_and_bidirectional_characters_are_replaced() {
 }
 
 #[test]
+fn wrapped_text_keeps_its_styles() {
+    let text = Text::from("one ").then(Text::styled(Style::Bad, "two three")).then(" 注文");
+    let lines: Vec<String> = text.wrapped(12).iter().map(|line| line.render(true)).collect();
+    assert_eq!(lines, ["one \x1b[31mtwo\x1b[0m", "  \x1b[31mthree\x1b[0m 注文"]);
+}
+
+#[test]
 fn json_keeps_its_value_on_one_safe_line() {
     let json = "{ \"a b\\\\\" :\r\n\t[ \"\\\" \u{9b}\u{202e}\u{e0041}é\" , 1.50 ] }";
     let line = json_line(json);

@@ -1,6 +1,6 @@
 //! Styled text, and measuring and shortening text by display width.
 
-use crate::escape::escape;
+use crate::escape::{escape, single_line};
 use anstyle::AnsiColor;
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
@@ -54,6 +54,27 @@ impl Text {
             format!("{style}{}{style:#}", escape(text))
         };
         self.0.iter().map(span).collect()
+    }
+
+    /// Breaks the text into lines of at most `width` columns. Lines after the first are indented.
+    pub(crate) fn wrapped(&self, width: usize) -> Vec<Text> {
+        const INDENT: &str = "  ";
+        let spans: Vec<(Style, String)> = self.0.iter().map(|(style, text)| (*style, single_line(text))).collect();
+        let whole: String = spans.iter().map(|(_, text)| text.as_str()).collect();
+        let room = if whole.width() <= width { width } else { width.saturating_sub(INDENT.len()) };
+        let mut end = 0;
+        let line = |part: &str| {
+            let start = end + whole[end..].find(part).unwrap_or(0);
+            let (mut line, mut span_start) = (Text::from(if end == 0 { "" } else { INDENT }), 0);
+            end = start + part.len();
+            for (style, text) in &spans {
+                let clamp = |at: usize| at.saturating_sub(span_start).min(text.len());
+                line = line.then(Text::styled(*style, &text[clamp(start)..clamp(end)]));
+                span_start += text.len();
+            }
+            line
+        };
+        wrap(&whole, room).into_iter().map(line).collect()
     }
 
     /// Returns the first style and the whole text.

@@ -2,7 +2,7 @@
 
 export type ConnectionsView = { 
 /**
- * The address given on the command line, without its password. Returned only once.
+ * The address given on the command line, without its password. The desktop app returns it only once.
  */
 asked: string | null, 
 /**

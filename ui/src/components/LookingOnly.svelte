@@ -13,7 +13,7 @@
   });
 </script>
 
-{#if place}
+{#if place && !live.readOnly}
   {#if place.mayChange}
     <button
       class="state warn"

@@ -20,7 +20,12 @@ const RECENT_MAX = 10;
 /** How long changes are allowed in production, in ms. */
 export const ALLOWED_MS = 15 * 60_000;
 
-export const places = $state<{ recent: Place[]; allowed: boolean }>({ recent: load(), allowed: false });
+/** `home` is the server that `onceoverd ADDRESS` serves this UI for. */
+export const places = $state<{ recent: Place[]; allowed: boolean; home: string | null }>({
+  recent: load(),
+  allowed: false,
+  home: null,
+});
 /** The last attempt to open a place: its address without a password, and what came of it. */
 export const attempt = $state({ address: '', busy: false, code: '', message: '' });
 /** The question whether changes are allowed here, while it is open. */
@@ -127,7 +132,7 @@ export async function visit(text: string, password: string | null = null): Promi
     // Opening reports what is wrong with an invalid address.
     const parsed = await parseAddress(text).catch(() => null);
     attempt.address = parsed?.address ?? '';
-    await (parsed?.link ? visitLink(parsed.link) : open(text, password));
+    await (parsed?.link && text !== places.home ? visitLink(parsed.link) : open(text, password));
   } catch (reason) {
     attempt.code = reason instanceof HostError ? reason.code : 'internal';
     attempt.message = reason instanceof Error ? reason.message : String(reason);

@@ -119,6 +119,24 @@ fn serve_is_the_default_command() {
 }
 
 #[test]
+fn an_address_leaves_the_local_broker_alone_unless_flags_select_it() {
+    let vars = [("TCP_PORT", "1"), ("DATA_PATH", "/a.db"), ("HOST", "0.0.0.0"), ("REDISCLI_AUTH", "secret")];
+    for args in ["redis://db", "--read-only db:6379", "serve db", "localhost --port 0"] {
+        let Settings { broker, ui, server, .. } = settings(args, &vars);
+        assert!(matches!(broker.data, DataPlace::Temporary(_)), "{args}");
+        assert_eq!((broker.addr().to_string().as_str(), ui), ("127.0.0.1:0", UiPort::Exactly(0)), "{args}");
+        assert_eq!(server.expect("an address was given").password(), Some("secret"), "{args}");
+    }
+    let Settings { broker, server, .. } = settings("--cacert ca db:6379 --cert c --key k", &[]);
+    assert_eq!((broker.tls, server.and_then(|server| server.tls()?.key.clone())), (None, Some("k".into())));
+    assert!(usage_error(run("serve --tls", &[])).contains("<ADDRESS>"));
+    assert_eq!(settings("redis://db", &[("HTTP_PORT", "2")]).ui, UiPort::Prefer(2));
+    assert_eq!(settings("redis://db --ui-port 3", &[("HTTP_PORT", "2")]).ui, UiPort::Exactly(3));
+    assert_eq!(settings("redis://db --data /d", &vars).broker.data, DataPlace::Folder("/d".into()));
+    assert_eq!(settings("redis://db --port 7", &vars).broker.data, DataPlace::File("/a.db".into()));
+}
+
+#[test]
 fn a_setting_takes_any_value_and_the_last_one_wins() {
     for (args, folder) in [("--data a --data b --data a", "a"), ("--data --no-ui", "--no-ui"), ("--data keys", "keys")]
     {

@@ -61,13 +61,15 @@ struct Shared {
     startup_logins: Mutex<BTreeMap<String, Result<ServerUrl, AddressError>>>,
     /// The redacted address that the UI should open first.
     startup_address: Mutex<Option<String>>,
+    /// The server that every new tab opens on. It is the only one that can be opened in read-only mode.
+    home: Option<ServerUrl>,
 }
 
 impl Connections {
     /// Creates an empty set. `startup_address` is the address that the program was started with.
     #[must_use]
     pub fn new(startup_address: Option<String>) -> Connections {
-        Connections::with_opener(|url| Box::pin(async move { onceover_connect::open(&url).await }), startup_address)
+        Connections::with_opener(open_server, startup_address)
     }
 
     fn with_opener(opener: Opener, startup_address: Option<String>) -> Connections {
@@ -77,6 +79,35 @@ impl Connections {
             connections.set_startup_address(&address);
         }
         connections
+    }
+
+    /// Creates a set for a web UI that opens on this server.
+    #[must_use]
+    pub fn with_home(url: ServerUrl) -> Connections {
+        let startup_logins = Mutex::new(BTreeMap::from([(url.to_string(), Ok(url.clone()))]));
+        let shared = Shared { opener: Some(open_server), startup_logins, home: Some(url), ..Shared::default() };
+        Connections { shared: Arc::new(shared), window: None }
+    }
+
+    /// Connects to the home server, if there is one, and returns its title.
+    ///
+    /// # Errors
+    /// The server is unreachable or rejects the credentials.
+    pub async fn open_home(&self) -> Result<Option<String>, ApiError> {
+        let Some(home) = &self.shared.home else { return Ok(None) };
+        Ok(Some(self.open(OpenConnection { address: home.to_string(), password: None }, false).await?.title))
+    }
+
+    /// Returns a separate set for the read-only link, with the same home server if there is one.
+    #[must_use]
+    pub fn for_read_only_link(&self) -> Connections {
+        self.shared.home.clone().map(Connections::with_home).unwrap_or_default()
+    }
+
+    /// Returns whether this redacted address is the server of [`Connections::with_home`].
+    #[must_use]
+    pub fn is_home(&self, address: &str) -> bool {
+        self.shared.home.as_ref().is_some_and(|home| home.to_string() == address)
     }
 
     /// Returns the same set for the window with this ID.
@@ -94,10 +125,11 @@ impl Connections {
         *locked(&self.shared.startup_address) = Some(redacted);
     }
 
-    /// Returns whether connections are allowed. The first call also returns the startup address.
+    /// Returns whether connections are allowed. Also returns the home server, or on the first call the startup address.
     pub fn view(&self, read_only: bool) -> ConnectionsView {
         let allowed = self.shared.opener.is_some() && !read_only;
-        ConnectionsView { asked: locked(&self.shared.startup_address).take().filter(|_| allowed), allowed }
+        let startup = locked(&self.shared.startup_address).take().filter(|_| allowed);
+        ConnectionsView { asked: startup.or_else(|| self.shared.home.as_ref().map(ServerUrl::to_string)), allowed }
     }
 
     /// Opens a connection, or reuses one that is open and responding.
@@ -106,7 +138,8 @@ impl Connections {
     /// The server is unreachable or rejects the credentials.
     pub async fn open(&self, request: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
         let OpenConnection { address, password } = request;
-        let Some(opener) = self.shared.opener.filter(|_| !read_only) else {
+        let Some(opener) = self.shared.opener.filter(|_| !read_only || (self.is_home(&address) && password.is_none()))
+        else {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
         };
@@ -191,6 +224,10 @@ impl Connections {
             }
         });
     }
+}
+
+fn open_server(url: ServerUrl) -> Opening {
+    Box::pin(async move { onceover_connect::open(&url).await })
 }
 
 /// Revokes the write access of windows that have stopped sending requests, and later closes their connections.

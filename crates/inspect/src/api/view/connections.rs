@@ -119,7 +119,7 @@ pub struct ParsedAddress {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub struct ConnectionsView {
-    /// The address given on the command line, without its password. Returned only once.
+    /// The address given on the command line, without its password. The desktop app returns it only once.
     pub asked: Option<String>,
     /// Whether this UI may connect to remote servers.
     pub allowed: bool,

@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+"""`onceoverd ADDRESS` in a real browser."""
+import contextlib
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+from playwright.sync_api import sync_playwright
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
+from drivers import BullMq, OnceoverLink  # noqa: E402
+
+from kit.broker import closed_port, program  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
+
+checks = Checks("web UI")
+REVERSED_QUEUE = "in\u202evoices"
+
+
+@contextlib.contextmanager
+def serve(address, **env):
+    """Yields the read-write link, the read-only link and all output, and checks that no file is left."""
+    with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder:
+        process = subprocess.Popen([program(), address], env={"HOME": folder, "TMPDIR": folder, **env}, stdout=subprocess.PIPE,
+                                   stderr=subprocess.STDOUT, text=True)
+        try:
+            output = ""
+            while "connected to" not in output:
+                line = process.stdout.readline()
+                assert line, output
+                output += line
+            yield re.search(r"window at (\S+)", output)[1], re.search(r"only to look at (\S+)", output)[1], output
+        finally:
+            process.terminate()
+            process.communicate(timeout=PATIENCE_S)
+        same((process.returncode, os.listdir(folder)), (0, []))
+
+
+def rpc(link, **request):
+    """Returns the response, or the HTTP status of an error."""
+    url, token = link.split("#token=")
+    headers = {"Content-Type": "application/json", "Authorization": f"Bearer {token}"}
+    try:
+        with urllib.request.urlopen(urllib.request.Request(url + "rpc", json.dumps(request).encode(), headers), timeout=PATIENCE_S) as response:
+            return json.load(response)
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def open_keys(page, link):
+    page.goto("about:blank")
+    page.goto(link)
+    page.get_by_test_id("keys.row").first.wait_for()
+
+
+@checks
+def opens_connected(page, bullmq, other):
+    """both links open on the server beside a running broker, show no password, and neutralize a reversed queue name"""
+    bullmq.add(REVERSED_QUEUE, key="order")
+    running = {"TCP_PORT": str(other.broker.port), "HTTP_PORT": str(other.port), "DATA_PATH": f"{other.broker.data}/onceover.db"}
+    with serve(bullmq.address(), **running) as (link, read_only_link, output):
+        for one in (read_only_link, link):
+            open_keys(page, one)
+            contains(page.get_by_test_id("header.place").inner_text(), str(bullmq.port))
+            assert not re.search("a(%20| )token", output + page.evaluate("location.href + JSON.stringify(localStorage)")), output
+        for screen in ("keys", "jobs"):
+            page.evaluate("screen => location.hash = location.hash.replace(/[a-z]+(\\?.*)?$/, screen)", screen)
+            page.get_by_test_id(f"{screen}.row").first.click()
+            until("the drawer shows the queue", lambda: page.locator("code", has_text="in□voices").count())
+            assert "\u202e" not in page.evaluate("document.body.textContent + [...document.querySelectorAll('[title]')].map((one) => one.title)")
+        page.reload()
+        page.get_by_test_id("jobs.row").first.wait_for()
+
+        at = rpc(read_only_link, type="places")["asked"]
+        assert "revision" in rpc(read_only_link, type="look", at=at)
+        same(rpc(read_only_link, type="allowChanges", allowed=True, forMs=None, at=at), 403)
+        same(rpc(read_only_link, type="openPlace", address=f"bunqueue://127.0.0.1:{other.broker.port}", password=None), 403)
+
+
+@checks
+def link_as_address(page, _, other):
+    """the address can be the link of another Onceover"""
+    other.add("mail", key="order")
+    with serve(other.address()) as (link, _, output):
+        open_keys(page, link)
+        assert other.secret not in output, output
+
+
+@checks
+def fails_at_once(_, bullmq, __):
+    """a wrong password or port exits with code 1, without repeating the password"""
+    with closed_port() as closed:
+        for address in (bullmq.address(secret="s3cret"), bullmq.address(port=closed, secret="s3cret")):
+            done = subprocess.run([program(), address], env={}, capture_output=True, text=True, timeout=PATIENCE_S)
+            same((done.returncode, done.stdout, "s3cret" in done.stderr), (1, "", False))
+
+
+def main():
+    with contextlib.ExitStack() as stack:
+        page = stack.enter_context(sync_playwright()).chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
+        page.set_default_timeout(PATIENCE_S * 1000)
+        return checks.run(page, BullMq(stack, "bullmq5"), OnceoverLink(stack))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
