@@ -43,6 +43,7 @@ const ACTIONS = {
   take: async queue => (await queue.worker.getNextJob('maker', { block: false }))?.id,
   complete: async (queue, { id }) => void (await (await queue.getJob(id)).moveToCompleted('done', 'maker', false)),
   fail: async (queue, { id }) => void (await (await queue.getJob(id)).moveToFailed(new Error('no stock'), 'maker', false)),
+  park: async (queue, { id }) => (await queue.getJob(id)).moveToWaitingChildren('maker'),
   log: async (queue, { id, line }) => void (await (await queue.getJob(id)).log(line)),
   retry: async (queue, { id }) => void (await (await queue.getJob(id)).retry()),
   promote: async (queue, { id }) => void (await (await queue.getJob(id)).promote()),

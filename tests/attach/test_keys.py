@@ -166,7 +166,8 @@ def own_broker(_, __):
             made = wire.call("PUSH", queue="emails", data={}, uniqueKey="welcome-42", dedup={"ttl": 3_600_000})
         [row] = keys(*port)
         assert 0 < row.pop("ttlMs") <= 3_600_000
-        same(row, {"prefix": None, "queue": "emails", "key": "welcome-42", "owner": made["id"], "ownerState": "waiting", "verdict": "rightful"})
+        same(row, {"prefix": None, "queue": "emails", "key": "welcome-42", "owner": made["id"], "ownerState": "waiting", "verdict": "rightful",
+                   "kind": "key", "stuck": False})
         same(onceoverd("release", *port, "--queue", "emails", "welcome-42", "--yes")[0], 0)
         same(keys(*port), [])
         same(onceoverd("release", *port, "--queue", "emails", "welcome-42", "--yes")[0], 3)

@@ -15,7 +15,7 @@ from kit.certificates import authority
 from kit.checks import PATIENCE_S, Checks, contains, same, until
 
 checks = Checks("server")
-LOOK = "-@all +ping +info +time +scan +type +exists +get +pttl +hmget +hstrlen +hlen +hkeys +llen +lrange +lpos +zcard +zscore +zrange +zrevrange +xrange +xrevrange +multi +exec +eval_ro"
+LOOK = "-@all +ping +info +time +scan +type +exists +get +pttl +hmget +hstrlen +hlen +hkeys +llen +lrange +lpos +zcard +zscore +zrange +zrevrange +sscan +xrange +xrevrange +multi +exec +eval_ro"
 WORK = "+eval +del +set +persist +hset +hdel +incr +zadd +zrem +zrevrangebyscore +lpush +rpush +lrem +xadd"
 
 

@@ -217,13 +217,13 @@ def alarms(clock, browser):
         world.call("PUSHF", jobs=[{"id": queue, "queue": queue, "input": {"name": "n", "data": {}}} for queue in "ab"])
         for _ in range(60):
             world.add("search", uniqueKey="box", delay=3_600_000, dedup={"replace": True})
-        until("the key that never runs is told", lambda: "stuck_keys" in told())
+        until("the key that never runs is told", lambda: "postponed_jobs" in told())
         world.jump(125)
         for _ in range(5):
             world.add()
             world.work(error="no")
         until("all are told", lambda: len(told()) == 3)
-        same(told(), {"stuck_keys": ["search"], "no_worker": ["a", "b"], "failures_rise": ["q"]})
+        same(told(), {"postponed_jobs": ["search"], "no_worker": ["a", "b"], "failures_rise": ["q"]})
         stage = world.page("adds")
         stage.click("header.alarms")
         stage.at("alarm", cause="no_worker").get_by_test_id("alarm.mute").click()

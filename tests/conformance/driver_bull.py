@@ -24,6 +24,12 @@ class Bull(BullMq):
     def add_flow(self, queue):
         raise Skipped("Bull has no flows.")
 
+    def add_chain(self, queue, key):
+        return self.add_flow(queue)
+
+    def renew(self, queue, key, ttl):
+        return self.add(queue, key=key, ttl=ttl, extend=True)
+
     def add_schedule(self, queue, name, pattern):
         """Returns the key that Bull gives the schedule instead of its name."""
         super().add_schedule(queue, name, pattern)

@@ -64,6 +64,21 @@ class BullMq(Driver):
         tree = {"name": "parent", "queueName": queue, "children": [{"name": "child", "queueName": queue, "opts": {"jobId": "child"}}]}
         return self._call("flow", queue, tree=tree), "child"
 
+    def add_chain(self, queue, key):
+        """Adds a job with a key that waits for a child, which waits for a grandchild. Returns the IDs of the first and the last."""
+        # BullMQ 6 accepts a key only on a parent that adds its children while it runs.
+        root = self.add_in_state(queue, "active", key=key)
+        leaf = {"name": "leaf", "queueName": queue, "opts": {"jobId": "leaf"}}
+        parent = {"id": root, "queue": f"bull:{queue}"}
+        self._call("flow", queue, tree={"name": "child", "queueName": queue, "opts": {"parent": parent}, "children": [leaf]})
+        self._call("park", queue, id=root)
+        return root, "leaf"
+
+    def renew(self, queue, key, ttl):
+        """Adds with `extend`, and returns the job's ID if one was created."""
+        job = self.add(queue, deduplication={"id": key, "ttl": ttl, "extend": True})
+        return job if self.state(queue, job) == "waiting" else None
+
     def add_schedule(self, queue, name, pattern):
         self._call("schedule", queue, id=name, repeat={"pattern": pattern})
 
@@ -121,6 +136,13 @@ class Protocol(Driver):
         if ttl or replace:
             options["dedup"] = {**({"ttl": ttl} if ttl else {}), "replace": replace}
         return self._call("PUSH", queue=queue, name=name, data=data or {}, maxAttempts=1, durable=True, **options)["id"]
+
+    def add_chain(self, queue, key):
+        leaf = self.add(queue)
+        return self.add(queue, key=key, dependsOn=[self.add(queue, dependsOn=[leaf])]), leaf
+
+    def renew(self, queue, key, ttl):
+        return self.wire.call("PUSH", queue=queue, data={}, uniqueKey=key, dedup={"ttl": ttl, "extend": True}).get("id")
 
     def add_flow(self, queue):
         parent, child = f"{queue}-parent", f"{queue}-child"

@@ -42,9 +42,19 @@ pub struct Request {
     pub operation: Operation,
 }
 
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct KeysOptions {
+    pub queue: Option<String>,
+    pub stuck_only: bool,
+    pub stray_only: bool,
+    /// Whether the exit code reports stuck rows.
+    pub check: bool,
+    pub json: bool,
+}
+
 #[derive(Debug, PartialEq, Eq)]
 pub enum Operation {
-    Keys { queue: Option<String>, stuck_only: bool, json: bool },
+    Keys(KeysOptions),
     Adds { queue: Option<String>, follow: bool, json: bool },
     Jobs { query: JobsQuery, limit: usize, json: bool },
     Job { queue: String, id: String, json: bool },
@@ -98,15 +108,21 @@ pub enum RuleAction {
 // clap cannot parse `[ADDRESS] <KEY>` if flags come between the two. So both are optional, and `ServerArgs::take_operand` sorts them.
 #[derive(Subcommand)]
 pub(crate) enum ClientCommand {
-    /// List held deduplication keys, stuck keys first
+    /// List held keys and blocking job IDs, stuck ones first
     #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]
     Keys {
         /// List only this queue's keys. For a custom BullMQ prefix, use PREFIX:QUEUE
         #[arg(long)]
         queue: Option<String>,
-        /// List only stuck keys, which never expire and block new jobs
-        #[arg(long, visible_alias = "stray")]
+        /// List only stuck keys and job IDs, which block new jobs until you intervene
+        #[arg(long)]
         stuck: bool,
+        /// List only keys without a TTL whose job has finished or is gone
+        #[arg(long)]
+        stray: bool,
+        /// Exit with 3 if anything is stuck, or with 1 if not everything could be checked
+        #[arg(long)]
+        check: bool,
         #[command(flatten)]
         server: ServerArgs,
     },
@@ -288,9 +304,10 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         Ok((Operation::Change(ChangeOptions { change, queue, id, yes, json: server.json }), server))
     };
     let (operation, server) = match command {
-        ClientCommand::Keys { queue, stuck, server } => {
-            (Operation::Keys { queue, stuck_only: stuck, json: server.json }, server)
-        }
+        ClientCommand::Keys { queue, stuck, stray, check, server } => (
+            Operation::Keys(KeysOptions { queue, stuck_only: stuck, stray_only: stray, check, json: server.json }),
+            server,
+        ),
         ClientCommand::Adds { queue, follow, server } => (Operation::Adds { queue, follow, json: server.json }, server),
         ClientCommand::Jobs(args) => (args.operation()?, args.server),
         ClientCommand::Release { common: ChangeArgs { queue, yes, mut server }, key, owner, drop_deferred } => {

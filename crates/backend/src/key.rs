@@ -2,6 +2,10 @@
 
 use crate::{Job, JobState, QueueName};
 
+/// An expiry that has moved by more than this between two reads was renewed. A TTL and the server's clock are not read at the
+/// same instant, so smaller differences mean nothing.
+pub const RENEWAL_MIN_MS: i64 = 250;
+
 /// What an add is compared by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum KeyKind {
@@ -56,6 +60,13 @@ pub struct Duplicates {
     pub last_at: Option<i64>,
 }
 
+impl Duplicates {
+    /// Combines an Onceover broker's counters for a key. They overlap, because `extended` counts both deduplicated and rejected adds.
+    pub fn of_counters(deduplicated: u64, extended: u64) -> Duplicates {
+        Duplicates { count: deduplicated.max(extended), is_minimum: deduplicated > 0 && extended > 0, last_at: None }
+    }
+}
+
 /// The job that holds a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owner {
@@ -74,14 +85,17 @@ pub struct Owner {
     pub dedup: Option<Dedup>,
     /// A job that this one waits for and that will never complete.
     pub blocked_by: Option<Blocker>,
+    /// Whether the search for `blocked_by` ended early, because the flow is too large or part of it cannot be read.
+    pub has_unchecked_dependencies: bool,
 }
 
 /// A child, deeper descendant or other dependency that keeps a job waiting indefinitely.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Blocker {
+    /// For a missing job on a server whose IDs span queues, the queue of the job that depends on it.
     pub queue: QueueName,
     pub id: String,
-    /// [`JobState::Failed`], [`JobState::Gone`] or [`JobState::InNoList`].
+    /// [`JobState::Failed`] or [`JobState::Gone`].
     pub state: JobState,
     /// 1 for a child, 2 for a grandchild, and so on.
     pub depth: u32,
@@ -112,6 +126,7 @@ impl Owner {
             finished_at: None,
             dedup: None,
             blocked_by: None,
+            has_unchecked_dependencies: false,
         }
     }
 }
@@ -216,6 +231,27 @@ impl Key {
     pub fn is_unchanged_since(&self, before: &Key) -> bool {
         let facts = |key: &Key| key.owner.as_ref().map(|owner| (owner.id.clone(), owner.version.clone(), owner.state));
         facts(self) == facts(before) && self.has_deferred_add == before.has_deferred_add
+    }
+
+    /// Fills in what only an earlier read of the same row knows, and what the two reads show together.
+    pub fn inherit(&mut self, before: &Key) {
+        let expiries = self.expires_at().zip(before.expires_at());
+        let (Some(owner), Some(earlier)) = (&mut self.owner, &before.owner) else { return };
+        let was_removed = owner.state == JobState::Gone && !earlier.state.is_unfinished();
+        if owner.id != earlier.id || !(was_removed || owner.version == earlier.version) {
+            return;
+        }
+        self.duplicates = self.duplicates.or(before.duplicates);
+        if owner.has_unchecked_dependencies && earlier.blocked_by.is_some() {
+            (owner.blocked_by, owner.has_unchecked_dependencies) = (earlier.blocked_by.clone(), false);
+        }
+        let Some((expires_at, expired_at)) = expiries else { return };
+        if !owner.state.is_unfinished() && !earlier.state.is_unfinished() {
+            owner.finished_at = owner.finished_at.or(earlier.finished_at).or(Some(before.read_at));
+        }
+        // The renewal came at some time between the reads. Assuming the earliest cannot make a healthy key look stuck.
+        let renewed_at = (expires_at - expired_at > RENEWAL_MIN_MS).then_some(before.read_at);
+        self.renewed_at = self.renewed_at.or(renewed_at).or(before.renewed_at);
     }
 
     /// Returns how the key relates to its owner.

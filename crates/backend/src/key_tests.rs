@@ -75,3 +75,21 @@ fn an_owner_behind_a_failed_job_is_stuck_unless_the_key_expires() {
     assert_eq!(judge(&key(owner.clone(), Some(5))), (Verdict::Held, None));
     assert_eq!(judge(&Key::job_id(queue(), owner, 0)), (Verdict::Retained, reason));
 }
+
+#[test]
+fn two_reads_show_renewals_of_a_key_whose_owner_was_removed() {
+    let read = |read_at, ttl_ms, before: Option<&Key>| {
+        let mut key = Key { read_at, ..key(Owner::new("1", Gone), Some(ttl_ms)) };
+        before.iter().for_each(|before| key.inherit(before));
+        key
+    };
+    let (mut renewed, mut expiring) = (read(0, 5_000, None), read(0, 60_000, None));
+    for second in 1..60 {
+        renewed = read(second * 1_000, 5_000, Some(&renewed));
+        expiring = read(second * 1_000, 60_003 - second.unsigned_abs() * 1_000, Some(&expiring));
+        assert_eq!((renewed.is_stuck(), expiring.is_stuck()), (second >= 8, false), "after {second}s");
+    }
+    let mut next_owner = key(Owner::new("2", Gone), Some(5_000));
+    next_owner.inherit(&renewed);
+    assert_eq!(next_owner.renewed_at, None);
+}

@@ -64,7 +64,7 @@ async fn hash_fields(conn: &Connection, key: &str) -> Result<(Vec<String>, bool)
 }
 
 /// Returns every `step`th item of a scan's response, and the cursor unless the scan is complete.
-fn parse_scan(response: &Value, step: usize) -> (Vec<String>, Option<String>) {
+pub fn parse_scan(response: &Value, step: usize) -> (Vec<String>, Option<String>) {
     let [cursor, items] = list(response) else { return (Vec::new(), None) };
     (list(items).iter().step_by(step).filter_map(text).collect(), text(cursor).filter(|cursor| cursor != "0"))
 }

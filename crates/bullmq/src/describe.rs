@@ -112,6 +112,7 @@ impl Describer {
                 rounded_field: None,
             });
         }
+        crate::lookup::attach_job_ids(conn, &mut self.waiting, keyspace, &mut adds).await?;
         Ok(adds)
     }
 

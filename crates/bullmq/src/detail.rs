@@ -6,12 +6,11 @@ use crate::jobs::{label, row};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, text};
-use crate::waiting::WaitingJobs;
-use crate::{atomic, children, logs, queues, state};
-use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
+use crate::{atomic, children, logs, owners, queues, state};
+use onceover_backend::{Content, Error, JobDetail, JobField};
 use redis::Pipeline;
 
-const SHORT_FIELDS: [&str; 5] = ["attemptsMade", "gid", "parentKey", "stc", "stalledCounter"];
+const SHORT_FIELDS: [&str; 4] = ["attemptsMade", "parentKey", "stc", "stalledCounter"];
 /// The hash field behind each job field, and its name in error messages.
 const LOADABLE: [(JobField, &str, &str); 6] = [
     (JobField::Data, "data", "the job's payload"),
@@ -62,11 +61,11 @@ pub async fn read(
         return Ok(None);
     }
     let state = match status.state {
-        Some(state) => state,
-        None if record.get("gid").is_some() || WaitingJobs::default().contains(conn, keyspace, id).await? => {
-            JobState::Waiting
-        }
-        None => JobState::InNoList,
+        Some(state) if state.is_unfinished() || record.get("finishedOn").is_some() => state,
+        _ => match owners::read_job_id(conn, keyspace, id).await?.and_then(|row| row.owner) {
+            Some(owner) => owner.state,
+            None => return Ok(None),
+        },
     };
     let (logs, logs_total) = match scope {
         Scope::Relative => (Vec::new(), 0),

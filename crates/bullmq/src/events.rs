@@ -8,7 +8,6 @@ use crate::value::{list, number, size, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
-use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 const READ_EVENTS: &str = include_str!("scripts/read_events.lua");
@@ -179,21 +178,7 @@ async fn read_plain(conn: &Connection, keyspace: &Keyspace, start: Start, count:
     Ok(Value::Array(response))
 }
 
-/// Returns the keys that deduplicated a recent add. They only affect the order of the key list, so none are returned if
-/// Redis is low on memory.
-pub async fn recent_keys(conn: &Connection, keyspace: &Keyspace) -> Result<HashSet<String>, Error> {
-    let entries = match before(conn, keyspace, None).await {
-        Err(error) if error.kind == ErrorKind::TooLarge => Vec::new(),
-        page => page?.entries,
-    };
-    let key = |entry: Entry| match entry.kind {
-        EventKind::Deduplicated { key, .. } | EventKind::Debounced { key, .. } => key,
-        _ => None,
-    };
-    Ok(entries.into_iter().filter_map(key).collect())
-}
-
-fn parse_entry(value: &Value) -> Option<Entry> {
+pub fn parse_entry(value: &Value) -> Option<Entry> {
     let [id, fields] = list(value) else { return None };
     let id = text(id)?;
     let (ms, seq) = id.split_once('-')?;

@@ -1,7 +1,8 @@
-//! Lists deduplication keys: first those that recently deduplicated an add, then the rest from one full `SCAN`.
+//! Lists deduplication keys: first those that recently deduplicated an add, then the rest from one full `SCAN`. Pages of job IDs
+//! come in between.
 
 use crate::connection::Connection;
-use crate::events;
+use crate::event_scan::EventScan;
 use crate::flavor::marked_base;
 use crate::keyspace::{Keyspace, escape_glob, parse_dedup_key};
 use crate::owners::{BATCH_SIZE, KeyRef, read};
@@ -9,7 +10,7 @@ use crate::queues;
 use crate::scan::{Scanner, are_queues, key_count, sample_queues};
 use crate::servers::Servers;
 use crate::waiting::WaitingJobs;
-use onceover_backend::{Error, Key, Page, Pages, async_trait};
+use onceover_backend::{Error, Key, Omission, Page, Pages, async_trait};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
@@ -33,6 +34,9 @@ pub struct KeyScan {
     hasher: RandomState,
     waiting: WaitingJobs,
     found: Vec<KeyRef>,
+    events: EventScan,
+    /// Whether the next page is one of job IDs, if there are any.
+    is_job_ids_turn: bool,
     scanned: u64,
     total: Option<u64>,
 }
@@ -49,6 +53,8 @@ impl KeyScan {
             hasher: RandomState::new(),
             waiting: WaitingJobs::default(),
             found: Vec::new(),
+            events: EventScan::default(),
+            is_job_ids_turn: false,
             scanned: 0,
             total: None,
         }
@@ -65,11 +71,20 @@ impl KeyScan {
             self.add_queues(queues?).await?;
             return self.read_page().await;
         }
+        if std::mem::take(&mut self.is_job_ids_turn)
+            && let Some(scanner) = &self.scanner
+            && let Some(rows) = self.events.next_job_ids(&scanner.conn, &mut self.waiting).await?
+        {
+            return Ok(Some(Page { rows, scanned: self.scanned + scanner.scanned, total: self.total }));
+        }
         for _ in 0..SCANS_PER_PAGE {
             let Some(scanner) = &mut self.scanner else { break };
             match scanner.next().await? {
                 Some(redis_keys) => self.collect_keys(redis_keys).await?,
                 None if self.found.is_empty() => {
+                    if let Some(rows) = self.events.finish(&scanner.conn, &mut self.waiting).await? {
+                        return Ok(Some(Page { rows, scanned: self.scanned + scanner.scanned, total: self.total }));
+                    }
                     (self.scanner, self.scanned) = (None, self.scanned + scanner.scanned);
                     return Ok(Some(Page { rows: Vec::new(), scanned: self.scanned, total: self.total }));
                 }
@@ -86,7 +101,9 @@ impl KeyScan {
     async fn read_page(&mut self) -> Result<Option<Page<Key>>, Error> {
         let Some(scanner) = &self.scanner else { return Ok(None) };
         let rows = read(&scanner.conn, &mut self.waiting, &self.found).await?;
+        let rows = self.events.complete(&scanner.conn, rows).await?;
         self.found.clear();
+        self.is_job_ids_turn = true;
         Ok(Some(Page { rows, scanned: self.scanned + scanner.scanned, total: self.total }))
     }
 
@@ -106,7 +123,7 @@ impl KeyScan {
     fn pattern(&self) -> String {
         match &self.queue {
             Some(queue) if queue.contains(':') => format!("{}:d[en]:*", escape_glob(queue)),
-            Some(queue) => format!("*:{}:d[en]:*", escape_glob(queue)),
+            Some(queue) => format!("*:{}:[dmi][end]*", escape_glob(queue)),
             None => KEYS_AND_QUEUES.to_owned(),
         }
     }
@@ -134,7 +151,7 @@ impl KeyScan {
         let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
         for base in queues {
             let keyspace = Keyspace::new(&base);
-            for key in events::recent_keys(&conn, &keyspace).await? {
+            for key in self.events.add_queue(&conn, &keyspace).await? {
                 self.add_key(&keyspace, &key);
             }
             self.queues.insert(base, true);
@@ -170,6 +187,7 @@ impl KeyScan {
             self.reported.remove(&self.hasher.hash_one((&key_ref.keyspace, key_ref.key.as_str())));
         }
         self.queues.clear();
+        self.events.restart();
         (self.pending, self.scanner, self.scanned) = (None, None, 0);
     }
 
@@ -188,5 +206,9 @@ impl Pages<Key> for KeyScan {
             self.restart();
         }
         page
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        self.events.omissions().collect()
     }
 }

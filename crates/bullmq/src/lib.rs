@@ -8,6 +8,7 @@ mod add;
 mod address;
 mod adds;
 mod atomic;
+mod blockers;
 mod budget;
 mod bull;
 mod cache;
@@ -21,7 +22,9 @@ mod decide;
 mod describe;
 mod detail;
 mod discovery;
+mod duplicates;
 mod error;
+mod event_scan;
 mod events;
 mod fields;
 mod flavor;
@@ -31,6 +34,7 @@ mod key_scan;
 mod keyspace;
 mod links;
 mod logs;
+mod lookup;
 mod metrics;
 mod monitor;
 mod owners;
@@ -38,12 +42,14 @@ mod queues;
 mod ranges;
 mod redirect;
 mod release;
+mod renewals;
 mod replay;
 mod scan;
 mod schedules;
 mod script;
 mod sentinel;
 mod servers;
+mod snapshot;
 mod socket;
 mod state;
 mod topology;
@@ -56,12 +62,10 @@ pub use address::{Endpoint, Login, Settings};
 use crate::connection::Connection;
 use crate::detail::Scope;
 use crate::discovery::Discovery;
-use crate::owners::KeyRef;
 use crate::servers::Servers;
-use crate::waiting::WaitingJobs;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job,
-    JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, MinuteCount, NewJob, Outcome, Owner, Pages,
+    JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob, Outcome, Pages,
     Queue, QueueName, Schedule, async_trait,
 };
 use redis::Pipeline;
@@ -163,21 +167,15 @@ impl Backend for BullMq {
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
-        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
-        let refs = [KeyRef { keyspace, key: key.to_owned() }];
-        Ok(owners::read(&conn, &mut WaitingJobs::default(), &refs).await?.pop())
+        lookup::find(&self.servers, queue, KeyKind::Key, key).await
     }
 
     async fn job_id(&self, queue: &str, id: &str) -> Result<Option<Key>, Error> {
-        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
-        let Some(JobDetail { job, .. }) = detail::read(&conn, &keyspace, id, Scope::Relative).await? else {
-            return Ok(None);
-        };
-        Ok(Some(Key::job_id(job.queue.clone(), Owner::from(&job), now(&conn).await?)))
+        lookup::find(&self.servers, queue, KeyKind::JobId, id).await
     }
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
-        release::refresh(&self.servers, keys).await
+        lookup::refresh(&self.servers, keys).await
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {

@@ -1,14 +1,18 @@
-//! Reads deduplication keys with their owners' states. Each key is read in one `MULTI`, so the result is consistent.
+//! Reads deduplication keys and job IDs with their owners' states.
 
+use crate::blockers;
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
+use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
-use crate::state;
+use crate::snapshot::{self, Lists, Snapshot, Target, Unlisted};
 use crate::value::{list, number, text, time_ms};
+use crate::version::Version;
 use crate::waiting::WaitingJobs;
 use onceover_backend::budget::batches;
 use onceover_backend::{Dedup, Error, ErrorKind, JobState, Key, Owner};
-use redis::{Pipeline, Value};
+use redis::Pipeline;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Rows read per round trip. Redis serves no other client meanwhile.
 pub const BATCH_SIZE: usize = 50;
@@ -16,6 +20,10 @@ pub const BATCH_SIZE: usize = 50;
 const RETRIES_MAX: usize = 5;
 /// How often the text of a key appears in the commands that read it and in their responses.
 const KEY_COPIES: usize = 4;
+/// How often a job's ID does.
+const ID_COPIES: usize = 12;
+/// If more owners in one queue may be waiting, reading its lists once is cheaper than searching them for each.
+const SEARCHES_MAX: usize = 10;
 
 /// Identifies a deduplication key in a queue.
 #[derive(Clone, Debug)]
@@ -24,48 +32,140 @@ pub struct KeyRef {
     pub key: String,
 }
 
-/// The result of one atomic read of a key.
-#[derive(Debug)]
-enum Snapshot {
-    Complete(Key),
-    /// The key has no owner and no deferred add.
-    Free,
-    /// The owner has changed: the new owner's ID, and the time of the read.
-    OwnerChanged(String, i64),
-    /// The owner is neither active nor in a sorted set, so it is waiting or in no list.
-    Unlisted(Key),
-}
-
-/// Reads keys, omitting those with no owner and no deferred add.
+/// Reads keys, omitting those with no owner and no deferred add. Flows are searched only as far as [`blockers::QUICK`] allows.
 pub async fn read(conn: &Connection, waiting: &mut WaitingJobs, refs: &[KeyRef]) -> Result<Vec<Key>, Error> {
-    let mut found = Vec::new();
-    let mut unlisted = Vec::new();
+    let (mut reader, mut unlisted) = (Reader { conn, waiting, found: Vec::new() }, Vec::new());
     for batch in key_batches(conn, refs, |key_ref| &key_ref.key).await? {
-        let mut held = read_owner_ids(conn, batch, &mut found).await?;
-        for attempt in 0.. {
-            let snapshots = read_snapshots(conn, &held).await?;
-            let mut changed = Vec::new();
-            for ((key_ref, _), snapshot) in held.into_iter().zip(snapshots) {
+        let mut held = read_owner_ids(conn, batch, &mut reader.found).await?;
+        for attempt in 0..=RETRIES_MAX {
+            let snapshots = snapshot::read(conn, &held, Lists::Skip).await?;
+            for (target, snapshot) in std::mem::take(&mut held).into_iter().zip(snapshots) {
                 match snapshot {
-                    Snapshot::Complete(key) => found.push(key),
-                    Snapshot::Free => {}
-                    Snapshot::Unlisted(key) => unlisted.push((key_ref, key)),
-                    // The owner changes faster than it can be read, so the newest one was only just added.
-                    Snapshot::OwnerChanged(owner, now) if attempt == RETRIES_MAX => {
-                        found.push(just_added(&key_ref, owner, now))
-                    }
-                    Snapshot::OwnerChanged(owner, _) => changed.push((key_ref, owner)),
+                    Snapshot::OwnerChanged(owner, _) if attempt < RETRIES_MAX => held.push(Target { owner, ..target }),
+                    snapshot => unlisted.extend(reader.accept(target, snapshot)),
                 }
             }
-            if changed.is_empty() {
-                break;
-            }
-            held = changed;
         }
     }
-    find_in_lists(conn, waiting, unlisted, &mut found).await?;
+    let mut found = reader.finish(unlisted).await?;
     read_options(conn, &mut found).await?;
+    mark_healing(conn, &mut found).await?;
     Ok(found)
+}
+
+/// Reads the jobs that hold job IDs, in any state, omitting the IDs that are free.
+pub async fn read_job_ids(
+    conn: &Connection,
+    waiting: &mut WaitingJobs,
+    keyspace: &Keyspace,
+    ids: &[String],
+) -> Result<Vec<Key>, Error> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let targets: Vec<Target> =
+        ids.iter().map(|id| Target { keyspace: keyspace.clone(), key: None, owner: id.clone() }).collect();
+    let mut reader = Reader { conn, waiting, found: Vec::new() };
+    let unlisted = reader.read(targets, Lists::Skip).await?;
+    reader.finish(unlisted).await
+}
+
+/// Reads the job that holds one job ID.
+pub async fn read_job_id(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<Option<Key>, Error> {
+    Ok(read_job_ids(conn, &mut WaitingJobs::default(), keyspace, &[id.to_owned()]).await?.pop())
+}
+
+/// Collects the rows whose owner's state is certain.
+struct Reader<'a> {
+    conn: &'a Connection,
+    waiting: &'a mut WaitingJobs,
+    found: Vec<Key>,
+}
+
+type Pending = (Target, Unlisted);
+
+impl Reader<'_> {
+    /// Keeps the row of a snapshot, or returns it if its owner has yet to be found.
+    fn accept(&mut self, target: Target, snapshot: Snapshot) -> Option<Pending> {
+        match snapshot {
+            Snapshot::Complete(key) => self.found.push(key),
+            Snapshot::Free => {}
+            // The owner changes faster than it can be read, so the newest one was only just added.
+            Snapshot::OwnerChanged(owner, now) => {
+                let owner = Some(Owner::new(owner, JobState::Waiting));
+                self.found.push(Key::new(target.keyspace.queue(), target.key.unwrap_or_default(), owner, now));
+            }
+            Snapshot::Unlisted(unlisted) => return Some((target, unlisted)),
+        }
+        None
+    }
+
+    fn accept_as_waiting(&mut self, mut key: Key) {
+        key.owner.iter_mut().for_each(|owner| owner.state = JobState::Waiting);
+        self.found.push(key);
+    }
+
+    async fn read(&mut self, targets: Vec<Target>, lists: Lists) -> Result<Vec<Pending>, Error> {
+        let mut pending = Vec::new();
+        if targets.is_empty() {
+            return Ok(pending);
+        }
+        let bytes =
+            |target: &Target| KEY_COPIES * target.key.as_ref().map_or(0, String::len) + ID_COPIES * target.owner.len();
+        let budget = self.conn.headroom().await?.budget();
+        for batch in batches(&targets, BATCH_SIZE, budget, bytes) {
+            for (target, snapshot) in batch.iter().zip(snapshot::read(self.conn, batch, lists).await?) {
+                pending.extend(self.accept(target.clone(), snapshot));
+            }
+        }
+        Ok(pending)
+    }
+
+    /// Accepts the owners that were seen waiting, and returns the others.
+    fn remove_waiting(&mut self, pending: Vec<Pending>) -> Vec<Pending> {
+        let (waiting, others): (Vec<_>, Vec<_>) =
+            pending.into_iter().partition(|(target, _)| self.waiting.contains(&target.keyspace, &target.owner));
+        waiting.into_iter().for_each(|(_, unlisted)| self.accept_as_waiting(unlisted.key));
+        others
+    }
+
+    /// Looks for the remaining owners in the waiting lists, and returns all rows. Having seen a job there at any time is enough to
+    /// call it waiting. Calling it lost takes proof, because that makes its key stuck.
+    async fn finish(mut self, pending: Vec<Pending>) -> Result<Vec<Key>, Error> {
+        let mut per_queue: BTreeMap<Keyspace, usize> = BTreeMap::new();
+        pending.iter().for_each(|(target, _)| *per_queue.entry(target.keyspace.clone()).or_default() += 1);
+        for (keyspace, owners) in per_queue {
+            if owners > SEARCHES_MAX && !self.waiting.knows(&keyspace) {
+                self.waiting.load(self.conn, &keyspace).await?;
+            }
+        }
+        let targets = self.remove_waiting(pending).into_iter().map(|(target, _)| target).collect();
+        let in_long_lists = self.read(targets, Lists::Search).await?;
+        self.search_long_lists(in_long_lists).await?;
+        blockers::find(self.conn, &mut self.found, blockers::QUICK).await?;
+        Ok(self.found)
+    }
+
+    /// Reads lists that are too long for a transaction between two snapshots. A job that they lack is lost if it has not moved.
+    async fn search_long_lists(&mut self, pending: Vec<Pending>) -> Result<(), Error> {
+        let queues: BTreeSet<Keyspace> = pending.iter().map(|(target, _)| target.keyspace.clone()).collect();
+        for keyspace in queues {
+            self.waiting.load(self.conn, &keyspace).await?;
+        }
+        let (mut targets, mut before) = (Vec::new(), BTreeMap::new());
+        for (target, unlisted) in self.remove_waiting(pending) {
+            before.insert((target.keyspace.clone(), target.owner.clone()), unlisted.fingerprint);
+            targets.push(target);
+        }
+        for (target, after) in self.read(targets, Lists::Search).await? {
+            if before.get(&(target.keyspace, target.owner)) == Some(&after.fingerprint) {
+                self.found.push(after.key);
+            } else {
+                self.accept_as_waiting(after.key);
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Splits keys into batches that fit into one round trip. A key can be as long as a payload.
@@ -96,12 +196,32 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
     Ok(())
 }
 
+/// Marks the keys that the queue's version of BullMQ frees on the next add.
+async fn mark_healing(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
+    let mut orphans: BTreeMap<Keyspace, Vec<&mut Key>> = BTreeMap::new();
+    for key in keys {
+        if key.ttl_ms.is_none() && key.owner.as_ref().is_some_and(|owner| owner.state == JobState::Gone) {
+            orphans.entry(Keyspace::from(&key.queue)).or_default().push(key);
+        }
+    }
+    let queues: Vec<Keyspace> = orphans.keys().cloned().collect();
+    for batch in queues.chunks(BATCH_SIZE) {
+        let mut commands = Pipeline::new();
+        for keyspace in batch {
+            commands.cmd("HMGET").arg(keyspace.key("meta")).arg("version");
+        }
+        for (keyspace, response) in batch.iter().zip(conn.query(&commands).await?) {
+            let version = Version::parse(list(&response).first().and_then(text).as_deref());
+            // BullMQ also records its version in a Bull queue that it has merely opened.
+            let heals = version.frees_orphaned_keys() && flavor::of(conn, keyspace).await? == Flavor::BullMq;
+            orphans.remove(keyspace).into_iter().flatten().for_each(|key| key.heals_on_next_add = heals);
+        }
+    }
+    Ok(())
+}
+
 /// Returns the held keys with their owners' IDs. Free keys that have a deferred add are appended to `found`.
-async fn read_owner_ids(
-    conn: &Connection,
-    refs: &[KeyRef],
-    found: &mut Vec<Key>,
-) -> Result<Vec<(KeyRef, String)>, Error> {
+async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>) -> Result<Vec<Target>, Error> {
     let mut commands = Pipeline::new();
     for key_ref in refs {
         commands.cmd("GET").arg(key_ref.keyspace.dedup_key(&key_ref.key));
@@ -111,82 +231,16 @@ async fn read_owner_ids(
     let responses = conn.query(&commands).await?;
     let now = responses.last().map_or(0, time_ms);
     let mut held = Vec::new();
-    for (key_ref, responses) in refs.iter().zip(responses.chunks(2)) {
+    for (KeyRef { keyspace, key }, responses) in refs.iter().zip(responses.chunks(2)) {
         match text(&responses[0]) {
-            Some(owner) => held.push((key_ref.clone(), owner)),
-            None if number(&responses[1]) == Some(1) => found.push(build_key(key_ref, None, None, true, now)),
+            Some(owner) => held.push(Target { keyspace: keyspace.clone(), key: Some(key.clone()), owner }),
+            None if number(&responses[1]) == Some(1) => {
+                found.push(Key { has_deferred_add: true, ..Key::new(keyspace.queue(), key.clone(), None, now) });
+            }
             None => {}
         }
     }
     Ok(held)
-}
-
-async fn read_snapshots(conn: &Connection, held: &[(KeyRef, String)]) -> Result<Vec<Snapshot>, Error> {
-    let mut commands = Pipeline::new();
-    let mut length = 0;
-    for (key_ref, owner) in held {
-        push_commands(&mut commands, key_ref, owner);
-        length = if length == 0 { commands.len() } else { length };
-    }
-    if held.is_empty() {
-        return Ok(Vec::new());
-    }
-    commands.cmd("TIME");
-    let responses = crate::atomic::query(conn, &commands).await?;
-    let now = responses.last().map_or(0, time_ms);
-    Ok(held
-        .iter()
-        .zip(responses.chunks(length))
-        .map(|((key_ref, owner), responses)| parse_snapshot(key_ref, owner, list(&responses[length - 1]), now))
-        .collect())
-}
-
-/// Appends a transaction that reads a key and its owner. The response to its `EXEC` contains all results.
-pub fn push_commands(commands: &mut Pipeline, key_ref: &KeyRef, owner: &str) {
-    let (keyspace, job) = (&key_ref.keyspace, key_ref.keyspace.key(owner));
-    commands.cmd("MULTI");
-    commands.cmd("GET").arg(keyspace.dedup_key(&key_ref.key));
-    commands.cmd("PTTL").arg(keyspace.dedup_key(&key_ref.key));
-    commands.cmd("EXISTS").arg(keyspace.deferred_key(&key_ref.key));
-    commands.cmd("EXISTS").arg(&job);
-    commands.cmd("HMGET").arg(&job).arg(&["deid", "gid", "timestamp", "finishedOn"]);
-    state::push_commands(commands, keyspace, owner);
-    commands.cmd("EXEC");
-}
-
-fn parse_snapshot(key_ref: &KeyRef, owner: &str, results: &[Value], now: i64) -> Snapshot {
-    let [current_owner, ttl, has_deferred_add, exists, job, status @ ..] = results else { return Snapshot::Free };
-    let has_deferred_add = number(has_deferred_add) == Some(1);
-    match text(current_owner) {
-        Some(current_owner) if current_owner == owner => {}
-        Some(other) => return Snapshot::OwnerChanged(other, now),
-        None if has_deferred_add => return Snapshot::Complete(build_key(key_ref, None, None, true, now)),
-        None => return Snapshot::Free,
-    }
-    let job: Vec<Option<String>> = list(job).iter().map(text).collect();
-    let [job_key, group, added, finished] = &job[..] else { return Snapshot::Free };
-    let status = state::parse(status);
-    let state = match status.state {
-        _ if number(exists) == Some(0) => Some(JobState::Gone),
-        _ if job_key.as_deref() != Some(&key_ref.key) => Some(JobState::OtherJob),
-        // Jobs in a group wait in separate lists.
-        None if group.is_some() => Some(JobState::Waiting),
-        state => state,
-    };
-    let owner = Owner {
-        id: owner.to_owned(),
-        state: state.unwrap_or(JobState::InNoList),
-        version: job_version(added.as_deref(), finished.as_deref()),
-        abandoned: state == Some(JobState::Active) && !status.is_locked,
-        added_at: added.as_ref().and_then(|added| added.parse().ok()),
-        runs_at: status.runs_at,
-        finished_at: finished.as_ref().and_then(|finished| finished.parse().ok()),
-        dedup: None,
-        blocked_by: None,
-    };
-    let ttl_ms = number(ttl).and_then(|ttl| u64::try_from(ttl).ok());
-    let key = build_key(key_ref, Some(owner), ttl_ms, has_deferred_add, now);
-    if state.is_some() { Snapshot::Complete(key) } else { Snapshot::Unlisted(key) }
 }
 
 /// Returns a token that changes when the job finishes, is retried, or its ID is reused.
@@ -201,64 +255,4 @@ fn parse_dedup(options: &str) -> Option<Dedup> {
     let flag = |name: &str| dedup[name] == true;
     let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
     Some(Dedup { ttl_ms, extend: flag("extend"), replace: flag("replace"), keep_last: flag("keepLastIfActive") })
-}
-
-/// Searches the waiting lists for owners whose state is still unknown.
-async fn find_in_lists(
-    conn: &Connection,
-    waiting: &mut WaitingJobs,
-    unlisted: Vec<(KeyRef, Key)>,
-    found: &mut Vec<Key>,
-) -> Result<(), Error> {
-    let mut missing = Vec::new();
-    for (key_ref, mut key) in unlisted {
-        let Some(owner) = &mut key.owner else { continue };
-        if waiting.contains(conn, &key_ref.keyspace, &owner.id).await? {
-            owner.state = JobState::Waiting;
-            found.push(key);
-        } else {
-            missing.push((key_ref, owner.id.clone()));
-        }
-    }
-    missing.iter().for_each(|(key_ref, _)| waiting.invalidate(&key_ref.keyspace));
-    for batch in key_batches(conn, &missing, |(key_ref, _)| &key_ref.key).await? {
-        recheck_missing(conn, waiting, batch, found).await?;
-    }
-    Ok(())
-}
-
-/// Reads missing owners once more, because a job can change state between two reads and be missed by both.
-async fn recheck_missing(
-    conn: &Connection,
-    waiting: &mut WaitingJobs,
-    missing: &[(KeyRef, String)],
-    found: &mut Vec<Key>,
-) -> Result<(), Error> {
-    for (key_ref, owner) in missing {
-        waiting.contains(conn, &key_ref.keyspace, owner).await?;
-    }
-    for ((key_ref, _), snapshot) in missing.iter().zip(read_snapshots(conn, missing).await?) {
-        match snapshot {
-            Snapshot::Unlisted(mut key) => {
-                if let Some(owner) = &mut key.owner
-                    && waiting.contains(conn, &key_ref.keyspace, &owner.id).await?
-                {
-                    owner.state = JobState::Waiting;
-                }
-                found.push(key);
-            }
-            Snapshot::Complete(key) => found.push(key),
-            Snapshot::OwnerChanged(owner, now) => found.push(just_added(key_ref, owner, now)),
-            Snapshot::Free => {}
-        }
-    }
-    Ok(())
-}
-
-fn just_added(key_ref: &KeyRef, owner: String, now: i64) -> Key {
-    build_key(key_ref, Some(Owner::new(owner, JobState::Waiting)), None, false, now)
-}
-
-fn build_key(key_ref: &KeyRef, owner: Option<Owner>, ttl_ms: Option<u64>, has_deferred_add: bool, read_at: i64) -> Key {
-    Key { ttl_ms, has_deferred_add, ..Key::new(key_ref.keyspace.queue(), key_ref.key.clone(), owner, read_at) }
 }

@@ -40,10 +40,15 @@ pub fn parse(responses: &[Value]) -> Status {
     let [lock, active, sets @ ..] = responses else {
         return Status { state: None, runs_at: None, is_locked: false };
     };
-    let in_set = SETS.iter().zip(sets).find(|(_, score)| is_present(score));
-    let state = in_set.map(|((_, state), _)| *state).or_else(|| is_present(active).then_some(JobState::Active));
-    let score = in_set.filter(|((_, state), _)| *state == JobState::Delayed).and_then(|(_, score)| text(score));
-    Status { state, runs_at: score.as_deref().and_then(delayed_until), is_locked: number(lock) == Some(1) }
+    let scores = SETS.iter().zip(sets).filter_map(|((_, state), score)| Some((*state, text(score)?.parse().ok()?)));
+    let (unfinished, finished): (Vec<(JobState, f64)>, Vec<_>) = scores.partition(|(state, _)| state.is_unfinished());
+    // If a finished job's hash is deleted, its entry remains, and a new job can reuse the ID. The score is the time of the finish.
+    let newest_finished = finished.into_iter().max_by(|a, b| a.1.total_cmp(&b.1));
+    let found =
+        is_present(active).then_some((JobState::Active, 0.0)).or(unfinished.first().copied()).or(newest_finished);
+    let runs_at =
+        found.filter(|(state, _)| *state == JobState::Delayed).map(|(_, score)| (score / DELAYED_SCALE) as i64);
+    Status { state: found.map(|(state, _)| state), runs_at, is_locked: number(lock) == Some(1) }
 }
 
 /// Extracts the timestamp from a delayed job's score.

@@ -10,11 +10,13 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
 /// Entries per read, which takes about 0.1ms.
-const CHUNK_SIZE: isize = 1_000;
+const CHUNK_SIZE: usize = 1_000;
 /// Overlap between chunks, because entries shift when the list shrinks during the read.
-const OVERLAP: isize = 100;
+const OVERLAP: usize = 100;
+/// How often one list is read again from an earlier position, because more than [`OVERLAP`] entries were removed from it.
+const REWINDS_MAX: usize = 100;
 /// The lists of waiting jobs. BullMQ 4 and 5 use `paused` while the queue is paused.
-const LISTS: [&str; 2] = ["wait", "paused"];
+pub const LISTS: [&str; 2] = ["wait", "paused"];
 
 /// A cache of the jobs that were seen waiting, by queue.
 #[derive(Default)]
@@ -25,16 +27,14 @@ pub struct WaitingJobs {
 }
 
 impl WaitingJobs {
-    /// Returns whether a job is waiting, or was when its queue was read. Newer jobs are searched for at both ends of
-    /// the lists.
-    pub async fn contains(&mut self, conn: &Connection, keyspace: &Keyspace, job: &str) -> Result<bool, Error> {
-        let id = self.hasher.hash_one(job.as_bytes());
-        match self.queues.get(keyspace) {
-            Some(ids) if ids.contains(&id) => return Ok(true),
-            Some(_) => self.read_ends(conn, keyspace).await?,
-            None => self.read_all(conn, keyspace).await?,
-        }
-        Ok(self.queues.get(keyspace).is_some_and(|ids| ids.contains(&id)))
+    /// Returns whether a job was seen waiting. `false` proves nothing.
+    pub fn contains(&self, keyspace: &Keyspace, job: &str) -> bool {
+        self.queues.get(keyspace).is_some_and(|ids| ids.contains(&self.hasher.hash_one(job.as_bytes())))
+    }
+
+    /// Returns whether anything is cached for a queue.
+    pub fn knows(&self, keyspace: &Keyspace) -> bool {
+        self.queues.contains_key(keyspace)
     }
 
     /// Records a job as waiting without reading the lists.
@@ -42,44 +42,37 @@ impl WaitingJobs {
         self.queues.entry(keyspace.clone()).or_default().insert(self.hasher.hash_one(job.as_bytes()));
     }
 
-    /// Discards a queue's cached IDs, so that the next lookup reads its lists again.
-    pub fn invalidate(&mut self, keyspace: &Keyspace) {
+    /// Replaces a queue's cached IDs with those in its lists. This finds every job that stays in one list throughout.
+    pub async fn load(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {
         self.queues.remove(keyspace);
-    }
-
-    async fn read_all(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {
+        let mut ids = HashSet::new();
         for name in LISTS {
-            let mut from = 0;
-            while self.read(conn, keyspace, &[(name, from, from + CHUNK_SIZE - 1)]).await? == CHUNK_SIZE as usize {
-                from += CHUNK_SIZE - OVERLAP;
+            let (mut from, mut rewinds) = (0, 0);
+            loop {
+                let chunk = self.read(conn, &keyspace.key(name), from).await?;
+                let may_have_skipped = from > 0 && chunk.first().is_none_or(|first| !ids.contains(first));
+                ids.extend(chunk.iter().copied());
+                if may_have_skipped && rewinds < REWINDS_MAX {
+                    (from, rewinds) = (from - (CHUNK_SIZE - OVERLAP), rewinds + 1);
+                } else if chunk.len() == CHUNK_SIZE {
+                    from += CHUNK_SIZE - OVERLAP;
+                } else {
+                    break;
+                }
             }
         }
+        self.queues.insert(keyspace.clone(), ids);
         Ok(())
     }
 
-    async fn read_ends(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {
-        let ends = LISTS.map(|name| [(name, 0, CHUNK_SIZE - 1), (name, -CHUNK_SIZE, -1)]);
-        self.read(conn, keyspace, ends.as_flattened()).await?;
-        Ok(())
-    }
-
-    /// Reads inclusive ranges of lists into the cache, and returns the number of entries read.
-    async fn read(
-        &mut self,
-        conn: &Connection,
-        keyspace: &Keyspace,
-        ranges: &[(&str, isize, isize)],
-    ) -> Result<usize, Error> {
-        let mut commands = Pipeline::new();
-        for (name, from, to) in ranges {
-            commands.cmd("LRANGE").arg(keyspace.key(name)).arg(from).arg(to);
-        }
-        let responses = conn.query(&commands).await?;
-        let ids = self.queues.entry(keyspace.clone()).or_default();
-        ids.extend(responses.iter().flat_map(list).filter_map(|job| match job {
+    async fn read(&self, conn: &Connection, redis_key: &str, from: usize) -> Result<Vec<u64>, Error> {
+        let mut command = Pipeline::new();
+        command.cmd("LRANGE").arg(redis_key).arg(from).arg(from + CHUNK_SIZE - 1);
+        let response = conn.query(&command).await?.pop().unwrap_or_default();
+        let hash = |job: &Value| match job {
             Value::BulkString(id) => Some(self.hasher.hash_one(&id[..])),
             _ => None,
-        }));
-        Ok(responses.iter().map(|response| list(response).len()).sum())
+        };
+        Ok(list(&response).iter().filter_map(hash).collect())
     }
 }

@@ -1,8 +1,8 @@
 //! Finds keys through the jobs that hold them. bunqueue cannot list keys, but a key never outlives its job, so scanning the
 //! unfinished jobs finds them all.
 
-use onceover_backend::{Error, JobState, Key, Owner, Page, Pages, QueueName, async_trait};
-use onceover_client::{Client, JobList, Row, parse};
+use onceover_backend::{Error, JobState, Key, KeyKind, Owner, Page, Pages, QueueName, async_trait};
+use onceover_client::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
 use serde_json::json;
 use std::collections::{HashSet, VecDeque};
 
@@ -85,7 +85,10 @@ impl KeyPages {
                 Some(id) => self.client.row(&id).await?,
                 None => None,
             };
-            keys.extend(owner.and_then(|owner| held_key(&owner, key, now)));
+            if let Some(mut key) = owner.and_then(|owner| held_key(&owner, key, now)) {
+                self.client.find_blocker(&mut key, DEPENDENCIES_MAX).await?;
+                keys.push(key);
+            }
         }
         self.returned.extend(names);
         self.jobs.clear();
@@ -94,10 +97,36 @@ impl KeyPages {
 }
 
 /// Returns a key with its current owner, or `None` if the key is free.
-pub async fn find(client: &Client, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+pub async fn find(client: &Client, queue: &str, key: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
     let Some(id) = owner_id(client, queue, key).await? else { return Ok(None) };
     let Some(owner) = client.row(&id).await? else { return Ok(None) };
-    Ok(held_key(&owner, key, client.now().await?))
+    let Some(mut key) = held_key(&owner, key, client.now().await?) else { return Ok(None) };
+    client.find_blocker(&mut key, dependencies_max).await?;
+    Ok(Some(key))
+}
+
+/// Reads keys and job IDs again, and returns them in the same order.
+pub async fn refresh(client: &Client, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+    let mut fresh = Vec::with_capacity(keys.len());
+    for key in keys {
+        fresh.push(match key.kind {
+            KeyKind::Key => find(client, &key.queue.name, &key.key, refresh_limit(key)).await?,
+            KeyKind::JobId => client.job_id(&key.key, refresh_limit(key)).await?,
+        });
+    }
+    Ok(fresh)
+}
+
+/// Returns the key of a job if the server confirms that the job holds it. A job's record keeps its key after the key has expired or
+/// been released.
+pub async fn confirm(client: &Client, row: &Row, now: i64) -> Result<Option<Key>, Error> {
+    let Some(mut key) = row.job.key.as_deref().and_then(|key| held_key(row, key, now)) else { return Ok(None) };
+    if owner_id(client, &key.queue.name, &key.key).await?.as_ref() != Some(&row.job.id) {
+        return Ok(None);
+    }
+    let dependencies_max = refresh_limit(&key);
+    client.find_blocker(&mut key, dependencies_max).await?;
+    Ok(Some(key))
 }
 
 async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
@@ -111,7 +140,7 @@ fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
 }
 
 /// Describes `key` as held by a job at time `now`. The TTL counts from the job's creation, since extensions are not reported.
-pub fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
+fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
     let expires_at = job.added_at.zip(dedup.ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
     let owner = Owner {
         version: job.added_at.unwrap_or_default().to_string(),
@@ -122,7 +151,7 @@ pub fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
     };
     Key {
         ttl_ms: expires_at.map(|expires_at| u64::try_from(expires_at - now).unwrap_or(0)),
-        is_ttl_minimum: expires_at.is_some() && dedup.extend,
+        is_ttl_minimum: expires_at.is_some_and(|expires_at| dedup.extend || expires_at < now),
         ..Key::new(job.queue.clone(), key, Some(owner), now)
     }
 }

@@ -12,7 +12,7 @@ use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail,
     JobField, JobsQuery, Key, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
 };
-use onceover_client::{Client, protocol_capabilities, single_page};
+use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities, single_page};
 
 const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
@@ -57,11 +57,15 @@ impl Backend for Bunqueue {
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
-        keys::find(&self.client, queue, key).await
+        keys::find(&self.client, queue, key, DEPENDENCIES_MAX).await
+    }
+
+    async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+        keys::refresh(&self.client, keys).await
     }
 
     async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>, Error> {
-        self.client.job_id(id).await
+        self.client.job_id(id, DEPENDENCIES_MAX).await
     }
 
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
@@ -79,7 +83,7 @@ impl Backend for Bunqueue {
                     // A cached owner would hide that its ID was reused.
                     self.client.evict(&owner.id);
                 }
-                let current = self.key(&key.queue.name, &key.key).await?;
+                let current = keys::find(&self.client, &key.queue.name, &key.key, 0).await?;
                 outcomes.push(self.client.release(key, current).await?);
             }
             Ok(())

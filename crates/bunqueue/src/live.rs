@@ -1,7 +1,7 @@
 //! Reports adds as they happen. bunqueue keeps no add log, but sends a queue's subscribers the ID of the job that each add created
 //! or matched.
 
-use crate::keys::key_of_job;
+use crate::keys;
 use onceover_backend::{Add, Decision, Error, ErrorKind, Omission, Page, Pages, QueueName, async_trait};
 use onceover_client::{Client, Subscription};
 use std::collections::{BTreeMap, BTreeSet};
@@ -86,7 +86,7 @@ impl LiveAdds {
             self.client.evict(id);
         }
         let Some(row) = self.client.row(id).await? else { return Ok(0) };
-        add.held_key = row.job.key.as_deref().map(|key| key_of_job(&row, key, add.at));
+        add.held_key = keys::confirm(&self.client, &row, add.at).await?;
         add.key = row.job.key;
         if add.decision == Decision::Created {
             (add.name, add.data) = (Some(row.job.name), Some(row.job.data));

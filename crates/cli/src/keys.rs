@@ -1,13 +1,20 @@
-//! `onceoverd keys`: lists held keys, stuck keys first.
+//! `onceoverd keys`: lists held keys and blocking job IDs, stuck ones first.
 
 use crate::listing::Listing;
-use crate::{note, progress, scan_progress};
-use onceover_backend::{Backend, Error, Key};
+use crate::{FAILURE, note, progress, scan_progress};
+use onceover_args::client::KeysOptions;
+use onceover_backend::{Backend, Error, Key, KeyKind, StuckReason, Verdict};
 use onceover_inspect::text::key::{holder, summary, time_left};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
+use std::time::{Duration, Instant};
 
-/// A key in `--json` output. Scripts rely on these field names.
+/// The exit code of `--check` if anything is stuck.
+const STUCK: u8 = 3;
+/// The progress line counts all rows so far, so it is not rebuilt for every page.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A row in `--json` output. Scripts rely on these field names.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Line<'a> {
@@ -18,46 +25,90 @@ struct Line<'a> {
     owner_state: Option<&'a str>,
     ttl_ms: Option<u64>,
     verdict: &'a str,
+    kind: &'a str,
+    stuck: bool,
+    #[serde(flatten)]
+    ignored: Option<IgnoredAdds>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    renewed_for_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    blocked_by: Option<BlockedBy<'a>>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    ttl_is_minimum: bool,
 }
 
-pub async fn list(backend: &dyn Backend, queue: Option<&str>, stuck_only: bool, json: bool) -> Result<u8, Error> {
-    let mut keys = Vec::new();
-    let mut pages = Listing::new(backend, queue, "key", backend.keys(queue));
+/// The fields that only job IDs have.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct IgnoredAdds {
+    ignored_adds: Option<u64>,
+    ignored_adds_is_minimum: bool,
+}
+
+#[derive(Serialize)]
+struct BlockedBy<'a> {
+    prefix: Option<&'a str>,
+    queue: &'a str,
+    id: &'a str,
+    state: &'a str,
+    depth: u32,
+}
+
+pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Error> {
+    let &KeysOptions { ref queue, stuck_only, stray_only, check, json } = options;
+    let is_selected = |key: &Key| (!stuck_only || key.is_stuck()) && (!stray_only || key.verdict() == Verdict::Stray);
+    // These rows need no sorting, so scripts get them without waiting for the scan to finish.
+    let is_streamed = json && (stuck_only || stray_only);
+    let (mut keys, mut reported_at) = (Vec::new(), None::<Instant>);
+    let mut pages = Listing::new(backend, queue.as_deref(), "key", backend.keys(queue.as_deref()));
     while let Some(page) = pages.next().await? {
-        if json && stuck_only {
-            // Stuck keys need no sorting, so scripts get them without waiting for the scan to finish.
-            page.rows.iter().filter(|key| key.is_stuck()).for_each(print_json);
-            if terminal::is_closed() {
+        if is_streamed {
+            page.rows.iter().filter(|key| is_selected(key)).for_each(print_json);
+            if terminal::is_closed() && !check {
                 return Ok(0);
             }
         }
         keys.extend(page.rows);
-        progress(&format!("{} {}", scan_progress(page.scanned, page.total), summary(&keys)));
+        if reported_at.is_none_or(|at| at.elapsed() >= PROGRESS_INTERVAL) {
+            progress(&format!("{} {}", scan_progress(page.scanned, page.total), summary(&keys)));
+            reported_at = Some(Instant::now());
+        }
     }
     if keys.is_empty() {
-        note(&pages.empty_note(&backend.explain_empty(queue).await?));
+        note(&pages.empty_note(&backend.explain_empty(queue.as_deref()).await?));
         return Ok(pages.finish());
     }
-    if json && stuck_only {
-        return Ok(pages.finish());
-    }
-    keys.sort_by(|a, b| (a.verdict(), &a.queue, &a.key).cmp(&(b.verdict(), &b.queue, &b.key)));
-    let totals = summary(&keys);
-    if stuck_only {
-        keys.retain(|key| key.is_stuck());
-    }
-    match json {
-        true => keys.iter().for_each(print_json),
-        false if keys.is_empty() => {}
-        false => terminal::print_table(["KEY", "QUEUE", "TIME LEFT", "STATUS"], keys.iter().map(cells)),
+    if !is_streamed {
+        let mut rows: Vec<&Key> = keys.iter().filter(|key| is_selected(key)).collect();
+        rows.sort_by_key(|&key| (!key.is_stuck(), key.verdict(), &key.queue, &key.key));
+        match json {
+            true => rows.into_iter().for_each(print_json),
+            false if rows.is_empty() => {}
+            false => terminal::print_table(["KEY", "QUEUE", "TIME LEFT", "STATUS"], rows.into_iter().map(cells)),
+        }
     }
     if !terminal::is_closed() && !json {
-        terminal::note_wrapped(format!("{}: {totals}", backend.title()));
+        terminal::note_wrapped(format!("{}: {}", backend.title(), summary(&keys)));
     }
-    Ok(pages.finish())
+    let unchecked = keys.iter().filter_map(unchecked_note).inspect(|text| terminal::warn(text)).count();
+    Ok(match pages.finish() {
+        _ if check && keys.iter().any(Key::is_stuck) => STUCK,
+        _ if check && unchecked > 0 => FAILURE,
+        code => code,
+    })
+}
+
+/// Says that a row may be stuck although it is not listed as stuck.
+pub fn unchecked_note(key: &Key) -> Option<String> {
+    let owner = key.owner.as_ref().filter(|owner| owner.has_unchecked_dependencies)?;
+    Some(format!(
+        "Cannot tell whether {} in {} is stuck: some of the jobs that job {} waits for could not be checked.",
+        key.key, key.queue, owner.id
+    ))
 }
 
 fn print_json(key: &Key) {
+    let reason = key.stuck();
     terminal::print_json(&Line {
         prefix: key.queue.prefix.as_deref(),
         queue: &key.queue.name,
@@ -66,6 +117,21 @@ fn print_json(key: &Key) {
         owner_state: key.owner.as_ref().map(|owner| owner.state.as_str()),
         ttl_ms: key.ttl_ms,
         verdict: key.verdict().as_str(),
+        kind: key.kind.as_str(),
+        stuck: reason.is_some(),
+        ignored: (key.kind == KeyKind::JobId).then(|| IgnoredAdds {
+            ignored_adds: key.duplicates.map(|adds| adds.count),
+            ignored_adds_is_minimum: key.duplicates.is_some_and(|adds| adds.is_minimum),
+        }),
+        renewed_for_ms: if let Some(StuckReason::Renewed { for_ms }) = reason { Some(for_ms) } else { None },
+        blocked_by: key.owner.as_ref().and_then(|owner| owner.blocked_by.as_ref()).map(|job| BlockedBy {
+            prefix: job.queue.prefix.as_deref(),
+            queue: &job.queue.name,
+            id: &job.id,
+            state: job.state.as_str(),
+            depth: job.depth,
+        }),
+        ttl_is_minimum: key.is_ttl_minimum,
     });
 }
 

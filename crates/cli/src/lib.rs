@@ -51,9 +51,7 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
         Ok::<_, Error>(backend)
     };
     match operation {
-        Operation::Keys { queue, stuck_only, json } => {
-            keys::list(&connect().await?, queue.as_deref(), stuck_only, json).await
-        }
+        Operation::Keys(options) => keys::list(&connect().await?, &options).await,
         Operation::Adds { queue, follow, json } => adds::list(&connect().await?, queue.as_deref(), follow, json).await,
         Operation::Jobs { query, limit, json } => jobs::list(&connect().await?, query, limit, json).await,
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,

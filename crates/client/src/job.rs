@@ -4,7 +4,7 @@ use crate::Client;
 use crate::cache::{Row, unload, values};
 use crate::parse;
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Content, Error, JobDetail, JobField, JobState, Key, Owner};
+use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
 
 /// Both servers keep this many lines of a job's log by default.
@@ -43,14 +43,6 @@ impl Client {
         let Some(record) = self.record(id).await? else { return Ok(None) };
         self.cache_if_large(&record);
         Ok(Row::new(&record).map(Row::unloaded))
-    }
-
-    /// Returns the job that holds a job ID. IDs span queues, and a finished job gives up its ID to the next add.
-    pub async fn job_id(&self, id: &str) -> Result<Option<Key>, Error> {
-        let Some(Row { job, .. }) = self.row(id).await?.filter(|row| row.job.state.is_unfinished()) else {
-            return Ok(None);
-        };
-        Ok(Some(Key::job_id(job.queue.clone(), Owner::from(&job), self.now().await?)))
     }
 
     /// Returns a job without its large values and without its log.

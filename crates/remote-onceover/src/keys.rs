@@ -1,37 +1,77 @@
 //! Reads keys with `ListDeduplicationKeys`, the only command that returns a key's TTL and its owner's state.
 
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Dedup, Error, JobState, Key, Owner, Page, Pages, async_trait};
-use onceover_client::{Client, parse};
+use onceover_backend::{Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Owner, Page, Pages, async_trait};
+use onceover_client::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
 use serde_json::{Value, json};
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 /// The broker lists this many keys in a few milliseconds, during which it serves no other client.
 const PAGE_KEYS_MAX: u64 = 1_000;
+/// Looking up one key costs about as much as listing this many.
+const KEYS_PER_LOOKUP: u64 = 100;
 
 /// The keys of one queue, or of all queues.
-pub struct KeyPages {
-    client: Client,
-    queue: Option<String>,
-    size: PageSize,
-    offset: u64,
-    is_at_end: bool,
-}
-
-impl KeyPages {
-    pub fn new(client: &Client, queue: Option<&str>) -> KeyPages {
-        let (client, queue) = (client.clone(), queue.map(str::to_owned));
-        KeyPages { client, queue, size: PageSize::new(PAGE_KEYS_MAX), offset: 0, is_at_end: false }
-    }
-}
+pub struct KeyPages(Cursor);
 
 #[async_trait]
 impl Pages<Key> for KeyPages {
     async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
+        let (offset, after) = (self.0.offset, self.0.after);
+        let Some(mut page) = self.0.next().await? else { return Ok(None) };
+        for key in &mut page.rows {
+            if let Err(error) = self.0.complete(key, DEPENDENCIES_MAX).await {
+                (self.0.offset, self.0.after, self.0.is_at_end) = (offset, after, false);
+                return Err(error);
+            }
+        }
+        Ok(Some(page))
+    }
+}
+
+impl KeyPages {
+    pub fn new(client: &Client, queue: Option<&str>) -> KeyPages {
+        KeyPages(Cursor::new(client, queue, None))
+    }
+}
+
+struct Cursor {
+    client: Client,
+    queue: Option<String>,
+    /// An older broker ignores this, and lists the whole queue.
+    key: Option<String>,
+    size: PageSize,
+    offset: u64,
+    after: Option<u64>,
+    /// Whether the broker reports renewals and blockers, and supports `key` and `after`. Known after the first page.
+    is_current: bool,
+    is_at_end: bool,
+}
+
+impl Cursor {
+    fn new(client: &Client, queue: Option<&str>, key: Option<&str>) -> Cursor {
+        Cursor {
+            client: client.clone(),
+            queue: queue.map(str::to_owned),
+            key: key.map(str::to_owned),
+            size: PageSize::new(PAGE_KEYS_MAX),
+            offset: 0,
+            after: None,
+            is_current: false,
+            is_at_end: false,
+        }
+    }
+
+    async fn next(&mut self) -> Result<Option<Page<Key>>, Error> {
         if self.is_at_end {
             return Ok(None);
         }
-        let request = |limit| json!({ "cmd": "ListDeduplicationKeys", "queue": self.queue, "offset": self.offset, "limit": limit });
+        let offset = if self.after.is_some() { 0 } else { self.offset };
+        let request = |limit| {
+            json!({
+                "cmd": "ListDeduplicationKeys", "queue": self.queue, "key": self.key, "after": self.after, "offset": offset, "limit": limit,
+            })
+        };
         let page = self.client.connection().query_page(&mut self.size, request).await?;
         let data = &page.response["data"];
         let now = match data["now"].as_i64() {
@@ -39,38 +79,117 @@ impl Pages<Key> for KeyPages {
             None => self.client.now().await?,
         };
         let rows = parse::rows(&data["keys"], |row| parse_key(row, now))?;
-        self.is_at_end = (rows.len() as u64) < page.limit;
+        (self.is_current, self.after) = (data.get("next").is_some(), data["next"].as_f64().map(|next| next as u64));
+        self.is_at_end = if self.is_current { self.after.is_none() } else { (rows.len() as u64) < page.limit };
         self.offset += rows.len() as u64;
         Ok(Some(Page { rows, scanned: self.offset, total: data["total"].as_u64() }))
     }
-}
 
-/// Looks up keys by queue and key, and returns them in the same order. Lists each queue once, and only until its keys are found.
-pub async fn find(client: &Client, names: &[(&str, &str)]) -> Result<Vec<Option<Key>>, Error> {
-    let mut found = HashMap::new();
-    for queue in names.iter().map(|(queue, _)| *queue).collect::<BTreeSet<_>>() {
-        let mut missing: BTreeSet<&str> = names.iter().filter(|name| name.0 == queue).map(|name| name.1).collect();
-        let mut pages = KeyPages::new(client, Some(queue));
-        while !missing.is_empty()
-            && let Some(page) = pages.next().await?
-        {
-            found.extend(page.rows.into_iter().filter_map(|key| Some(((queue, missing.take(&*key.key)?), key))));
+    /// Derives from jobs the facts that an older broker does not report.
+    async fn complete(&self, key: &mut Key, dependencies_max: usize) -> Result<(), Error> {
+        if self.is_current {
+            return Ok(());
         }
+        let expires_at = key.expires_at();
+        if let Some(owner) = key.owner.as_mut().filter(|owner| !owner.state.is_unfinished()) {
+            let ttl_ms = owner.dedup.and_then(|dedup| dedup.ttl_ms);
+            let started_at = expires_at.zip(ttl_ms).map(|(end, ttl)| end.saturating_sub_unsigned(ttl));
+            key.renewed_at = started_at.filter(|at| Some(*at) > owner.added_at);
+            // Rejected adds were not counted.
+            key.duplicates = key.duplicates.filter(|_| key.renewed_at.is_none());
+            if key.renewed_at.is_some() && owner.state != JobState::Gone {
+                owner.finished_at = self.client.row(&owner.id).await?.and_then(|row| row.job.finished_at);
+            }
+        }
+        self.client.find_blocker(key, dependencies_max).await
     }
-    Ok(names.iter().map(|name| found.get(name).cloned()).collect())
+
+    /// Returns the keys among `wanted`, each of which has the number of dependencies to check. Stops once all are found.
+    async fn collect(mut self, mut wanted: BTreeMap<&str, usize>) -> Result<Vec<Key>, Error> {
+        let mut found = Vec::new();
+        while !wanted.is_empty()
+            && let Some(page) = self.next().await?
+        {
+            for mut key in page.rows {
+                let Some(dependencies_max) = wanted.remove(&*key.key) else { continue };
+                self.complete(&mut key, dependencies_max).await?;
+                found.push(key);
+            }
+            let unread = page.total.unwrap_or(0).saturating_sub(page.scanned);
+            if self.is_current && unread > KEYS_PER_LOOKUP * wanted.len() as u64 {
+                for key in std::mem::take(&mut wanted).into_keys() {
+                    let page = Cursor::new(&self.client, self.queue.as_deref(), Some(key)).next().await?;
+                    found.extend(page.into_iter().flat_map(|page| page.rows));
+                }
+            }
+        }
+        Ok(found)
+    }
 }
 
-fn parse_key(row: &Value, read_at: i64) -> Option<Key> {
-    let state = row["state"].as_str()?;
-    let state = if state == JobState::Gone.as_str() { JobState::Gone } else { JobState::parse(state)? };
+/// Returns a key, or `None` if it is free.
+pub async fn find(client: &Client, queue: &str, key: &str) -> Result<Option<Key>, Error> {
+    Ok(Cursor::new(client, Some(queue), Some(key)).collect([(key, DEPENDENCIES_MAX)].into()).await?.pop())
+}
+
+/// Reads keys and job IDs again, and returns them in the same order.
+pub async fn refresh(client: &Client, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+    let mut by_queue: BTreeMap<&str, BTreeMap<&str, usize>> = BTreeMap::new();
+    for key in keys.iter().filter(|key| key.kind == KeyKind::Key) {
+        by_queue.entry(&key.queue.name).or_default().insert(&key.key, refresh_limit(key));
+    }
+    let mut found = HashMap::new();
+    for (queue, wanted) in by_queue {
+        let only = wanted.keys().next().copied().filter(|_| wanted.len() == 1);
+        let keys = Cursor::new(client, Some(queue), only).collect(wanted).await?;
+        found.extend(keys.into_iter().map(|key| ((queue, key.key.clone()), key)));
+    }
+    let mut fresh = Vec::with_capacity(keys.len());
+    for key in keys {
+        fresh.push(match key.kind {
+            KeyKind::Key => found.get(&(&*key.queue.name, key.key.clone())).cloned(),
+            KeyKind::JobId => client.job_id(&key.key, refresh_limit(key)).await?,
+        });
+    }
+    Ok(fresh)
+}
+
+fn parse_key(row: &Value, now: i64) -> Option<Key> {
+    let blocked_by = match &row["blockedBy"] {
+        Value::Null => None,
+        blocker => Some(parse_blocker(blocker)?),
+    };
     let owner = Owner {
         version: row["registeredAt"].to_string(),
         added_at: parse::timestamp(&row["registeredAt"]),
-        dedup: Some(Dedup { ttl_ms: row["ttl"].as_u64(), ..Dedup::default() }),
-        ..Owner::new(row["jobId"].as_str()?, state)
+        finished_at: parse::timestamp(&row["finishedAt"]),
+        dedup: Some(Dedup { ttl_ms: row["ttl"].as_u64(), extend: !row["extended"].is_null(), ..Dedup::default() }),
+        blocked_by,
+        ..Owner::new(row["jobId"].as_str()?, parse_state(&row["state"])?)
     };
+    let ttl_ms = row["remainingMs"].as_i64().map(|remaining| remaining.max(0) as u64);
+    // `now` may come from a later request, but the remaining time counts from the listing.
+    let listed_at = parse::timestamp(&row["expiresAt"]).zip(ttl_ms).map(|(end, ttl)| end.saturating_sub_unsigned(ttl));
     Some(Key {
-        ttl_ms: row["remainingMs"].as_i64().map(|remaining| remaining.max(0) as u64),
-        ..Key::new(parse::queue(row["queue"].as_str()?), row["key"].as_str()?, Some(owner), read_at)
+        ttl_ms,
+        renewed_at: parse::timestamp(&row["renewedAt"]),
+        duplicates: row["hits"]
+            .as_u64()
+            .map(|hits| Duplicates::of_counters(hits, row["extended"].as_u64().unwrap_or(0))),
+        ..Key::new(parse::queue(row["queue"].as_str()?), row["key"].as_str()?, Some(owner), listed_at.unwrap_or(now))
     })
+}
+
+fn parse_blocker(blocker: &Value) -> Option<Blocker> {
+    Some(Blocker {
+        queue: parse::queue(blocker["queue"].as_str()?),
+        id: parse::string(&blocker["jobId"])?,
+        state: parse_state(&blocker["state"])?,
+        depth: u32::try_from(blocker["depth"].as_u64()?).ok()?,
+    })
+}
+
+fn parse_state(state: &Value) -> Option<JobState> {
+    let state = state.as_str()?;
+    if state == JobState::Gone.as_str() { Some(JobState::Gone) } else { JobState::parse(state) }
 }

@@ -13,7 +13,7 @@ use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Decision, Error, Job, JobChange, JobDetail, JobField, JobsQuery,
     Key, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
 };
-use onceover_client::{Client, protocol_capabilities};
+use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities};
 
 /// A connection to an Onceover server.
 pub struct RemoteOnceover {
@@ -41,16 +41,15 @@ impl Backend for RemoteOnceover {
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
-        Ok(keys::find(&self.client, &[(queue, key)]).await?.pop().flatten())
+        keys::find(&self.client, queue, key).await
     }
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>, Error> {
-        let names: Vec<_> = keys.iter().map(|key| (&*key.queue.name, &*key.key)).collect();
-        keys::find(&self.client, &names).await
+        keys::refresh(&self.client, keys).await
     }
 
     async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>, Error> {
-        self.client.job_id(id).await
+        self.client.job_id(id, DEPENDENCIES_MAX).await
     }
 
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {

@@ -5,6 +5,7 @@ use onceover_engine::api::command::{
     ChunkedCommand, Command, DeadLetterCommand, DlqFilter, DlqPatch, JobCommand, KeyCommand, Query, QueueCommand,
     StallPatch,
 };
+use onceover_engine::api::view::KeyFilter;
 use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_state::{CleanState, JobState, ListState};
@@ -139,11 +140,15 @@ fn keys() {
         ),
         (
             json!({"cmd": "ListDeduplicationKeys"}),
-            Command::Query(Query::ListDeduplicationKeys { queue: None, offset: 0, limit: 100 }),
+            Command::Query(Query::ListDeduplicationKeys { filter: Box::default(), offset: 0, limit: 100 }),
         ),
         (
             json!({"cmd": "ListDeduplicationKeys", "queue": "q", "offset": 1, "limit": 2}),
-            Command::Query(Query::ListDeduplicationKeys { queue: Some("q".into()), offset: 1, limit: 2 }),
+            Command::Query(Query::ListDeduplicationKeys {
+                filter: Box::new(KeyFilter { queue: Some("q".into()), ..KeyFilter::default() }),
+                offset: 1,
+                limit: 2,
+            }),
         ),
     ]);
     check_refused(vec![(json!({"cmd": "GetDeduplicationJobId", "queue": "q"}), "deduplicationId is required")]);

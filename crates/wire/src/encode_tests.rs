@@ -159,12 +159,16 @@ fn logs_and_keys_are_pages() {
         expires_at: Some(AT.plus(Millis(500))),
         registered_at: AT,
         hits: 2,
+        extended: 0,
+        renewed_at: None,
+        finished_at: None,
+        blocked_by: None,
         last: None,
     };
     let forever = KeyRecord { state: None, ttl: None, expires_at: None, ..key.clone() };
     assert_eq!(
-        encoded(&Reply::Keys { keys: vec![key, forever], total: 2, now: AT }),
-        json!({"ok": true, "data": {"total": 2, "now": NOW, "keys": [
+        encoded(&Reply::Keys { keys: vec![key, forever], total: 2, now: AT, next: None }),
+        json!({"ok": true, "data": {"total": 2, "now": NOW, "next": null, "keys": [
             {"queue": "q", "key": "k", "jobId": "a", "state": "waiting", "ttl": 60_000, "expiresAt": NOW + 500.0,
                 "remainingMs": 500, "registeredAt": NOW, "hits": 2},
             {"queue": "q", "key": "k", "jobId": "a", "state": "gone", "ttl": null, "expiresAt": null,

@@ -3,4 +3,4 @@
 /**
  * The cause of an alert, most severe first.
  */
-export type AlertCause = "stuck_keys" | "no_worker" | "failures_rise" | "long_wait";
+export type AlertCause = "stuck_keys" | "no_worker" | "failures_rise" | "long_wait" | "postponed_jobs";

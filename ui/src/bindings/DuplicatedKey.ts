@@ -3,4 +3,8 @@
 /**
  * A key and its number of duplicates.
  */
-export type DuplicatedKey = { queue: string, key: string, absorbed: number, };
+export type DuplicatedKey = { queue: string, key: string, 
+/**
+ * Whether `key` is a job ID.
+ */
+isJobId?: boolean, absorbed: number, };

@@ -3,4 +3,4 @@
 /**
  * The number of keys that match each quick filter, regardless of the filter text.
  */
-export type KeyCounts = { all: number, attention: number, expiring: number, noTtl: number, hot: number, jobIds: number, };
+export type KeyCounts = { all: number, attention: number, stuck: number, expiring: number, noTtl: number, hot: number, jobIds: number, };

@@ -27,6 +27,10 @@ collapsed: number,
  */
 dataDiffers: number, extended: number, replaced: number, lastDecision: LastDecision | null, 
 /**
+ * Whether it blocks adds, or would, and waiting will not end that.
+ */
+stuck: boolean, 
+/**
  * The key's alerts, most severe first.
  */
 attention: Array<KeyAlert>, 

@@ -48,11 +48,13 @@
     </ul>
   </section>
   <section>
-    <h2>Keys with the most duplicates</h2>
+    <h2>Keys and job IDs with the most duplicates</h2>
     <ul>
-      {#each view.keys as { queue, key, absorbed }, at (at)}
+      {#each view.keys as { queue, key, isJobId, absorbed }, at (at)}
         {@render row('history.key', key, plural(absorbed, 'duplicate'), `in ${queue}`, () =>
-          go('adds', { key: joinKey(queue, key), q: during('added', time) }),
+          isJobId
+            ? go('adds', { q: `${term('queue', queue, '=')} ${term('id', key, '=')} ${during('added', time)}` })
+            : go('adds', { key: joinKey(queue, key), q: during('added', time) }),
         )}
       {:else}<li class="t3">None.</li>{/each}
     </ul>

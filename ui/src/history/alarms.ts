@@ -7,6 +7,7 @@ import { toasts } from '../lib/toasts.svelte';
 /** Goes to the rows that an alarm is about. */
 export function follow(cause: AlertCause, queue: string): void {
   if (cause === 'stuck_keys') go('keys', { chip: 'attention', q: term('queue', queue, '=') });
+  else if (cause === 'postponed_jobs') go('keys', { q: `${term('queue', queue, '=')} alert:starving` });
   else go('jobs', { queue, state: cause === 'failures_rise' ? 'failed' : '' });
 }
 

@@ -114,6 +114,9 @@ export function offersForMany(code: KeyAlertCode): Offer[] {
 export const OFFERS: Record<KeyAlertCode, Offer[]> = {
   owner_missing: [RELEASE, DIAGNOSTICS],
   owner_ended: [RELEASE, known('retryOwner')],
+  retained: [known('owner', 'Show job')],
+  renewed: [RELEASE],
+  blocked: [known('owner', 'Show job'), RELEASE],
   worker_gone: [known('return'), RELEASE],
   lease_lost: [known('owner', 'Show job')],
   twin: [SHOW_BOTH, REMOVE_ONE],

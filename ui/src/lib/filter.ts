@@ -111,6 +111,9 @@ const ATTENTION = [
   'long_hold',
   'owner_ended',
   'owner_missing',
+  'retained',
+  'renewed',
+  'blocked',
 ];
 const QUEUE: FilterField = { name: 'queue', hint: 'queue name, * as wildcard' };
 

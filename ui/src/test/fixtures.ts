@@ -196,6 +196,7 @@ export function keyRow(over: Partial<KeyRow> = {}): KeyRow {
     extended: 12,
     replaced: 0,
     lastDecision: { decision: 'extended', chip: 'extended', at: NOW - 2000, client: 'node #2' },
+    stuck: false,
     attention: [],
     ...over,
   };
@@ -213,6 +214,7 @@ export function keysPage(rows: KeyRow[], over: Partial<KeysPage> = {}): KeysPage
     counts: {
       all: rows.length,
       attention: rows.filter((row) => row.attention.length > 0).length,
+      stuck: rows.filter((row) => row.stuck).length,
       expiring: 0,
       noTtl: rows.filter((row) => row.ttlMs === null).length,
       hot: 0,

@@ -1,7 +1,9 @@
 //! The commands that connect to a server.
 
 use crate::{Vars, env, split, usage_error};
-use onceover_args::client::{ChangeOptions, Operation, ReleaseOptions, ReplayOptions, Request, RuleAction};
+use onceover_args::client::{
+    ChangeOptions, KeysOptions, Operation, ReleaseOptions, ReplayOptions, Request, RuleAction,
+};
 use onceover_args::daemon::{Action, parse};
 use onceover_backend::{JobChange, JobState, JobsQuery};
 use serde_json::json;
@@ -72,9 +74,10 @@ fn the_last_positional_argument_of_release_is_the_key() {
 
 #[test]
 fn aliases_and_repeated_flags_are_accepted() {
-    for flags in ["--stuck", "--stray", "--stuck --stray --stuck"] {
-        assert_eq!(operation(&format!("keys {flags}")), Operation::Keys { queue: None, stuck_only: true, json: false });
-    }
+    let stuck = KeysOptions { stuck_only: true, ..KeysOptions::default() };
+    assert_eq!(operation("keys --stuck --stuck"), Operation::Keys(stuck));
+    let stray = KeysOptions { stray_only: true, check: true, ..KeysOptions::default() };
+    assert_eq!(operation("keys --stray --check --stray"), Operation::Keys(stray));
     for flag in ["--drop-deferred", "--drop-kept"] {
         let release = operation(&format!("release --queue=q k {flag}"));
         assert!(matches!(release, Operation::Release(ReleaseOptions { drop_deferred: true, .. })), "{flag}");
@@ -87,7 +90,7 @@ fn a_value_can_start_with_a_dash() {
     for (flags, queue) in
         [("--queue -x", "-x"), ("--queue --yes", "--yes"), ("--queue=--json", "--json"), ("--queue --", "--")]
     {
-        let expected = Operation::Keys { queue: Some(queue.to_owned()), stuck_only: false, json: false };
+        let expected = Operation::Keys(KeysOptions { queue: Some(queue.to_owned()), ..KeysOptions::default() });
         assert_eq!(operation(&format!("keys {flags}")), expected);
     }
 }

@@ -19,7 +19,7 @@ const KEY_ADDS_MAX: usize = 20;
 pub struct KeysArgs {
     /// Return only keys in this queue.
     queue: Option<String>,
-    /// Return only stuck keys, which never expire and block new jobs.
+    /// Return only stuck keys and job IDs, which block new jobs until someone intervenes.
     #[serde(default)]
     stuck: bool,
     #[serde(flatten)]
@@ -77,7 +77,7 @@ pub struct JobArgs {
 impl McpServer {
     #[tool(
         title = "Find held and stuck deduplication keys",
-        description = "Lists held deduplication keys, with each key's owner, its remaining TTL and whether it is stuck.",
+        description = "Lists held deduplication keys and the job IDs of retained jobs that block adds, with each row's kind, owner, remaining TTL and whether it is stuck.",
         annotations(read_only_hint = true)
     )]
     async fn list_keys(&self, Parameters(args): Parameters<KeysArgs>) -> Response {

@@ -2,9 +2,12 @@
 
 use crate::adds::time;
 use crate::jobs::{as_text, excerpt};
+use crate::keys::unchecked_note;
 use crate::listing::Listing;
 use crate::mcp::size::{BODY_BYTES_MAX, encoded_len};
-use onceover_backend::{Add, Job, JobDetail, JobState, Key, LARGE_BYTES, Omission, Queue, format_bytes};
+use onceover_backend::{
+    Add, Duplicates, Job, JobDetail, JobState, Key, KeyKind, LARGE_BYTES, Omission, Queue, format_bytes,
+};
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::key::{holder, time_left};
 use onceover_inspect::text::visible;
@@ -123,7 +126,14 @@ fn truncated(mut text: String, max_bytes: usize) -> String {
 }
 
 pub fn key(key: &Key) -> String {
-    format!("{} in {} ({}): {}", visible(&key.key), visible(&key.queue.to_string()), time_left(key), holder(key))
+    let (name, queue, verdict) = (visible(&key.key), visible(&key.queue.to_string()), key.verdict().as_str());
+    let mut fields = format!("kind: {}, stuck: {}, verdict: {verdict}", key.kind.as_str(), key.is_stuck());
+    if key.kind == KeyKind::JobId {
+        let count = |adds: Duplicates| format!("{}{}", if adds.is_minimum { "at least " } else { "" }, adds.count);
+        fields += &format!(", ignoredAdds: {}", key.duplicates.map_or_else(|| "unknown".to_owned(), count));
+    }
+    let unchecked = unchecked_note(key).map_or_else(String::new, |note| format!(" {}", visible(&note)));
+    format!("{name} in {queue} ({}): {}{unchecked} [{fields}]", time_left(key), holder(key))
 }
 
 pub fn add(add: &Add) -> String {

@@ -3,7 +3,7 @@
 use crate::api::command::ImportOutcome;
 use crate::api::rejection::Rejection;
 use crate::model::deduplication_rule::DeduplicationRule;
-use crate::model::ids::{Generation, JobId};
+use crate::model::ids::{EntryId, Generation, JobId};
 use crate::model::job::{Blob, Job, LogLine};
 use crate::model::job_state::JobState;
 use crate::model::key::DecisionCode;
@@ -132,8 +132,27 @@ pub struct KeyRecord {
     pub registered_at: Timestamp,
     /// Adds it deduplicated.
     pub hits: u64,
+    /// Adds that reset its TTL, including rejected ones.
+    pub extended: u64,
+    /// When `extend` last reset its TTL.
+    pub renewed_at: Option<Timestamp>,
+    /// When the owner finished. For a removed owner, the earliest time at which a renewal found it finished.
+    pub finished_at: Option<Timestamp>,
+    pub blocked_by: Option<Box<BlockerRecord>>,
     /// The last decision about it.
     pub last: Option<DecisionCode>,
+}
+
+/// A job that another job waits for, and that has failed permanently or no longer exists.
+#[derive(Clone, Debug, PartialEq)]
+pub struct BlockerRecord {
+    /// For a job that no longer exists, the queue of the job that depends on it.
+    pub queue: Arc<str>,
+    pub job_id: JobId,
+    /// `None` if the job no longer exists.
+    pub state: Option<JobState>,
+    /// 1 for a direct dependency.
+    pub depth: u32,
 }
 
 /// Totals since this process started.
@@ -296,7 +315,7 @@ pub enum Reply {
     KeysRemoved(u64),
     /// RemoveJobDeduplicationKey, RemoveDlqJob: `{ok, data: {removed}}`
     Removed(bool),
-    /// ListDeduplicationKeys: `{ok, data: {keys, total, now}}`
+    /// ListDeduplicationKeys: `{ok, data: {keys, total, now, next}}`
     Keys {
         /// The page.
         keys: Vec<KeyRecord>,
@@ -304,6 +323,8 @@ pub enum Reply {
         total: u64,
         /// The moment the remaining times count from.
         now: Timestamp,
+        /// The cursor for the next page, if there is one.
+        next: Option<EntryId>,
     },
     /// About trees of jobs.
     Flow(FlowReply),

@@ -1,11 +1,27 @@
 //! What the app reads of the engine directly: queues, groups, pages of jobs.
 
-use crate::api::reply::JobCounts;
-use crate::model::ids::{Generation, QueueId};
+use crate::api::reply::{BlockerRecord, JobCounts};
+use crate::model::ids::{EntryId, Generation, QueueId};
 use crate::model::job_state::JobState;
 use crate::model::settings::{DlqConfig, GroupSettings, Limits, StallConfig};
 use crate::time::Timestamp;
+use rustc_hash::FxHashMap;
 use std::sync::Arc;
+
+/// Selects the keys to list.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct KeyFilter {
+    /// `None` selects all queues.
+    pub queue: Option<Arc<str>>,
+    /// Selects one key of `queue`.
+    pub key: Option<Arc<str>>,
+    /// Selects the keys that were registered after this one. Unlike an offset, it skips nothing when earlier keys are released.
+    pub after: Option<EntryId>,
+}
+
+/// The results of [`Engine::blocker`](crate::Engine::blocker) by waiting job. Valid until the engine changes.
+#[derive(Debug, Default)]
+pub struct BlockerCache(pub(crate) FxHashMap<Generation, Option<BlockerRecord>>);
 
 /// A group in numbers.
 #[derive(Clone, Debug, PartialEq)]

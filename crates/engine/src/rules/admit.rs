@@ -362,6 +362,11 @@ impl Engine {
         let code = if *code == DecisionCode::CreatedAgain { &DecisionCode::Created } else { code };
         let absorbed = code.outcome() == Outcome::Deduplicated;
         let extended = matches!(code, DecisionCode::Extended | DecisionCode::RejectedExtend);
+        if extended
+            && let Some(owner) = decision.owner.as_ref().filter(|job| job.state.is_none() || job.ended_at.is_some())
+        {
+            self.record_renewal_after_finish(entry, owner, now);
+        }
         self.count_for_key(entry, now, |stats| {
             stats.collapsed += u64::from(absorbed);
             stats.data_differs += u64::from(facts.data_differs);

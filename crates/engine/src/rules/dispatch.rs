@@ -120,9 +120,7 @@ impl Engine {
             Query::Count { queue } => self.count_queued(&queue),
             Query::GetLogs { id, start, end } => self.get_logs(&id, start, end),
             Query::GetDeduplicationJobId { queue, key } => self.key_owner(now, &queue, &key),
-            Query::ListDeduplicationKeys { queue, offset, limit } => {
-                self.list_keys(now, queue.as_deref(), offset, limit)
-            }
+            Query::ListDeduplicationKeys { filter, offset, limit } => self.list_keys(now, &filter, offset, limit),
             Query::IsPaused { queue } => {
                 Reply::Paused(self.queues.find(&queue).is_some_and(|queue| queue.settings.paused))
             }

@@ -24,6 +24,7 @@ mod group;
 mod import;
 mod inspect;
 mod invariants;
+mod key_records;
 mod key_stats;
 mod keys;
 mod limit;

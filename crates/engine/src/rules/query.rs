@@ -1,7 +1,7 @@
 //! Questions about jobs, queues and keys (docs/protocol.md, "Job record"). Nothing here changes anything.
 
 use crate::api::rejection::Rejection;
-use crate::api::reply::{JobRecord, KeyRecord, Reply};
+use crate::api::reply::{JobRecord, Reply};
 use crate::collections::ranked_set::{RankedSet, merged};
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::{Blob, Job, StoredState};
@@ -120,30 +120,6 @@ impl Engine {
         let queue = self.queues.find(name).map(|queue| queue.id);
         let entry = queue.and_then(|queue| self.valid_key(queue, key, now));
         Reply::KeyOwner(entry.map(|entry| entry.owner_id.clone()))
-    }
-
-    /// In order of registration. `total` tells that there are more.
-    pub(crate) fn list_keys(&self, now: Timestamp, name: Option<&str>, offset: usize, limit: usize) -> Reply {
-        let list = match name {
-            Some(name) => self.queues.find(name).map(|queue| &queue.keys),
-            None => Some(self.keys.in_order()),
-        };
-        let total = list.map_or(0, |list| list.len() as u64);
-        let end = offset.saturating_add(limit.min(ANSWER_RECORDS_MAX));
-        let page = list.into_iter().flat_map(|list| list.slice(offset..end));
-        let entries = page.map(|entry| self.keys.get(*entry).expect("a listed key is held"));
-        let keys = entries.map(|entry| KeyRecord {
-            queue: self.queues.get(entry.queue).name.clone(),
-            key: Arc::from(&*entry.key),
-            job_id: entry.owner_id.clone(),
-            state: self.jobs.get(entry.owner).map(|job| job.state_name(now)),
-            ttl: entry.ttl(),
-            expires_at: entry.expires_at(),
-            registered_at: entry.registered_at,
-            hits: entry.stats().collapsed,
-            last: entry.stats().last.map(|last| last.decision),
-        });
-        Reply::Keys { keys: keys.collect(), total, now }
     }
 
     pub(crate) fn list_queues(&self) -> Reply {

@@ -13,7 +13,7 @@ use crate::time::Timestamp;
 use hashbrown::{Equivalent, HashMap};
 use rustc_hash::FxBuildHasher;
 use std::cell::Cell;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::hash::{BuildHasher, Hash, Hasher};
 
 /// A key's text in its scope.
@@ -64,6 +64,8 @@ pub(crate) struct Keys {
     pub(crate) freed: FreedKeys,
     /// Those released by hand once more: an undo must find them however many keys end by themselves meanwhile.
     pub(crate) released: FreedKeys,
+    /// For each key that `extend` renewed after its owner had finished, when the owner finished. Not stored.
+    pub(crate) renewed_after_finish: BTreeMap<EntryId, Timestamp>,
 }
 
 /// Where keys without a window stand in the order of ends.
@@ -134,6 +136,7 @@ impl Keys {
             ends: RankedSet::default(),
             freed: FreedKeys::new(FREED_KEYS_MAX, keyed),
             released: FreedKeys::new(RELEASED_KEYS_MAX, keyed),
+            renewed_after_finish: BTreeMap::new(),
         }
     }
 
@@ -229,6 +232,7 @@ impl Keys {
         let entry = slab.remove(slot)?;
         self.order.remove(&entry.entry);
         self.ends.remove(&end_of(&entry));
+        self.renewed_after_finish.remove(&entry.entry);
         Some(entry)
     }
 

@@ -38,7 +38,10 @@ pub async fn find(
     expected_owner: Option<&str>,
 ) -> Result<Key, ActionError> {
     let Some(found) = backend.key(queue, name).await? else {
-        return Err(ActionError::Refused(format!("Key {} is not held in {}.", visible(name), visible(queue))));
+        let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));
+        let Some(job_id) = backend.job_id(queue, name).await? else { return Err(ActionError::Refused(not_held)) };
+        let fix = "A job ID cannot be released. To free it, remove the job. `onceoverd why` shows the command.";
+        return Err(ActionError::Refused(format!("{not_held} It is a job ID. {} {fix}", key::holder(&job_id))));
     };
     match expected_owner {
         Some(id) if found.owner.as_ref().is_none_or(|owner| owner.id != id) => Err(ActionError::Refused(format!(

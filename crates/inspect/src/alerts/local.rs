@@ -13,10 +13,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Only the keys of this many recent adds are checked. Those are the keys that block jobs, and scanning a million keys
+/// The keys of this many recent adds are checked, besides those that the engine knows to be at risk. Scanning a million keys
 /// would delay clients.
 const RECENT_ADDS_CHECKED: usize = 500;
-const STUCK: [KeyAlertCode; 3] = [KeyAlertCode::OwnerMissing, KeyAlertCode::OwnerEnded, KeyAlertCode::Starving];
 
 /// Notifies the user of a new alert.
 pub type Notifier = fn(title: &str, text: &str);
@@ -79,10 +78,11 @@ impl Alerts {
     }
 }
 
-fn queue_metrics(core: &CoreView<'_>) -> Vec<QueueMetrics> {
-    let (ready_since, stuck): (HashMap<_, _>, _) = (core.engine.ready_since().collect(), stuck_keys(core));
+pub(crate) fn queue_metrics(core: &CoreView<'_>) -> Vec<QueueMetrics> {
+    let (ready_since, alerted): (HashMap<_, _>, _) = (core.engine.ready_since().collect(), alerted_keys(core));
     let to_metrics = |queue: &QueueView| {
         let (totals, ready) = (core.engine.totals_of(&queue.name), queue.counts.waiting + queue.counts.prioritized);
+        let keys = alerted.get(&queue.id).copied().unwrap_or_default();
         QueueMetrics {
             queue: queue.name.to_string(),
             ready,
@@ -90,20 +90,31 @@ fn queue_metrics(core: &CoreView<'_>) -> Vec<QueueMetrics> {
             has_worker: has_worker(core, queue),
             pulled: totals.pulled,
             failed: totals.failed,
-            stuck_keys: stuck.get(&queue.id).copied().unwrap_or_default(),
+            stuck_keys: keys.stuck,
+            stuck_job_ids: 0,
+            postponed_jobs: keys.postponed,
         }
     };
     core.engine.queues().iter().map(to_metrics).collect()
 }
 
-fn stuck_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, u64> {
-    let (inspector, mut stuck) = (KeyInspector::new(core), BTreeMap::new());
-    let recent_keys: BTreeSet<_> =
+#[derive(Clone, Copy, Default)]
+struct AlertedKeys {
+    stuck: u64,
+    postponed: u64,
+}
+
+fn alerted_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, AlertedKeys> {
+    let recent: BTreeSet<_> =
         core.activity.iter().take(RECENT_ADDS_CHECKED).filter_map(|add| add.queue().zip(add.key())).collect();
-    for key in recent_keys.into_iter().filter_map(|(queue, key)| core.engine.key(queue, key, core.now)) {
-        if inspector.codes(key, core.engine.job_by_key(key.owner)).iter().any(|code| STUCK.contains(&code)) {
-            *stuck.entry(key.queue).or_default() += 1;
-        }
+    let recent = recent.into_iter().filter_map(|(queue, key)| core.engine.key(queue, key, core.now));
+    let keys: BTreeMap<_, _> = recent.chain(core.engine.keys_at_risk()).map(|key| (key.entry, key)).collect();
+    let (inspector, mut alerted) = (KeyInspector::new(core), BTreeMap::<_, AlertedKeys>::new());
+    for key in keys.into_values() {
+        let codes = inspector.codes(key, core.engine.job_by_key(key.owner));
+        let counts = alerted.entry(key.queue).or_default();
+        counts.stuck += u64::from(codes.is_stuck());
+        counts.postponed += u64::from(codes.iter().any(|code| code == KeyAlertCode::Starving));
     }
-    stuck
+    alerted
 }

@@ -1,6 +1,7 @@
 //! Detects alerts from periodic samples of any backend's queues. The caller supplies the time.
 
 use crate::api::view::{Alert, AlertCause, AlertedQueue};
+use crate::text::key::stuck_rows;
 use crate::text::words::{code, exact_duration, plural};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -21,8 +22,13 @@ const COOLDOWN: i64 = 15 * MINUTE;
 const QUEUES_LISTED_MAX: usize = 10;
 
 impl AlertCause {
-    pub(crate) const ALL: [AlertCause; 4] =
-        [AlertCause::StuckKeys, AlertCause::NoWorker, AlertCause::FailuresRise, AlertCause::LongWait];
+    pub(crate) const ALL: [AlertCause; 5] = [
+        AlertCause::StuckKeys,
+        AlertCause::NoWorker,
+        AlertCause::FailuresRise,
+        AlertCause::LongWait,
+        AlertCause::PostponedJobs,
+    ];
 
     /// Returns the name used in webhooks and in the database.
     pub(crate) fn as_str(self) -> &'static str {
@@ -31,6 +37,7 @@ impl AlertCause {
             AlertCause::NoWorker => "no_worker",
             AlertCause::FailuresRise => "failures_rise",
             AlertCause::LongWait => "long_wait",
+            AlertCause::PostponedJobs => "postponed_jobs",
         }
     }
 
@@ -40,6 +47,7 @@ impl AlertCause {
             AlertCause::NoWorker => "No workers",
             AlertCause::FailuresRise => "High failure rate",
             AlertCause::LongWait => "Long wait time",
+            AlertCause::PostponedJobs => "Postponed jobs",
         }
     }
 }
@@ -58,6 +66,9 @@ pub struct QueueMetrics {
     /// A counter of permanently failed jobs.
     pub failed: u64,
     pub stuck_keys: u64,
+    pub stuck_job_ids: u64,
+    /// Jobs that have never run because each add with their key postpones them.
+    pub postponed_jobs: u64,
 }
 
 /// A queue's state carried over between samples.
@@ -155,8 +166,10 @@ impl QueueHistory {
     fn message(&self, cause: AlertCause, metrics: &QueueMetrics, now: i64, sampled_for: i64) -> Option<String> {
         let queue = || code(&metrics.queue);
         match cause {
-            AlertCause::StuckKeys => (metrics.stuck_keys > 0)
-                .then(|| format!("{} has {} blocking new jobs.", queue(), plural(metrics.stuck_keys, "stuck key"))),
+            AlertCause::StuckKeys => stuck_rows(metrics.stuck_keys, metrics.stuck_job_ids)
+                .map(|rows| format!("{} has {rows} blocking new jobs.", queue())),
+            AlertCause::PostponedJobs => (metrics.postponed_jobs > 0)
+                .then(|| format!("New adds keep postponing {} in {}.", plural(metrics.postponed_jobs, "job"), queue())),
             AlertCause::NoWorker => (now - self.no_worker_since? >= NO_WORKER_GRACE)
                 .then(|| format!("{} has {} ready to run but no workers.", queue(), plural(metrics.ready, "job"))),
             AlertCause::FailuresRise => {

@@ -1,4 +1,4 @@
-//! The most frequent errors, the slowest job names and the most deduplicated keys in a period.
+//! The most frequent errors, the slowest job names and the most deduplicated keys and job IDs in a period.
 //!
 //! They are computed from retained jobs and the add log, so every entry leads to rows that the user can open.
 
@@ -9,12 +9,14 @@ use crate::query::job_errors::last_error_message;
 use crate::query::key_alerts::finish_time;
 use crate::query::limits::LOG_STEP_MAX;
 use crate::text::words::plural;
+use onceover_backend::KeyKind;
 use onceover_broker::observe::add_log::Mark;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::view::{JobsQuery, Look};
 use onceover_engine::model::histogram::Histogram;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
+use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -49,7 +51,7 @@ pub struct Hotspots {
     adds: u64,
     errors: BTreeMap<Vec<String>, ErrorGroup>,
     run_times: ByQueue<Histogram>,
-    deduplicated: ByQueue<u64>,
+    deduplicated: BTreeMap<KeyKind, ByQueue<u64>>,
 }
 
 impl Hotspots {
@@ -60,7 +62,7 @@ impl Hotspots {
             adds: 0,
             errors: BTreeMap::new(),
             run_times: ByQueue::new(),
-            deduplicated: ByQueue::new(),
+            deduplicated: BTreeMap::new(),
         }
     }
 
@@ -91,10 +93,10 @@ impl Hotspots {
         }
     }
 
-    pub fn record_duplicate(&mut self, queue: &str, key: &str, at: i64) {
+    pub fn record_duplicate(&mut self, queue: &str, key: &str, kind: KeyKind, at: i64) {
         if self.matches_query(queue, at) {
             self.adds += 1;
-            *entry_or_default(entry_or_default(&mut self.deduplicated, queue), key) += 1;
+            *entry_or_default(entry_or_default(self.deduplicated.entry(kind).or_default(), queue), key) += 1;
         }
     }
 
@@ -108,7 +110,14 @@ impl Hotspots {
                 p95: run_time.percentile(95)?.0,
             })
         });
-        let keys = flatten(self.deduplicated).map(|(queue, key, absorbed)| DuplicatedKey { queue, key, absorbed });
+        let keys = self.deduplicated.into_iter().flat_map(|(kind, rows)| {
+            flatten(rows).map(move |(queue, key, absorbed)| DuplicatedKey {
+                queue,
+                key,
+                is_job_id: kind == KeyKind::JobId,
+                absorbed,
+            })
+        });
         let (jobs, adds) = (plural(self.jobs, "finished job"), plural(self.adds, "deduplicated add"));
         HotspotsView {
             errors: top_rows(self.errors.into_values(), |group| group.jobs),
@@ -137,8 +146,15 @@ impl Hotspots {
         let mut last = None;
         for add in core.activity.marked_before(Mark::Collapsed, cursor).take(LOG_STEP_MAX) {
             last = Some(add.seq);
-            if let Some((queue, key)) = add.queue().zip(add.key()) {
-                self.record_duplicate(queue, key, add.at().0);
+            let job_id = add.decided().map(|record| &record.decision).filter(|decision| is_by_job_id(decision.code));
+            let job_id = job_id.and_then(|decision| decision.job.as_ref()).map(ToString::to_string);
+            if let Some((queue, key)) = add.queue().zip(job_id.as_deref().or_else(|| add.key())) {
+                self.record_duplicate(
+                    queue,
+                    key,
+                    if job_id.is_some() { KeyKind::JobId } else { KeyKind::Key },
+                    add.at().0,
+                );
             }
         }
         (self, last)
@@ -160,6 +176,10 @@ pub async fn view(broker: &BrokerHandle, query: HotspotsQuery) -> Result<Hotspot
         (hotspots, next) = read_core(broker, move |core| hotspots.scan_adds(core, cursor)).await?;
     }
     Ok(hotspots.view())
+}
+
+fn is_by_job_id(code: DecisionCode) -> bool {
+    matches!(code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere)
 }
 
 fn finished_job(job: &Job) -> FinishedJob<'_> {

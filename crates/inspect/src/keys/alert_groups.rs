@@ -102,6 +102,18 @@ fn group_alert(group: AlertGroup, queue: &str) -> KeyAlert {
             format!("{queue}: {keys} are still held by finished jobs"),
             "Release the keys so that new adds create jobs.".to_owned(),
         ),
+        KeyAlertCode::Retained => (
+            format!("{queue}: {} are held by retained jobs", plural(group.keys, "job ID")),
+            "Remove the jobs so that new adds create jobs.".to_owned(),
+        ),
+        KeyAlertCode::Renewed => (
+            format!("{queue}: {keys} are held by renewals"),
+            "Their jobs have finished, but adds with `extend` keep resetting the TTL and create no job.".to_owned(),
+        ),
+        KeyAlertCode::Blocked => (
+            format!("{queue}: {keys} are held by blocked jobs"),
+            "Each job waits for another job that has failed permanently or no longer exists.".to_owned(),
+        ),
         KeyAlertCode::WorkerGone => (
             format!("{queue}: {keys} are held by jobs whose workers have disconnected"),
             "The jobs are still active and need another worker.".to_owned(),

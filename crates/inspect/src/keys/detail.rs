@@ -12,6 +12,7 @@ use crate::text::words::code;
 use crate::{adds, jobs, query};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView, canonical_json};
+use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
@@ -84,7 +85,7 @@ fn find_job_id(core: &CoreView<'_>, queue: &str, id: &str) -> Option<KeyDetail> 
     Some(KeyDetail {
         revision: core.revision,
         now: core.now.0,
-        row: job_ids::row(job, core.now),
+        row: job_ids::row(core, job, &mut BlockerCache::default()),
         worker: worker(core, &KeyInspector::new(core), job),
         window_note: Some("Job IDs are shared by all queues. An ID is in use until its job finishes.".to_owned()),
         hashed_text: None,

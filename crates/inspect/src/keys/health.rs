@@ -36,6 +36,7 @@ pub struct Health {
     codes: HashMap<EntryId, AlertCodes>,
     alert_groups: AlertGroups,
     hot: HashSet<EntryId>,
+    stuck: u64,
     /// The keys in `codes`, ordered by severity, then by expiry.
     worst_first: Vec<(i64, i64, EntryId)>,
     /// When the passage of time alone invalidates the result, for example because a TTL expires.
@@ -75,6 +76,10 @@ impl Health {
         self.codes.len() as u64
     }
 
+    pub fn stuck_count(&self) -> u64 {
+        self.stuck
+    }
+
     pub fn stale_at(&self) -> Option<Timestamp> {
         self.stale_at
     }
@@ -108,6 +113,7 @@ impl Scan {
                 let (severity, expiry) = urgency(entry, codes);
                 self.health.worst_first.push((severity, expiry, entry.entry));
             }
+            self.health.stuck += u64::from(codes.is_stuck());
             if is_hot(entry, core.now) {
                 self.health.hot.insert(entry.entry);
             }
@@ -120,7 +126,7 @@ impl Scan {
 
 enum Step {
     Cached(Arc<Health>),
-    Scanned(Scan),
+    Scanned(Box<Scan>),
 }
 
 /// The latest scan result, shared by all requests to an inspector.
@@ -143,14 +149,14 @@ impl HealthCache {
             match read_core(broker, move |core| cache.step(core, scan)).await? {
                 Step::Cached(health) => return Ok(health),
                 Step::Scanned(next) if next.done => return Ok(self.store(next.health)),
-                Step::Scanned(next) => scan = Some(next),
+                Step::Scanned(next) => scan = Some(*next),
             }
         }
     }
 
     fn step(&self, core: &CoreView<'_>, scan: Option<Scan>) -> Step {
         if let Some(scan) = scan {
-            return Step::Scanned(scan.step(core));
+            return Step::Scanned(Box::new(scan.step(core)));
         }
         let mut state = self.lock();
         if let Some(health) = state.usable(core) {
@@ -159,7 +165,7 @@ impl HealthCache {
         state.scanning_since = (core.engine.keys_len() > KEY_STEP_MAX).then_some(core.now.0);
         drop(state);
         let health = Health { started_at: core.now.0, revision: core.revision, ..Health::default() };
-        Step::Scanned(Scan { health, after: None, done: false }.step(core))
+        Step::Scanned(Box::new(Scan { health, after: None, done: false }.step(core)))
     }
 
     fn store(&self, mut health: Health) -> Arc<Health> {

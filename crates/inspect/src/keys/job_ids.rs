@@ -7,10 +7,13 @@ use crate::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage};
 use crate::keys::row::{Field, ParsedQuery, strategy};
 use crate::payload::Needle;
 use crate::query::filter::{Row, id_matches};
+use crate::query::key_alerts::stuck_alert;
 use crate::query::limits::JOB_ID_SCAN_MAX;
+use crate::query::local_key;
 use crate::query::paging::Rank;
 use crate::text::words;
 use onceover_broker::CoreView;
+use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Job;
 use onceover_engine::time::Timestamp;
@@ -39,10 +42,11 @@ pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> Keys
         accepted.map(|candidate| (candidate.rank(query.sort), candidate)).collect();
     let total = if query.filter.is_empty() { counts.job_ids } else { rows.len() as u64 };
     let (rows, next) = query.page.select(rows);
+    let mut blockers = BlockerCache::default();
     KeysPage {
         revision: core.revision,
         now: core.now.0,
-        rows: rows.into_iter().map(|(_, candidate)| row(candidate.job, core.now)).collect(),
+        rows: rows.into_iter().map(|(_, candidate)| row(core, candidate.job, &mut blockers)).collect(),
         next: next.map(|sort_key| sort_key.cursor()),
         total,
         hidden: counts.job_ids.saturating_sub(total),
@@ -102,13 +106,14 @@ impl Row<Field> for JobIdRow<'_> {
     }
 }
 
-pub fn row(job: &Job, now: Timestamp) -> KeyRow {
+pub fn row(core: &CoreView<'_>, job: &Job, blockers: &mut BlockerCache) -> KeyRow {
+    let alert = stuck_alert(&local_key::job_id(core, job, blockers));
     KeyRow {
         queue: job.spec.queue.to_string(),
         key: job.id.to_string(),
         kind: KeyKind::JobId,
         owner_id: job.id.to_string(),
-        owner_state: words::state_view(Some(job.state_name(now))),
+        owner_state: words::state_view(Some(job.state_name(core.now))),
         generation: job.key.0,
         registered_at: Some(job.created_at.0),
         ttl_ms: None,
@@ -119,7 +124,8 @@ pub fn row(job: &Job, now: Timestamp) -> KeyRow {
         extended: 0,
         replaced: 0,
         last_decision: None,
-        attention: Vec::new(),
+        stuck: alert.is_some(),
+        attention: alert.into_iter().collect(),
         holder: None,
     }
 }

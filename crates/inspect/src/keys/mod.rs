@@ -10,3 +10,6 @@ pub(crate) mod order;
 pub(crate) mod release;
 pub(crate) mod row;
 pub(crate) mod search;
+
+#[cfg(test)]
+mod stuck_tests;

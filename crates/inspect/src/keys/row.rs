@@ -224,6 +224,7 @@ pub fn row(inspector: &KeyInspector<'_>, held: &HeldKey<'_>) -> KeyRow {
         extended: entry.stats().extended,
         replaced: entry.stats().replaced,
         last_decision: entry.stats().last.map(|last| last_decision(core, last)),
+        stuck: codes.is_stuck(),
         attention: inspector.alerts(entry, owner, *codes),
         holder: None,
     }

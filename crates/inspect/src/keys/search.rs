@@ -4,7 +4,7 @@
 //! keys in bounded steps, between which the core serves clients, and keeps only the rows of that page.
 
 use crate::api::request::{KeysChip, KeysQuery, KeysSort};
-use crate::api::view::{ApiError, KeyCounts, KeysPage};
+use crate::api::view::{ApiError, KeyAlertCode, KeyCounts, KeysPage};
 use crate::keys::health::{Health, HealthCache};
 use crate::keys::job_ids;
 use crate::keys::row::{EXPIRING, HeldKey, ParsedQuery, parse_query, recently_released, row};
@@ -158,6 +158,7 @@ impl Search {
         KeyCounts {
             all: engine.keys_len() as u64,
             attention: self.health.alert_count(),
+            stuck: self.health.stuck_count(),
             expiring: engine.keys_ending_before(core.now.plus(EXPIRING)) as u64,
             no_ttl: (engine.keys_len() - engine.keys_ending_before(Timestamp(i64::MAX))) as u64,
             hot: self.health.hot_count(),
@@ -170,6 +171,7 @@ fn matches_chip(chip: KeysChip, held: &HeldKey<'_>, health: &Health) -> bool {
     match chip {
         KeysChip::All => true,
         KeysChip::Attention => !held.codes.is_empty(),
+        KeysChip::Stuck => held.codes.is_stuck(),
         KeysChip::Expiring => held.time_left().is_some_and(|left| left < EXPIRING),
         KeysChip::NoTtl => held.entry.expires_at().is_none(),
         KeysChip::Hot => health.is_hot(held.entry),
@@ -218,7 +220,10 @@ impl MatchAll {
 
     fn matches(&self, core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEntry) -> bool {
         let held = HeldKey { core, entry, queue: &inspector.queue(entry.queue).name, codes: self.health.codes(entry) };
-        matches_chip(self.query.chip, &held, &self.health) && self.query.filter.accepts(&held)
+        // Releasing these keys can run a job twice, so a bulk release has to ask for them with the `Stuck` chip.
+        let is_opt_in = |code| matches!(code, KeyAlertCode::Renewed | KeyAlertCode::Blocked);
+        let is_left_out = self.query.chip == KeysChip::Attention && held.codes.iter().all(is_opt_in);
+        !is_left_out && matches_chip(self.query.chip, &held, &self.health) && self.query.filter.accepts(&held)
     }
 }
 

@@ -4,14 +4,18 @@
 //! that are displayed. Alerts are always ordered most severe first.
 
 use crate::api::view::{KeyAlert, KeyAlertCode, Severity};
+use crate::query::local_key;
+use crate::text::key::holder;
 use crate::text::words::{code, duration, plural, short_id};
+use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason};
 use onceover_broker::CoreView;
-use onceover_engine::api::view::QueueView;
+use onceover_engine::api::view::{BlockerCache, QueueView};
 use onceover_engine::model::ids::QueueId;
-use onceover_engine::model::job::{Delivery, Job};
+use onceover_engine::model::job::{Delivery, Job, StoredState};
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
 use onceover_engine::model::limits::SWEEP_EVERY;
 use onceover_engine::time::{Millis, Timestamp};
+use std::cell::RefCell;
 use std::sync::Arc;
 
 /// A worker that holds a lock is considered gone after this long without a heartbeat.
@@ -26,9 +30,12 @@ const LONG_HOLD: Millis = Millis(3_600_000);
 const LEASES_LOST_MIN: u32 = 2;
 
 /// All alert codes, most severe first.
-const CODES: [KeyAlertCode; 10] = [
+const CODES: [KeyAlertCode; 13] = [
     KeyAlertCode::OwnerMissing,
     KeyAlertCode::OwnerEnded,
+    KeyAlertCode::Retained,
+    KeyAlertCode::Renewed,
+    KeyAlertCode::Blocked,
     KeyAlertCode::WorkerGone,
     KeyAlertCode::LeaseLost,
     KeyAlertCode::Twin,
@@ -47,20 +54,28 @@ pub fn severity_index(code: KeyAlertCode) -> u32 {
 
 /// A bit set of alert codes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct AlertCodes(u16);
+pub struct AlertCodes {
+    bits: u16,
+    is_stuck: bool,
+}
 
 impl AlertCodes {
+    /// Returns whether the key is stuck, as [`Key::stuck`] defines it.
+    pub fn is_stuck(self) -> bool {
+        self.is_stuck
+    }
+
     fn insert_if(&mut self, code: KeyAlertCode, condition: bool) {
-        self.0 |= u16::from(condition) << severity_index(code);
+        self.bits |= u16::from(condition) << severity_index(code);
     }
 
     pub fn is_empty(self) -> bool {
-        self.0 == 0
+        self.bits == 0
     }
 
     /// Iterates over the codes, most severe first.
     pub fn iter(self) -> impl Iterator<Item = KeyAlertCode> {
-        CODES.into_iter().enumerate().filter(move |(index, _)| self.0 >> index & 1 == 1).map(|(_, code)| code)
+        CODES.into_iter().enumerate().filter(move |(index, _)| self.bits >> index & 1 == 1).map(|(_, code)| code)
     }
 
     /// Returns the highest severity in the set, from 1 (info) to 3 (error), or 0 if the set is empty.
@@ -76,7 +91,11 @@ impl AlertCodes {
 
 pub fn severity(code: KeyAlertCode) -> Severity {
     match code {
-        KeyAlertCode::OwnerMissing | KeyAlertCode::OwnerEnded => Severity::Error,
+        KeyAlertCode::OwnerMissing
+        | KeyAlertCode::OwnerEnded
+        | KeyAlertCode::Retained
+        | KeyAlertCode::Renewed
+        | KeyAlertCode::Blocked => Severity::Error,
         KeyAlertCode::WorkerGone
         | KeyAlertCode::LeaseLost
         | KeyAlertCode::Twin
@@ -91,6 +110,9 @@ pub fn code_name(code: KeyAlertCode) -> &'static str {
     match code {
         KeyAlertCode::OwnerMissing => "owner_missing",
         KeyAlertCode::OwnerEnded => "owner_ended",
+        KeyAlertCode::Retained => "retained",
+        KeyAlertCode::Renewed => "renewed",
+        KeyAlertCode::Blocked => "blocked",
         KeyAlertCode::WorkerGone => "worker_gone",
         KeyAlertCode::LeaseLost => "lease_lost",
         KeyAlertCode::Twin => "twin",
@@ -100,6 +122,32 @@ pub fn code_name(code: KeyAlertCode) -> &'static str {
         KeyAlertCode::LongHold => "long_hold",
         KeyAlertCode::DataLost => "data_lost",
     }
+}
+
+/// Returns the alert code for a stuck key or job ID.
+pub fn stuck_code(key: &Key) -> Option<KeyAlertCode> {
+    let is_finished = |owner: &Owner| matches!(owner.state, JobState::Completed | JobState::Failed);
+    Some(match key.stuck()? {
+        StuckReason::Stray if key.owner.as_ref().is_some_and(is_finished) => KeyAlertCode::OwnerEnded,
+        StuckReason::Stray => KeyAlertCode::OwnerMissing,
+        StuckReason::Retained => KeyAlertCode::Retained,
+        StuckReason::Renewed { .. } => KeyAlertCode::Renewed,
+        StuckReason::Blocked(_) => KeyAlertCode::Blocked,
+    })
+}
+
+/// Returns the alert for a stuck key or job ID.
+pub fn stuck_alert(key: &Key) -> Option<KeyAlert> {
+    let (alert_code, owner) = (stuck_code(key)?, key.owner.as_ref()?);
+    let title = match (key.stuck()?, key.kind) {
+        (StuckReason::Stray, _) => "Stuck key",
+        (StuckReason::Retained, _) => "Job ID is held by a retained job",
+        (StuckReason::Renewed { .. }, _) => "Key is held by renewals",
+        (StuckReason::Blocked(_), KeyKind::Key) => "Key is held by a blocked job",
+        (StuckReason::Blocked(_), KeyKind::JobId) => "Job ID is held by a blocked job",
+    };
+    let (title, text, since) = (title.to_owned(), holder(key), owner.finished_at);
+    Some(KeyAlert { code: alert_code, severity: severity(alert_code), title, text, since, heals_at: None })
 }
 
 /// The queue state that key alerts depend on.
@@ -124,6 +172,7 @@ pub struct KeyInspector<'a> {
     dedup_window: DedupWindow,
     /// Indexed by queue ID. The IDs are small and dense.
     queues: Vec<Option<QueueState>>,
+    blockers: RefCell<BlockerCache>,
 }
 
 impl<'a> KeyInspector<'a> {
@@ -138,7 +187,13 @@ impl<'a> KeyInspector<'a> {
             }
             queues[index] = Some(QueueState { name: queue.name, paused: queue.paused, has_worker });
         }
-        KeyInspector { core, now: core.now, dedup_window: engine.config().dedup_window, queues }
+        KeyInspector {
+            core,
+            now: core.now,
+            dedup_window: engine.config().dedup_window,
+            queues,
+            blockers: RefCell::default(),
+        }
     }
 
     /// Returns the state of a key's queue. Panics if the queue has no keys.
@@ -154,6 +209,10 @@ impl<'a> KeyInspector<'a> {
         codes.insert_if(KeyAlertCode::OwnerMissing, owner.is_none() && !may_outlive);
         codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0);
         codes.insert_if(KeyAlertCode::Twin, self.has_twins(entry, queue));
+        if let Some(code) = self.stuck_key(entry, owner).as_ref().and_then(stuck_code) {
+            codes.insert_if(code, true);
+            codes.is_stuck = true;
+        }
         let Some(job) = owner else { return codes };
         codes.insert_if(KeyAlertCode::OwnerEnded, !job.is_live() && !may_outlive);
         if !job.is_live() {
@@ -171,6 +230,15 @@ impl<'a> KeyInspector<'a> {
         let runs_late = job.delivery.is_none() && job.run_at.since(self.now) > LONG_HOLD;
         codes.insert_if(KeyAlertCode::LongHold, entry.expires_at().is_none() && runs_late);
         codes
+    }
+
+    /// Returns the key if it is stuck. Describing a key allocates, so the keys that cannot be stuck are ruled out first.
+    fn stuck_key(&self, entry: &KeyEntry, owner: Option<&Job>) -> Option<Key> {
+        let is_at_risk = match owner.filter(|job| job.is_live()) {
+            Some(job) => job.state == StoredState::Blocked,
+            None => entry.expires_at().is_none() || entry.stats().extended > 0,
+        };
+        is_at_risk.then(|| local_key::key(self.core, entry, &mut self.blockers.borrow_mut())).filter(Key::is_stuck)
     }
 
     /// Returns the earliest time at which the key's alerts can change without any other event.
@@ -207,10 +275,11 @@ impl<'a> KeyInspector<'a> {
 
     /// Builds an alert with a message for each code, most severe first.
     pub fn alerts(&self, entry: &KeyEntry, owner: Option<&Job>, codes: AlertCodes) -> Vec<KeyAlert> {
-        codes.iter().map(|alert_code| self.describe(alert_code, entry, owner)).collect()
+        codes.iter().filter_map(|alert_code| self.describe(alert_code, entry, owner)).collect()
     }
 
-    fn describe(&self, alert_code: KeyAlertCode, entry: &KeyEntry, owner: Option<&Job>) -> KeyAlert {
+    /// Returns `None` if a key is no longer stuck, which is possible because `alert_code` may come from an earlier scan.
+    fn describe(&self, alert_code: KeyAlertCode, entry: &KeyEntry, owner: Option<&Job>) -> Option<KeyAlert> {
         let (key, queue) = (code(&entry.key), code(&self.queue(entry.queue).name));
         let owner_id = short_id(&entry.owner_id);
         let duplicates = format!("{} deduplicated while the job waited.", adds_were(entry.stats().collapsed));
@@ -228,6 +297,9 @@ impl<'a> KeyInspector<'a> {
                 format!("Job {owner_id} has finished. Release the key so that the next add creates a job."),
                 owner.map_or(entry.registered_at, finish_time),
             ),
+            KeyAlertCode::Retained | KeyAlertCode::Renewed | KeyAlertCode::Blocked => {
+                return stuck_alert(&self.stuck_key(entry, owner)?);
+            }
             KeyAlertCode::WorkerGone => {
                 let since = owner.and_then(|job| self.worker_left_at(job)).unwrap_or(entry.registered_at);
                 ("Job is active, but its worker has disconnected".to_owned(), self.recovery_message(owner), since)
@@ -268,7 +340,7 @@ impl<'a> KeyInspector<'a> {
             KeyAlertCode::WorkerGone => self.recovers_at(owner).map(|at| at.0),
             _ => None,
         };
-        KeyAlert { code: alert_code, severity: severity(alert_code), title, text, since: Some(since.0), heals_at }
+        Some(KeyAlert { code: alert_code, severity: severity(alert_code), title, text, since: Some(since.0), heals_at })
     }
 
     fn recovers_at(&self, owner: Option<&Job>) -> Option<Timestamp> {

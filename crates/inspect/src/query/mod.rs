@@ -6,5 +6,6 @@ pub(crate) mod filter;
 pub(crate) mod job_errors;
 pub(crate) mod key_alerts;
 pub(crate) mod limits;
+pub(crate) mod local_key;
 pub(crate) mod paging;
 pub(crate) mod worker;

@@ -14,8 +14,9 @@ use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
 use crate::text::content::{text_or_size, unsearched_note};
 use crate::text::decision::remote_sentence;
+use crate::text::key::holder;
 use crate::text::words::{chip, decision_is, is_deduplicated, visible};
-use onceover_backend::{Add, Backend, Capability, Content, Decision, KeyKind};
+use onceover_backend::{Add, Backend, Capability, Content, Decision, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
 
 /// An add with the context needed to filter and display it.
@@ -67,6 +68,15 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         note: unsearched_note(unsearched, "add"),
         gap: connection.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
     })
+}
+
+fn stuck_fact(key: &Key) -> Fact {
+    let label = if key.kind == KeyKind::JobId { "stuck job ID" } else { "stuck key" };
+    let text = match key.stuck() {
+        Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
+        _ => holder(key),
+    };
+    Fact { label: label.to_owned(), text, warn: true }
 }
 
 /// Returns up to `max` of a key's adds, newest first.
@@ -171,18 +181,13 @@ impl Cache {
         let held = name_of_add(add).and_then(|name| self.keys.get(&name));
         let held = held.filter(|held| held.key.owner.as_ref().map(|owner| &owner.id) == add.job.as_ref());
         let held = held.map(|held| with_current_ttl(&held.key, now));
-        let is_stuck = held.as_ref().is_some_and(|key| key.is_stuck());
+        let stuck = held.as_ref().filter(|key| key.is_stuck()).map(stuck_fact);
         let why = remote_sentence(&Add { held_key: held, data: None, ..add.clone() });
         let decision = code(&add.decision);
         let (id_kind, id_text) = match (&add.key, &add.job) {
             (Some(key), _) => (IdKind::Key, key.clone()),
             (None, Some(job)) if add.decision == Decision::ExistingJobId => (IdKind::JobId, job.clone()),
             (None, _) => (IdKind::None, String::new()),
-        };
-        let stuck = Fact {
-            label: "stuck key".to_owned(),
-            text: "This key never expires. It blocks new jobs until you release it.".to_owned(),
-            warn: true,
         };
         AddRow {
             seq,
@@ -194,12 +199,12 @@ impl Cache {
             id_text,
             decision,
             chip: chip(decision),
-            warn: is_stuck,
+            warn: stuck.is_some(),
             job_id: add.job.as_ref().map(|job| qualified_id(queue, job)),
             short: why.clone(),
             why,
             lost: None,
-            facts: if is_stuck { vec![stuck] } else { Vec::new() },
+            facts: stuck.into_iter().collect(),
             data_preview: add.data.as_ref().map_or_else(String::new, preview),
             size_bytes: add.data.as_ref().and_then(Content::bytes).unwrap_or(0),
             took_us: 0,

@@ -3,14 +3,14 @@
 use crate::alerts::monitor::QueueMetrics;
 use crate::api::view::{Alert, AlertCause};
 use crate::remote::cache::Cache;
-use onceover_backend::{JobState, Queue, QueueName};
+use onceover_backend::{JobState, KeyKind, Queue, QueueName};
 use std::collections::HashMap;
 
 impl Cache {
     pub fn update_alerts(&mut self) {
-        let mut stuck: HashMap<&QueueName, u64> = HashMap::new();
+        let mut stuck: HashMap<(&QueueName, KeyKind), u64> = HashMap::new();
         for held in self.keys.values().filter(|held| held.key.is_stuck()) {
-            *stuck.entry(&held.key.queue).or_default() += 1;
+            *stuck.entry((&held.key.queue, held.key.kind)).or_default() += 1;
         }
         let vitals = |queue: &Queue| {
             let count = |state| queue.counts.get(&state).copied().unwrap_or_default();
@@ -26,7 +26,9 @@ impl Cache {
                 has_worker: queue.workers != Some(0) || count(JobState::Active) > 0,
                 pulled: count(JobState::Completed) + count(JobState::Failed),
                 failed: count(JobState::Failed),
-                stuck_keys: stuck.get(&queue.name).copied().unwrap_or_default(),
+                stuck_keys: stuck.get(&(&queue.name, KeyKind::Key)).copied().unwrap_or_default(),
+                stuck_job_ids: stuck.get(&(&queue.name, KeyKind::JobId)).copied().unwrap_or_default(),
+                postponed_jobs: 0,
             }
         };
         self.watch.observe(self.now(), self.queues.values().map(vitals));
@@ -41,6 +43,7 @@ impl Cache {
             AlertCause::NoWorker if self.queues.values().any(|queue| queue.workers.is_none()) => {
                 Some("Not detected for queues whose workers this server does not report.".to_owned())
             }
+            AlertCause::PostponedJobs => Some("Detected only on the local broker.".to_owned()),
             AlertCause::StuckKeys | AlertCause::NoWorker => None,
         };
         self.watch.alerts().into_iter().map(|alert| Alert { unknown: unknown(alert.cause), ..alert }).collect()

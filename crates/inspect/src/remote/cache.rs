@@ -8,7 +8,7 @@ use crate::remote::log::Log;
 use crate::remote::names::Names;
 use crate::remote::omissions::Source;
 use crate::text::words::duration;
-use onceover_backend::{Add, Decision, Error, ErrorKind, Key, KeyKind, Omission, Page, Queue, QueueName};
+use onceover_backend::{Add, Decision, Duplicates, Error, ErrorKind, Key, KeyKind, Omission, Page, Queue, QueueName};
 use onceover_engine::time::Millis;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -200,11 +200,12 @@ impl Cache {
     }
 
     /// Stores a key that was requested by name. In a full cache, it replaces the key that was read the longest ago.
-    pub fn insert_key(&mut self, key: Key) {
+    pub fn insert_key(&mut self, mut key: Key) {
         self.names.register(&key.queue);
         let (scan, read_at, name) = (self.scan.number, Instant::now(), key_name(&key));
         if let Some(held) = self.keys.get_mut(&name) {
-            if !key.is_unchanged_since(&held.key) {
+            key.inherit(&held.key);
+            if !key.is_unchanged_since(&held.key) || key.is_stuck() != held.key.is_stuck() {
                 self.revision += 1;
             }
             self.limits.uncount(&held.key);
@@ -331,6 +332,21 @@ impl Cache {
 }
 
 impl Stats {
+    /// Updates a row's count with the adds that have arrived since the server counted them.
+    pub fn applied_to(self, key: Key) -> Key {
+        let added_at = key.owner.as_ref().and_then(|owner| owner.added_at);
+        // A job ID's statistics may include the duplicates of an earlier job with that ID.
+        let is_relevant = key.kind == KeyKind::Key || added_at.is_none_or(|at| at <= self.since);
+        if !is_relevant || self.deduplicated <= key.duplicates.map_or(0, |adds| adds.count) {
+            return key;
+        }
+        let is_minimum = key.duplicates.is_none_or(|adds| adds.is_minimum);
+        Key {
+            duplicates: Some(Duplicates { count: self.deduplicated, is_minimum, last_at: Some(self.last_at) }),
+            ..key
+        }
+    }
+
     fn record(&mut self, decision: &Decision, at: i64, count: u64) {
         self.last_at = self.last_at.max(at);
         if matches!(decision, Decision::Created | Decision::Replaced) {

@@ -12,8 +12,9 @@ use crate::remote::cache::{Cache, key_name};
 use crate::remote::jobs::Search;
 use crate::remote::poller::{Poller, is_disconnected};
 use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release};
+use crate::text::key::stuck_rows;
 use crate::text::words::{count, duration, plural};
-use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, WriteAccess};
+use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, KeyKind, Verdict, WriteAccess};
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -161,7 +162,8 @@ impl Connection {
             let fresh = self.backend.refresh_keys(batch).await?;
             let mut cache = self.cache();
             for (before, now) in batch.iter().zip(fresh) {
-                match now {
+                // A job ID is listed only while its job is retained.
+                match now.filter(|key| key.kind == KeyKind::Key || key.verdict() == Verdict::Retained) {
                     Some(key) => cache.insert_key(key),
                     None => cache.remove_key(&key_name(before), "no longer held"),
                 }
@@ -312,23 +314,24 @@ impl Connection {
 fn stuck(cache: &Cache) -> Option<StuckKeys> {
     let stuck = cache.keys.iter().filter(|(_, held)| held.key.is_stuck());
     let (mut keys, mut deduplicated, mut since) = (cache.limits.excess.stuck as u64, 0, i64::MAX);
-    for (name, _) in stuck {
+    let (mut job_ids, mut can_expire) = (0, false);
+    for (name, held) in stuck {
         let stats = cache.stats(name);
+        job_ids += u64::from(held.key.kind == KeyKind::JobId);
+        can_expire |= held.key.ttl_ms.is_some();
         (keys, deduplicated) = (keys + 1, deduplicated + stats.deduplicated);
         if stats.deduplicated > 0 {
             since = since.min(stats.since);
         }
     }
-    let title = match keys {
-        0 => return None,
-        1 => "1 stuck key is blocking new jobs and will never expire.".to_owned(),
-        _ => format!("{} stuck keys are blocking new jobs and will never expire.", count(keys)),
-    };
+    let subject = stuck_rows(keys - job_ids, job_ids)?;
+    let (verb, ending) = (if keys == 1 { "is" } else { "are" }, if can_expire { "" } else { " and will never expire" });
+    let title = format!("{subject} {verb} blocking new jobs{ending}.");
     let text = match deduplicated {
         0 => String::new(),
         _ => {
             let recent = duration(Millis(cache.now().saturating_sub(since)));
-            format!("Stuck keys blocked {} in the last {recent}.", plural(deduplicated, "add"))
+            format!("{} created no job in the last {recent}.", plural(deduplicated, "add"))
         }
     };
     Some(StuckKeys { keys, title, text })

@@ -6,7 +6,7 @@ use crate::history::charts::{build_view, period};
 use crate::history::hotspots::{FinishedJob, Hotspots};
 use crate::query::limits::{REMOTE_HISTORY_JOBS_MAX, REMOTE_HISTORY_QUEUES_MAX, REMOTE_ROW_BYTES_MAX};
 use crate::remote::adds::code;
-use crate::remote::cache::Cache;
+use crate::remote::cache::{Cache, name_of_add};
 use crate::remote::connection::{Connection, locked};
 use crate::text::content::text_or_size;
 use crate::text::words::{ago, is_deduplicated, plural};
@@ -74,8 +74,8 @@ pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<H
         });
     }
     for add in cache.log.since(from.min(cache.now())).filter(|add| is_deduplicated(code(&add.decision))) {
-        if let Some(key) = &add.key {
-            hotspots.record_duplicate(cache.names.display(&add.queue), key, add.at);
+        if let Some((_, name, kind)) = name_of_add(add) {
+            hotspots.record_duplicate(cache.names.display(&add.queue), &name, kind, add.at);
         }
     }
     Ok(hotspots.view())

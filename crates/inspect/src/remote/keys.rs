@@ -11,7 +11,7 @@ use crate::keys::order::{SortFields, descending};
 use crate::keys::row::{EXPIRING, Field, ParsedQuery, parse_query, strategy_name};
 use crate::payload::Needle;
 use crate::query::filter::Row;
-use crate::query::key_alerts::code_name;
+use crate::query::key_alerts::{code_name, stuck_alert};
 use crate::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use crate::query::paging::Rank;
 use crate::remote::adds;
@@ -21,7 +21,7 @@ use crate::remote::key_limits;
 use crate::remote::names::qualified_id;
 use crate::text::key::holder;
 use crate::text::words::plural;
-use onceover_backend::{Backend, Capability, JobState as BackendState, Key, Owner};
+use onceover_backend::{Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Owner, Verdict};
 use std::time::Duration;
 
 /// A visible row is reread when it is older than this.
@@ -160,15 +160,21 @@ impl Cache {
         let mut counts = KeyCounts { all: self.keys.len() as u64, ..KeyCounts::default() };
         for item in self.items() {
             counts.attention += u64::from(item.is_in(KeysChip::Attention));
+            counts.stuck += u64::from(item.is_in(KeysChip::Stuck));
+            counts.job_ids += u64::from(item.is_in(KeysChip::JobIds));
             counts.expiring += u64::from(item.is_in(KeysChip::Expiring));
             counts.no_ttl += u64::from(item.is_in(KeysChip::NoTtl));
         }
         counts
     }
 
-    /// Returns up to `max` matching keys, most urgent first, and whether there are more.
+    /// Returns up to `max` matching keys for a bulk release, most urgent first, and whether there are more.
     pub fn matching(&self, parsed: &ParsedQuery, max: usize) -> (Vec<Key>, bool) {
-        let mut keys: Vec<KeyItem<'_>> = self.filtered(parsed).collect();
+        // Releasing a renewed or blocked key can run a job twice, so a bulk release has to ask for it with the `Stuck` chip.
+        let is_selected = |key: &Key| parsed.chip != KeysChip::Attention || key.verdict() == Verdict::Stray;
+        let keys =
+            self.filtered(parsed).filter(|item| item.held.key.kind == BackendKind::Key && is_selected(&item.held.key));
+        let mut keys: Vec<KeyItem<'_>> = keys.collect();
         keys.sort_by(|a, b| a.rank(KeysSort::Attention).cmp(&b.rank(KeysSort::Attention)));
         (keys.iter().take(max).map(|item| item.held.key.clone()).collect(), keys.len() > max)
     }
@@ -191,10 +197,11 @@ impl<'a> KeyItem<'a> {
     fn is_in(&self, chip: KeysChip) -> bool {
         match chip {
             KeysChip::All => true,
-            KeysChip::Attention => self.held.key.is_stuck(),
+            KeysChip::Attention | KeysChip::Stuck => self.held.key.is_stuck(),
             KeysChip::Expiring => self.remaining().is_some_and(|time| time < EXPIRING.0),
             KeysChip::NoTtl => self.held.key.ttl_ms.is_none(),
-            KeysChip::Hot | KeysChip::JobIds => false,
+            KeysChip::JobIds => self.held.key.kind == BackendKind::JobId,
+            KeysChip::Hot => false,
         }
     }
 
@@ -229,11 +236,11 @@ impl<'a> KeyItem<'a> {
     }
 
     fn row(&self) -> KeyRow {
-        let key = with_current_ttl(&self.held.key, self.now);
+        let key = self.stats.applied_to(with_current_ttl(&self.held.key, self.now));
         let owner = self.owner();
         KeyRow {
             queue: self.queue.to_owned(),
-            kind: KeyKind::Dedup,
+            kind: if key.kind == BackendKind::JobId { KeyKind::JobId } else { KeyKind::Dedup },
             owner_id: owner.map_or_else(String::new, |owner| qualified_id(self.queue, &owner.id)),
             owner_state: owner.map_or(JobState::Gone, |owner| state(owner.state)),
             generation: generation(&key),
@@ -241,11 +248,12 @@ impl<'a> KeyItem<'a> {
             ttl_ms: owner.and_then(|owner| owner.dedup?.ttl_ms).and_then(|ttl| i64::try_from(ttl).ok()),
             expires_at: self.held.key.expires_at(),
             strategy: self.strategy(),
-            collapsed: self.stats.deduplicated,
+            collapsed: key.duplicates.map_or(self.stats.deduplicated, |adds| adds.count),
             data_differs: 0,
             extended: self.stats.extended,
             replaced: self.stats.replaced,
             last_decision: None,
+            stuck: key.is_stuck(),
             attention: self.attention(&key).into_iter().collect(),
             holder: Some(holder(&key)),
             key: key.key,
@@ -266,19 +274,12 @@ impl<'a> KeyItem<'a> {
                 heals_at: None,
             });
         }
-        let is_finished = matches!(owner.state, BackendState::Completed | BackendState::Failed);
         let blocked = match self.stats.deduplicated {
-            0 => String::new(),
+            adds if adds == 0 || (key.kind == BackendKind::JobId && key.duplicates.is_some()) => String::new(),
             adds => format!(" It has blocked {}.", plural(adds, "add")),
         };
-        Some(KeyAlert {
-            code: if is_finished { KeyAlertCode::OwnerEnded } else { KeyAlertCode::OwnerMissing },
-            severity: Severity::Error,
-            title: "Stuck key".to_owned(),
-            text: format!("{} The key never expires.{blocked}", holder(key)),
-            since: owner.finished_at,
-            heals_at: None,
-        })
+        let expiry = if key.verdict() == Verdict::Stray { " The key never expires." } else { "" };
+        stuck_alert(key).map(|alert| KeyAlert { text: format!("{}{expiry}{blocked}", alert.text), ..alert })
     }
 }
 

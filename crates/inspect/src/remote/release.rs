@@ -13,7 +13,7 @@ use crate::remote::changes::require_write_access;
 use crate::remote::connection::Connection;
 use crate::remote::keys::state;
 use crate::text::words::{code, count, plural, state_name};
-use onceover_backend::{JobState, Key, Verdict};
+use onceover_backend::{JobState, Key, KeyKind, Verdict};
 use std::collections::{BTreeMap, HashSet};
 
 const HOUR_MS: i64 = 3_600_000;
@@ -25,8 +25,8 @@ pub async fn preview(connection: &Connection, selection: KeySelection) -> Result
     let (keys, refs, more) = match selection {
         KeySelection::Refs { keys } => {
             let refs = check_limit(keys)?;
-            let keys = refs.iter().filter_map(|key| cache.unchanged(key)).map(|held| held.key.clone()).collect();
-            (keys, refs, false)
+            let keys = refs.iter().filter_map(|key| cache.unchanged(key)).map(|held| held.key.clone());
+            (keys.filter(|key| key.kind == KeyKind::Key).collect(), refs, false)
         }
         KeySelection::Matching { filter, chip } => {
             let parsed = parse_query(&KeysQuery { filter, chip, ..KeysQuery::default() })?;
@@ -177,6 +177,9 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
     for key in refs {
         let cache = connection.cache();
         match cache.unchanged(key) {
+            Some(held) if held.key.kind == KeyKind::JobId => {
+                skipped.push(skipped_row(key, "A job ID cannot be released. Remove the job instead.".to_owned()));
+            }
             Some(held) => keys.push(held.key.clone()),
             None => skipped.push(stale(&cache, key)),
         }

@@ -1,7 +1,7 @@
 //! Describes a key's owner, its remaining TTL and the effect of releasing it.
 
-use crate::text::words::{code, plural, remaining_time, visible};
-use onceover_backend::{JobState, Key, Owner, Verdict};
+use crate::text::words::{code, duration, plural, remaining_time, visible};
+use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason, Verdict};
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
 
@@ -12,6 +12,26 @@ pub fn holder(key: &Key) -> String {
             .to_owned();
     };
     let job = format!("job {}", visible(&owner.id));
+    match key.stuck() {
+        Some(StuckReason::Blocked(blocker)) => {
+            let status = if blocker.state == JobState::Gone { "no longer exists" } else { "has failed permanently" };
+            let place = if blocker.queue == key.queue {
+                String::new()
+            } else {
+                format!(" in {}", visible(&blocker.queue.to_string()))
+            };
+            return format!("Stuck: {job} is waiting for job {}{place}, which {status}.", visible(&blocker.id));
+        }
+        Some(StuckReason::Renewed { for_ms }) => {
+            return format!(
+                "Stuck: `extend` has kept resetting the TTL for {} since {job} finished.",
+                duration(millis(for_ms))
+            );
+        }
+        _ if key.kind == KeyKind::JobId => return job_id_holder(key, owner),
+        None if key.heals_on_next_add => return format!("The next add frees the key, because {job} no longer exists."),
+        _ => {}
+    }
     let finished = |status: &str| match key.verdict() {
         Verdict::Stray if matches!(owner.state, JobState::Completed | JobState::Failed) => {
             format!("Stuck: {job} {} without releasing the key.", owner.state.as_str())
@@ -32,6 +52,24 @@ pub fn holder(key: &Key) -> String {
     }
 }
 
+fn job_id_holder(key: &Key, owner: &Owner) -> String {
+    let id = visible(&owner.id);
+    let status = match owner.state {
+        JobState::Completed => format!("Job {id} has completed, and blocks its ID until it is removed."),
+        JobState::Failed => format!("Stuck: job {id} has failed, and blocks its ID until it is removed."),
+        state if state.is_unfinished() => format!("Job {id} ({}) holds its ID.", state.as_str()),
+        _ => format!("Stuck: job {id} has no state and will never run, but blocks its ID until it is removed."),
+    };
+    match key.duplicates.filter(|adds| adds.count > 0) {
+        Some(adds) => format!(
+            "{status} It has blocked {}{}.",
+            if adds.is_minimum { "at least " } else { "" },
+            plural(adds.count, "add")
+        ),
+        None => status,
+    }
+}
+
 /// Returns additional sentences about an unfinished owner, each with a leading space.
 fn owner_notes(key: &Key, owner: &Owner) -> String {
     let expires_first = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
@@ -47,8 +85,10 @@ fn owner_notes(key: &Key, owner: &Owner) -> String {
 pub fn time_left(key: &Key) -> String {
     match (key.verdict(), key.ttl_ms) {
         (Verdict::LeftOver, _) => String::new(),
+        (_, Some(0)) if key.is_ttl_minimum => "unknown".to_owned(),
+        (_, Some(ttl)) if key.is_ttl_minimum => format!("at least {}", remaining_time(millis(ttl))),
         (_, Some(ttl)) => remaining_time(millis(ttl)),
-        (Verdict::Stray, None) => "never expires".to_owned(),
+        (Verdict::Stray | Verdict::Retained, None) => "never expires".to_owned(),
         (_, None) => "no TTL".to_owned(),
     }
 }
@@ -122,15 +162,30 @@ pub(crate) fn release_effect(
     }
 }
 
-/// Counts the keys, and the stuck ones among them.
+/// Counts the keys and job IDs, and the stuck ones among them.
 pub fn summary(keys: &[Key]) -> String {
-    let stuck = keys.iter().filter(|key| key.is_stuck()).count() as u64;
-    let all = plural(keys.len() as u64, "key");
-    match stuck {
-        0 => format!("{all}, none stuck."),
-        1 => format!("{all}. 1 stuck key never expires and blocks new jobs."),
-        _ => format!("{all}. {stuck} stuck keys never expire and block new jobs."),
-    }
+    let count = |kind, stuck_only: bool| {
+        keys.iter().filter(|key| key.kind == kind && (!stuck_only || key.is_stuck())).count() as u64
+    };
+    let all = plural(count(KeyKind::Key, false), "key");
+    let all = match count(KeyKind::JobId, false) {
+        0 => all,
+        ids => format!("{all} and {}", plural(ids, "blocking job ID")),
+    };
+    let (stuck_keys, stuck_ids) = (count(KeyKind::Key, true), count(KeyKind::JobId, true));
+    let Some(subject) = stuck_rows(stuck_keys, stuck_ids) else { return format!("{all}, none stuck.") };
+    let ending = if stuck_keys + stuck_ids == 1 { "s" } else { "" };
+    let can_expire = keys.iter().any(|key| key.ttl_ms.is_some() && key.is_stuck());
+    let expiry = if can_expire { String::new() } else { format!("never expire{ending} and ") };
+    format!("{all}. {subject} {expiry}block{ending} new jobs.")
+}
+
+/// Formats counts as `2 stuck keys and 1 stuck job ID`, or returns `None` if both are 0.
+pub(crate) fn stuck_rows(keys: u64, job_ids: u64) -> Option<String> {
+    let kinds = [(keys, "stuck key"), (job_ids, "stuck job ID")];
+    let parts: Vec<String> =
+        kinds.iter().filter(|(rows, _)| *rows > 0).map(|(rows, noun)| plural(*rows, noun)).collect();
+    (!parts.is_empty()).then(|| parts.join(" and "))
 }
 
 pub(crate) fn millis(ms: u64) -> Millis {

@@ -5,6 +5,8 @@ use super::{Hints, Result, engine, names};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Monitor, Request};
 use onceover_engine::api::command::{Command, Query};
+use onceover_engine::api::view::KeyFilter;
+use onceover_engine::model::ids::EntryId;
 use onceover_engine::model::job_state::{JobState, ListState};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
@@ -120,8 +122,13 @@ pub fn deduplication_keys(fields: &Fields<'_>, _: &mut Hints) -> Result<Request>
         Some(_) => Some(names::queue(fields)?),
         None => None,
     };
+    let key = fields.ident("key")?.map(|key| Arc::from(&*key));
+    if key.is_some() && queue.is_none() {
+        return Err(DecodeError::invalid("queue is required if key is set"));
+    }
+    let after = fields.count("after")?.map(|after| EntryId(after as u64));
     engine(Command::Query(Query::ListDeduplicationKeys {
-        queue,
+        filter: Box::new(KeyFilter { queue, key, after }),
         offset: fields.count("offset")?.unwrap_or(0),
         limit: fields.count("limit")?.unwrap_or(PAGE_DEFAULT),
     }))

@@ -6,7 +6,7 @@ use crate::msgpack::EXT_UNDEFINED;
 use crate::msgpack::write::{self, MapWriter};
 use bytes::BytesMut;
 use onceover_engine::api::reply::{Added, Delivered, JobRecord, KeyRecord, Reply};
-use onceover_engine::model::ids::JobId;
+use onceover_engine::model::ids::{EntryId, JobId};
 use onceover_engine::model::job::{Blob, LogLine};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::time::Timestamp;
@@ -74,7 +74,7 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
         Reply::KeyOwner(id) => map.map("data").or_nil("jobId", id.as_ref(), write_id),
         Reply::KeysRemoved(count) => map.map("data").int("count", *count as i64),
         Reply::Removed(removed) => map.map("data").bool("removed", *removed),
-        Reply::Keys { keys, total, now } => page_of_keys(&mut map.map("data"), keys, *total, *now),
+        Reply::Keys { keys, total, now, next } => page_of_keys(&mut map.map("data"), keys, *total, *now, *next),
         Reply::Flow(about) => flow::answer(map, about, ctx),
         Reply::Moved => map.map("data").bool("moved", true),
         Reply::Paused(paused) => map.bool("paused", *paused),
@@ -166,10 +166,11 @@ fn logs(data: &mut MapWriter<'_>, lines: &[LogLine], total: u64) {
     data.int("count", total as i64);
 }
 
-fn page_of_keys(data: &mut MapWriter<'_>, keys: &[KeyRecord], total: u64, now: Timestamp) {
+fn page_of_keys(data: &mut MapWriter<'_>, keys: &[KeyRecord], total: u64, now: Timestamp, next: Option<EntryId>) {
     data.list("keys", keys.iter(), |out, key| key_record(out, key, now));
     data.int("total", total as i64);
     data.time("now", now.0);
+    data.or_nil("next", next, |out, next| write::number(out, next.0 as f64));
 }
 
 fn key_record(out: &mut BytesMut, key: &KeyRecord, now: Timestamp) {
@@ -183,4 +184,18 @@ fn key_record(out: &mut BytesMut, key: &KeyRecord, now: Timestamp) {
     map.or_nil("remainingMs", key.expires_at.map(|end| end.since(now)), millis);
     map.time("registeredAt", key.registered_at.0);
     map.int("hits", key.hits as i64);
+    if let Some(renewed_at) = key.renewed_at {
+        map.int("extended", key.extended as i64);
+        map.time("renewedAt", renewed_at.0);
+    }
+    if let Some(finished_at) = key.finished_at {
+        map.time("finishedAt", finished_at.0);
+    }
+    if let Some(blocker) = &key.blocked_by {
+        let mut map = map.map("blockedBy");
+        map.str("queue", &blocker.queue);
+        write_id(map.key("jobId"), &blocker.job_id);
+        map.str("state", blocker.state.map_or("gone", JobState::as_str));
+        map.int("depth", i64::from(blocker.depth));
+    }
 }

@@ -230,7 +230,10 @@ fn of_queues() -> Vec<(Json, Vec<Must>)> {
         of_queue("SetDeduplicationRule", RULE),
         of_queue("SubscribeEvents", &[]),
         (json!({"cmd": "ListDeduplicationRules"}), Vec::new()),
-        (json!({"cmd": "ListDeduplicationKeys"}), vec![Text("queue"), AnyNumber("offset"), AnyNumber("limit")]),
+        (
+            json!({"cmd": "ListDeduplicationKeys", "queue": "q"}),
+            vec![Text("queue"), MaybeId("key"), AnyNumber("after"), AnyNumber("offset"), AnyNumber("limit")],
+        ),
         (json!({"cmd": "ListAdds"}), vec![Text("queue"), AnyNumber("before"), AnyNumber("after"), AnyNumber("limit")]),
     ];
     let plain = ["Count", "Drain", "GetCountsPerPriority", "GetJobCounts", "IsPaused"];

@@ -25,4 +25,5 @@ mod queues;
 mod record;
 mod retry;
 mod schedules;
+mod stuck_keys;
 mod webhooks;

@@ -175,6 +175,8 @@ fn keys_are_looked_up_listed_and_removed() {
         (json!({"queue": "q"}), &["q/k1", "q/k2"][..], 2),
         (json!({"queue": "q", "offset": 1, "limit": 1}), &["q/k2"], 2),
         (json!({"offset": 2}), &["r/k1"], 3),
+        (json!({"queue": "q", "key": "k2"}), &["q/k2"], 1),
+        (json!({"queue": "r", "key": "k2"}), &[], 0),
         (json!({"offset": 9}), &[], 3),
         (json!({"limit": 0}), &[], 3),
         (json!({"queue": "never"}), &[], 0),

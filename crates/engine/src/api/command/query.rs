@@ -1,5 +1,6 @@
 //! Questions about jobs, queues and keys.
 
+use crate::api::view::KeyFilter;
 use crate::model::ids::JobId;
 use crate::model::job_state::ListState;
 use std::sync::Arc;
@@ -58,8 +59,7 @@ pub enum Query {
         key: Arc<str>,
     },
     ListDeduplicationKeys {
-        /// None = all queues.
-        queue: Option<Arc<str>>,
+        filter: Box<KeyFilter>,
         /// Skip this many.
         offset: usize,
         /// At most this many.

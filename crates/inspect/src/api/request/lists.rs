@@ -63,21 +63,23 @@ pub struct KeysQuery {
     pub limit: u32,
 }
 
-/// The quick filters of the Keys screen. Only `JobIds` lists custom job IDs.
+/// The quick filters of the Keys screen.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
 pub enum KeysChip {
     #[default]
     All,
-    /// Keys with an alert.
+    /// Keys with an alert. A bulk selection leaves out those whose only alert is `renewed` or `blocked`.
     Attention,
+    /// Stuck keys and job IDs.
+    Stuck,
     /// Less than 10s left.
     Expiring,
     NoTtl,
     /// More than 60 duplicates per minute.
     Hot,
-    /// Custom IDs of unfinished jobs.
+    /// Job IDs: those of unfinished jobs on the local broker, and those of retained jobs on a remote server.
     JobIds,
 }
 

@@ -11,6 +11,7 @@ pub enum AlertCause {
     NoWorker,
     FailuresRise,
     LongWait,
+    PostponedJobs,
 }
 
 /// One cause, with the queues that it currently affects.

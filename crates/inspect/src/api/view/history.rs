@@ -90,5 +90,9 @@ pub struct SlowName {
 pub struct DuplicatedKey {
     pub queue: String,
     pub key: String,
+    /// Whether `key` is a job ID.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(optional, as = "Option<bool>"))]
+    pub is_job_id: bool,
     pub absorbed: u64,
 }

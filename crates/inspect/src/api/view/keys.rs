@@ -40,6 +40,7 @@ pub struct ReleasedKey {
 pub struct KeyCounts {
     pub all: u64,
     pub attention: u64,
+    pub stuck: u64,
     pub expiring: u64,
     pub no_ttl: u64,
     pub hot: u64,
@@ -70,6 +71,8 @@ pub struct KeyRow {
     pub extended: u64,
     pub replaced: u64,
     pub last_decision: Option<LastDecision>,
+    /// Whether it blocks adds, or would, and waiting will not end that.
+    pub stuck: bool,
     /// The key's alerts, most severe first.
     pub attention: Vec<KeyAlert>,
     /// Describes the owner and when the key will be released. Set only for remote connections.
@@ -83,7 +86,7 @@ pub struct KeyRow {
 #[serde(rename_all = "camelCase")]
 pub enum KeyKind {
     Dedup,
-    /// A custom job ID, which is unique across queues and is released when its job finishes.
+    /// A custom job ID.
     JobId,
     Hash,
 }
@@ -137,6 +140,12 @@ pub enum KeyAlertCode {
     OwnerMissing,
     /// The owner has finished without releasing the key.
     OwnerEnded,
+    /// The job ID belongs to a retained job that has failed or is in no list.
+    Retained,
+    /// The owner has finished, but `extend` keeps resetting the TTL.
+    Renewed,
+    /// The owner waits for a job that has failed permanently or no longer exists.
+    Blocked,
     /// The owner is active, but its worker has disconnected.
     WorkerGone,
     /// The owner has lost its lock at least twice.

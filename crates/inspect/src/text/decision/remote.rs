@@ -1,10 +1,10 @@
 //! Describes a decision that a backend reported.
 
 use crate::text::decision::phrases;
-use crate::text::key::millis;
+use crate::text::key::{holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{code, duration, plural, visible};
-use onceover_backend::{Add, AddResult, Decision, JobState};
+use onceover_backend::{Add, AddResult, Decision, JobState, Key};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 
@@ -49,7 +49,12 @@ fn decision(add: &Add) -> String {
             Some(schedule) => format!("Created {job} from schedule {}.", code(schedule)),
             None => format!("Created {job}."),
         },
-        Decision::ExistingJobId => phrases::duplicate_id(&job),
+        Decision::ExistingJobId => match &add.held_key {
+            Some(held) => {
+                format!("{} {}", phrases::duplicate_id(&job), holder(&Key { duplicates: None, ..held.clone() }))
+            }
+            None => phrases::duplicate_id(&job),
+        },
         Decision::ExistingKey => deduplicated(add, &job, &key),
         Decision::Extended => phrases::extended(None, &job, &key) + " The TTL was reset.",
         Decision::Replaced => phrases::replaced(

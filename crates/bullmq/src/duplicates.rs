@@ -1,0 +1,194 @@
+//! Counts the adds that each key and job ID has blocked, from a queue's event stream.
+//!
+//! A queue can retain millions of jobs, and any of them blocks its ID. The stream is how the few that matter are found.
+
+use crate::connection::Connection;
+use crate::events::{self, Entry, EventKind};
+use crate::keyspace::Keyspace;
+use crate::ranges::safe_count;
+use crate::value::list;
+use onceover_backend::{Dedup, Duplicates, Error, ErrorKind, JobState, Key, KeyKind};
+use redis::Pipeline;
+use std::collections::{HashMap, HashSet};
+
+/// The most events that are read from one queue. BullMQ keeps about 10,000 by default.
+pub const EVENTS_MAX: usize = 20_000;
+/// Events per round trip if the whole stream is within the byte budget.
+const PLAIN_PAGE: usize = 1_000;
+/// A renewal and its event can be dated this far apart.
+const TIME_TOLERANCE_MS: i64 = 20;
+
+/// The duplicates of one job, for one key or for its ID.
+#[derive(Clone, Copy, Default)]
+struct Tally {
+    count: u64,
+    /// Some versions of BullMQ write a `debounced` event instead of `deduplicated`, and some write both.
+    debounced: u64,
+    first_at: i64,
+    last_at: i64,
+}
+
+/// The duplicates of one job.
+#[derive(Default)]
+struct Tallies {
+    as_job_id: Option<Tally>,
+    keys: HashMap<String, Tally>,
+}
+
+/// A queue's events, read from the newest backward.
+#[derive(Default)]
+pub struct History {
+    jobs: HashMap<String, Tallies>,
+    /// The jobs whose own add was reached. Older events are about an earlier job with that ID, or about the job that it replaced.
+    added: HashSet<String>,
+    finished_at: HashMap<String, i64>,
+    oldest: Option<(u64, u64)>,
+    events: usize,
+    at_end: bool,
+}
+
+impl History {
+    /// Reads the newest page of events.
+    pub async fn start(conn: &Connection, keyspace: &Keyspace) -> Result<History, Error> {
+        let (mut history, page) = (History::default(), events::before(conn, keyspace, None).await?);
+        history.record(page.entries.into_iter().rev(), page.at_end);
+        Ok(history)
+    }
+
+    /// Reads older events until there are no more, or `limit` have been read in all.
+    pub async fn finish(&mut self, conn: &Connection, keyspace: &Keyspace, limit: usize) -> Result<(), Error> {
+        if self.is_finished(limit) {
+            return Ok(());
+        }
+        let is_small = match safe_count(conn, &keyspace.key("events"), PLAIN_PAGE, "the queue's events").await {
+            Err(error) if error.kind == ErrorKind::TooLarge => false,
+            count => count? == PLAIN_PAGE,
+        };
+        while let Some(oldest) = self.oldest.filter(|_| !self.is_finished(limit)) {
+            if is_small {
+                let entries = read_plain(conn, keyspace, oldest).await?;
+                let at_end = entries.len() < PLAIN_PAGE;
+                self.record(entries.into_iter().filter(|entry| entry.id < oldest), at_end);
+            } else {
+                let page = events::before(conn, keyspace, Some(oldest)).await?;
+                self.record(page.entries.into_iter().rev(), page.at_end);
+            }
+        }
+        Ok(())
+    }
+
+    pub fn is_finished(&self, limit: usize) -> bool {
+        self.at_end || self.events >= limit
+    }
+
+    /// Returns the keys that have deduplicated an add.
+    pub fn keys(&self) -> impl Iterator<Item = &String> {
+        self.jobs.values().flat_map(|job| job.keys.keys())
+    }
+
+    /// Returns the job IDs that have made BullMQ ignore an add.
+    pub fn job_ids(&self) -> impl Iterator<Item = &String> {
+        self.jobs.iter().filter(|(id, job)| job.as_job_id.is_some() && !is_scheduled(id)).map(|(id, _)| id)
+    }
+
+    /// Takes events, newest first.
+    fn record(&mut self, entries: impl Iterator<Item = Entry>, at_end: bool) {
+        let before = self.events;
+        for Entry { id, kind } in entries {
+            (self.oldest, self.events) = (Some(id), self.events + 1);
+            self.record_event(kind, id.0 as i64);
+        }
+        self.at_end = at_end || self.events == before;
+    }
+
+    fn record_event(&mut self, kind: EventKind, at: i64) {
+        let (job, key, is_debounced) = match kind {
+            EventKind::Duplicated { job } => (job, None, false),
+            EventKind::Deduplicated { job, key: Some(key), .. } => (job, Some(key), false),
+            EventKind::Debounced { job, key: Some(key) } => (job, Some(key), true),
+            EventKind::Added { job, .. } => {
+                self.added.insert(job);
+                return;
+            }
+            EventKind::Finished { job } if !self.added.contains(&job) => {
+                self.finished_at.entry(job).or_insert(at);
+                return;
+            }
+            _ => return,
+        };
+        let is_current = !self.added.contains(&job);
+        let tallies = self.jobs.entry(job).or_default();
+        let tally = match key {
+            Some(key) => tallies.keys.entry(key).or_default(),
+            None => tallies.as_job_id.get_or_insert_default(),
+        };
+        if is_current {
+            *(if is_debounced { &mut tally.debounced } else { &mut tally.count }) += 1;
+            (tally.first_at, tally.last_at) = (at, tally.last_at.max(at));
+        }
+    }
+
+    fn tally(&self, key: &Key) -> Option<Tally> {
+        let tallies = self.jobs.get(&key.owner.as_ref()?.id)?;
+        let tally = match key.kind {
+            KeyKind::Key => *tallies.keys.get(&key.key)?,
+            KeyKind::JobId => tallies.as_job_id?,
+        };
+        let count = tally.count.max(tally.debounced);
+        (count > 0).then_some(Tally { count, ..tally })
+    }
+
+    /// Fills in a row's duplicates, and when its TTL was last renewed.
+    pub fn apply(&self, key: &mut Key) {
+        let (tally, expires_at, oldest_at) = (self.tally(key), key.expires_at(), self.oldest.map(|(at, _)| at as i64));
+        let Some(owner) = &mut key.owner else { return };
+        let is_covered = self.added.contains(&owner.id);
+        key.duplicates = match tally {
+            Some(tally) => {
+                Some(Duplicates { count: tally.count, is_minimum: !is_covered, last_at: Some(tally.last_at) })
+            }
+            None => is_covered.then(Duplicates::default),
+        };
+        let Some(expires_at) = expires_at else { return };
+        if owner.state == JobState::Gone && tally.is_some() {
+            owner.finished_at = self.finished_at.get(&owner.id).copied().or(oldest_at.filter(|_| !is_covered));
+        }
+        let Some(Dedup { ttl_ms: Some(ttl_ms), extend, .. }) = owner.dedup else { return };
+        let started_at = expires_at.saturating_sub_unsigned(ttl_ms);
+        key.renewed_at = match tally {
+            // An add can renew the key with a longer TTL than the owner's, which would make `started_at` too late.
+            Some(tally) => (started_at >= tally.first_at - TIME_TOLERANCE_MS).then(|| started_at.min(tally.last_at)),
+            // The events of that time are no longer available.
+            None => (extend && !is_covered && started_at <= oldest_at.unwrap_or(key.read_at)).then_some(started_at),
+        };
+    }
+
+    /// Returns the average time between a key's duplicates if they would make it stuck, provided that they renew its TTL. Without
+    /// the owner's options, only a second read after the next duplicate can show whether they do.
+    pub fn suspect_interval(&self, key: &Key) -> Option<i64> {
+        let (tally, owner) = (self.tally(key)?, key.owner.as_ref()?);
+        let knows_ttl = owner.dedup.is_some_and(|dedup| dedup.ttl_ms.is_some());
+        let is_suspect =
+            !knows_ttl && Key { renewed_at: Some(tally.last_at), ..key.clone() }.is_stuck() && !key.is_stuck();
+        let gaps = i64::try_from(tally.count - 1).ok().filter(|gaps| is_suspect && *gaps > 0)?;
+        Some((tally.last_at - tally.first_at) / gaps)
+    }
+}
+
+/// Returns whether a job belongs to a schedule. BullMQ reports a duplicate of its next job each time the schedule is saved.
+pub fn is_scheduled(id: &str) -> bool {
+    id.starts_with("repeat:")
+}
+
+/// Reads a page that starts with the entry `from`, newest first.
+async fn read_plain(conn: &Connection, keyspace: &Keyspace, (ms, sequence): (u64, u64)) -> Result<Vec<Entry>, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("XREVRANGE").arg(keyspace.key("events")).arg(format!("{ms}-{sequence}")).arg("-");
+    command.arg("COUNT").arg(PLAIN_PAGE);
+    let response = conn.query(&command).await?.pop().unwrap_or_default();
+    Ok(list(&response).iter().filter_map(events::parse_entry).collect())
+}
+
+#[cfg(test)]
+#[path = "duplicates_tests.rs"]
+mod duplicates_tests;

@@ -1,0 +1,98 @@
+//! Reads keys and job IDs by name.
+
+use crate::connection::Connection;
+use crate::duplicates::{self, EVENTS_MAX, History};
+use crate::keyspace::Keyspace;
+use crate::owners::{self, KeyRef};
+use crate::servers::Servers;
+use crate::waiting::WaitingJobs;
+use crate::{blockers, queues, release, renewals};
+use onceover_backend::{Add, Decision, Error, ErrorKind, Key, KeyKind, Verdict};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+/// Reads a key or job ID with everything that a scan would report about it.
+pub async fn find(servers: &Servers, queue: &str, kind: KeyKind, name: &str) -> Result<Option<Key>, Error> {
+    let (conn, keyspace) = queues::resolve(servers, queue).await?;
+    let found = match kind {
+        KeyKind::Key => {
+            let refs = [KeyRef { keyspace: keyspace.clone(), key: name.to_owned() }];
+            owners::read(&conn, &mut WaitingJobs::default(), &refs).await?.pop()
+        }
+        KeyKind::JobId => owners::read_job_id(&conn, &keyspace, name).await?,
+    };
+    let Some(mut key) = found else { return Ok(None) };
+    blockers::find_thoroughly(&conn, std::slice::from_mut(&mut key)).await?;
+    if matches!(key.verdict(), Verdict::Held | Verdict::LeftOver) && !key.is_stuck() {
+        return Ok(Some(key));
+    }
+    let history = match read_history(&conn, &keyspace).await {
+        // A key can be released without permission or room to read events.
+        Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::TooLarge) => History::default(),
+        history => history?,
+    };
+    history.apply(&mut key);
+    match renewals::recheck_at(&history, &key) {
+        Some(at) => Ok(renewals::recheck(&conn, &[key], at).await?.pop()),
+        None => Ok(Some(key)),
+    }
+}
+
+async fn read_history(conn: &Connection, keyspace: &Keyspace) -> Result<History, Error> {
+    let mut history = History::start(conn, keyspace).await?;
+    history.finish(conn, keyspace, EVENTS_MAX).await?;
+    Ok(history)
+}
+
+/// Reads rows again without their queues' events, and returns them in the same order.
+pub async fn refresh(servers: &Servers, rows: &[Key]) -> Result<Vec<Option<Key>>, Error> {
+    let keys: Vec<Key> = rows.iter().filter(|row| row.kind == KeyKind::Key).cloned().collect();
+    let mut keys = release::refresh(servers, &keys).await?.into_iter();
+    let mut job_ids = refresh_job_ids(servers, rows).await?;
+    let mut fresh = Vec::with_capacity(rows.len());
+    for before in rows {
+        let mut row = match before.kind {
+            KeyKind::Key => keys.next().flatten(),
+            KeyKind::JobId => job_ids.remove(&(Keyspace::from(&before.queue), before.key.clone())),
+        };
+        if before.owner.as_ref().is_some_and(|owner| owner.blocked_by.is_some()) {
+            let conn = servers.for_queue(&Keyspace::from(&before.queue)).await?;
+            blockers::find_thoroughly(&conn, row.as_mut_slice()).await?;
+        }
+        fresh.push(row);
+    }
+    Ok(fresh)
+}
+
+async fn refresh_job_ids(servers: &Servers, rows: &[Key]) -> Result<HashMap<(Keyspace, String), Key>, Error> {
+    let mut by_queue: BTreeMap<Keyspace, Vec<String>> = BTreeMap::new();
+    for row in rows.iter().filter(|row| row.kind == KeyKind::JobId) {
+        by_queue.entry(Keyspace::from(&row.queue)).or_default().push(row.key.clone());
+    }
+    let mut found = HashMap::new();
+    for (keyspace, ids) in by_queue {
+        let conn = servers.for_queue(&keyspace).await?;
+        for row in owners::read_job_ids(&conn, &mut WaitingJobs::default(), &keyspace, &ids).await? {
+            found.insert((keyspace.clone(), row.key.clone()), row);
+        }
+    }
+    Ok(found)
+}
+
+/// Sets [`Add::held_key`] for the adds that were ignored because of a job that is now retained.
+pub async fn attach_job_ids(
+    conn: &Connection,
+    waiting: &mut WaitingJobs,
+    keyspace: &Keyspace,
+    adds: &mut [Add],
+) -> Result<(), Error> {
+    let is_ignored = |add: &Add| add.decision == Decision::ExistingJobId;
+    let ids: BTreeSet<String> = adds.iter().filter(|add| is_ignored(add)).filter_map(|add| add.job.clone()).collect();
+    let ids: Vec<String> = ids.into_iter().filter(|id| !duplicates::is_scheduled(id)).collect();
+    let rows = owners::read_job_ids(conn, waiting, keyspace, &ids).await?;
+    let retained: HashMap<&String, &Key> =
+        rows.iter().filter(|row| row.verdict() == Verdict::Retained).map(|row| (&row.key, row)).collect();
+    for add in adds.iter_mut().filter(|add| is_ignored(add)) {
+        add.held_key = add.job.as_ref().and_then(|job| retained.get(job).copied()).cloned();
+    }
+    Ok(())
+}
