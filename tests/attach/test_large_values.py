@@ -72,7 +72,7 @@ class Assistant:
     def __call__(self, tool, **arguments):
         result = self._send(id=1, method="tools/call", params={"name": tool, "arguments": arguments})["result"]
         text = result["content"][0]["text"]
-        assert not result.get("isError") and len(text) < 65_000, f"{tool}: {len(text)} characters: {text[:300]}"
+        assert not result.get("isError") and len(text) < 50_000, f"{tool}: {len(text)} characters: {text[:300]}"
         return text
 
     def _send(self, **message):

@@ -55,7 +55,7 @@ def arguments(server, mcp):
     server.add("7", jobId="42")
     contains(succeeds(mcp, "show_job", queue=7, id=42), "ship")
     contains(succeeds(mcp, "list_jobs", queue="7", limit="10", state=None, words=None, offset=0.0), "42 ship")
-    succeeds(mcp, "list_keys", stuck=None, queue="")
+    succeeds(mcp, "list_keys", stuck=None, limit="")
     contains(succeeds(mcp, "list_keys", stuck="true"), "None found")
     job = server.add("replayed")
     succeeds(mcp, "replay_add", queue="replayed", id=job, data={"to": "zoe"})

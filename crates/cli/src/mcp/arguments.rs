@@ -32,7 +32,6 @@ pub fn normalize(tool: &Tool, arguments: JsonObject) -> Result<JsonObject, Strin
     let none = JsonObject::new();
     let properties = tool.input_schema.get("properties").and_then(Value::as_object).unwrap_or(&none);
     let required = tool.input_schema.get("required").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
-    let is_read_only = tool.annotations.as_ref().is_some_and(|hints| hints.read_only_hint == Some(true));
     let usage = || match properties.keys().map(String::as_str).collect::<Vec<_>>().join(", ") {
         names if names.is_empty() => format!("{} takes no arguments.", tool.name),
         names => format!("The arguments of {} are: {names}.", tool.name),
@@ -43,9 +42,7 @@ pub fn normalize(tool: &Tool, arguments: JsonObject) -> Result<JsonObject, Strin
             let name: String = name.chars().take(NAME_CHARS_MAX).collect();
             return Err(format!("Unknown argument {name:?}. {}", usage()));
         };
-        // An empty filter means no filter. For a change, guessing that could select the wrong thing.
-        let is_omitted =
-            value.is_null() || (value == "" && is_read_only && !required.iter().any(|other| *other == name));
+        let is_omitted = value.is_null() || (value == "" && property["type"] != "string");
         if !is_omitted {
             let converted = convert(&name, property["type"].as_str(), value);
             normalized.insert(name.clone(), converted.map_err(|expected| format!("{name} must be {expected}."))?);
