@@ -3,6 +3,7 @@
   import { brief, count } from '../lib/format';
   import type { IconName } from '../lib/icons';
   import { live } from '../lib/live.svelte';
+  import { incompleteNote } from '../lib/places.svelte';
   import { formatPlace, go, route, type Screen } from '../lib/route.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
   import Icon from './Icon.svelte';
@@ -39,6 +40,9 @@
     { screen: 'settings', label: 'Settings', icon: 'settings' },
   ]);
   const entries = $derived(all.filter(isHere));
+
+  /** The number of jobs is the sum over the queues. */
+  const isIncomplete = (screen: Screen) => incompleteNote(screen === 'jobs' ? 'queues' : screen) !== undefined;
 </script>
 
 <nav aria-label="Screens">
@@ -59,7 +63,9 @@
       <Icon name={entry.icon} size={15} />
       {#if !settings.navCollapsed}
         <span class="label">{entry.label}</span>
-        {#if entry.n !== undefined}<small class="num" title={count(entry.n)}>{brief(entry.n)}</small>{/if}
+        {#if entry.n !== undefined && isIncomplete(entry.screen)}
+          <small class="num" title="The total is unknown">{entry.n > 0 ? `${brief(entry.n)}+` : '?'}</small>
+        {:else if entry.n !== undefined}<small class="num" title={count(entry.n)}>{brief(entry.n)}</small>{/if}
       {:else}<span class="sr">{entry.label}</span>{/if}
     </a>
   {/each}

@@ -9,6 +9,7 @@
   import { count } from '../lib/format';
   import { followPulse, live, renewalPause } from '../lib/live.svelte';
   import type { ListPage, Pager } from '../lib/pager.svelte';
+  import { incompleteNote } from '../lib/places.svelte';
   import { route, setParams } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { Selection } from '../lib/selection.svelte';
@@ -113,6 +114,8 @@
   const page = $derived(p.pager.last);
   const narrowed = $derived((p.narrowing ?? []).some((name) => (params[name] ?? '') !== ''));
 
+  // In an incomplete list, a count of zero is not a fact.
+  const chips = $derived(incompleteNote(screen) ? p.chips.map((one) => ({ ...one, n: one.n || undefined })) : p.chips);
   const rows = $derived(p.reasonOf ? standing.rows : p.pager.rows);
   // Rows that change places stand still only in that; all others do not change at all.
   const held = $derived(hold === 'choosing' || (hold === 'pointing' && !p.reasonOf));
@@ -255,10 +258,10 @@
     />
     {@render p.beside?.()}
     {#if narrow}
-      <ChipMenu chips={p.chips} on={chip} testid={screen} onpick={(id) => setParams({ [chipParam]: id })} />
+      <ChipMenu {chips} on={chip} testid={screen} onpick={(id) => setParams({ [chipParam]: id })} />
     {:else}
       <div class="chips">
-        {#each p.chips as one (one.id)}
+        {#each chips as one (one.id)}
           <ChipButton
             label={one.label}
             on={chip === one.id}

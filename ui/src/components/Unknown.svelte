@@ -1,2 +1,6 @@
 <!-- @component Stands for a value that has not been read from the server, which must not look like zero. -->
-<span class="t3" title="This value is not available from the server" data-testid="unknown">unknown</span>
+<script lang="ts">
+  const title = 'This value is not available from the server';
+</script>
+
+<span class="t3" {title} data-testid="unknown">unknown</span>

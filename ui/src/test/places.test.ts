@@ -85,6 +85,14 @@ it('goes there, says so everywhere, and keeps no password', async () => {
   expect(screen.queryByTestId('nav.clients')).toBeNull();
 });
 
+it('does not present an incomplete list as complete', async () => {
+  there = placeView({ stuck: null, incomplete: [{ list: 'keys', text: 'The key list is incomplete.' }] });
+  await connect();
+  expect((await screen.findByTestId('banner.incomplete')).textContent).toContain('The key list is incomplete.');
+  expect(screen.queryByTestId('keys.pass')).toBeNull();
+  expect(screen.getByTestId('nav.keys').textContent).toMatch(/[?+]/);
+});
+
 it('asks before the first change, in the same question, and leads back', async () => {
   const user = await connect();
   await user.click((await screen.findAllByTestId('keys.row'))[0]!);

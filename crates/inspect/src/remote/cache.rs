@@ -69,7 +69,7 @@ pub struct Stats {
     pub since: i64,
     pub extended: u64,
     pub replaced: u64,
-    /// Timestamp of the newest add.
+    /// Timestamp of the newest add that found the key held.
     pub last_at: i64,
 }
 
@@ -307,7 +307,8 @@ impl Cache {
                 self.revision += 1;
                 continue;
             }
-            let name = name_of_add(&add);
+            // Most keys are never duplicated, and need no statistics.
+            let name = name_of_add(&add).filter(|_| add.decision != Decision::Created);
             let (at, count, decision) = (add.at, add.count, add.decision.clone());
             if !self.log.insert(add, is_backfill) {
                 continue;
@@ -349,8 +350,8 @@ impl Stats {
 
     fn record(&mut self, decision: &Decision, at: i64, count: u64) {
         self.last_at = self.last_at.max(at);
-        if matches!(decision, Decision::Created | Decision::Replaced) {
-            self.replaced += u64::from(*decision == Decision::Replaced);
+        if *decision == Decision::Replaced {
+            self.replaced += 1;
             return;
         }
         self.extended += u64::from(*decision == Decision::Extended);

@@ -91,7 +91,7 @@ impl KeyLimits {
     pub fn note(&self) -> Option<String> {
         let describe = |excess: usize, max: usize, noun: &str| {
             let (excess, max) = (plural(excess as u64, &format!("more {noun}")), count(max as u64));
-            format!("The list is limited to {max} {noun}s, and leaves out at least {excess}.")
+            format!("The list is limited to {max} {noun}s. The server has at least {excess}.")
         };
         let notes = [(self.excess.stuck, self.max.stuck, "stuck key"), (self.excess.other, self.max.other, "held key")];
         let notes = notes.into_iter().filter(|note| note.0 > 0).map(|(excess, max, noun)| describe(excess, max, noun));

@@ -222,7 +222,7 @@ impl<'a> KeyItem<'a> {
             key: &key.key,
             expires_at: key.expires_at(),
             held_since: self.owner().and_then(|owner| owner.added_at),
-            last_add_at: stats.last_at,
+            last_add_at: stats.last_at.max(self.owner().and_then(|owner| owner.added_at).unwrap_or_default()),
             deduplicated: stats.deduplicated,
             extended: stats.extended,
             replaced: stats.replaced,

@@ -10,7 +10,8 @@ const SEQS_PER_MS: u64 = 4_096;
 
 #[derive(Debug, Default)]
 pub struct Log {
-    adds: BTreeMap<u64, Add>,
+    /// Boxed, because a tree that grows at one end leaves half of each node empty.
+    adds: BTreeMap<u64, Box<Add>>,
     /// Sequence numbers by fingerprint, because an add can arrive both live and through backfill.
     seqs: HashMap<u64, u64>,
 }
@@ -29,7 +30,7 @@ impl Log {
         let is_free = |seq: &u64| !self.adds.contains_key(seq);
         let before = if is_backfill { (first..middle).rev().find(is_free) } else { None };
         let seq = before.or_else(|| (middle..).find(is_free)).unwrap_or(middle);
-        self.adds.insert(seq, add);
+        self.adds.insert(seq, Box::new(add));
         self.seqs.insert(fingerprint, seq);
         while self.adds.len() > REMOTE_ADDS_MAX {
             if let Some((_, dropped)) = self.adds.pop_first() {
@@ -43,28 +44,28 @@ impl Log {
     pub fn replace(&mut self, add: &Add) -> bool {
         let existing = self.seqs.get(&fingerprint(add)).and_then(|seq| self.adds.get_mut(seq));
         let Some(existing) = existing else { return false };
-        *existing = add.clone();
+        **existing = add.clone();
         truncate_payload(existing);
         true
     }
 
     pub fn get(&self, seq: u64) -> Option<&Add> {
-        self.adds.get(&seq)
+        self.adds.get(&seq).map(Box::as_ref)
     }
 
     /// Returns the adds with a sequence number under `below`, newest first.
     pub fn before(&self, below: u64) -> impl Iterator<Item = (u64, &Add)> {
-        self.adds.range(..below).rev().map(|(seq, add)| (*seq, add))
+        self.adds.range(..below).rev().map(|(seq, add)| (*seq, &**add))
     }
 
     /// Returns the adds at or after a timestamp, newest first.
     pub fn since(&self, at: i64) -> impl Iterator<Item = &Add> {
         let first = u64::try_from(at).unwrap_or_default() * SEQS_PER_MS;
-        self.adds.range(first..).rev().map(|(_, add)| add)
+        self.adds.range(first..).rev().map(|(_, add)| &**add)
     }
 
     pub fn oldest(&self) -> Option<&Add> {
-        self.adds.first_key_value().map(|(_, add)| add)
+        self.adds.first_key_value().map(|(_, add)| &**add)
     }
 
     /// Returns 0 if the log is empty.
