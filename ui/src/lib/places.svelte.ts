@@ -184,7 +184,7 @@ export async function allowChanges(target = currentTarget()): Promise<void> {
   if (!place) return;
   const lasts = !isProduction(place);
   await act({ type: 'allowChanges', allowed: true, forMs: lasts ? null : ALLOWED_MS }, target);
-  if (target !== currentTarget()) return revoke(target);
+  if (target !== currentTarget()) return void revoke(target);
   allowedOn = target;
   know(true);
 }
