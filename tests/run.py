@@ -115,7 +115,7 @@ STAGES = [
         python("tests/http/test_long_numbers.py"), python("tests/http/test_rule_input.py"), python("tests/http/test_ingest.py"),
     ], ("build",)),
     Stage("attach", "Inspecting and repairing BullMQ queues while real BullMQ programs run", [
-        python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
+        python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_commands.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
         python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"), python("tests/attach/test_stuck.py"),
     ], ("build",)),

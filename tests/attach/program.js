@@ -45,7 +45,10 @@ const ACTIONS = {
   fail: async (queue, { id }) => void (await (await queue.getJob(id)).moveToFailed(new Error('no stock'), 'maker', false)),
   park: async (queue, { id }) => (await queue.getJob(id)).moveToWaitingChildren('maker'),
   log: async (queue, { id, line }) => void (await (await queue.getJob(id)).log(line)),
-  retry: async (queue, { id }) => void (await (await queue.getJob(id)).retry()),
+  retry: async (queue, { id, state }) => void (await (await queue.getJob(id)).retry(state)),
+  clean: (queue, { state, limit }) => queue.clean(0, limit, state),
+  /** Adds `count` jobs with each of the options. */
+  many: async (queue, { count, options }) => void (await queue.addBulk(options.flatMap(opts => Array(count).fill({ name: 'ship', data: {}, opts })))),
   promote: async (queue, { id }) => void (await (await queue.getJob(id)).promote()),
   remove: async (queue, { id }) => void (await (await queue.getJob(id)).remove()),
   state: async (queue, { id }) => (await queue.getJob(id))?.getState(),

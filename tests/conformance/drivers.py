@@ -112,6 +112,11 @@ class BullMq(Driver):
     def data(self, queue, job):
         return json.loads(self.redis("HGET", f"bull:{queue}:{job}", "data"))
 
+    def stored_add(self, queue, job):
+        """Returns everything that the server keeps of a job's add."""
+        fields = ("name", "data", "opts", "delay", "deid")
+        return dict(zip(fields, self.redis("HMGET", f"bull:{queue}:{job}", *fields), strict=True))
+
     def owner(self, queue, key):
         return self.redis("GET", f"bull:{queue}:de:{key}")
 
@@ -148,7 +153,7 @@ class Protocol(Driver):
         parent, child = f"{queue}-parent", f"{queue}-child"
         child_data = {"__parentId": parent, "__parentQueue": queue}
         self._call("PUSHF", jobs=[
-            {"id": child, "queue": queue, "input": {"name": "child", "data": child_data, "parentId": parent}},
+            {"id": child, "queue": queue, "input": {"name": "child", "data": child_data, "parentId": parent, "maxAttempts": 1}},
             {"id": parent, "queue": queue,
              "input": {"name": "parent", "data": {"__childrenIds": [child]}, "dependsOn": [child], "childrenIds": [child]}},
         ])
@@ -195,6 +200,11 @@ class Protocol(Driver):
 
     def data(self, queue, job):
         return self._call("GetJob", id=job)["job"]["data"]
+
+    def stored_add(self, queue, job):
+        record = self._call("GetJob", id=job)["job"]
+        options = {name: value for name, value in record.items() if name not in ("id", "createdAt", "runAt", "lastHeartbeat", "timeline")}
+        return options | {"delay": record["runAt"] - record["createdAt"], "data": list(record["data"].items())}
 
     def owner(self, queue, key):
         return self._call("GetDeduplicationJobId", queue=queue, deduplicationId=key)["data"]["jobId"]

@@ -43,7 +43,8 @@ NOT_RUN = {
     "journalctl": "needs systemd",
     "sudo": "changes the machine; tests/install unpacks the package",
 }
-QUERIES = {"keys", "adds", "jobs", "release", "retry", "promote", "remove", "replay", "mcp", "rule", "health"}
+QUERIES = {"keys", "adds", "jobs", "release", "retry", "promote", "remove", "replay", "mcp", "rule", "health", "queues", "add", "pause",
+           "resume", "clean"}
 
 
 def commands(page):

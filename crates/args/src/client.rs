@@ -1,16 +1,18 @@
 //! The commands of `onceoverd` that connect to a server: from `keys` to `mcp`.
 
 use crate::choice::parse_state;
+use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions};
 use crate::server::ServerArgs;
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
-use onceover_backend::{JobChange, JobsQuery};
+use onceover_backend::{JobChange, JobState, JobsQuery, NewJob};
 
 use onceover_connect::ServerUrl;
 use onceover_inspect::duration::parse_duration;
 use serde_json::{Value, json};
 
 const LIMIT_DEFAULT: usize = 100;
+const NO_ID: &str = "missing the job ID.";
 
 const ADDRESS_HELP: &str = "\
 Addresses:
@@ -61,6 +63,10 @@ pub enum Operation {
     Release(ReleaseOptions),
     Change(ChangeOptions),
     Replay(ReplayOptions),
+    Queues { json: bool },
+    Add(QueueOptions, NewJob),
+    SetPaused(QueueOptions, bool),
+    Clean(QueueOptions, CleanOptions),
     Rule { action: RuleAction, json: bool },
     Mcp { allow_changes: bool },
 }
@@ -80,8 +86,12 @@ pub struct ReleaseOptions {
 pub struct ChangeOptions {
     pub change: JobChange,
     pub queue: String,
-    /// `None` selects all eligible jobs in the queue.
+    /// `None` selects all matching jobs in the queue.
     pub id: Option<String>,
+    /// Empty means all states.
+    pub states: Vec<JobState>,
+    /// Words that a job must contain.
+    pub words: String,
     pub yes: bool,
     pub json: bool,
 }
@@ -144,6 +154,18 @@ pub(crate) enum ClientCommand {
         Some("The job was not found"),
     ))]
     Jobs(JobsArgs),
+    /// List queues with their job counts
+    #[command(after_help = footer(&["queues", "queues redis://localhost:6379 --json"], None))]
+    Queues(ServerArgs),
+    /// Add a job and print the decision
+    #[command(override_usage = "onceoverd add [OPTIONS] --data <JSON> [ADDRESS] <QUEUE>", after_help = footer(
+        &[
+            r#"add emails --data '{"to": "ada@example.com"}' --key welcome-ada --ttl 10m"#,
+            "add redis://localhost:6379 orders --data - --job-id order-42 --yes",
+        ],
+        None,
+    ))]
+    Add(AddArgs),
     /// Release a key so that the next add with that key creates a job
     #[command(override_usage = "onceoverd release [OPTIONS] --queue <QUEUE> [ADDRESS] <KEY>", after_help = footer(
         &["release --queue orders order-42", "release redis://localhost:6379 --queue orders order-42 --owner 90378 --yes"],
@@ -161,29 +183,31 @@ pub(crate) enum ClientCommand {
         #[arg(long, visible_alias = "drop-kept")]
         drop_deferred: bool,
     },
-    /// Retry a failed job, or all failed jobs in a queue
+    /// Retry a failed job, or all matching jobs in a queue
     #[command(override_usage = "onceoverd retry [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
-        &["retry --queue orders 90377", "retry redis://localhost:6379 --queue orders --all"],
+        &[
+            "retry --queue orders 90377",
+            "retry redis://localhost:6379 --queue orders --all --find timeout",
+            "retry --queue orders 90378 --state completed",
+        ],
         Some("No job matched, or a job was skipped"),
     ))]
+    #[command(mut_arg("state", |arg| arg.help("Select jobs in this state: failed or completed [default: failed]")))]
     Retry(BulkArgs),
-    /// Run a delayed job now, or all delayed jobs in a queue
+    /// Run a delayed job now, or all matching jobs in a queue
     #[command(override_usage = "onceoverd promote [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
-        &["promote --queue reports 512", "promote redis://localhost:6379 --queue reports --all --yes"],
+        &["promote --queue reports 512", "promote redis://localhost:6379 --queue reports --all --find monthly --yes"],
         Some("No job matched, or a job was skipped"),
     ))]
+    #[command(mut_arg("state", |arg| arg.help("Select jobs in this state, which can only be delayed")))]
     Promote(BulkArgs),
-    /// Remove a job and release its key
-    #[command(override_usage = "onceoverd remove [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
-        &["remove --queue orders 90377", "remove redis://localhost:6379 --queue orders 90377 --yes"],
-        Some("The job is missing, has changed or cannot be removed"),
+    /// Remove a job and release its key, or all matching jobs in a queue
+    #[command(override_usage = "onceoverd remove [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
+        &["remove --queue orders 90377", "remove redis://localhost:6379 --queue orders --all --state failed --find timeout"],
+        Some("No job matched, or a job was skipped"),
     ))]
-    Remove {
-        #[command(flatten)]
-        common: ChangeArgs,
-        /// ID of the job
-        id: Option<String>,
-    },
+    #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state or --find")))]
+    Remove(BulkArgs),
     /// Replay the add that created a job
     #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
         &["replay --queue emails 90377", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
@@ -194,10 +218,28 @@ pub(crate) enum ClientCommand {
         common: ChangeArgs,
         /// ID of the job
         id: Option<String>,
-        /// Send this payload instead of the original
+        /// Send this payload instead of the original. Use - to read it from stdin
         #[arg(long, value_name = "JSON")]
         data: Option<String>,
     },
+    /// Stop workers from taking a queue's jobs
+    #[command(override_usage = "onceoverd pause [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
+        &["pause emails", "pause redis://localhost:6379 orders --yes"],
+        None,
+    ))]
+    Pause(QueueArgs),
+    /// Let workers take a paused queue's jobs again
+    #[command(override_usage = "onceoverd resume [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
+        &["resume emails", "resume redis://localhost:6379 orders --yes"],
+        None,
+    ))]
+    Resume(QueueArgs),
+    /// Remove a queue's old jobs
+    #[command(override_usage = "onceoverd clean [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
+        &["clean emails --older-than 7d", "clean redis://localhost:6379 orders --state failed --limit 1000 --yes"],
+        None,
+    ))]
+    Clean(CleanArgs),
     /// Show, set or remove a queue's deduplication rule
     #[command(after_help = format!(
         "A rule deduplicates adds that have no key or job ID. Only Onceover brokers support rules.\n\n{}",
@@ -261,9 +303,17 @@ pub(crate) struct BulkArgs {
     /// ID of the job
     #[arg(conflicts_with = "all")]
     id: Option<String>,
-    /// Select all eligible jobs in the queue
+    /// Select all matching jobs in the queue
     #[arg(long)]
     all: bool,
+    /// Select jobs in this state: waiting, prioritized, delayed, active,
+    /// waiting-children, failed or completed. Can be repeated
+    #[arg(long, verbatim_doc_comment)]
+    state: Vec<String>,
+    /// With --all, select only jobs that match every word. Searches the ID, name,
+    /// key, error and payload. Can be repeated
+    #[arg(long, value_name = "WORDS", verbatim_doc_comment)]
+    find: Vec<String>,
 }
 
 #[derive(Args)]
@@ -298,11 +348,6 @@ pub(crate) struct RuleArgs {
 }
 
 pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
-    const NO_ID: &str = "missing the job ID.";
-    let change_jobs = |change, BulkArgs { common: ChangeArgs { queue, yes, mut server }, id, all }| -> Result<_> {
-        let id = if all { None } else { Some(server.take_operand(id).ok_or(NO_ID)?) };
-        Ok((Operation::Change(ChangeOptions { change, queue, id, yes, json: server.json }), server))
-    };
     let (operation, server) = match command {
         ClientCommand::Keys { queue, stuck, stray, check, server } => (
             Operation::Keys(KeysOptions { queue, stuck_only: stuck, stray_only: stray, check, json: server.json }),
@@ -314,9 +359,16 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
             let key = server.take_operand(key).ok_or("missing the KEY to release.")?;
             (Operation::Release(ReleaseOptions { queue, key, owner, drop_deferred, yes, json: server.json }), server)
         }
-        ClientCommand::Retry(args) => change_jobs(JobChange::Retry, args)?,
-        ClientCommand::Promote(args) => change_jobs(JobChange::Promote, args)?,
-        ClientCommand::Remove { common, id } => change_jobs(JobChange::Remove, BulkArgs { common, id, all: false })?,
+        ClientCommand::Retry(args) => args.resolve(JobChange::Retry)?,
+        ClientCommand::Promote(args) => args.resolve(JobChange::Promote)?,
+        ClientCommand::Remove(args) => args.resolve(JobChange::Remove)?,
+        ClientCommand::Queues(server) => (Operation::Queues { json: server.json }, server),
+        ClientCommand::Add(mut args) => (Operation::Add(args.common.options()?, args.job()?), args.common.server),
+        ClientCommand::Pause(mut args) => (Operation::SetPaused(args.options()?, true), args.server),
+        ClientCommand::Resume(mut args) => (Operation::SetPaused(args.options()?, false), args.server),
+        ClientCommand::Clean(mut args) => {
+            (Operation::Clean(args.common.options()?, args.options()?), args.common.server)
+        }
         ClientCommand::Replay { common: ChangeArgs { queue, yes, mut server }, id, data } => {
             let id = server.take_operand(id).ok_or(NO_ID)?;
             (Operation::Replay(ReplayOptions { queue, id, data, yes, json: server.json }), server)
@@ -329,6 +381,48 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
     Ok(Request { address: server.resolve(env)?, operation })
 }
 
+fn parse_states(names: &[String]) -> Result<Vec<JobState>> {
+    let mut states = Vec::new();
+    for name in names {
+        let state = parse_state("--state", name)?;
+        if !states.contains(&state) {
+            states.push(state);
+        }
+    }
+    Ok(states)
+}
+
+impl BulkArgs {
+    fn resolve(self, change: JobChange) -> Result<(Operation, ServerArgs)> {
+        let BulkArgs { common: ChangeArgs { queue, yes, mut server }, id, all, state, find } = self;
+        let (mut states, words) = (parse_states(&state)?, find.join(" ").trim().to_owned());
+        // An empty shell variable must not select every job.
+        if find.iter().any(|words| words.trim().is_empty()) {
+            return Err("--find must not be empty.".into());
+        }
+        if !all && !find.is_empty() {
+            return Err("--find requires --all.".into());
+        }
+        let allowed: &[JobState] = match change {
+            JobChange::Retry => &[JobState::Failed, JobState::Completed],
+            JobChange::Promote => &[JobState::Delayed],
+            JobChange::Remove if all && states.is_empty() && words.is_empty() => {
+                return Err("--all requires --state or --find.".into());
+            }
+            JobChange::Remove => &[],
+        };
+        if !allowed.is_empty() && states.iter().any(|state| !allowed.contains(state)) {
+            let names: Vec<&str> = allowed.iter().map(|state| state.as_str()).collect();
+            return Err(format!("--state must be {}.", names.join(" or ")).into());
+        }
+        if states.is_empty() {
+            states.extend(allowed.first());
+        }
+        let id = if all { None } else { Some(server.take_operand(id).ok_or("missing the job ID or --all.")?) };
+        Ok((Operation::Change(ChangeOptions { change, queue, id, states, words, yes, json: server.json }), server))
+    }
+}
+
 impl JobsArgs {
     /// Validates the filters only if they apply, which they do not with `--id`.
     fn operation(&self) -> Result<Operation> {
@@ -336,13 +430,7 @@ impl JobsArgs {
         if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
             return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), json });
         }
-        let mut states = Vec::new();
-        for state in &self.state {
-            let state = parse_state("--state", state)?;
-            if !states.contains(&state) {
-                states.push(state);
-            }
-        }
+        let states = parse_states(&self.state)?;
         let limit = self.limit.as_deref().map_or(Ok(LIMIT_DEFAULT), str::parse).or(Err("--limit must be a number."))?;
         let query = JobsQuery { queue: self.queue.clone(), states, words: self.find.join(" "), skip_data: false };
         Ok(Operation::Jobs { query, limit, json })

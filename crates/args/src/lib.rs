@@ -15,6 +15,7 @@ mod environment;
 pub mod health;
 mod maintenance;
 mod parser;
+pub mod queue;
 mod server;
 mod tls;
 

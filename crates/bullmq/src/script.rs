@@ -4,8 +4,8 @@ use crate::connection::Connection;
 use onceover_backend::{Error, ErrorKind};
 use redis::{Pipeline, Value};
 
-/// Errors that Redis returns before a script has written anything. Redis 6 wraps them in an `ERR` if a script caused them.
-const REFUSALS: [&str; 16] = [
+/// Errors that Redis returns before a script has written anything. It wraps some in an `ERR` if a script caused them.
+const REFUSALS: [&str; 17] = [
     "NOPERM",
     "NOAUTH",
     "READONLY",
@@ -22,6 +22,7 @@ const REFUSALS: [&str; 16] = [
     "NOREPLICAS",
     "unknown command",
     "The user executing",
+    "ACL failure",
 ];
 
 /// Returns the source of a script in `scripts/`, preceded by the shared functions.

@@ -129,7 +129,7 @@ pub async fn confirm(client: &Client, row: &Row, now: i64) -> Result<Option<Key>
     Ok(Some(key))
 }
 
-async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
+pub async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
     let request = json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key });
     Ok(parse::string(&client.connection().query(request).await?["data"]["jobId"]))
 }

@@ -1,6 +1,7 @@
 //! The backend for a bunqueue server. bunqueue has no key list and no add log, and its response to an add has only a job ID, so
 //! this crate derives keys and decisions from jobs and events.
 
+mod add;
 mod background;
 mod keys;
 mod live;
@@ -9,13 +10,16 @@ use crate::background::Background;
 use crate::keys::KeyPages;
 use crate::live::LiveAdds;
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail,
-    JobField, JobsQuery, Key, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction,
+    JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, Schedule,
+    async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities, single_page};
 
 const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
+const CLEANS_ALL_STATES: &str = "bunqueue cleans waiting, prioritized and delayed jobs only all together. Use `onceoverd remove \
+    --state STATE --all` instead.";
 
 /// A connection to a bunqueue server.
 pub struct Bunqueue {
@@ -48,6 +52,7 @@ impl Backend for Bunqueue {
     fn capabilities(&self) -> Capabilities {
         protocol_capabilities()
             .without(Capability::PastAdds, NO_ADD_LOG)
+            .without(Capability::CleanUnfinished, CLEANS_ALL_STATES)
             .without(Capability::AddClient, "bunqueue does not report which client sent an add.")
             .without(Capability::DuplicatePayloads, "bunqueue does not store the payloads of duplicates.")
     }
@@ -93,18 +98,23 @@ impl Backend for Bunqueue {
     }
 
     async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        let command = self.client.replay_command(job, data).await?;
-        let sent_at = self.client.now().await?;
-        let response = self.client.connection().execute(command).await??;
-        let id = response["id"].as_str().unwrap_or_default();
-        // The response does not say whether the job is new, but the job's creation time does.
-        let record = self.client.record(id).await?.unwrap_or_default();
-        let decision = match record["createdAt"].as_f64() {
-            Some(created_at) if created_at >= sent_at as f64 => Decision::Created,
-            _ if record["uniqueKey"].is_null() => Decision::ExistingJobId,
-            _ => Decision::ExistingKey,
-        };
-        Ok(AddResult { decision, job: id.to_owned() })
+        add::send(&self.client, &self.client.replay_command(job, data).await?).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+        add::send(&self.client, &self.client.add_command(queue, job)?).await
+    }
+
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+        self.client.job_links(jobs, actions).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        self.client.set_paused(queue, is_paused).await
+    }
+
+    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
+        self.client.clean(queue, cleanup).await
     }
 
     async fn now(&self) -> Result<i64, Error> {

@@ -2,61 +2,56 @@
 
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
 use crate::listing::Listing;
-use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_args::client::ChangeOptions;
-use onceover_backend::{Backend, Error, ErrorKind, Job, JobChange, JobState, JobsQuery, Outcome};
-use onceover_inspect::actions::ActionError;
-use onceover_inspect::actions::jobs::{self as actions, CompletedJobs};
+use onceover_backend::{Backend, Error, ErrorKind, Job, JobChange, JobState, JobsQuery, Outcome, Refusal};
+use onceover_inspect::actions::jobs::{self as actions, CompletedJobs, Plan};
+use onceover_inspect::actions::{ActionError, queue_name};
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-/// Applies a change to one job, or to every job of a queue that is in the required state.
+/// The number of jobs that the preview of a bulk change shows.
+const SAMPLE_JOBS: usize = 5;
+const SAMPLE_BYTES_MAX: usize = 60;
+/// The number of skipped jobs that are named individually.
+const SKIPPED_JOBS_MAX: usize = 20;
+
+/// Applies a change to one job, or to every job of a queue that matches the options.
 pub async fn change(backend: &dyn Backend, args: &ChangeOptions) -> Result<u8, Error> {
-    let state = match args.change {
-        JobChange::Retry => Some(JobState::Failed),
-        JobChange::Promote => Some(JobState::Delayed),
-        JobChange::Remove => None,
+    let jobs = match &args.id {
+        Some(id) => find_one(backend, args, id).await?,
+        None => find_all(backend, args).await?,
     };
-    let jobs = find(backend, args, state).await?;
-    let queue = visible(&args.queue);
-    let kind = state.map_or_else(String::new, |state| format!("{} ", state.as_str()));
-    match (&jobs[..], &args.id) {
-        ([], Some(id)) => note(&format!("No {kind}job {} found in {queue}.", visible(id))),
-        ([], None) => note(&format!("No {kind}jobs found in {queue}.")),
-        ([job], _) => {
-            note(&format!("Job {} ({}) in {queue} on {}", visible(&job.id), job.state.as_str(), backend.title()));
-            note(&format!("{} {}", visible(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
-        }
-        (jobs, _) => note(&format!("{} {kind}jobs in {queue} on {}", jobs.len(), backend.title())),
-    }
     if jobs.is_empty() {
         return Ok(CHANGED);
     }
-    let prompt = match args.change {
-        JobChange::Retry => "Retry?",
-        JobChange::Promote => "Promote?",
-        JobChange::Remove => "Remove the job and release its key?",
-    };
-    if !args.yes && !is_confirmed(prompt) {
+    // `args.states` includes `completed` only if the user asked for it.
+    let mut plan = actions::plan(backend, jobs, args.change, CompletedJobs::Retry).await?;
+    preview(backend, args, &plan);
+    if args.id.is_none() && !plan.allowed.is_empty() {
+        // A schedule always has a next run, which `--all` is not meant to include.
+        plan.refused.retain(|(_, refusal)| *refusal != Refusal::NextRun);
+    }
+    if !plan.allowed.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
         return Ok(FAILURE);
     }
+    let (verb, total, mut done) = (actions::past_tense(args.change), plan.allowed.len() + plan.refused.len(), 0);
     let print = |job: &Job, outcome: &Outcome| {
         // Neither `true` nor `false` would be a fact for an unknown outcome.
-        if !matches!(outcome, Outcome::Unknown(_)) {
-            let (field, is_applied) = (actions::past_tense(args.change), *outcome == Outcome::Applied);
-            print_result(
-                args.json,
-                &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, field: is_applied }),
-            );
-        }
+        let is_applied = (!matches!(outcome, Outcome::Unknown(_))).then_some(*outcome == Outcome::Applied);
+        print_result(
+            args.json,
+            &json!({ "prefix": job.queue.prefix, "queue": job.queue.name, "id": job.id, verb: is_applied }),
+        );
+        done += 1;
+        progress(&format!("{done} of {total} jobs"));
     };
-    let plan = actions::plan(backend, jobs, args.change, CompletedJobs::Skip).await?;
     let report = actions::apply(backend, plan, print).await;
-    for (job, reason) in &report.skipped {
+    for (job, reason) in report.skipped.iter().take(SKIPPED_JOBS_MAX) {
         note(&format!("Skipped job {}: {}", visible(&job.id), reason.message("job")));
     }
     for (job, _) in &report.unknown {
-        note(&format!("Job {} may have been {}.", visible(&job.id), actions::past_tense(args.change)));
+        note(&format!("Job {} may have been {verb}.", visible(&job.id)));
     }
     note(&actions::summary(&report, args.change));
     Ok(match (report.has_failed(), report.skipped.is_empty()) {
@@ -77,28 +72,85 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     Ok(code)
 }
 
-async fn find(backend: &dyn Backend, args: &ChangeOptions, state: Option<JobState>) -> Result<Vec<Job>, Error> {
-    if let Some(id) = &args.id {
-        let found = backend.job(&args.queue, id).await?.map(|found| found.job);
-        return Ok(found.into_iter().filter(|job| state.is_none_or(|state| state == job.state)).collect());
+fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &Plan) {
+    let jobs: Vec<&Job> = plan.allowed.iter().chain(plan.refused.iter().map(|(job, _)| job)).collect();
+    let place = format!("in {} on {}", visible(&args.queue), backend.title());
+    if let [job] = jobs[..] {
+        note(&format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
+        return note(&format!("{} {}", visible(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
     }
-    let states = state.into_iter().collect();
-    let query = JobsQuery { queue: Some(args.queue.clone()), states, words: String::new(), skip_data: true };
+    note(&format!("{} {} {place}", jobs.len(), describe(args)));
+    for job in plan.allowed.iter().take(SAMPLE_JOBS) {
+        let error = job.error.as_ref().map(|error| excerpt(error, SAMPLE_BYTES_MAX)).unwrap_or_default();
+        note(format!("  {} ({}) {} {error}", visible(&job.id), job.state.as_str(), visible(&job.name)).trim_end());
+    }
+    if plan.allowed.len() > SAMPLE_JOBS {
+        note(&format!("  and {} more", plan.allowed.len() - SAMPLE_JOBS));
+    }
+    actions::refusal_notes(plan).iter().for_each(|text| note(text));
+}
+
+fn question(plan: &Plan) -> String {
+    match (plan.change, plan.allowed.len()) {
+        (JobChange::Retry, 1) => "Retry?".to_owned(),
+        (JobChange::Promote, 1) => "Promote?".to_owned(),
+        (JobChange::Remove, 1) => "Remove the job and release its key?".to_owned(),
+        (JobChange::Retry, count) => format!("Retry {count} jobs?"),
+        (JobChange::Promote, count) => format!("Promote {count} jobs?"),
+        (JobChange::Remove, count) => format!("Remove {count} jobs and release their keys?"),
+    }
+}
+
+/// Names the selected jobs, as in "failed jobs matching timeout".
+fn describe(args: &ChangeOptions) -> String {
+    let words = if args.words.is_empty() { String::new() } else { format!("matching \"{}\"", visible(&args.words)) };
+    format!("{} jobs {words}", state_names(args)).trim().to_owned()
+}
+
+fn state_names(args: &ChangeOptions) -> String {
+    args.states.iter().map(|state| state.as_str()).collect::<Vec<_>>().join(" or ")
+}
+
+/// Returns the job if it exists and is in a selected state. Otherwise prints why not.
+async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Result<Vec<Job>, Error> {
+    let job = match backend.job(&args.queue, id).await {
+        Ok(detail) => detail.map(|detail| detail.job),
+        Err(error) => return Err(queue_name::with_suggestion(backend, &args.queue, error).await),
+    };
+    match job {
+        Some(job) if args.states.is_empty() || args.states.contains(&job.state) => return Ok(vec![job]),
+        Some(job) => {
+            let can_retry = args.change == JobChange::Retry && job.state == JobState::Completed;
+            let hint = if can_retry { " To run it again, add --state completed." } else { "" };
+            note(&format!("Job {} is {}, not {}.{hint}", visible(id), job.state.as_str(), state_names(args)));
+        }
+        None => note(&format!("Job {} was not found in {}.", visible(id), visible(&args.queue))),
+    }
+    Ok(Vec::new())
+}
+
+/// Returns all matching jobs. If there are none, prints that.
+async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<Vec<Job>, Error> {
+    let (states, words) = (args.states.clone(), args.words.clone());
+    let query = JobsQuery { queue: Some(args.queue.clone()), states, words, skip_data: true };
     let (mut found, mut pages) = (Vec::new(), Listing::new(backend, Some(&args.queue), "job", backend.jobs(query)));
     while let Some(page) = pages.next().await? {
         found.extend(page.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
+        progress(&format!("{} Found {} jobs.", scan_progress(page.scanned, page.total), found.len()));
     }
     if let Some(reasons) = pages.incomplete_note() {
-        return Err(Error::new(
-            ErrorKind::Other,
-            format!("{reasons} Nothing was changed, because --all needs the complete list."),
-        ));
+        let message = format!("{reasons} Nothing was changed, because --all needs the complete list.");
+        return Err(Error::new(ErrorKind::Other, message));
     }
-    // The prompt shows the data of a single job, which the list has skipped.
-    if let [job] = &mut found[..]
-        && let Some(detail) = backend.job(&args.queue, &job.id).await?
-    {
-        job.data = detail.job.data;
+    match &mut found[..] {
+        [] => note(&pages.empty_note(&format!("No {} found in {}.", describe(args), visible(&args.queue)))),
+        // The prompt shows the data of a single job, which the list has skipped.
+        [job] => {
+            if let Some(detail) = backend.job(&args.queue, &job.id).await? {
+                job.data = detail.job.data;
+            }
+        }
+        _ => {}
     }
     Ok(found)
 }

@@ -253,6 +253,10 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         ("queue", Some(job.queue.to_string())),
         ("name", Some(job.name.clone())),
         ("state", Some(job.state.as_str().to_owned())),
+        (
+            "lock",
+            (job.state == JobState::Active && !detail.is_locked).then(|| "expired: the worker is gone".to_owned()),
+        ),
         ("key", job.key.clone()),
         ("added", format_time(job.added_at)),
         ("run at", format_time(job.runs_at)),

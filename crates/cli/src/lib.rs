@@ -2,15 +2,17 @@
 //!
 //! All output goes through `onceover_terminal`, which escapes it. With `--json`, each result is one object on its own line.
 
+mod add;
 mod adds;
 mod change;
+mod control;
 mod generate;
 mod jobs;
 mod keys;
 mod listing;
 mod mcp;
+mod queues;
 mod release;
-mod replay;
 mod rule;
 
 pub use generate::generate;
@@ -39,7 +41,15 @@ pub fn run(request: Request) -> u8 {
 }
 
 async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
-    let is_change = matches!(operation, Operation::Release(_) | Operation::Change(_) | Operation::Replay(_));
+    let is_change = matches!(
+        operation,
+        Operation::Release(_)
+            | Operation::Change(_)
+            | Operation::Replay(_)
+            | Operation::Add(..)
+            | Operation::SetPaused(..)
+            | Operation::Clean(..)
+    );
     let connect = async || {
         let backend = onceover_connect::open(&address).await?;
         if is_change {
@@ -57,7 +67,11 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Release(options) => release::release(&connect().await?, &options).await,
         Operation::Change(options) => change::change(&connect().await?, &options).await,
-        Operation::Replay(options) => replay::replay(&connect().await?, &options).await,
+        Operation::Replay(options) => add::replay(&connect().await?, options).await,
+        Operation::Queues { json } => queues::list(&connect().await?, json).await,
+        Operation::Add(options, job) => add::add(&connect().await?, &options, job).await,
+        Operation::SetPaused(options, is_paused) => control::set_paused(&connect().await?, &options, is_paused).await,
+        Operation::Clean(options, clean) => control::clean(&connect().await?, &options, &clean).await,
         Operation::Rule { action, json } => rule::run(&address, action, json).await,
         Operation::Mcp { allow_changes } => mcp::serve(address.clone(), allow_changes).await,
     }

@@ -1,10 +1,11 @@
-//! Releases keys and changes jobs. The protocol has no conditional commands, so each change is checked against a recent read.
+//! Releases keys, and changes jobs and queues. The protocol has no conditional commands, so each change is checked against a recent read.
 
 use crate::{Client, parse};
-use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome};
+use onceover_backend::{Cleaned, Cleanup, Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal};
 use serde_json::json;
 
-pub const COMPLETED_NOT_REMOVABLE: &str = "Completed jobs cannot be removed individually over this connection.";
+pub const COMPLETED_NOT_REMOVABLE: &str =
+    "Completed jobs cannot be removed individually over this connection. Use `onceoverd clean` to remove old ones.";
 
 impl Client {
     /// Releases `key` if it still matches `current`, which the caller has just read. The server also checks that the same job ID
@@ -30,9 +31,12 @@ impl Client {
     }
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-        let current = self.record(&job.id).await?.as_ref().and_then(parse::job);
-        if current.is_none_or(|current| current.version != job.version) {
+        let record = self.record(&job.id).await?.unwrap_or_default();
+        if parse::job(&record).is_none_or(|current| current.version != job.version) {
             return Ok(Outcome::Stale);
+        }
+        if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
+            return Ok(Refusal::Awaited.into());
         }
         let command = match (change, job.state) {
             (JobChange::Retry, JobState::Completed) => {
@@ -49,9 +53,41 @@ impl Client {
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };
         Ok(match self.connection.execute(command).await? {
-            Ok(response) if response["count"] == 0 || response["data"]["removed"] == false => Outcome::Stale,
+            Ok(response) if response["count"] == 0 => self.explain_skipped_retry(job).await,
+            Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
             Ok(_) => Outcome::Applied,
             Err(rejection) => Outcome::Refused(Error::from(rejection).message),
         })
+    }
+
+    /// The server skips a job whose key another job has taken, without saying so.
+    async fn explain_skipped_retry(&self, job: &Job) -> Outcome {
+        let Some(key) = &job.key else { return Outcome::Stale };
+        let request = json!({ "cmd": "GetDeduplicationJobId", "queue": job.queue.name, "deduplicationId": key });
+        let owner =
+            self.connection.query(request).await.ok().and_then(|response| parse::string(&response["data"]["jobId"]));
+        match owner.filter(|owner| *owner != job.id) {
+            Some(owner) => Outcome::Refused(format!("Job {owner} now holds the job's key. Release the key first.")),
+            None => Outcome::Stale,
+        }
+    }
+
+    pub async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        self.connection
+            .execute(json!({ "cmd": if is_paused { "Pause" } else { "Resume" }, "queue": queue.name }))
+            .await??;
+        Ok(())
+    }
+
+    pub async fn clean(&self, queue: &QueueName, Cleanup { state, until, limit }: Cleanup) -> Cleaned {
+        let result = async {
+            let grace = self.now().await?.saturating_sub(until).max(0);
+            let command =
+                json!({ "cmd": "Clean", "queue": queue.name, "state": state.as_str(), "grace": grace, "limit": limit });
+            let response = self.connection.execute(command).await??;
+            response["ids"].as_array().into_iter().flatten().filter_map(|id| id.as_str()).for_each(|id| self.evict(id));
+            Ok::<_, Error>(Cleaned { removed: response["count"].as_u64().unwrap_or(0), ..Cleaned::default() })
+        };
+        result.await.unwrap_or_else(Cleaned::from)
     }
 }

@@ -17,7 +17,7 @@ use hyper_util::rt::TokioIo;
 use onceover_backend::budget::{BROKER_TIMEOUT, Backoff};
 use onceover_backend::{Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
-use onceover_wire::json::{read_answer, to_tree, write_json};
+use onceover_wire::json::{read_answer, to_json, to_tree, write_json};
 use serde_json::{Value, json};
 use std::io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -26,6 +26,8 @@ use tokio::time::timeout;
 
 /// Accepts every response that the protocol allows.
 const ANY_SIZE: usize = usize::MAX;
+const JSON: &str = "application/json";
+const MESSAGEPACK: &str = "application/msgpack";
 /// The start of a TLS alert, which is how a server that requires TLS responds to a plain request.
 const TLS_ALERT: [u8; 2] = [0x15, 0x03];
 
@@ -43,6 +45,30 @@ enum Transport {
 #[derive(Debug, thiserror::Error)]
 #[error("the server requires TLS")]
 struct TlsAlert;
+
+/// A request.
+#[derive(Clone, Copy)]
+pub(crate) enum Command<'a> {
+    Tree(&'a Value),
+    /// A MessagePack command, whose response body is kept. `as_json` converts it for an HTTP API that accepts only JSON.
+    Packed {
+        name: &'a str,
+        bytes: &'a [u8],
+        as_json: bool,
+    },
+}
+
+/// A response, and its body if the request was [`Command::Packed`].
+struct Received {
+    tree: Value,
+    body: Bytes,
+}
+
+impl Received {
+    fn classify(self) -> Result<(Response, Bytes), Error> {
+        Ok((classify(self.tree)?, self.body))
+    }
+}
 
 impl Connection {
     pub(crate) fn new(address: Address) -> Connection {
@@ -71,31 +97,46 @@ impl Connection {
     /// Sends a request like [`Connection::try_query`], but closes the connection and fails with [`ErrorKind::TooLarge`] instead of
     /// reading more than `max_bytes`.
     pub(crate) async fn query_at_most(&self, request: Value, max_bytes: usize) -> Result<Response, Error> {
+        Ok(self.query_with_body(Command::Tree(&request), max_bytes).await?.0)
+    }
+
+    /// Sends a request like [`Connection::try_query`], and also returns the body of the response.
+    pub(crate) async fn query_command(&self, request: Command<'_>) -> Result<(Response, Bytes), Error> {
+        self.query_with_body(request, ANY_SIZE).await
+    }
+
+    async fn query_with_body(&self, request: Command<'_>, max_bytes: usize) -> Result<(Response, Bytes), Error> {
         let mut slot = self.transport.lock().await;
         if let Some(transport) = slot.take() {
-            match self.exchange(transport, &request, max_bytes).await {
+            match self.exchange(transport, request, max_bytes).await {
                 Ok((transport, response)) => {
                     *slot = Some(transport);
-                    return classify(response);
+                    return response.classify();
                 }
                 Err(error) if error.kind() == io::ErrorKind::FileTooLarge => return Err(self.io_error(&error)),
                 Err(_) => {}
             }
         }
-        self.send_once(&mut slot, &request, max_bytes).await
+        self.send_once(&mut slot, request, max_bytes).await
     }
 
     /// Sends a command that changes state. It is not resent after a lost connection, so a ping checks the connection first.
     pub async fn execute(&self, command: Value) -> Result<Response, Error> {
         self.query(json!({ "cmd": "Ping" })).await?;
+        self.execute_command(Command::Tree(&command)).await
+    }
+
+    /// Sends a command at most once, on a connection that has just responded. Fails with [`ErrorKind::Unconfirmed`] if the response
+    /// is lost.
+    pub(crate) async fn execute_command(&self, command: Command<'_>) -> Result<Response, Error> {
         let mut slot = self.transport.lock().await;
-        // Another task's request may have lost the connection since the ping.
+        // Another task's request may have lost the connection since then.
         if slot.is_none() {
-            self.send_once(&mut slot, &json!({ "cmd": "Ping" }), ANY_SIZE).await??;
+            self.send_once(&mut slot, Command::Tree(&json!({ "cmd": "Ping" })), ANY_SIZE).await?.0?;
         }
-        match self.send_once(&mut slot, &command, ANY_SIZE).await {
+        match self.send_once(&mut slot, command, ANY_SIZE).await {
             Err(_) if slot.is_none() => Err(Error::unconfirmed(&self.endpoint())),
-            response => response,
+            response => Ok(response?.0),
         }
     }
 
@@ -132,8 +173,8 @@ impl Connection {
         let transport = self.connect_tcp(at, token.as_deref(), security).await?;
         let request = json!({ "cmd": "SubscribeEvents", "queue": queue });
         let (transport, response) =
-            self.exchange(transport, &request, ANY_SIZE).await.map_err(|error| self.io_error(&error))?;
-        classify(response)??;
+            self.exchange(transport, Command::Tree(&request), ANY_SIZE).await.map_err(|error| self.io_error(&error))?;
+        classify(response.tree)??;
         match transport {
             Transport::Tcp(stream, mut frames) => Ok(Subscription::new(stream, frames.buffer().split())),
             Transport::Http(_) => Err(self.io_error(&io::ErrorKind::Unsupported.into())),
@@ -144,9 +185,9 @@ impl Connection {
     async fn send_once(
         &self,
         slot: &mut Option<Transport>,
-        request: &Value,
+        request: Command<'_>,
         max_bytes: usize,
-    ) -> Result<Response, Error> {
+    ) -> Result<(Response, Bytes), Error> {
         let transport = match (slot.take(), &self.address) {
             (Some(transport), _) => transport,
             (None, Address::Clients { at, token, security }) => {
@@ -164,7 +205,7 @@ impl Connection {
         let (transport, response) =
             self.exchange(transport, request, max_bytes).await.map_err(|error| self.io_error(&error))?;
         *slot = Some(transport);
-        classify(response)
+        response.classify()
     }
 
     /// Connects to the client port, and authenticates if there is a token.
@@ -175,8 +216,8 @@ impl Connection {
         let Some(token) = token else { return Ok(transport) };
         let login = json!({ "cmd": "Auth", "token": token });
         let (transport, response) =
-            self.exchange(transport, &login, ANY_SIZE).await.map_err(|error| self.io_error(&error))?;
-        classify(response)??;
+            self.exchange(transport, Command::Tree(&login), ANY_SIZE).await.map_err(|error| self.io_error(&error))?;
+        classify(response.tree)??;
         Ok(transport)
     }
 
@@ -206,14 +247,14 @@ impl Connection {
     async fn exchange(
         &self,
         mut transport: Transport,
-        request: &Value,
+        request: Command<'_>,
         max_bytes: usize,
-    ) -> io::Result<(Transport, Value)> {
+    ) -> io::Result<(Transport, Received)> {
         let mut backoff = Backoff::default();
         loop {
             let response;
             (transport, response) = self.exchange_once(transport, request, max_bytes).await?;
-            if !is_rate_limited(&response) || !backoff.wait().await {
+            if !is_rate_limited(&response.tree) || !backoff.wait().await {
                 return Ok((transport, response));
             }
         }
@@ -222,14 +263,12 @@ impl Connection {
     async fn exchange_once(
         &self,
         transport: Transport,
-        request: &Value,
+        request: Command<'_>,
         max_bytes: usize,
-    ) -> io::Result<(Transport, Value)> {
+    ) -> io::Result<(Transport, Received)> {
         let exchange = async {
             match (transport, &self.address) {
-                (Transport::Tcp(stream, frames), _) => {
-                    exchange_tcp(stream, frames, max_bytes, |out| write_json(out, request)).await
-                }
+                (Transport::Tcp(stream, frames), _) => exchange_tcp(stream, frames, max_bytes, request).await,
                 (Transport::Http(sender), Address::Http(link)) => exchange_http(sender, link, request, max_bytes).await,
                 (Transport::Http(_), Address::Clients { .. }) => Err(io::ErrorKind::NotConnected.into()),
             }
@@ -246,10 +285,13 @@ async fn exchange_tcp(
     mut stream: Stream,
     mut frames: FrameDecoder,
     max_bytes: usize,
-    write: impl FnOnce(&mut BytesMut),
-) -> io::Result<(Transport, Value)> {
+    request: Command<'_>,
+) -> io::Result<(Transport, Received)> {
     let mut frame = BytesMut::new();
-    write_frame(&mut frame, write);
+    write_frame(&mut frame, |out| match request {
+        Command::Tree(tree) => write_json(out, tree),
+        Command::Packed { bytes, .. } => out.extend_from_slice(bytes),
+    });
     stream.write_all(&frame).await?;
     stream.flush().await?;
     let length = loop {
@@ -266,14 +308,23 @@ async fn exchange_tcp(
     if length as usize > max_bytes {
         return Err(too_large(max_bytes));
     }
-    let response = read_response(&mut stream, &mut frames).await?;
+    let keeps_body = matches!(request, Command::Packed { .. });
+    let receive = |body: &[u8]| Received {
+        tree: to_tree(body),
+        body: Bytes::copy_from_slice(if keeps_body { body } else { &[] }),
+    };
+    let response = read_frame(&mut stream, &mut frames, receive).await?;
     Ok((Transport::Tcp(stream, frames), response))
 }
 
 pub(crate) async fn read_response(stream: &mut Stream, frames: &mut FrameDecoder) -> io::Result<Value> {
+    read_frame(stream, frames, to_tree).await
+}
+
+async fn read_frame<T>(stream: &mut Stream, frames: &mut FrameDecoder, parse: impl Fn(&[u8]) -> T) -> io::Result<T> {
     loop {
         match frames.next_frame() {
-            NextFrame::Payload(response) => return Ok(to_tree(response)),
+            NextFrame::Payload(response) => return Ok(parse(response)),
             NextFrame::Oversize { .. } => return Err(io::ErrorKind::InvalidData.into()),
             NextFrame::Incomplete => {}
         }
@@ -286,18 +337,24 @@ pub(crate) async fn read_response(stream: &mut Stream, frames: &mut FrameDecoder
 async fn exchange_http(
     mut sender: SendRequest<Full<Bytes>>,
     link: &Link,
-    request: &Value,
+    request: Command<'_>,
     max_bytes: usize,
-) -> io::Result<(Transport, Value)> {
-    let request = Request::post(format!("/commands/{}", request["cmd"].as_str().unwrap_or_default()))
+) -> io::Result<(Transport, Received)> {
+    let (name, content_type, body) = match request {
+        Command::Tree(tree) => (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string())),
+        Command::Packed { name, bytes, as_json: true } => (name, JSON, Bytes::from(to_json(bytes))),
+        Command::Packed { name, bytes, as_json: false } => (name, MESSAGEPACK, Bytes::copy_from_slice(bytes)),
+    };
+    let request = Request::post(format!("/commands/{name}"))
         .header(HOST, link.host())
         .header(AUTHORIZATION, format!("Bearer {}", link.token))
-        .header(CONTENT_TYPE, "application/json")
-        .body(Full::new(Bytes::from(request.to_string())))
+        .header(CONTENT_TYPE, content_type)
+        .body(Full::new(body))
         .map_err(io::Error::other)?;
     sender.ready().await.map_err(io::Error::other)?;
     let response = sender.send_request(request).await.map_err(io::Error::other)?;
     let status = response.status();
+    let is_packed = response.headers().get(CONTENT_TYPE).is_some_and(|value| value == MESSAGEPACK);
     let max_bytes = max_bytes.min(FRAME_PAYLOAD_BYTES_MAX as usize);
     if response.body().size_hint().lower() > max_bytes as u64 {
         return Err(too_large(max_bytes));
@@ -305,11 +362,12 @@ async fn exchange_http(
     let body = Limited::new(response.into_body(), max_bytes).collect().await;
     let body = body
         .map_err(|error| if error.is::<LengthLimitError>() { too_large(max_bytes) } else { io::Error::other(error) })?;
-    let response = read_answer(&body.to_bytes());
+    let body = body.to_bytes();
+    let response = if is_packed { Ok(to_tree(&body)) } else { read_answer(&body) };
     let response = response.ok().filter(|response| response["ok"].is_boolean());
     // The server is an older Onceover version, or not Onceover at all.
     let response = response.ok_or_else(|| io::Error::other(format!("the API was not found (HTTP status {status})")))?;
-    Ok((Transport::Http(sender), response))
+    Ok((Transport::Http(sender), Received { tree: response, body }))
 }
 
 fn too_large(max_bytes: usize) -> io::Error {

@@ -13,10 +13,13 @@ mod dependencies;
 mod job;
 mod job_list;
 mod link;
+mod links;
+mod packed;
 mod page_size;
 mod pages;
 pub mod parse;
 mod pipeline;
+mod push;
 mod queue;
 mod rate_limit;
 mod replay;
@@ -33,11 +36,13 @@ pub use crate::job_list::JobList;
 pub use crate::link::Link;
 pub use crate::page_size::SizedPage;
 pub use crate::pages::single_page;
+pub use crate::push::Push;
 pub use crate::response::{Rejection, Response};
 pub use crate::subscription::{AddEvent, Subscription};
 pub use crate::tunnel::WebUi;
 
 use crate::cache::Cache;
+use crate::links::LinkCache;
 use onceover_backend::{Capabilities, Capability, Error, ErrorKind};
 use serde_json::json;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -54,6 +59,7 @@ pub enum ServerKind {
 pub struct Client {
     connection: Arc<Connection>,
     cache: Arc<Mutex<Cache>>,
+    links: Arc<LinkCache>,
     kind: ServerKind,
     title: String,
 }
@@ -80,7 +86,7 @@ impl Client {
                 return Err(Error::new(ErrorKind::Forbidden, message));
             }
         };
-        Ok(Client { connection: Arc::new(connection), cache: Arc::default(), kind, title })
+        Ok(Client { connection: Arc::new(connection), cache: Arc::default(), links: Arc::default(), kind, title })
     }
 
     /// Returns a client with the same cache and its own connection, which opens on first use. Long tasks use one, so that other

@@ -1,13 +1,15 @@
-//! Builds the `PUSH` command that replays a job.
+//! Reconstructs the add of a job from its record.
 
 use crate::Client;
-use onceover_backend::{Error, ErrorKind, Job};
-use onceover_wire::json::from_json;
-use onceover_wire::long_integer::for_each_rounded;
+use crate::packed::PackedRecord;
+use crate::push::Push;
+use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
 use serde_json::{Value, json};
 
 /// Fields of a job record that `PUSH` accepts under the same names.
-const OPTIONS: [&str; 13] = [
+const OPTIONS: [&str; 20] = [
+    "queue",
+    "name",
     "priority",
     "lifo",
     "maxAttempts",
@@ -21,54 +23,67 @@ const OPTIONS: [&str; 13] = [
     "tags",
     "groupId",
     "uniqueKey",
+    "stackTraceLimit",
+    "keepLogs",
+    "sizeLimit",
+    "debounceId",
+    "debounceTtl",
 ];
+const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server overwrote when the job was retried. Retry the job, or \
+    add it again with `onceoverd add --delay`.";
 
 impl Client {
     /// Reads a job and returns a command that adds it again, with `data` (JSON) as its payload if given.
-    pub async fn replay_command(&self, job: &Job, data: Option<&str>) -> Result<Value, Error> {
+    pub async fn replay_command(&self, job: &Job, data: Option<&str>) -> Result<Push, Error> {
         let gone = || Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id));
-        let mut record = self.record(&job.id).await?.ok_or_else(gone)?;
-        let is_in_flow =
-            !record["parentId"].is_null() || record["childrenIds"].as_array().is_some_and(|ids| !ids.is_empty());
-        if is_in_flow || !record["repeat"].is_null() {
-            let message = "The job belongs to a flow or is a repeating job, so it cannot be replayed individually.";
-            return Err(Error::new(ErrorKind::Forbidden, message));
+        let PackedRecord { record, data: stored } = self.connection.packed_record(&job.id).await?.ok_or_else(gone)?;
+        let delay = original_delay(&record).ok_or_else(|| Refusal::Unsupported(UNKNOWN_DELAY.to_owned()))?;
+        let mut fields = json!({ "jobId": record["customId"], "delay": delay });
+        for name in OPTIONS {
+            fields[name] = record[name].clone();
         }
-        if let Some(data) = data {
-            record = with_data(record, data)?;
+        if record["backoffConfig"].is_object() {
+            fields["backoff"] = record["backoffConfig"].clone();
         }
-        let mut add = json!({ "cmd": "PUSH", "queue": job.queue.name, "name": job.name, "data": record["data"] });
-        for name in OPTIONS.into_iter().filter(|name| !record[*name].is_null()) {
-            add[name] = record[name].clone();
+        // A key that a rule derived from the old payload does not apply to a new one.
+        if data.is_some()
+            && record["uniqueKey"].as_str().is_some_and(|key| key.starts_with("rule:[") && key.ends_with(']'))
+        {
+            fields["uniqueKey"] = Value::Null;
         }
-        add["jobId"] = record["customId"].clone();
-        if !record["uniqueKey"].is_null() {
-            add["dedup"] =
-                json!({ "extend": record["deduplicationExtend"], "replace": record["deduplicationReplace"] });
-            if !record["deduplicationTtl"].is_null() {
-                add["dedup"]["ttl"] = record["deduplicationTtl"].clone();
-            }
+        if !fields["uniqueKey"].is_null() {
+            let [ttl, extend, replace] =
+                ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
+            fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
         }
-        Ok(add)
+        Ok(Push { fields, data: data.map_or(stored, |data| self.pack_payload(data).map(Some))? })
     }
 }
 
-/// Replaces the payload in a job record, and drops a key that a rule derived from the old payload. Fails if `json` is invalid or
-/// has an integer that cannot be sent without rounding.
-fn with_data(mut record: Value, json: &str) -> Result<Value, Error> {
-    let invalid = |error| Error::new(ErrorKind::InvalidInput, format!("The payload is not valid JSON: {error}."));
-    record["data"] = serde_json::from_str(json).map_err(invalid)?;
-    let mut too_long = None;
-    for_each_rounded(&from_json(json.as_bytes()).map_err(invalid)?, &mut |_, digits, _| {
-        if digits.parse::<i64>().is_err() && digits.parse::<u64>().is_err() {
-            too_long = Some(format!("The number {digits} does not fit in 64 bits. Use a string instead."));
-        }
-    });
-    if let Some(text) = too_long {
-        return Err(Error::new(ErrorKind::InvalidInput, text));
+/// Returns the links that decide whether a job can be replayed.
+pub(crate) fn links(record: &Value) -> JobLinks {
+    let has_items = |name: &str| record[name].as_array().is_some_and(|items| !items.is_empty());
+    let unknown_delay = original_delay(record).is_none().then(|| (JobAction::Replay, UNKNOWN_DELAY.to_owned()));
+    JobLinks {
+        is_in_flow: !record["parentId"].is_null() || has_items("childrenIds") || has_items("dependsOn"),
+        is_scheduled: !record["repeat"].is_null(),
+        unsupported: unknown_delay.into_iter().collect(),
+        ..JobLinks::default()
     }
-    if record["uniqueKey"].as_str().is_some_and(|key| key.starts_with("rule:[") && key.ends_with(']')) {
-        record["uniqueKey"] = Value::Null;
+}
+
+/// Returns the delay that a job was added with, or `None` if that is unknown. A record has only the time at which the job last became
+/// ready, which every retry overwrites.
+fn original_delay(record: &Value) -> Option<u64> {
+    let steps: Vec<&str> =
+        record["timeline"].as_array().into_iter().flatten().filter_map(|step| step["state"].as_str()).collect();
+    let delay = (record["runAt"].as_f64()? - record["createdAt"].as_f64()?).max(0.0) as u64;
+    match steps[..] {
+        [first, ..] if first != "delayed" => Some(0),
+        [_] | [_, "failed"] | [_, "active", "completed"] => Some(delay),
+        [_, "active"] => (record["state"] == "active" || record["state"] == "failed").then_some(delay),
+        [_, "active", "failed"] => (record["state"] == "failed").then_some(delay),
+        [] => (record["attempts"].as_u64() <= Some(u64::from(record["state"] == "failed"))).then_some(delay),
+        _ => None,
     }
-    Ok(record)
 }

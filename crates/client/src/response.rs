@@ -19,6 +19,11 @@ impl Rejection {
     pub fn is_not_found(&self) -> bool {
         matches!(&*self.reason, "Job not found" | "Cron job not found")
     }
+
+    /// Returns whether an add with `extend` reset the key's TTL and was then rejected.
+    pub fn is_extended(&self) -> bool {
+        self.reason.contains("(extended TTL)")
+    }
 }
 
 impl From<Rejection> for Error {

@@ -10,10 +10,10 @@ pub use rules::RuleClient;
 use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Decision, Error, Job, JobChange, JobDetail, JobField, JobsQuery,
-    Key, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
+    Add, AddResult, AddsMode, Backend, Capabilities, Cleaned, Cleanup, Decision, Error, Job, JobAction, JobChange,
+    JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
 };
-use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities};
+use onceover_client::{Client, DEPENDENCIES_MAX, Push, protocol_capabilities};
 
 /// A connection to an Onceover server.
 pub struct RemoteOnceover {
@@ -23,6 +23,19 @@ pub struct RemoteOnceover {
 impl RemoteOnceover {
     pub fn new(client: Client) -> RemoteOnceover {
         RemoteOnceover { client }
+    }
+
+    async fn send(&self, push: &Push) -> Result<AddResult, Error> {
+        let response = self.client.push(push).await?;
+        let decision = match response["duplicate"].as_str() {
+            Some("jobId") => Decision::ExistingJobId,
+            Some("extend") => Decision::Extended,
+            Some("keepLast") => Decision::Deferred,
+            Some(_) => Decision::ExistingKey,
+            None if response["replaced"].is_null() => Decision::Created,
+            None => Decision::Replaced,
+        };
+        Ok(AddResult { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
     }
 }
 
@@ -69,17 +82,23 @@ impl Backend for RemoteOnceover {
     }
 
     async fn replay(&self, job: &Job, data: Option<&str>) -> Result<AddResult, Error> {
-        let command = self.client.replay_command(job, data).await?;
-        let response = self.client.connection().execute(command).await??;
-        let decision = match response["duplicate"].as_str() {
-            Some("jobId") => Decision::ExistingJobId,
-            Some("extend") => Decision::Extended,
-            Some("keepLast") => Decision::Deferred,
-            Some(_) => Decision::ExistingKey,
-            None if response["replaced"].is_null() => Decision::Created,
-            None => Decision::Replaced,
-        };
-        Ok(AddResult { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
+        self.send(&self.client.replay_command(job, data).await?).await
+    }
+
+    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
+        self.send(&self.client.add_command(queue, job)?).await
+    }
+
+    async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+        self.client.job_links(jobs, actions).await
+    }
+
+    async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {
+        self.client.set_paused(queue, is_paused).await
+    }
+
+    async fn clean(&self, queue: &QueueName, cleanup: Cleanup) -> Cleaned {
+        self.client.clean(queue, cleanup).await
     }
 
     async fn now(&self) -> Result<i64, Error> {

@@ -16,7 +16,8 @@ pub use table::print_table;
 pub use text::{Style, Text};
 
 use serde::Serialize;
-use std::io;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
 use stream::Stream;
 
 /// Writes a result to stdout, followed by a line break.
@@ -62,19 +63,42 @@ pub fn progress(line: &str) {
     stream::show_progress(line);
 }
 
-/// Prompts on stderr and reads a line from stdin. Only `y` and `yes` confirm, in upper or lower case.
+/// Asks a question as [`Prompt::is_confirmed`] does, and reads the answer from stdin.
 pub fn is_confirmed(question: &str) -> bool {
-    let prompt = Text::styled(Style::Strong, question).then(" [y/N] ");
-    Stream::Stderr.write(&prompt.render(Stream::Stderr.has_color()));
-    let mut answer = String::new();
-    if io::stdin().read_line(&mut answer).unwrap_or_default() == 0 {
-        note("");
+    Prompt::Stdin.is_confirmed(question)
+}
+
+/// Where the answer to a question is read from.
+pub enum Prompt {
+    Stdin,
+    /// The controlling terminal, for a command whose stdin has data.
+    Terminal(File),
+}
+
+impl Prompt {
+    /// Opens the controlling terminal, if the process has one.
+    pub fn terminal() -> Option<Prompt> {
+        File::open(if cfg!(windows) { "CONIN$" } else { "/dev/tty" }).ok().map(Prompt::Terminal)
     }
-    let is_yes = matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
-    if !is_yes {
-        note("Nothing was changed.");
+
+    /// Prompts on stderr and reads a line. Only `y` and `yes` confirm, in upper or lower case.
+    pub fn is_confirmed(self, question: &str) -> bool {
+        let prompt = Text::styled(Style::Strong, question).then(" [y/N] ");
+        Stream::Stderr.write(&prompt.render(Stream::Stderr.has_color()));
+        let mut answer = String::new();
+        let read = match self {
+            Prompt::Stdin => io::stdin().read_line(&mut answer),
+            Prompt::Terminal(terminal) => BufReader::new(terminal).read_line(&mut answer),
+        };
+        if read.unwrap_or_default() == 0 {
+            note("");
+        }
+        let is_yes = matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
+        if !is_yes {
+            note("Nothing was changed.");
+        }
+        is_yes
     }
-    is_yes
 }
 
 /// Writes log records to stderr. Each call of `write` must pass whole characters, as `tracing_subscriber` does.

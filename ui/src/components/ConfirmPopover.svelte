@@ -70,10 +70,14 @@
   {testid}
   bind:open
   bind:trigger
-  focus={() => beginAt(risky ? cancel : confirm)}
+  focus={() => beginAt(risky || can?.allowed === false ? cancel : confirm)}
 >
   <h2>{title}<OnTarget {target} /></h2>
-  <div class="text">{@render children()}<AllowNote /></div>
+  <div class="text">
+    <!-- A menu item or a shortcut can open the question although its button is disabled. -->
+    {#if can && !can.allowed && !busy}<p class="warn" data-testid="{testid}.refusal">{can.reason}</p>
+    {:else}{@render children()}<AllowNote />{/if}
+  </div>
   <div class="row-buttons end">
     <button class="btn" type="button" data-testid="{testid}.cancel" bind:this={cancel} onclick={() => (open = false)}>
       Cancel
@@ -82,7 +86,7 @@
       class="btn {danger ? 'danger' : 'primary'}"
       type="button"
       data-testid="{testid}.confirm"
-      disabled={busy}
+      disabled={busy || can?.allowed === false}
       bind:this={confirm}
       onclick={go}
     >

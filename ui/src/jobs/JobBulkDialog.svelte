@@ -10,7 +10,7 @@
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural, visible } from '../lib/format';
-  import { ask, followPulse } from '../lib/live.svelte';
+  import { ask, followPulse, live } from '../lib/live.svelte';
   import { STATES } from '../lib/words';
   import { bulk } from './jobActions.svelte';
 
@@ -79,7 +79,8 @@
         {/if}
       {/each}
     </ul>
-    {#if possible < seen.total}
+    <!-- On a remote connection, the note has the reasons. -->
+    {#if possible < seen.total && !live.overview?.place}
       <p class="warn">{plural(seen.total - possible, 'job')} will be skipped. {SKIPPED[bulk.action] ?? ''}</p>
     {/if}
     {#if seen.note ?? bulk.note}<p class="warn">{seen.note ?? bulk.note}</p>{/if}

@@ -1,26 +1,45 @@
 <!-- @component Sends the add of a job at a place elsewhere again, with its data or others. It is decided upon like any other. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
-  import { live } from '../lib/live.svelte';
+  import { ask, live } from '../lib/live.svelte';
   import { toasts } from '../lib/toasts.svelte';
 
   interface Props {
     /** The job, whose options, key and name count. */
     id: string;
-    /** Why that is not possible. */
+    /** Why the job cannot be replayed. If omitted, the component reads the job to find out. */
     reason?: string | null;
     /** The data to begin with. */
     read: () => Promise<string>;
     /** Whether the job itself has these data. */
     own?: boolean;
   }
-  let { id, reason = null, read, own = true }: Props = $props();
+  let { id, reason, read, own = true }: Props = $props();
 
   let open = $state(false);
   let text = $state('');
   let before = '';
-  const off = $derived(live.canAct ? reason : 'Not connected.');
+  let checked = $state<{ id: string; reason: string | null }>();
+  const refusal = $derived(reason ?? (checked?.id === id ? checked.reason : null));
+  const off = $derived(live.canAct ? refusal : 'Not connected.');
+
+  // A prop can be invalidated without changing, which must not send another request.
+  const unchecked = $derived(reason === undefined ? id : null);
+  $effect(() => {
+    const job = unchecked;
+    if (job !== null) untrack(() => void check(job));
+  });
+
+  async function check(id: string) {
+    try {
+      const job = await ask({ type: 'job', id });
+      checked = { id, reason: job.can.find((one) => one.action === 'replay')?.reason ?? null };
+    } catch (error) {
+      checked = { id, reason: error instanceof Error ? error.message : String(error) };
+    }
+  }
 
   async function edit() {
     try {

@@ -4,7 +4,7 @@ import type { JobRow } from '../bindings/JobRow';
 import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { perform, replay } from '../lib/actions';
-import { ask } from '../lib/live.svelte';
+import { ask, live } from '../lib/live.svelte';
 import { connectionState, exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
@@ -146,7 +146,8 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     danger: true,
     changes: true,
     can: 'remove',
-    blocked: (row) => (row.state === 'active' ? 'Cannot remove an active job.' : null),
+    // On a remote connection, the drawer knows whether a worker still holds the job's lock.
+    blocked: (row) => (row.state === 'active' && !live.overview?.place ? 'Cannot remove an active job.' : null),
     run: (row) => openWith(row, 'remove'),
     bulk: many('remove', (n) => `Remove ${n}…`),
   },

@@ -98,7 +98,10 @@ fn a_value_can_start_with_a_dash() {
 #[test]
 fn each_command_reads_its_own_flags() {
     let (queue, id) = (|| "q".to_owned(), || "42".to_owned());
-    let change = |change, id| Operation::Change(ChangeOptions { change, queue: queue(), id, yes: true, json: false });
+    let change = |change, id, state: Option<JobState>, words: &str| {
+        let (states, words) = (state.into_iter().collect(), words.to_owned());
+        Operation::Change(ChangeOptions { change, queue: queue(), id, states, words, yes: true, json: false })
+    };
     let query =
         JobsQuery { queue: None, states: vec![JobState::Failed], words: "no stock".to_owned(), skip_data: false };
     let replay = ReplayOptions { queue: queue(), id: id(), data: Some("{}".to_owned()), yes: false, json: true };
@@ -109,9 +112,10 @@ fn each_command_reads_its_own_flags() {
         ),
         ("jobs --state=failed --find no+stock --limit=7", Operation::Jobs { query, limit: 7, json: false }),
         ("jobs --queue=q --id=42", Operation::Job { queue: queue(), id: id(), json: false }),
-        ("retry --queue=q 42 --yes", change(JobChange::Retry, Some(id()))),
-        ("promote localhost --queue=q --all --yes", change(JobChange::Promote, None)),
-        ("remove --queue=q 42 --yes", change(JobChange::Remove, Some(id()))),
+        ("retry --queue=q 42 --yes", change(JobChange::Retry, Some(id()), Some(JobState::Failed), "")),
+        ("promote localhost --queue=q --all --yes", change(JobChange::Promote, None, Some(JobState::Delayed), "")),
+        ("remove --queue=q 42 --yes", change(JobChange::Remove, Some(id()), None, "")),
+        ("remove --queue=q --all --find a --find b --yes", change(JobChange::Remove, None, None, "a b")),
         ("replay --queue=q 42 --data {} --json", Operation::Replay(replay)),
         ("mcp --allow-changes --json", Operation::Mcp { allow_changes: true }),
     ] {

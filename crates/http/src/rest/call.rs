@@ -2,7 +2,7 @@
 //! same decoder, so validation is not duplicated. The response is the TCP response as JSON.
 
 use crate::rest::remarks;
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_engine::api::command::Command;
@@ -46,6 +46,16 @@ impl Body {
         } else {
             Err("The body must be a JSON object".to_owned())
         }
+    }
+
+    /// Parses the fields of a command that was sent as MessagePack.
+    ///
+    /// # Errors
+    /// The bytes are not one MessagePack map.
+    pub fn parse_packed(bytes: &[u8]) -> Result<Body, String> {
+        Some(Body(bytes.to_vec()))
+            .filter(|body| body.fields().is_some())
+            .ok_or_else(|| "The body must be a MessagePack map".to_owned())
     }
 
     /// Parses a body that is a payload.
@@ -214,6 +224,22 @@ impl Call {
         let response = Call::run_frame(&frame, broker).await?;
         let remarks = if response.ok { remarks::for_command(&frame) } else { serde_json::Map::new() };
         Ok(remarks.iter().fold(response, |response, (name, value)| response.with(name, value)))
+    }
+
+    /// Runs the command and returns the MessagePack response that a TCP client would get.
+    ///
+    /// # Errors
+    /// As for [`Call::run`].
+    pub async fn run_packed(&self, broker: &BrokerHandle) -> Result<Bytes, BrokerDown> {
+        let frame = self.frame();
+        let Ok(Request::Engine(command)) = decode(&frame).result else {
+            // These responses have no payloads, so JSON loses nothing.
+            let response = Call::run_frame(&frame, broker).await?;
+            return Ok(from_json(response.json.as_bytes()).unwrap_or_default().freeze());
+        };
+        let mut out = BytesMut::new();
+        encode_reply(&mut out, None, &broker.act_for_client(command, |_| ()).await.0?, EncodeCtx::default());
+        Ok(out.split_off(FRAME_HEADER_BYTES).freeze())
     }
 
     async fn run_frame(frame: &[u8], broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {

@@ -1,15 +1,19 @@
 //! `POST /commands/{cmd}`: runs a protocol command by name, for clients that cannot reach the TCP port.
 
 use crate::guard::Access;
-use crate::rest::body::read;
-use crate::rest::call::{Call, JsonResponse};
+use crate::rest::body::{essence, read, read_unchecked};
+use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::queries::is_query;
 use crate::rest::{READ_ONLY, Rest, param, respond, unavailable};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
-use axum::response::Response;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::{IntoResponse, Response};
 use std::sync::Arc;
+
+/// Like JSON, this type cannot be sent from another origin without a preflight request.
+const MESSAGEPACK: &str = "application/msgpack";
 
 pub async fn run(
     State(rest): State<Arc<Rest>>,
@@ -18,7 +22,11 @@ pub async fn run(
     request: Request,
 ) -> Response {
     let cmd = param(&params, "cmd").to_owned();
-    let (_, body, _permit) = match read(&rest, request).await {
+    let content_type = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+    let is_packed = content_type.is_some_and(|value| essence(value).eq_ignore_ascii_case(MESSAGEPACK));
+    let read =
+        if is_packed { read_unchecked(&rest, request, Body::parse_packed).await } else { read(&rest, request).await };
+    let (_, body, _permit) = match read {
         Ok(read) => read,
         Err(response) => return *response,
     };
@@ -30,8 +38,9 @@ pub async fn run(
         let text = "To pull jobs, use POST /queues/:queue/jobs/pull or /pull-batch";
         return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(text));
     }
-    match call.run(&rest.broker).await {
-        Ok(response) => respond(StatusCode::OK, &response),
-        Err(error) => unavailable(&error.to_string()),
-    }
+    let response = match is_packed {
+        true => call.run_packed(&rest.broker).await.map(|body| ([(CONTENT_TYPE, MESSAGEPACK)], body).into_response()),
+        false => call.run(&rest.broker).await.map(|response| respond(StatusCode::OK, &response)),
+    };
+    response.unwrap_or_else(|error| unavailable(&error.to_string()))
 }

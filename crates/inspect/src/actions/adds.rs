@@ -1,8 +1,10 @@
 //! Adds jobs and replays adds.
 
-use crate::actions::{ActionError, jobs};
+use crate::actions::{ActionError, jobs, queue_name};
 use crate::text::decision::add_result_sentence;
-use onceover_backend::{AddResult, Backend, Decision, Error, ErrorKind, Job, JobAction, NewJob, QueueName};
+use crate::text::words::{code, exact_duration};
+use onceover_backend::{AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Job, JobAction, NewJob, QueueName};
+use onceover_engine::time::Millis;
 use serde::de::IgnoredAny;
 
 /// The result of an add or a replay.
@@ -36,6 +38,31 @@ impl From<AddResult> for AddReport {
 pub fn check_payload(payload: &str) -> Result<(), Error> {
     let invalid = |cause| Error::new(ErrorKind::InvalidInput, format!("The payload is not valid JSON: {cause}."));
     serde_json::from_str::<IgnoredAny>(payload).map(drop).map_err(invalid)
+}
+
+/// Lists the options of an add for its preview, or returns `None` if it has none.
+pub fn describe_options(job: &NewJob) -> Option<String> {
+    let time = |ms: u64| exact_duration(Millis(i64::try_from(ms).unwrap_or(i64::MAX)));
+    let options = [
+        job.id.as_deref().map(|id| format!("job ID {}", code(id))),
+        job.delay_ms.map(|delay| format!("delay {}", time(delay))),
+        job.key.as_deref().map(|key| format!("key {}", code(key))),
+        job.ttl_ms.map(|ttl| format!("TTL {}", time(ttl))),
+        job.extend.then(|| "extend".to_owned()),
+        job.replace.then(|| "replace".to_owned()),
+    ];
+    let options: Vec<String> = options.into_iter().flatten().collect();
+    (!options.is_empty()).then(|| format!("Options: {}", options.join(", ")))
+}
+
+/// Warns that an add will create its queue, and names similar queues.
+pub async fn new_queue_warning(backend: &dyn Backend, target: &AddTarget) -> Option<String> {
+    if target.exists {
+        return None;
+    }
+    let warning = format!("Queue {} does not exist yet. This add will create it.", code(&target.queue.to_string()));
+    let warning = Error::new(ErrorKind::InvalidInput, warning);
+    Some(queue_name::with_suggestion(backend, &target.queue.name, warning).await.message)
 }
 
 /// Adds a job to the queue that [`Backend::add_target`] returned.

@@ -7,6 +7,7 @@ pub mod adds;
 pub mod jobs;
 pub mod keys;
 pub mod queue_name;
+pub mod queues;
 mod report;
 
 pub use report::{ActionError, Report, SkipReason};

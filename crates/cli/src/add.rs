@@ -1,0 +1,96 @@
+//! `onceoverd add` and `replay`: sends an add, and prints the server's decision.
+
+use crate::change::exit_code;
+use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
+use crate::{CHANGED, FAILURE, note, print_result};
+use onceover_args::client::ReplayOptions;
+use onceover_args::queue::QueueOptions;
+use onceover_backend::{Backend, Content, Error, ErrorKind, NewJob};
+use onceover_inspect::actions::{adds, jobs};
+use onceover_inspect::text::visible;
+use onceover_terminal::{self as terminal, Prompt};
+use serde_json::json;
+use std::io::{self, Read};
+
+/// The value of `--data` that stands for stdin.
+const STDIN: &str = "-";
+/// The size of a protocol frame. BullMQ has no limit of its own.
+const STDIN_BYTES_MAX: u64 = 64 * 1024 * 1024;
+
+pub async fn add(backend: &dyn Backend, args: &QueueOptions, job: NewJob) -> Result<u8, Error> {
+    let prompt = prompt(Some(&job.data), args.yes)?;
+    let job = NewJob { data: payload(job.data)?, ..job };
+    adds::check_payload(&job.data)?;
+    let target = backend.add_target(&args.queue).await?;
+    note(&format!("Add to {} on {}", visible(&target.queue.to_string()), backend.title()));
+    note(&format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)));
+    adds::describe_options(&job).inspect(|options| note(options));
+    adds::new_queue_warning(backend, &target).await.inspect(|warning| terminal::warn(warning));
+    if prompt.is_some_and(|prompt| !prompt.is_confirmed("Add the job?")) {
+        return Ok(FAILURE);
+    }
+    let report = match adds::add(backend, &target.queue, &job).await {
+        Ok(report) => report,
+        Err(error) => return exit_code(error),
+    };
+    let (queue, result) = (&target.queue, &report.result);
+    match args.json {
+        true => terminal::print_json(&json!({
+            "prefix": queue.prefix, "queue": queue.name, "decision": result.decision.as_str(), "job": result.job,
+            "created": report.is_created, "why": report.message,
+        })),
+        false => terminal::print(report.message),
+    }
+    Ok(0)
+}
+
+pub async fn replay(backend: &dyn Backend, args: ReplayOptions) -> Result<u8, Error> {
+    let prompt = prompt(args.data.as_deref(), args.yes)?;
+    let data = args.data.map(payload).transpose()?;
+    let job = match jobs::find(backend, &args.queue, &args.id).await {
+        Ok(detail) => detail.job,
+        Err(error) => return exit_code(error),
+    };
+    adds::check_replay(backend, &job, data.as_deref()).await?;
+    let shown = data.as_deref().map(Content::from);
+    note(&format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
+    note(&format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
+    if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
+        return Ok(FAILURE);
+    }
+    let report = match adds::replay(backend, &job, data.as_deref()).await {
+        Ok(report) => report,
+        Err(error) => return exit_code(error),
+    };
+    let (queue, decision) = (&job.queue, report.result.decision.as_str());
+    let row = json!({ "prefix": queue.prefix, "queue": queue.name, "id": job.id, "decision": decision, "job": report.result.job });
+    print_result(args.json, &row);
+    note(&report.message);
+    Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
+}
+
+/// Returns where to read the confirmation from, or `None` if none is needed.
+fn prompt(data: Option<&str>, yes: bool) -> Result<Option<Prompt>, Error> {
+    let message = "Cannot ask for confirmation: stdin has the payload, and there is no terminal. Pass --yes.";
+    match data {
+        _ if yes => Ok(None),
+        Some(STDIN) => Prompt::terminal().map(Some).ok_or_else(|| Error::new(ErrorKind::InvalidInput, message)),
+        _ => Ok(Some(Prompt::Stdin)),
+    }
+}
+
+/// Returns the value of `--data`, or what stdin has without a byte order mark and the white space around it.
+fn payload(data: String) -> Result<String, Error> {
+    if data != STDIN {
+        return Ok(data);
+    }
+    let failed =
+        |cause: &str| Error::new(ErrorKind::InvalidInput, format!("Cannot read the payload from stdin: {cause}."));
+    let mut bytes = Vec::new();
+    io::stdin().take(STDIN_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(|error| failed(&error.to_string()))?;
+    if bytes.len() as u64 > STDIN_BYTES_MAX {
+        return Err(failed(&format!("it is larger than {}", onceover_backend::format_bytes(STDIN_BYTES_MAX))));
+    }
+    let text = String::from_utf8(bytes).map_err(|_| failed("it is not UTF-8 text"))?;
+    Ok(text.trim_start_matches('\u{feff}').trim_ascii().to_owned())
+}

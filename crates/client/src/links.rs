@@ -1,0 +1,88 @@
+//! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
+
+use crate::{Client, parse, replay};
+use onceover_backend::budget::PageSize;
+use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState};
+use serde_json::{Value, json};
+use std::collections::HashSet;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The number of waiting parents whose dependencies are read. The children of further parents are found by their `parentId` when
+/// they are removed.
+const PARENTS_MAX: u64 = 2_000;
+const PAGE_ROWS_MAX: u64 = 50;
+/// A search that took more requests than this is reused for [`SEARCH_MAX_AGE`], because an open job is checked on every refresh.
+const CHEAP_REQUESTS: usize = 20;
+const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
+
+/// Recent results that were expensive to read.
+#[derive(Default)]
+pub struct LinkCache {
+    awaited: Mutex<Option<(Arc<HashSet<String>>, Instant)>>,
+    /// The ID, version and links of the last job that was checked for a replay. Its record can be large.
+    replay: Mutex<Option<(String, String, JobLinks)>>,
+}
+
+impl Client {
+    pub async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
+        let can_be_awaited = |job: &Job| job.state != JobState::Completed;
+        let needs_search = actions.contains(&JobAction::Change(JobChange::Remove)) && jobs.iter().any(can_be_awaited);
+        let awaited = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
+        let mut links = Vec::with_capacity(jobs.len());
+        for job in jobs {
+            let found =
+                if actions.contains(&JobAction::Replay) { self.replay_links(job).await? } else { JobLinks::default() };
+            let is_awaited = can_be_awaited(job) && awaited.contains(&job.id);
+            links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
+        }
+        Ok(links)
+    }
+
+    /// Returns whether the parent that a record names is waiting for its children.
+    pub(crate) async fn has_waiting_parent(&self, record: &Value) -> Result<bool, Error> {
+        let Some(parent) = record["parentId"].as_str() else { return Ok(false) };
+        let response = self.connection.query(json!({ "cmd": "GetState", "id": parent })).await?;
+        Ok(response["state"] == JobState::WaitingChildren.as_str())
+    }
+
+    async fn replay_links(&self, job: &Job) -> Result<JobLinks, Error> {
+        let slot = || self.links.replay.lock().unwrap_or_else(PoisonError::into_inner);
+        let cached = slot().clone().filter(|(id, version, _)| *id == job.id && *version == job.version);
+        if let Some((_, _, links)) = cached {
+            return Ok(links);
+        }
+        let links = match self.connection.try_query(json!({ "cmd": "GetJob", "id": job.id })).await? {
+            Err(rejection) if rejection.is_not_found() => return Ok(JobLinks::default()),
+            response => replay::links(&response?["job"]),
+        };
+        *slot() = Some((job.id.clone(), job.version.clone(), links.clone()));
+        Ok(links)
+    }
+
+    /// Returns the IDs that the waiting parents in all queues depend on.
+    async fn awaited_jobs(&self) -> Result<Arc<HashSet<String>>, Error> {
+        let slot = || self.links.awaited.lock().unwrap_or_else(PoisonError::into_inner);
+        let cached = slot().clone().filter(|(_, read_at)| read_at.elapsed() < SEARCH_MAX_AGE);
+        if let Some((awaited, _)) = cached {
+            return Ok(awaited);
+        }
+        let (queues, state) = (self.queue_names(None).await?, JobState::WaitingChildren.as_str());
+        let (mut awaited, mut requests, mut parents_left) = (HashSet::new(), queues.len(), PARENTS_MAX);
+        for queue in queues {
+            let parents = self.job_counts(&queue.name).await?[state].as_u64().unwrap_or(0).min(parents_left);
+            let (mut offset, mut size) = (0, PageSize::new(PAGE_ROWS_MAX));
+            while offset < parents {
+                let request = |limit| json!({ "cmd": "GetJobs", "queue": queue.name, "state": state, "offset": offset, "limit": limit });
+                let page = self.connection.query_page(&mut size, request).await?;
+                let lists = page.response["jobs"].as_array().into_iter().flatten().map(|parent| &parent["dependsOn"]);
+                awaited.extend(lists.filter_map(Value::as_array).flatten().filter_map(parse::string));
+                (offset, requests) = (offset + page.limit, requests + 1);
+            }
+            parents_left -= parents;
+        }
+        let awaited = Arc::new(awaited);
+        *slot() = (requests > CHEAP_REQUESTS).then(|| (Arc::clone(&awaited), Instant::now()));
+        Ok(awaited)
+    }
+}

@@ -1,0 +1,99 @@
+//! Sends and reads payloads as MessagePack, which has binary data, dates and 64-bit integers that JSON would change.
+//!
+//! The HTTP API of an older Onceover accepts only JSON. On such a link, a payload that JSON could change is refused.
+
+use crate::connection::{Command, Connection};
+use crate::response::Response;
+use bytes::{Bytes, BytesMut};
+use onceover_backend::{Error, ErrorKind};
+use onceover_wire::json::{from_json, write_json};
+use onceover_wire::msgpack::{Raw, Value as Packed};
+use serde_json::{Value, json};
+
+const MAX_SAFE_INTEGER: u128 = 1 << 53;
+
+/// A job record and the bytes of its payload.
+pub struct PackedRecord {
+    pub record: Value,
+    /// `Ok(None)` if the job has no payload, and an error if its exact bytes are unknown.
+    pub data: Result<Option<Bytes>, Error>,
+}
+
+impl Connection {
+    /// Downloads a job record, if it exists.
+    pub(crate) async fn packed_record(&self, id: &str) -> Result<Option<PackedRecord>, Error> {
+        let as_json = !self.accepts_packed().await?;
+        let bytes = pack(&json!({ "cmd": "GetJob", "id": id }));
+        let (response, body) = self.query_command(Command::Packed { name: "GetJob", bytes: &bytes, as_json }).await?;
+        let record = match response {
+            Err(rejection) if rejection.is_not_found() => return Ok(None),
+            response => response?["job"].take(),
+        };
+        let body = if as_json { from_json(&body).map(Bytes::from).unwrap_or_default() } else { body };
+        let data = match Raw::parse_answer(&body).ok().and_then(|response| field(response, "job")) {
+            None => Err(Error::new(ErrorKind::Other, format!("Cannot read the payload of job {id}."))),
+            Some(job) => match field(job, "data") {
+                Some(data) if as_json && has_value(data, may_be_converted) => Err(self.json_only()),
+                data => Ok(data.map(|data| body.slice_ref(data.bytes()))),
+            },
+        };
+        Ok(Some(PackedRecord { record, data }))
+    }
+
+    /// Sends a MessagePack command like [`Connection::execute`].
+    pub(crate) async fn execute_packed(&self, name: &str, bytes: &[u8]) -> Result<Response, Error> {
+        let as_json = !self.accepts_packed().await?;
+        if as_json && Raw::parse(bytes).is_ok_and(|command| has_value(command, is_beyond_json)) {
+            return Err(self.json_only());
+        }
+        self.execute_command(Command::Packed { name, bytes, as_json }).await
+    }
+
+    async fn accepts_packed(&self) -> Result<bool, Error> {
+        let bytes = pack(&json!({ "cmd": "Ping" }));
+        Ok(self.query_command(Command::Packed { name: "Ping", bytes: &bytes, as_json: false }).await?.0.is_ok())
+    }
+
+    fn json_only(&self) -> Error {
+        let message = format!(
+            "The payload has a date, binary data or a long integer, which this link could change. Upgrade the Onceover at {}, or \
+             connect to its TCP port with bunqueue://TOKEN@HOST:PORT.",
+            self.endpoint()
+        );
+        Error::new(ErrorKind::Forbidden, message)
+    }
+}
+
+fn pack(value: &Value) -> BytesMut {
+    let mut bytes = BytesMut::new();
+    write_json(&mut bytes, value);
+    bytes
+}
+
+fn field<'a>(map: Raw<'a>, name: &str) -> Option<Raw<'a>> {
+    match map.value() {
+        Packed::Map(fields) => fields.get(name).filter(|value| !value.is_undefined()),
+        _ => None,
+    }
+}
+
+/// Returns whether any scalar in a value passes the test.
+fn has_value(value: Raw<'_>, test: fn(Packed<'_>) -> bool) -> bool {
+    match value.value() {
+        Packed::Array(items) => items.iter().any(|item| has_value(item, test)),
+        Packed::Map(fields) => fields.iter().any(|(_, item)| has_value(item, test)),
+        scalar => test(scalar),
+    }
+}
+
+fn is_beyond_json(value: Packed<'_>) -> bool {
+    matches!(value, Packed::Bin(_) | Packed::Ext(..))
+        || matches!(value, Packed::Int(number) if number.unsigned_abs() > MAX_SAFE_INTEGER)
+}
+
+/// Returns whether a value that arrived as JSON could have been something else on the server. See [`onceover_wire::json`].
+fn may_be_converted(value: Packed<'_>) -> bool {
+    let is_date = |text: &[u8]| matches!(text, [.., b'T', _, _, b':', _, _, b':', _, _, b'.', _, _, _, b'Z']);
+    is_beyond_json(value)
+        || matches!(value, Packed::Str(text) if text.starts_with(b"data:") || text.starts_with(b"ext:") || is_date(text))
+}

@@ -1,0 +1,104 @@
+//! Builds and sends the `PUSH` command of an add or a replay.
+
+use crate::{Client, ServerKind};
+use bytes::{BufMut, Bytes, BytesMut};
+use onceover_backend::{Error, ErrorKind, NewJob, QueueName};
+use onceover_wire::json::{from_json, write_json};
+use onceover_wire::long_integer;
+use onceover_wire::msgpack::write::{self, MapWriter};
+use onceover_wire::msgpack::{Raw, Value as Packed};
+use serde_json::{Value, json};
+
+/// A `PUSH` command.
+pub struct Push {
+    /// All fields except `cmd` and `data`. Null fields are not sent, because bunqueue would take null as a value.
+    pub fields: Value,
+    /// The payload as MessagePack.
+    pub(crate) data: Option<Bytes>,
+}
+
+impl Client {
+    /// Returns the command that adds a new job.
+    pub fn add_command(&self, queue: &QueueName, job: &NewJob) -> Result<Push, Error> {
+        let dedup =
+            job.key.as_ref().map(|_| json!({ "ttl": job.ttl_ms, "extend": job.extend, "replace": job.replace }));
+        let fields = json!({
+            "queue": queue.name, "name": job.name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": dedup,
+        });
+        Ok(Push { fields, data: Some(self.pack_payload(&job.data)?) })
+    }
+
+    /// Sends an add at most once, and returns the server's response.
+    pub async fn push(&self, push: &Push) -> Result<Value, Error> {
+        let mut bytes = BytesMut::new();
+        let mut map = MapWriter::begin(&mut bytes);
+        map.str("cmd", "PUSH");
+        write_fields(&mut map, &push.fields);
+        push.data.iter().for_each(|data| map.raw("data", data));
+        drop(map);
+        match self.connection.execute_packed("PUSH", &bytes).await? {
+            Err(rejection) if rejection.is_extended() => Err(Error::new(
+                ErrorKind::Other,
+                "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",
+            )),
+            response => Ok(response?),
+        }
+    }
+
+    /// Converts JSON to MessagePack. Fields keep their order, and an integer that cannot be stored exactly is an error.
+    pub(crate) fn pack_payload(&self, json: &str) -> Result<Bytes, Error> {
+        let invalid =
+            |cause: String| Error::new(ErrorKind::InvalidInput, format!("The payload cannot be sent: {cause}."));
+        let parsed = from_json(json.as_bytes()).map_err(|cause| invalid(cause.to_string()))?;
+        let mut packed = BytesMut::with_capacity(parsed.len());
+        let value = Raw::parse(&parsed).map_err(|cause| invalid(cause.to_string()))?;
+        // bunqueue rejects 64-bit integers.
+        write_exact(&mut packed, value, self.kind == ServerKind::Onceover).map_err(|digits| {
+            invalid(format!("{} would round the number {digits}. Send it as a string instead", self.title))
+        })?;
+        Ok(packed.freeze())
+    }
+}
+
+fn write_fields(map: &mut MapWriter<'_>, fields: &Value) {
+    for (name, value) in fields.as_object().into_iter().flatten() {
+        match value {
+            Value::Null => {}
+            Value::Object(_) => write_fields(&mut map.map(name), value),
+            _ => write_json(map.key(name), value),
+        }
+    }
+}
+
+/// Copies a value, and replaces each [long integer](long_integer) with a standard number. Fails with the digits of one that has none.
+fn write_exact<'a>(out: &mut BytesMut, value: Raw<'a>, has_int64: bool) -> Result<(), &'a str> {
+    match value.value() {
+        Packed::Array(items) => {
+            write::array(out, items.len());
+            items.iter().try_for_each(|item| write_exact(out, item, has_int64))?;
+        }
+        Packed::Map(fields) => {
+            write::map(out, fields.len());
+            for (name, item) in fields.spans() {
+                write::raw(out, name.bytes());
+                write_exact(out, item, has_int64)?;
+            }
+        }
+        Packed::Ext(kind, bytes) => {
+            let digits = long_integer::digits(kind, bytes).unwrap_or_default();
+            let double = long_integer::nearest(kind, bytes).filter(|double| format!("{double:.0}") == digits);
+            match (digits.parse::<u64>(), digits.parse::<i64>()) {
+                (Ok(number), _) if has_int64 => put_64(out, 0xcf, number),
+                (_, Ok(number)) if has_int64 => put_64(out, 0xd3, number.cast_unsigned()),
+                _ => write::float(out, double.ok_or(digits)?),
+            }
+        }
+        _ => write::raw(out, value.bytes()),
+    }
+    Ok(())
+}
+
+fn put_64(out: &mut BytesMut, format: u8, bits: u64) {
+    out.put_u8(format);
+    out.put_u64(bits);
+}
