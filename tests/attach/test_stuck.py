@@ -196,7 +196,7 @@ def restricted(redis, program):
         same(sorted(queue.rows("--stuck", url=url.format("scripts"))), ["blocked", "lost", "order-42"])
         code, out, said = queue.check(url.format("plain"))
         same((code, sorted(line.split()[0] for line in out.splitlines() if "Stuck" in line)), (3, ["blocked", "lost"]))
-        contains(said, "job IDs that block adds")
+        contains(said, "Skipped the job IDs of 1 queue")
     finally:
         redis("CONFIG", "SET", "maxmemory", 0)
 

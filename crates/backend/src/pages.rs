@@ -45,6 +45,8 @@ pub enum Omission {
     },
     /// The server does not record some rows. The text says which, in complete sentences.
     Unrecorded(String),
+    /// A key list has all keys, but may lack the job IDs of this many queues.
+    UncheckedJobIds { queues: u64, error: Error },
     /// Part of the server could not be read.
     Unreadable {
         /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.

@@ -105,10 +105,8 @@ impl EventScan {
     }
 
     pub fn omissions(&self) -> impl Iterator<Item = Omission> {
-        self.unreadable.iter().map(|(keyspace, error)| Omission::Unreadable {
-            part: format!("the job IDs that block adds in {}", keyspace.queue()),
-            error: error.clone(),
-        })
+        let queues = self.unreadable.len() as u64;
+        self.unreadable.values().take(1).map(move |error| Omission::UncheckedJobIds { queues, error: error.clone() })
     }
 
     async fn finish_history(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {

@@ -76,7 +76,6 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
     }
     if keys.is_empty() {
         note(&pages.empty_note(&backend.explain_empty(queue.as_deref()).await?));
-        return Ok(pages.finish());
     }
     if !is_streamed {
         let mut rows: Vec<&Key> = keys.iter().filter(|key| is_selected(key)).collect();
@@ -87,13 +86,14 @@ pub async fn list(backend: &dyn Backend, options: &KeysOptions) -> Result<u8, Er
             false => terminal::print_table(["KEY", "QUEUE", "TIME LEFT", "STATUS"], rows.into_iter().map(cells)),
         }
     }
-    if !terminal::is_closed() && !json {
+    if !terminal::is_closed() && !json && !keys.is_empty() {
         terminal::note_wrapped(format!("{}: {}", backend.title(), summary(&keys)));
     }
     let unchecked = keys.iter().filter_map(unchecked_note).inspect(|text| terminal::warn(text)).count();
     Ok(match pages.finish() {
         _ if check && keys.iter().any(Key::is_stuck) => STUCK,
         _ if check && unchecked > 0 => FAILURE,
+        _ if !check && pages.has_all_keys() => 0,
         code => code,
     })
 }

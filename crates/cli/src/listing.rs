@@ -49,6 +49,12 @@ impl<'a, T> Listing<'a, T> {
         self.own_omissions.push(omission);
     }
 
+    /// Returns whether the list has all its keys, although it may lack job IDs.
+    pub fn has_all_keys(&self) -> bool {
+        let mut omissions = self.own_omissions.iter().cloned().chain(self.pages.omissions());
+        omissions.all(|omission| matches!(omission, Omission::UncheckedJobIds { .. }))
+    }
+
     /// Explains why the rows so far are incomplete. Returns `None` if nothing was left out.
     pub fn incomplete_note(&self) -> Option<String> {
         incomplete_note(&[self.own_omissions.clone(), self.pages.omissions()].concat(), self.noun)

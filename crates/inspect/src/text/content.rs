@@ -50,6 +50,9 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             format!("Missed {} in {}. {cause}", plural(*adds, "add"), visible(&queue.to_string()))
         }
         Omission::Unrecorded(text) => text.clone(),
+        Omission::UncheckedJobIds { queues, error } => {
+            format!("Skipped the job IDs of {}: {error}", plural(*queues, "queue"))
+        }
         Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
     }
 }
