@@ -122,3 +122,14 @@ def finished_between_reads(t):
         t.rpc("look")
         same((t.rows("keys", chip="stuck"), t.status()["stuck"]), ([], None))
     t.proxy.on_request = None
+
+
+@case
+def key_of_replaced_job(t):
+    """an add whose job was replaced before it could be read has its key or an unknown one, but is never said to have none"""
+    t.server.add(t.queue, key="first")
+    t.connect()
+    t.require("liveAdds", lambda: t.cli("adds", "--follow", code=1))
+    jobs = {t.id(t.server.add(t.queue, key="search", delay=HOUR, ttl=HOUR, replace=True)) for _ in range(2)}
+    rows = t.wait("both adds are listed", lambda: len(found := [row for row in t.rows("adds") if row["jobId"] in jobs]) == 2 and found)
+    assert {row["idKind"] for row in rows} <= {"key", "unknown"}, rows

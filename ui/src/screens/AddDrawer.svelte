@@ -146,7 +146,7 @@
           >
         {:else}Not in use at the time of the add.{/if}
       </p>
-    {:else if row.idKind !== 'none' && hasLog}
+    {:else if row.idKind !== 'none' && row.idKind !== 'unknown' && hasLog}
       <h3>Key <code class="t2">{visible(row.idText)}</code></h3>
       <div class="faces">
         {@render face('before', add.keyBefore, 'adds.keyBefore')}

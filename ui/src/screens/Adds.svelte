@@ -192,7 +192,7 @@
     'data-count': row.group && row.group.count > 1 ? row.group.count : undefined,
     'data-day': days.get(row.seq),
     'data-seq': row.seq,
-    'data-key': row.idKind === 'none' ? undefined : row.idText,
+    'data-key': row.idKind === 'none' || row.idKind === 'unknown' ? undefined : row.idText,
     'data-decision': row.decision,
     'data-owner': row.jobId ?? undefined,
     'data-queue': row.queue,
@@ -255,6 +255,7 @@
     {:else if column === 'key'}
       <div class="pair">
         {#if row.idKind === 'none'}<span class="t3">no key</span>
+        {:else if row.idKind === 'unknown'}<span class="t3">unknown</span>
         {:else}<Ident text={row.idText} strong />{/if}
         {#if row.group && row.group.count > 1}
           <b class="num times" title="{count(row.group.count)} adds within 10s">×{brief(row.group.count)}</b>

@@ -187,6 +187,7 @@ impl Cache {
         let (id_kind, id_text) = match (&add.key, &add.job) {
             (Some(key), _) => (IdKind::Key, key.clone()),
             (None, Some(job)) if add.decision == Decision::ExistingJobId => (IdKind::JobId, job.clone()),
+            (None, _) if add.data.is_none() && add.client.is_none() => (IdKind::Unknown, String::new()),
             (None, _) => (IdKind::None, String::new()),
         };
         AddRow {

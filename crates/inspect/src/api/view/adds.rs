@@ -117,6 +117,8 @@ pub enum IdKind {
     JobId,
     Hash,
     None,
+    /// The server records the key only in the job, which could not be read.
+    Unknown,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
