@@ -188,7 +188,7 @@ fn keys_are_listed_in_order_and_counted() {
     assert_eq!(list(json!({ "type": "keys", "limit": 10, "filter": "collapsed:>0" })), ["lossy"]);
     assert_eq!(list(json!({ "type": "keys", "limit": 10, "filter": "left:<1m" })), ["short"]);
     let page = bench.call(json!({ "type": "keys", "limit": 1 }));
-    let counts = json!({ "all": 4, "attention": 1, "expiring": 1, "noTtl": 1, "hot": 0, "jobIds": 1 });
+    let counts = json!({ "all": 4, "attention": 1, "stuck": 0, "expiring": 1, "noTtl": 1, "hot": 0, "jobIds": 1 });
     assert_eq!((&page["counts"], &page["total"]), (&counts, &json!(4)));
     assert_eq!(list(json!({ "type": "keys", "limit": 9, "after": page["next"] })), ["short", "long", "endless"]);
     let id = bench.call(json!({ "type": "key", "queue": "q", "key": "order-1" }));
