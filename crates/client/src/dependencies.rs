@@ -29,7 +29,9 @@ struct Search<'a> {
 impl Client {
     /// Returns the job that holds a job ID. IDs span queues, and a finished job gives up its ID to the next add.
     pub async fn job_id(&self, id: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
-        let Some(record) = self.record(id).await? else { return Ok(None) };
+        // An add treats an empty ID as none.
+        let record = if id.is_empty() { None } else { self.record(id).await? };
+        let Some(record) = record else { return Ok(None) };
         // bunqueue compares an add only with the IDs that other adds have set.
         let is_compared = self.kind == ServerKind::Onceover || record["customId"] == id;
         let Some(Row { job, .. }) = Row::new(&record).filter(|row| is_compared && row.job.state.is_unfinished()) else {

@@ -39,7 +39,8 @@ pub async fn find(
 ) -> Result<Key, ActionError> {
     let Some(found) = backend.key(queue, name).await? else {
         let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));
-        let Some(job_id) = backend.job_id(queue, name).await? else { return Err(ActionError::Refused(not_held)) };
+        // The key is free either way, so a failed lookup only shortens the message.
+        let Ok(Some(job_id)) = backend.job_id(queue, name).await else { return Err(ActionError::Refused(not_held)) };
         let fix = "A job ID cannot be released. To free it, remove the job. `onceoverd why` shows the command.";
         return Err(ActionError::Refused(format!("{not_held} It is a job ID. {} {fix}", key::holder(&job_id))));
     };
