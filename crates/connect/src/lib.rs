@@ -9,6 +9,7 @@
 //! # Ok::<(), onceover_connect::AddressError>(())
 //! ```
 
+mod certificate_folder;
 mod server_url;
 
 pub use onceover_client::WebUi;

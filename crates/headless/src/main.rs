@@ -160,7 +160,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     }
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone())
-        .with_connections(connections)
+        .with_connections(connections.with_certificate_folder(handle.data_file().with_file_name("certs")))
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
     Addresses { connection: title, is_temporary, ..addresses(&handle, interface.as_deref(), opening.remote_access) }

@@ -227,6 +227,9 @@ impl Inspector {
         let toggles_read_only =
             matches!(action, BrokerAction::ChangeSetting { change: SettingChange::ReadOnly { .. } });
         let broker = if toggles_read_only { self.broker() } else { self.writable_broker() }?;
+        if let BrokerAction::ChangeSetting { change: SettingChange::MoveOut { address, .. } } = &action {
+            self.connections.check_files(address)?;
+        }
         match action {
             BrokerAction::ChangeSetting { change } => settings::change(broker, &self.settings, change).await,
             BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,

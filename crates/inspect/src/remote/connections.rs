@@ -10,6 +10,7 @@ use crate::remote::connection::{Connection, locked};
 use onceover_backend::{Backend, Error, Guarded, WriteAccess};
 use onceover_connect::{AddressError, ServerUrl};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -57,6 +58,8 @@ struct Shared {
     opener: Option<Opener>,
     open: Mutex<Entries>,
     expiry_thread: OnceLock<()>,
+    /// Set if the UI's users may be on other machines.
+    certificate_folder: OnceLock<PathBuf>,
     /// The addresses that the program was started with, including their passwords, by redacted address.
     startup_logins: Mutex<BTreeMap<String, Result<ServerUrl, AddressError>>>,
     /// The redacted address that the UI should open first.
@@ -110,6 +113,27 @@ impl Connections {
         self.shared.home.as_ref().is_some_and(|home| home.to_string() == address)
     }
 
+    /// Accepts client certificates only from this folder, unless the startup address names them.
+    #[must_use]
+    pub fn with_certificate_folder(self, folder: PathBuf) -> Connections {
+        self.shared.certificate_folder.get_or_init(|| folder);
+        self
+    }
+
+    /// Checks that the UI may use the files that an address names. Any other problem with the address is left to its user.
+    ///
+    /// # Errors
+    /// See [`ServerUrl::check_files`].
+    pub fn check_files(&self, address: &str) -> Result<(), ApiError> {
+        let (Some(folder), Ok(url)) = (self.shared.certificate_folder.get(), ServerUrl::parse(address)) else {
+            return Ok(());
+        };
+        if locked(&self.shared.startup_logins).contains_key(&url.to_string()) {
+            return Ok(());
+        }
+        Ok(url.check_files(folder)?)
+    }
+
     /// Returns the same set for the window with this ID.
     #[must_use]
     pub fn for_window(&self, id: &str) -> Connections {
@@ -143,6 +167,7 @@ impl Connections {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
         };
+        self.check_files(&address)?;
         let startup_login = |address: &str| locked(&self.shared.startup_logins).get(address).cloned();
         let invalid = startup_login(&address).filter(|_| address == INVALID);
         let url = invalid.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
