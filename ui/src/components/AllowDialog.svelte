@@ -1,6 +1,6 @@
 <!-- @component Asks whether changes are allowed at a place elsewhere, before the first one or when the header's state is pressed. -->
 <script lang="ts">
-  import { here, isProduction, leave, nameOf, serverOf } from '../lib/places.svelte';
+  import { here, isProduction, leave, nameOf } from '../lib/places.svelte';
   import ConfirmDialog from './ConfirmDialog.svelte';
 
   const place = $derived(here());
@@ -16,8 +16,8 @@
     testid="allow"
     run={() => Promise.resolve(leave.answer?.(true))}
   >
-    You will be able to release keys and to retry, run or remove jobs on <code>{serverOf(place.address)}</code>. Each
-    action still requires confirmation.{isProduction(place)
+    You will be able to release keys and to retry, run or remove jobs on <code>{place.address}</code>. Each action still
+    requires confirmation.{isProduction(place)
       ? ' The connection returns to read-only after 15 minutes, or when you leave it.'
       : ' The connection returns to read-only when you leave it.'}
   </ConfirmDialog>

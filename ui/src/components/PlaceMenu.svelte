@@ -3,7 +3,7 @@
   import { DropdownMenu } from 'bits-ui';
   import { address, brokerWord } from '../lib/broker';
   import { live } from '../lib/live.svelte';
-  import { goHome, here, places, serverOf, visit } from '../lib/places.svelte';
+  import { goHome, here, places, visit } from '../lib/places.svelte';
   import { goAt } from '../lib/route.svelte';
   import CopyButton from './CopyButton.svelte';
   import Icon from './Icon.svelte';
@@ -15,7 +15,7 @@
 </script>
 
 {#snippet where()}
-  {#if place}<PlaceTag {place} /><code class="cut" data-testid="header.place">{serverOf(place.address)}</code>
+  {#if place}<PlaceTag {place} /><code class="cut" data-testid="header.place">{place.address}</code>
   {:else}
     <b>Broker</b>
     <span class="dot" style:background="var(--{live.connected ? word.color : 'rejected'})" title={word.text}></span>
@@ -42,7 +42,7 @@
             data-address={other.address}
             onSelect={() => void visit(other.address)}
           >
-            <PlaceTag place={other} /><code class="t2 right cut">{serverOf(other.address)}</code>
+            <PlaceTag place={other} /><code class="t2 right cut">{other.address}</code>
           </DropdownMenu.Item>
         {/each}
         {#if others.length > 0}<div class="menu-line"></div>{/if}

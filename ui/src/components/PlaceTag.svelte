@@ -6,13 +6,16 @@
   let { place }: { place: Place } = $props();
 </script>
 
-<span class="tag" style:--c="var(--{colorOf(place)})"><Icon name="place" size={13} />{nameOf(place)}</span>
+<span class="tag" style:--c="var(--{colorOf(place)})"
+  ><Icon name="place" size={13} /><span class="cut">{nameOf(place)}</span></span
+>
 
 <style>
   .tag {
     display: inline-flex;
     align-items: center;
     gap: 5px;
+    max-width: 220px;
     min-height: 20px;
     padding: 0 8px;
     border-radius: 4px;

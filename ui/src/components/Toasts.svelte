@@ -1,7 +1,6 @@
 <!-- @component The toasts, at the lower left of the screen: drawer and composer are at the right. One under the pointer or with the focus does not go away. -->
 <script lang="ts">
   import { composer } from '../lib/composer.svelte';
-  import { serverOf } from '../lib/places.svelte';
   import { route } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
@@ -30,7 +29,7 @@
       <span class="mark"><Icon name={toast.kind === 'error' ? 'warn' : 'check'} /></span>
       <span class="text">
         {#if toast.target !== undefined && toast.target !== (route.place.at ?? '')}
-          <b data-testid="toast.target">{toast.target ? serverOf(toast.target) : 'Local broker'}:</b>
+          <b data-testid="toast.target">{toast.target || 'Local broker'}:</b>
         {/if}
         <Sentence text={toast.text} />{#if toast.count > 1}<span class="t3 num">&nbsp;×{toast.count}</span>{/if}
       </span>

@@ -4,7 +4,7 @@ import type { ParsedAddress } from '../bindings/ParsedAddress';
 import { HostError, theHost, visitLink } from '../platform';
 import { second } from './clock.svelte';
 import { act, ask, live } from './live.svelte';
-import { currentTarget, goAt, onSwitch, route, type Screen, type Target } from './route.svelte';
+import { currentTarget, goAt, onSwitch, replaceTarget, route, type Screen, type Target } from './route.svelte';
 
 export interface Place {
   /** Without a password. */
@@ -95,24 +95,26 @@ export function placeOf(address: Target): Place | null {
 export const isProduction = (place: Place) => place.production !== false;
 
 /** What the window calls it. */
-export const nameOf = (place: Place) => (isProduction(place) ? 'Production' : serverOf(place.address));
+export const nameOf = (place: Place) => (isProduction(place) ? 'Production' : place.address);
 
 export const colorOf = (place: Place) => (isProduction(place) ? 'rejected' : 'moved');
-
-/** Host and port of an address. */
-export function serverOf(address: string): string {
-  return address.replace(/^[\w+]+:\/\//, '').replace(/^[^@]*@/, '');
-}
 
 /** Has the program parse an address. The UI has no address rules of its own, so it cannot change what an address means. */
 export function parseAddress(text: string): Promise<ParsedAddress> {
   return theHost().rpc({ type: 'parseAddress', address: text, password: null });
 }
 
-/** Removes passwords that earlier versions left in saved addresses, such as `?password=`. */
+/** Removes passwords that earlier versions left in bookmarks and saved addresses, such as `?password=`. */
 export async function redactSaved(): Promise<void> {
+  const target = currentTarget();
+  const current = target ? await parseAddress(target).catch(() => null) : null;
+  if (current?.hasSecret && target === currentTarget()) replaceTarget(current.address);
   for (const { address } of places.recent) {
-    const parsed = await parseAddress(address).catch(() => null);
+    const parsed = await parseAddress(address).catch((reason: unknown) => {
+      // An invalid address cannot be opened, and its options may contain a password.
+      if (reason instanceof HostError && reason.code === 'notFound' && address.includes('=')) forget(address);
+      return null;
+    });
     if (!parsed?.hasSecret) continue;
     const others = places.recent.filter((one) => one.address !== parsed.address);
     places.recent = others.map((one) => (one.address === address ? { ...one, address: parsed.address } : one));

@@ -93,6 +93,11 @@ export function setParams(params: Record<string, string>, step = false): void {
   set({ ...route.place, params: { ...route.place.params, ...params } }, step);
 }
 
+/** Replaces the current connection's address without a step in the history. */
+export function replaceTarget(at: Target): void {
+  set({ ...route.place, at }, false);
+}
+
 function set(place: Place, step: boolean): void {
   const hash = formatPlace(place);
   if (hash === location.hash) return;

@@ -5,7 +5,7 @@
   import Icon from '../components/Icon.svelte';
   import PlaceTag from '../components/PlaceTag.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { attempt, forget, parseAddress, places, serverOf, visit } from '../lib/places.svelte';
+  import { attempt, forget, parseAddress, places, visit } from '../lib/places.svelte';
 
   interface Props {
     /** The place whose screen was asked for before it was open. */
@@ -28,6 +28,8 @@
     // A place that somebody looked at before is opened without being asked; any other address only by a press.
     if (address && places.recent.some((one) => one.address === address)) void visit(address);
     else input?.select();
+    // A bookmark from an earlier version may contain a password.
+    if (address) void conceal();
   });
   $effect(() => {
     if (!asksPassword || attempt.busy) return;
@@ -105,7 +107,8 @@
       {:else}
         <p class="hint t2">
           Paste a Redis URL (such as your <code>REDIS_URL</code>), a <code>bunqueue://HOST:PORT</code> address, or the
-          link that a remote <code>onceoverd</code> prints at startup. The default is <code>localhost:6379</code>.
+          link that a remote <code>onceoverd</code> prints at startup. The default is <code>localhost:6379</code>. For a
+          private CA or a client certificate, add <code>?cacert=FILE&cert=FILE&key=FILE</code>.
         </p>
       {/if}
       {#if more}
@@ -131,13 +134,12 @@
           <li data-testid="connect.recent" data-address={place.address}>
             <PlaceTag {place} />
             <span class="cut"
-              ><code title={place.address}>{serverOf(place.address)}</code><br /><span class="t2">{place.title}</span
-              ></span
+              ><code title={place.address}>{place.address}</code><br /><span class="t2">{place.title}</span></span
             >
             <button
               class="btn bare"
               type="button"
-              aria-label="Remove {serverOf(place.address)}"
+              aria-label="Remove {place.address}"
               title="Remove saved connection"
               onclick={() => forget(place.address)}><Icon name="close" /></button
             >

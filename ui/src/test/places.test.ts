@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
 import { places, redactSaved } from '../lib/places.svelte';
+import { route } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
@@ -74,12 +75,18 @@ it('removes a password from a saved address and keeps its other settings', async
   ]);
 });
 
+it('removes a password from a bookmarked address', async () => {
+  route.place = { at: `${ADDRESS}?password=s3cret`, screen: 'keys', params: {} };
+  await redactSaved();
+  expect(location.hash).toBe(`#/at/${encodeURIComponent(ADDRESS)}/keys`);
+});
+
 it('goes there, says so everywhere, and keeps no password', async () => {
   await connect();
   expect(host.sent('openPlace')).toEqual([{ type: 'openPlace', address: 'redis://:s3cret@shop:6380', password: null }]);
   expect(location.hash).toBe(`#/at/${encodeURIComponent(ADDRESS)}/keys`);
   expect(document.title).toBe('Production · Onceover');
-  expect(screen.getByTestId('header.place').textContent).toBe('shop:6380');
+  expect(screen.getByTestId('header.place').textContent).toBe(ADDRESS);
   expect(JSON.stringify(localStorage) + location.href).not.toContain('s3cret');
   expect((await screen.findByTestId('keys.stuck')).textContent).toContain('1 key is stuck.');
   expect(screen.queryByTestId('nav.clients')).toBeNull();
@@ -145,7 +152,7 @@ async function connectTo(address: string) {
 it('treats a place as production until somebody says No', async () => {
   const user = await connect();
   await user.click(await screen.findByTestId('production.no'));
-  expect(document.title).toBe('shop:6380 · Onceover');
+  expect(document.title).toBe(`${ADDRESS} · Onceover`);
   expect(screen.queryByTestId('banner.production')).toBeNull();
   expect(JSON.parse(localStorage.getItem('onceover.places') ?? '')).toMatchObject([{ production: false }]);
 });
