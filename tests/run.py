@@ -118,11 +118,12 @@ STAGES = [
         python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_commands.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
         python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"), python("tests/attach/test_stuck.py"),
+        python("tests/attach/test_tls.py"), python("tests/attach/test_topology.py"),
     ], ("build",)),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
         python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
     ], ("build",)),
-    Stage("conformance", "The same cases pass on BullMQ 5, BullMQ 6, bunqueue and a remote Onceover",
+    Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
           [python("tests/conformance/test_conformance.py")], ("build",)),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),

@@ -2,6 +2,7 @@
 import atexit
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -13,15 +14,22 @@ sys.path.insert(0, os.path.dirname(HERE))
 from kit.broker import NAMES, free_port, program  # noqa: E402
 from kit.checks import PATIENCE_S, until  # noqa: E402
 
+# Set REDIS_SERVER to test another version, or Valkey.
+EXECUTABLE = os.environ.get("REDIS_SERVER", "redis-server")
+
 
 class Refused(Exception):
     """The server answered with an error."""
 
 
 class Redis:
-    """A server on a free port of 127.0.0.1 that keeps nothing; `options` are those of redis.conf."""
+    """A server on a free port of 127.0.0.1 that keeps nothing; `options` are those of redis.conf.
 
-    def __init__(self, **options):
+    `disabled` lists commands to remove. `sentinel` makes the server a Sentinel with these lines in its configuration file.
+    """
+
+    def __init__(self, disabled=(), sentinel=None, **options):
+        self.disabled, self.sentinel = disabled, sentinel
         self.port, self.folder = options.get("port") or free_port(), tempfile.mkdtemp(prefix="onceover-redis-")
         self.options, self.process, self.reader = options, None, None
         atexit.register(self.remove)
@@ -40,8 +48,14 @@ class Redis:
     def start(self):
         settings = {"port": self.port, "bind": "127.0.0.1", "save": "", "dir": self.folder, "daemonize": "no", **self.options}
         words = [word for name, value in settings.items() for word in (f"--{name.replace('_', '-')}", str(value))]
-        self.process = subprocess.Popen(["redis-server", *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
-        until("Redis answers", self._answers)
+        words += [word for command in self.disabled for word in ("--rename-command", command, "")]
+        if self.sentinel:
+            file = os.path.join(self.folder, "sentinel.conf")
+            with open(file, "w", encoding="utf-8") as config:
+                config.write("\n".join(self.sentinel))
+            words = [file, "--sentinel", *words]
+        self.process = subprocess.Popen([EXECUTABLE, *words], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+        self.reconnect()
 
     def stop(self):
         if self.process and self.process.poll() is None:
@@ -52,6 +66,10 @@ class Redis:
     def remove(self):
         self.stop()
         shutil.rmtree(self.folder, ignore_errors=True)
+
+    def reconnect(self):
+        self.reader = None
+        until("Redis answers", self._answers)
 
     def _answers(self):
         assert self.process.poll() is None, f"redis-server ended with {self.process.returncode}"
@@ -151,8 +169,8 @@ def _fields(pairs):
 class Program:
     """A program with both versions of BullMQ."""
 
-    def __init__(self, redis):
-        command = ["node", os.path.join(HERE, "program.js"), redis.url]
+    def __init__(self, redis, *flags):
+        command = ["node", os.path.join(HERE, "program.js"), redis.url, *flags]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         atexit.register(self.end)
 
@@ -167,6 +185,14 @@ class Program:
         if self.process.poll() is None:
             self.process.stdin.close()
             self.process.wait(PATIENCE_S)
+
+
+def documented_rules(level):
+    """Returns the ACL rules of docs/bullmq.md, "Redis permissions", without the password. The level is "read", "release" or "change"."""
+    with open(os.path.join(HERE, "..", "..", "docs", "bullmq.md"), encoding="utf-8") as page:
+        blocks = re.findall(r"```text\n(ACL SETUSER .*?)```", page.read(), re.DOTALL)
+    lines = "".join(blocks[:["read", "release", "change"].index(level) + 1]).splitlines()
+    return [rule for line in lines for rule in line.split()[3:] if rule != ">PASSWORD"]
 
 
 def make(redis, *names, bullmq="bullmq5"):

@@ -1,22 +1,15 @@
 #!/usr/bin/env python3
 """Servers that refuse, are replicas, or go away: what is said then, and that nothing is touched without a right to it."""
 import json
-import os
-import shutil
 import socket
-import subprocess
 import sys
-import tempfile
 import threading
 
-from servers import Program, Redis, keys, make, onceoverd, rows
-from kit.broker import free_port
-from kit.certificates import authority
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from servers import Redis, documented_rules, keys, make, onceoverd, rows
+from kit.checks import Checks, contains, same, until
 
 checks = Checks("server")
-LOOK = "-@all +ping +info +time +scan +type +exists +get +pttl +hmget +hstrlen +hlen +hkeys +llen +lrange +lpos +zcard +zscore +zrange +zrevrange +sscan +xrange +xrevrange +multi +exec +eval_ro"
-WORK = "+eval +del +set +persist +hset +hdel +incr +zadd +zrem +zrevrangebyscore +lpush +rpush +lrem +xadd"
+READ = documented_rules("read")
 
 
 def refusal(*words, code=1, **env):
@@ -47,31 +40,17 @@ def passwords():
 
 
 @checks
-def tls():
-    """over TLS the certificate has to be vouched for; each side without it is named"""
-    with tempfile.TemporaryDirectory() as folder:
-        ca, certificate, key = authority(folder, "redis")
-        secure = free_port()
-        files = {"tls_cert_file": certificate, "tls_key_file": key, "tls_ca_cert_file": ca, "tls_auth_clients": "no"}
-        with Redis(tls_port=secure, **files) as redis:
-            make(redis, "waiting")
-            same(keys(f"rediss://localhost:{secure}", SSL_CERT_FILE=ca)[0]["owner"], "1")
-            contains(refusal("keys", f"rediss://localhost:{secure}"), "not signed by a trusted CA", "SSL_CERT_FILE")
-            contains(refusal("keys", f"redis://localhost:{secure}"), "rediss://")
-            contains(refusal("keys", f"rediss://localhost:{redis.port}"), "use redis://")
-
-
-@checks
 def rights():
     """a user with the permissions in docs/bullmq.md sees all, may not change anything, and hears so"""
     with Redis() as redis:
         make(redis, "waiting", "stray-owner-lost", "other-prefix")
-        redis("ACL", "SETUSER", "looker", "on", ">a", "resetkeys", "%R~bull:*", "resetchannels", *LOOK.split())
-        redis("ACL", "SETUSER", "scripts", "on", ">a", "resetkeys", "~bull:*", "resetchannels", *LOOK.split(), "+eval", "+del")
-        redis("ACL", "SETUSER", "watcher", "on", ">a", "resetkeys", "~bull:*", "resetchannels", *LOOK.split(), "+watch", "+del")
+        redis("ACL", "SETUSER", "looker", *READ, ">a")
+        redis("ACL", "SETUSER", "scripts", *documented_rules("release"), ">a")
+        redis("ACL", "SETUSER", "watcher", *READ, ">a", "~bull:*", "+watch", "+del")
         redis("ACL", "SETUSER", "blind", "on", ">a", "allkeys", "resetchannels", "-@all", "+info", "+get")
         address = "redis://{}:a@127.0.0.1:%d" % redis.port
         same({row["queue"] for row in keys(address.format("looker"))}, {"at-waiting", "at-stray-owner-lost"})
+        same(keys(address.format("looker") + "/3"), [])
         code, _, said = release(address.format("looker"))
         same(code, 1)
         contains(said, "This Redis user is read-only")
@@ -81,7 +60,7 @@ def rights():
         same(keys(address.format("looker")), [])
         same(len(rows("jobs", address.format("looker"), "--queue", "at-waiting")), 1)
         same(onceoverd("replay", address.format("looker"), "--queue", "at-waiting", "1", "--yes")[0], 1)
-        redis("ACL", "SETUSER", "worker", "on", ">a", "resetkeys", "~bull:*", "resetchannels", *LOOK.split(), *WORK.split())
+        redis("ACL", "SETUSER", "worker", *documented_rules("change"), ">a")
         same(onceoverd("replay", address.format("worker"), "--queue", "at-waiting", "1", "--yes")[0], 0)
         same(onceoverd("remove", address.format("worker"), "--queue", "at-waiting", "1", "--yes")[0], 0)
         contains(refusal("keys", address.format("blind")), "does not have permission to list keys")
@@ -98,73 +77,6 @@ def replica():
             code, _, said = release(copy.url)
             same(code, 1)
             contains(said, "is a read-only replica", "its primary")
-
-
-@checks
-def cluster():
-    """of a cluster any server does: its queues are found wherever they are, and a key is released there"""
-    with Redis(cluster_enabled="yes", cluster_port=free_port()) as one, Redis(cluster_enabled="yes", cluster_port=free_port()) as other:
-        one("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
-        other("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
-        other("CLUSTER", "SET-CONFIG-EPOCH", 2)
-        one("CLUSTER", "MEET", "127.0.0.1", other.port, other.options["cluster_port"])
-        for server in (one, other):
-            until("the cluster stands", lambda: "cluster_state:ok" in server("CLUSTER", "INFO"))
-        halves = {}
-        for number in range(100):
-            prefix = f"{{shop-{number}}}"
-            halves.setdefault(one("CLUSTER", "KEYSLOT", prefix) < 8192, prefix)
-        for server, prefix in ((one, halves[True]), (other, halves[False])):
-            bullmq = Program(server)
-            bullmq.ask("add", "bullmq5", prefix, "orders", key="order-42")
-            bullmq.end()
-        for server in (one, other):
-            same({row["prefix"] for row in keys(server.url)}, set(halves.values()))
-            same([row["job"] for row in rows("adds", server.url)], ["1", "1"])
-        for prefix in halves.values():
-            same(onceoverd("release", one.url, "--queue", f"{prefix}:orders", "order-42", "--yes")[0], 0)
-        same(keys(one.url), [])
-
-
-class Sentinel:
-    """Watches servers by name, without a password of its own."""
-
-    def __init__(self, **watched):
-        self.port, self.folder = free_port(), tempfile.mkdtemp(prefix="onceover-sentinel-")
-        file = os.path.join(self.folder, "sentinel.conf")
-        with open(file, "w", encoding="utf-8") as config:
-            config.write(f"port {self.port}\nbind 127.0.0.1\ndir {self.folder}\n")
-            for name, redis in watched.items():
-                config.write(f"sentinel monitor {name} 127.0.0.1 {redis.port} 1\n")
-                config.write(f"sentinel auth-pass {name} {redis.options['requirepass']}\n")
-        self.process = subprocess.Popen(["redis-server", file, "--sentinel"], stdout=subprocess.DEVNULL)
-        until("Sentinel listens", self._listens)
-
-    def _listens(self):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.port)) == 0
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.terminate()
-        self.process.wait(PATIENCE_S)
-        shutil.rmtree(self.folder, ignore_errors=True)
-
-
-@checks
-def sentinel():
-    """a Sentinel leads to the server that it watches, and asks which one if there are several"""
-    with Redis(requirepass="a") as orders, Redis(requirepass="a") as mails:
-        orders("HSET", "bull:orders:meta", "version", "bullmq:5.81.6")
-        orders("SET", "bull:orders:de:order-42", "1")
-        with Sentinel(orders=orders) as watcher:
-            same([row["key"] for row in keys(f"redis://:a@127.0.0.1:{watcher.port}")], ["order-42"])
-        with Sentinel(orders=orders, mails=mails) as watcher:
-            at = f"redis://:a@127.0.0.1:{watcher.port}"
-            contains(refusal("keys", at), "monitors", "orders", "mails", "#")
-            same([row["key"] for row in keys(f"{at}#orders")], ["order-42"])
 
 
 @checks
@@ -196,6 +108,8 @@ def nobody():
 
         threading.Thread(target=answer, daemon=True).start()
         contains(refusal("keys", "127.0.0.1:%d" % other.getsockname()[1]), "is not a Redis server")
+        threading.Thread(target=answer, daemon=True).start()
+        contains(refusal("keys", "rediss://127.0.0.1:%d" % other.getsockname()[1]), "does not support TLS", "use redis://")
 
 
 @checks
@@ -207,7 +121,7 @@ def gentle():
         same(len(keys(redis.url)), 20)
         seen = [entry[3] for entry in redis("SLOWLOG", "GET", -1)]
         names = {words[0].lower() for words in seen} - {"slowlog"}
-        same(names - {word[1:] for word in LOOK.split()}, {"dbsize"})
+        same(names - {rule[1:] for rule in READ}, set())
         scans = [words for words in seen if words[0] == "SCAN"]
         assert scans and all(int(words[words.index("COUNT") + 1]) <= 250 for words in scans), scans
         assert json.dumps(seen).count("LRANGE") < 40, "a list is read for each key"

@@ -1,6 +1,7 @@
 """TCP proxies on 127.0.0.1 between the code under test and a test's own server."""
 import collections
 import contextlib
+import re
 import select
 import socket
 import threading
@@ -19,21 +20,26 @@ class Proxy:
     """Forwards bytes. `total` is the number of bytes that the server sent, and `largest` the most that followed one request.
 
     `on_request(chunk)` runs before a client's bytes are forwarded, and can block or raise `Disconnect`. `latency` delays them, in seconds.
+    `announced` lists the ports to which a Redis cluster or Sentinel refers its clients. They are replaced with ports of this proxy.
     """
 
-    def __init__(self, server_port, on_request=None, latency=0):
-        self.server_port, self.on_request, self.latency = server_port, on_request, latency
+    def __init__(self, server_port, on_request=None, latency=0, announced=()):
+        self.on_request, self.latency = on_request, latency
         self.listener, self.lock, self.clients = socket.create_server(("127.0.0.1", 0)), threading.Lock(), []
         self.port, self.is_down = self.listener.getsockname()[1], False
         self.total = self.largest = 0
-        threading.Thread(target=self._accept, daemon=True).start()
+        self.listeners = {**{port: socket.create_server(("127.0.0.1", 0)) for port in announced if port != server_port}, server_port: self.listener}
+        self.aliases = {b"%d" % port: b"%d" % self.listeners[port].getsockname()[1] for port in announced}
+        for port in self.listeners:
+            threading.Thread(target=self._accept, args=(port,), daemon=True).start()
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        _shut_down(self.listener, *self.clients)
-        self.listener.close()
+        _shut_down(*self.listeners.values(), *self.clients)
+        for listener in self.listeners.values():
+            listener.close()
 
     def reset(self):
         with self.lock:
@@ -47,14 +53,15 @@ class Proxy:
         yield
         self.is_down = False
 
-    def _accept(self):
+    def _accept(self, port):
         with contextlib.suppress(OSError):
             while True:
-                self.clients.append(self.listener.accept()[0])
-                threading.Thread(target=self._connect, args=(self.clients[-1],), daemon=True).start()
+                client = self.listeners[port].accept()[0]
+                self.clients.append(client)
+                threading.Thread(target=self._connect, args=(client, port), daemon=True).start()
 
-    def _connect(self, client):
-        with client, contextlib.suppress(Disconnect, OSError), socket.create_connection(("127.0.0.1", self.server_port)) as server:
+    def _connect(self, client, port):
+        with client, contextlib.suppress(Disconnect, OSError), socket.create_connection(("127.0.0.1", port)) as server:
             for end in (client, server):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             # A small buffer keeps the count close to what the client has really read.
@@ -63,11 +70,11 @@ class Proxy:
                 self._serve(client, server)
 
     def _serve(self, client, server):
-        response_bytes = 0
+        response_bytes, asks_for_servers = 0, False
 
         def request(chunk):
-            nonlocal response_bytes
-            response_bytes = 0
+            nonlocal response_bytes, asks_for_servers
+            response_bytes, asks_for_servers = 0, b"CLUSTER" in chunk or b"SENTINEL" in chunk
             if self.on_request:
                 self.on_request(chunk)
             time.sleep(self.latency)
@@ -77,6 +84,10 @@ class Proxy:
             with self.lock:
                 response_bytes += len(chunk)
                 self.total, self.largest = self.total + len(chunk), max(self.largest, response_bytes)
+            if self.aliases and (asks_for_servers or b"-MOVED " in chunk):
+                # Both ports have five digits, so the lengths in the response stay valid.
+                return re.sub(rb"\b\d{5}\b", lambda port: self.aliases.get(port[0], port[0]), chunk)
+            return chunk
 
         threading.Thread(target=_copy, args=(server, client, response), daemon=True).start()
         _copy(client, server, request)
@@ -112,8 +123,7 @@ class Relay(Proxy):
 def _copy(source, target, observe):
     with contextlib.suppress(Disconnect, OSError):
         while chunk := source.recv(CHUNK_BYTES):
-            observe(chunk)
-            target.sendall(chunk)
+            target.sendall(observe(chunk) or chunk)
     _shut_down(target)
 
 

@@ -49,8 +49,10 @@ pub async fn connect(address: &Address, sentinel_login: &Login) -> Result<(Conne
     match (identify(&sentinel).await, error) {
         (Ok(identity), _) if identity.mode == Mode::Sentinel => Ok((sentinel, identity)),
         (Err(cause), _) if has_sentinel_login && cause.kind == ErrorKind::Unauthenticated => {
-            let message =
-                format!("Authentication failed for {}: wrong Sentinel username or password.", address.endpoint);
+            let message = format!(
+                "Authentication failed for {}: it accepts neither the password nor the Sentinel password.",
+                address.endpoint
+            );
             Err(Error::new(ErrorKind::Unauthenticated, message))
         }
         (_, Some(error)) => Err(error),

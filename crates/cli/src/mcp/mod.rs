@@ -82,8 +82,13 @@ impl ServerHandler for Session {
             Err(message) => CallToolResult::error(vec![ContentBlock::text(message)]).into(),
         };
         if let CallToolResponse::Complete(result) = &mut response {
-            let texts: Vec<&str> =
-                result.content.iter().filter_map(|block| Some(block.as_text()?.text.as_str())).collect();
+            let mut texts: Vec<String> =
+                result.content.iter().filter_map(|block| Some(block.as_text()?.text.clone())).collect();
+            // An assistant does not see stderr, and a warning can mean that a list is incomplete.
+            if tool.annotations.as_ref().is_some_and(|hints| hints.read_only_hint == Some(true)) {
+                let warnings = self.server.get().map(|server| server.backend.warnings()).unwrap_or_default();
+                texts.extend(warnings.iter().map(|warning| format!("Warning: {warning}")));
+            }
             result.content = vec![ContentBlock::text(size::limit(terminal::escape(&texts.join("\n"))))];
         }
         Ok(response)

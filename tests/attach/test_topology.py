@@ -1,0 +1,208 @@
+#!/usr/bin/env python3
+"""Clusters and Sentinels: failover, resharding, tunnels, and servers that deny or disable commands."""
+import contextlib
+import socket
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from deployments import Cluster, sentinel
+from servers import Redis, Refused, keys, onceoverd
+
+from kit.broker import closed_port
+from kit.checks import Checks, contains, same, until
+from kit.mcp import Mcp
+from kit.proxy import Proxy
+
+checks = Checks("topology")
+# These hash tags belong to the first, second and third of three shards.
+TAGS = ["{b}", "{c}", "{a}"]
+
+
+def add_stuck_key(redis, queue="orders", key="order-42"):
+    redis("HSET", f"bull:{queue}:meta", "version", "bullmq:5.81.6", "opts.maxLenEvents", 10000)
+    redis("SET", f"bull:{queue}:de:{key}", "1")
+
+
+def queues_with_keys(address, **env):
+    return sorted(row["queue"] for row in keys(address, **env))
+
+
+def failure(*words, **env):
+    code, out, said = onceoverd(*words, **env)
+    same((code, out), (1, ""))
+    return said
+
+
+def is_accepted(redis, *words):
+    with contextlib.suppress(Refused):
+        return redis(*words)
+    return None
+
+
+@checks
+def restricted_cluster(started):
+    """any node leads to the whole cluster, also for a user without INFO"""
+    cluster = started["cluster"].result()
+    for tag, node in zip(TAGS, cluster.nodes, strict=False):
+        add_stuck_key(node, tag)
+    for node in cluster.nodes:
+        node("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all", "-@dangerous")
+        node("ACL", "SETUSER", "lost", "on", ">pw", "~*", "+@all", "-cluster")
+    for node in cluster.nodes:
+        same(queues_with_keys(f"app:pw@127.0.0.1:{node.port}"), sorted(TAGS))
+    contains(failure("keys", f"lost:pw@127.0.0.1:{cluster.port}"), "+cluster|slots")
+
+
+@checks
+def resharding(started):
+    """a queue is found or reported as unavailable while its slot moves to a new node, and can be changed afterward"""
+    cluster = started["cluster"].result()
+    _, _, source, target, _ = cluster.nodes
+    queue, slot, target_id = "{a}moving", cluster.slot("{a}"), target("CLUSTER", "MYID")
+    add_stuck_key(source, queue)
+    with Mcp("mcp", cluster.nodes[0].url, "--allow-changes") as mcp:
+        contains(mcp.call("list_keys")[1], queue)
+        target("CLUSTER", "SETSLOT", slot, "IMPORTING", source("CLUSTER", "MYID"))
+        source("CLUSTER", "SETSLOT", slot, "MIGRATING", target_id)
+        source("MIGRATE", "127.0.0.1", target.port, "", 0, 60_000, "KEYS", *source("CLUSTER", "GETKEYSINSLOT", slot, 100))
+        contains(mcp.call("list_queues")[1], queue, "resharding")
+        code, out, said = onceoverd("keys", cluster.nodes[0].url)
+        assert queue in out if code == 0 else "is resharding or unavailable" in said, (code, out, said)
+        for node in (target, *cluster.nodes):
+            node("CLUSTER", "SETSLOT", slot, "NODE", target_id)
+        same(mcp.call("release_key", queue=queue, key="order-42", owner="1")[0], True)
+        same(target("GET", f"bull:{queue}:de:order-42"), None)
+        add_stuck_key(target, queue, "order-43")
+        contains(mcp.call("list_keys")[1], "order-43")
+
+
+@checks
+def dead_seed(started):
+    """an open connection survives the loss of the node that the address names"""
+    cluster = started["cluster"].result()
+    seed, *others, replica = cluster.nodes
+    add_stuck_key(seed, "{b}seed")
+    with Mcp("mcp", seed.url) as mcp:
+        contains(mcp.call("list_keys")[1], "{b}seed")
+        replica("CLUSTER", "REPLICATE", seed("CLUSTER", "MYID"))
+        until("the replica has the data", lambda: replica("KEYS", "bull:{b}seed:de:*"))
+        seed.stop()
+        is_listed, text = mcp.call("list_keys")
+        assert not is_listed, text
+        replica("CLUSTER", "FAILOVER", "TAKEOVER")
+        for node in others:
+            until("the replica has taken over", lambda node=node: min(node("CLUSTER", "SLOTS"))[2][1] == replica.port)
+        contains(mcp.call("list_keys")[1], "{b}seed")
+
+
+@checks
+def tunnel(started):
+    """a cluster with one shard works through a tunnel, and ?nat= maps any other announced address"""
+    [node] = started["hidden"].result().nodes
+    add_stuck_key(node, "{a}")
+    with Proxy(node.port) as proxy:
+        same(queues_with_keys(f"127.0.0.1:{proxy.port}"), ["{a}"])
+        same(onceoverd("release", f"127.0.0.1:{proxy.port}", "--queue", "{a}", "order-42", "--yes")[0], 0)
+    with Redis() as primary, closed_port() as port:
+        add_stuck_key(primary)
+        with Redis(sentinel=[f"sentinel monitor shop 127.0.0.1 {port} 1"]) as watcher:
+            contains(failure("keys", watcher.url), f"?nat=127.0.0.1:{port}=")
+            same(queues_with_keys(f"{watcher.url}?nat=127.0.0.1:{port}=127.0.0.1:{primary.port}"), ["orders"])
+
+
+@checks
+def sentinel_logins(_):
+    """a Sentinel may have no password, the primary's or its own, and the database applies only to the primary"""
+    with Redis(requirepass="pw") as orders, Redis() as mails:
+        orders("SELECT", 3)
+        add_stuck_key(orders)
+        for password in (None, "pw", "own"):
+            with sentinel({"requirepass": password} if password else {}, orders=orders) as watcher:
+                address = f"redis://:pw@127.0.0.1:{watcher.port}/3"
+                if password == "own":
+                    contains(failure("keys", f"{address}?sentinelPassword=wrong"), "neither the password nor the Sentinel password")
+                    same(queues_with_keys(address, REDIS_SENTINEL_PASSWORD="own"), ["orders"])
+                    address += "?sentinelPassword=own"
+                same(queues_with_keys(address), ["orders"])
+        with sentinel(orders=orders, mails=mails) as watcher:
+            address = f"redis://:pw@127.0.0.1:{watcher.port}/3"
+            contains(failure("keys", address), "monitors", "orders", "mails", "#")
+            same(queues_with_keys(f"{address}#orders"), ["orders"])
+            contains(failure("keys", f"redis://:wrong@127.0.0.1:{watcher.port}/3#orders"), "wrong username or password")
+
+
+@checks
+def failover(started):
+    """a change after a failover goes to the new primary, and none is made without a Sentinel"""
+    old, new, watcher = started["replicated"].result()
+    for key in ("first", "second"):
+        add_stuck_key(old, key=key)
+    until("the replica has the keys", lambda: new("EXISTS", "bull:orders:de:second"))
+    with Mcp("mcp", watcher.url, "--allow-changes") as mcp:
+        contains(mcp.call("list_keys")[1], "first")
+        until("the failover starts", lambda: is_accepted(watcher, "SENTINEL", "FAILOVER", "shop"))
+        until("a change succeeds", lambda: mcp.call("release_key", queue="orders", key="first", owner="1")[0])
+        # The Sentinel closed the connections of the new primary.
+        new.reconnect()
+        same(("role:master" in new("INFO", "replication"), new("EXISTS", "bull:orders:de:first")), (True, 0))
+        watcher.stop()
+        contains(mcp.call("list_keys")[1], "second")
+        contains(mcp.call("release_key", queue="orders", key="second", owner="1")[1], "No Sentinel")
+        same(new("EXISTS", "bull:orders:de:second"), 1)
+
+
+@checks
+def disabled_commands(_):
+    """optional commands may be disabled, a required one is named, and no error repeats the password"""
+    optional = ["INFO", "HELLO", "CLIENT", "CONFIG", "KEYS", "MONITOR", "DBSIZE", "MEMORY", "CLUSTER", "EVAL_RO"]
+    with Redis(disabled=optional) as redis:
+        add_stuck_key(redis)
+        same(queues_with_keys(redis.url), ["orders"])
+        for command in ("jobs", "adds"):
+            same((command, onceoverd(command, redis.url)[0]), (command, 0))
+        same(onceoverd("release", redis.url, "--queue", "orders", "order-42", "--yes")[0], 0)
+        contains(failure("keys", f"{redis.url}/99"), "has no database 99")
+    with Redis(disabled=["SCAN", "AUTH"]) as redis:
+        contains(failure("keys", redis.url), "disabled or renamed the SCAN command")
+        said = failure("keys", redis.url, REDISCLI_AUTH="s3cret")
+        assert "AUTH command" in said and "s3cret" not in said, said
+
+
+@checks
+def busy(_):
+    """a server that is blocked by a script is reported as unavailable, not as empty"""
+    with Redis(lua_time_limit=1) as redis, Mcp("mcp", redis.url) as mcp, socket.create_connection(("127.0.0.1", redis.port)) as blocker:
+        add_stuck_key(redis)
+        contains(mcp.call("list_keys")[1], "order-42")
+        blocker.sendall(b"EVAL 'while true do end' 0\r\n")
+        try:
+            until("the server is busy", lambda: not is_accepted(redis, "PING"))
+            results = [mcp.call("explain_key", queue="orders", key="order-42"), mcp.call("list_keys"), mcp.call("list_queues")]
+        finally:
+            redis("SCRIPT", "KILL")
+        for is_ok, text in results:
+            assert not is_ok and "temporarily unavailable" in text, text
+
+
+def start_replicated(stack):
+    old = stack.enter_context(Redis(repl_diskless_sync_delay=0))
+    new = stack.enter_context(Redis(replicaof=f"127.0.0.1 {old.port}"))
+    # A Sentinel looks for replicas when it starts, and then only every 10s.
+    until("the replica is in sync", lambda: "master_link_status:up" in new("INFO", "replication"))
+    return old, new, stack.enter_context(sentinel(shop=old))
+
+
+def main():
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
+        hidden = {"cluster_announce_ip": "127.0.0.1", "cluster_announce_port": stack.enter_context(closed_port())}
+        # Each of these takes a few idle seconds to become ready.
+        started = {
+            "cluster": pool.submit(Cluster, stack, spares=2, cluster_allow_replica_migration="no"),
+            "hidden": pool.submit(Cluster, stack, shards=1, **hidden),
+            "replicated": pool.submit(start_replicated, stack),
+        }
+        return checks.run(started)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
