@@ -20,7 +20,7 @@ def example(page, language, broker):
     with open(os.path.join(ROOT, page), encoding="utf-8") as file:
         blocks = re.findall(rf"^```{language}\n(.*?)^```", file.read(), re.MULTILINE | re.DOTALL)
     assert len(blocks) == 1, f"{len(blocks)} examples in {language} on {page}"
-    assert "6789" in blocks[0], "the example names no port"
+    assert "6789" in blocks[0] or "6790" in blocks[0], "the example names no port"
     return blocks[0].replace("6789", str(broker.port)).replace("http://localhost:6790", broker.url)
 
 
@@ -61,6 +61,12 @@ def typescript():
 def rule():
     """the example of a rule, over both ports"""
     contains(runs_typescript("docs/clients.md", "js"), "Deduplicated by the `reports` rule", "holds the key")
+
+
+@checks
+def node():
+    """the example for Node"""
+    contains(runs(os.path.join(TARGET, "readme"), "readme.mjs", "mjs", ["node"]), "42")
 
 
 @checks

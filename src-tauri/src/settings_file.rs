@@ -24,7 +24,8 @@ pub fn load(path: &Path) -> Result<SavedSettings, String> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(SavedSettings::default()),
         Err(error) => return Err(format!("Cannot read the settings in {}: {error}.", path.display())),
     };
-    serde_json::from_str(&text)
+    // Some editors save files with a byte order mark.
+    serde_json::from_str(text.trim_start_matches('\u{feff}'))
         .map_err(|error| format!("The settings in {} are invalid: {error}. Fix or delete the file.", path.display()))
 }
 

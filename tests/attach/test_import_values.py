@@ -38,9 +38,9 @@ def unusual_values(source):
     with Broker() as broker, broker.connect() as wire:
         report = run_import(copy_of(source), broker.data)
         contains(report, "Imported 11 waiting jobs, 1 delayed job, 1 schedule and 1 queue with settings.")
-        contains(report, "3 jobs: the number of attempts", 'endless in queue "mails": maxAttempts was Infinity, now 1000', "1 job: the priority")
+        contains(report, "2 jobs: the number of attempts", 'endless in queue "mails": maxAttempts was Infinity, now 2147483647')
         contains(report, "1 schedule: the number of attempts", '"Send Email" -> Send-Email', '"{mails}" -> mails-2')
-        same([job(wire, name)["maxAttempts"] for name in ("none", "endless", "many")], [1, 1000, 1000])
+        same([job(wire, name)["maxAttempts"] for name in ("none", "endless", "many")], [1, 2**31 - 1, 5000])
         broker.stop()
         with broker.start().connect() as restarted:
             slow, late = job(restarted, "slow"), job(restarted, "late")

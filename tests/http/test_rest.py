@@ -396,7 +396,6 @@ def unknown(broker):
     """what is not there is answered so, and nothing is broken by odd requests"""
     client = Client(broker)
     same(client.ask("GET", "/ws")[0], 426)
-    same(client.ask("GET", "/queues/rest/jobs")[0], 405)
     same(client.raw("GET", "/nothing")[0], 404)
     same(client.raw("PATCH", "/queues")[0], 405)
     for text in ("{", "[1]", "nul", "1"):

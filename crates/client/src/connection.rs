@@ -345,7 +345,7 @@ async fn exchange_http(
         Command::Packed { name, bytes, as_json: true } => (name, JSON, Bytes::from(to_json(bytes))),
         Command::Packed { name, bytes, as_json: false } => (name, MESSAGEPACK, Bytes::copy_from_slice(bytes)),
     };
-    let request = Request::post(format!("/commands/{name}"))
+    let request = Request::post(format!("{}/commands/{name}", link.path()))
         .header(HOST, link.host())
         .header(AUTHORIZATION, format!("Bearer {}", link.token))
         .header(CONTENT_TYPE, content_type)

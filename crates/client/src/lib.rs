@@ -33,7 +33,7 @@ pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
 pub use crate::job_list::JobList;
-pub use crate::link::Link;
+pub use crate::link::{Link, base_path};
 pub use crate::page_size::SizedPage;
 pub use crate::pages::single_page;
 pub use crate::push::Push;

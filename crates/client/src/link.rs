@@ -8,7 +8,7 @@ use url::Url;
 /// The URL and credentials of a remote Onceover's HTTP server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// Only the scheme, host and port.
+    /// Only the scheme, host, port and [`base_path`].
     url: Url,
     pub token: String,
     /// A pinned certificate, which is trusted regardless of its issuer.
@@ -16,18 +16,24 @@ pub struct Link {
     tls: TlsOptions,
 }
 
+/// Returns the path under which a proxy serves the web UI at `url`, without a trailing slash. It is empty at the site's root.
+#[must_use]
+pub fn base_path(url: &Url) -> &str {
+    url.path().strip_suffix("/index.html").unwrap_or(url.path()).trim_end_matches('/')
+}
+
 impl Link {
-    /// Creates a link to the origin of `url`. Fails if the token is missing or the certificate fingerprint is incomplete.
+    /// Creates a link to the server at `url`. Fails if the token is missing or the certificate fingerprint is incomplete.
     pub fn new(url: &Url, token: Option<&str>, cert: Option<&str>, tls: TlsOptions) -> Result<Link, Error> {
         let invalid = |reason: &str| Error::new(ErrorKind::InvalidInput, format!("Invalid Onceover link: {reason}."));
         let no_token = "it has no token. Copy the full link that onceoverd printed, including #token=, or set AUTH_TOKENS. For Redis, use a redis:// address";
         let token = token.filter(|token| !token.is_empty()).ok_or_else(|| invalid(no_token))?.to_owned();
         let cert = cert.map(|cert| Fingerprint::parse(cert).ok_or_else(|| invalid("the value of cert= is incomplete")));
         let cert = cert.transpose()?;
-        let mut url = url.clone();
+        let (mut url, path) = (url.clone(), base_path(url).to_owned());
         url.set_fragment(None);
         url.set_query(None);
-        url.set_path("");
+        url.set_path(&path);
         // These fail only for a URL without a host.
         let _ = (url.set_username(""), url.set_password(None));
         Ok(Link { url, token, cert, tls })
@@ -39,9 +45,19 @@ impl Link {
         self.url.as_str().trim_end_matches('/').to_owned()
     }
 
+    /// Returns the path that every request must start with, without a trailing slash.
+    pub(crate) fn path(&self) -> &str {
+        self.url.path().trim_end_matches('/')
+    }
+
+    /// Returns the scheme, host and port.
+    pub(crate) fn origin(&self) -> String {
+        self.url.origin().ascii_serialization()
+    }
+
     /// Returns the web UI's URL at `origin`, including the token.
     pub(crate) fn web_ui_url(&self, origin: &str) -> String {
-        format!("{origin}/#token={}", self.token)
+        format!("{origin}{}/#token={}", self.path(), self.token)
     }
 
     /// Returns whether the link has TLS settings that a web view cannot apply.

@@ -31,7 +31,7 @@ impl WebUi {
         // A webview would show a blank page instead of the error.
         Client::connect(Address::Http(link.clone())).await?;
         if !link.has_custom_tls() {
-            return Ok(WebUi { url: link.web_ui_url(&link.endpoint()), _tunnel: None });
+            return Ok(WebUi { url: link.web_ui_url(&link.origin()), _tunnel: None });
         }
         let bind_error = |error| Error::new(ErrorKind::Other, format!("Cannot open a local port: {error}."));
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bind_error)?;

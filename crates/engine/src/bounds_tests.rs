@@ -22,7 +22,7 @@ fn ask(engine: &mut Engine, command: Command) -> Reply {
     let replies = effects.outputs.into_iter().rev();
     let mut replies = replies.filter_map(|output| match output {
         Output::Reply { reply, .. } => Some(reply),
-        Output::Event(_) | Output::RulesChanged => None,
+        Output::Event(_) | Output::RuleChanged(_) => None,
     });
     replies.next().expect("an answer")
 }

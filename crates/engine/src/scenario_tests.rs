@@ -59,7 +59,7 @@ impl Stage {
             .into_iter()
             .filter_map(|output| match output {
                 Output::Reply { reply, .. } => Some(reply),
-                Output::Event(_) | Output::RulesChanged => None,
+                Output::Event(_) | Output::RuleChanged(_) => None,
             })
             .collect();
         for reply in replies {

@@ -43,7 +43,7 @@ impl Stage {
         }
         let replies = effects.outputs.into_iter().filter_map(|output| match output {
             Output::Reply { to: Origin::Client { request, .. }, reply } => Some((request, reply)),
-            Output::Reply { .. } | Output::Event(_) | Output::RulesChanged => None,
+            Output::Reply { .. } | Output::Event(_) | Output::RuleChanged(_) => None,
         });
         replies.collect()
     }

@@ -3,6 +3,8 @@
 use onceover_terminal::{self as terminal, Style, Text};
 use std::net::SocketAddr;
 
+const NO_TOKENS: &str = "The read-only link restricts only the web UI. Set AUTH_TOKENS to protect the HTTP API too.";
+
 /// The addresses of a running broker. The links contain the web UI's tokens.
 #[derive(Default)]
 pub struct Addresses {
@@ -17,6 +19,8 @@ pub struct Addresses {
     /// The read-write link for other machines.
     pub remote: Option<String>,
     pub read_only: Option<String>,
+    /// Whether the broker accepts changes from anyone who can reach it.
+    pub is_open: bool,
 }
 
 impl Addresses {
@@ -36,6 +40,9 @@ impl Addresses {
         for (label, value) in lines {
             value.iter().for_each(|value| terminal::print(format!("{label} {value}")));
         }
+        if self.is_open && self.read_only.is_some() {
+            tracing::info!("{NO_TOKENS}");
+        }
     }
 
     fn print_banner(&self) {
@@ -52,6 +59,9 @@ impl Addresses {
             if let Some(value) = value {
                 terminal::print(Text::from(format!("  {label:<16}")).then(Text::styled(Style::Accent, value)));
             }
+        }
+        if self.is_open && self.read_only.is_some() {
+            terminal::print(Text::styled(Style::Dim, format!("\n{NO_TOKENS}")));
         }
         terminal::print(Text::styled(Style::Dim, "\nPress Ctrl-C to stop."));
     }

@@ -217,6 +217,7 @@ fn addresses(broker: &BrokerHandle, http: Option<&HttpServer>, remote_access: Re
         web_ui: http.and_then(HttpServer::web_ui_link),
         remote: http.and_then(|http| http.share_link(Access::ReadWrite)).filter(|_| remote_access == RemoteAccess::Tls),
         read_only: http.and_then(|http| http.share_link(Access::ReadOnly)),
+        is_open: broker.lets_in(None),
         ..Addresses::default()
     }
 }

@@ -3,6 +3,7 @@
 pub mod assets;
 mod guard;
 mod listener;
+mod read_only_limit;
 mod remote_access;
 mod rest;
 mod server;

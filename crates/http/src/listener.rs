@@ -19,7 +19,7 @@ use onceover_broker::common::loopback::{bind_beside, expect_free};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener as Socket};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
@@ -127,6 +127,8 @@ pub struct Connection {
     pub ends: (SocketAddr, SocketAddr),
     /// Resolves when the listener closes.
     pub closed: watch::Receiver<()>,
+    /// Set once the connection is used with a read-only token.
+    pub(crate) read_only_permit: Arc<OnceLock<OwnedSemaphorePermit>>,
     /// Released when the connection and any WebSocket upgraded from it have closed.
     _permits: Arc<(OwnedSemaphorePermit, Option<OwnedSemaphorePermit>)>,
 }
@@ -162,8 +164,12 @@ async fn accept(socket: TcpListener, service: Service, mut closed: watch::Receiv
                         Err(_full) => continue,
                     },
                 };
-                let connection =
-                    Connection { ends, closed: closed.clone(), _permits: Arc::new((permit, remote_permit)) };
+                let connection = Connection {
+                    ends,
+                    closed: closed.clone(),
+                    read_only_permit: Arc::default(),
+                    _permits: Arc::new((permit, remote_permit)),
+                };
                 tokio::spawn(negotiate(stream, connection, service.clone()));
             }
             Err(error) => {

@@ -4,6 +4,7 @@
 
 use crate::assets;
 use crate::guard::{Access, Guard};
+use crate::read_only_limit::{self, ReadOnlyLimit};
 use crate::rest::body::essence;
 use crate::rest::events::UNBUFFERED;
 use crate::rest::routes::query;
@@ -49,6 +50,7 @@ pub struct WebUi {
 
 /// Builds the router for both the web UI and the HTTP API.
 pub fn router(web_ui: Arc<WebUi>, rest: Arc<Rest>) -> Router {
+    let limit = Arc::new(ReadOnlyLimit::new(Arc::clone(&web_ui.guard), web_ui.broker.http_connections_max()));
     let routes = Router::new()
         .route("/session", post(session))
         .route("/rpc", post(rpc))
@@ -57,7 +59,7 @@ pub fn router(web_ui: Arc<WebUi>, rest: Arc<Rest>) -> Router {
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .layer(middleware::from_fn_with_state(Arc::clone(&web_ui), guarded))
         .with_state(web_ui);
-    routes.merge(rest::router(rest))
+    routes.merge(rest::router(rest)).layer(middleware::from_fn_with_state(limit, read_only_limit::enforce))
 }
 
 /// Rejects foreign hosts and origins, and adds security headers to every response.

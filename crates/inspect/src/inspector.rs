@@ -203,8 +203,11 @@ impl Inspector {
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
-            BrokerQuery::Clients => Reply::Clients(read_core(broker, clients::view).await?),
-            BrokerQuery::Webhooks => Reply::Webhooks(webhooks::view(broker).await?),
+            BrokerQuery::Clients => {
+                let read_only = self.settings.read_only();
+                Reply::Clients(read_core(broker, move |core| clients::view(core, read_only)).await?)
+            }
+            BrokerQuery::Webhooks => Reply::Webhooks(webhooks::view(broker, self.settings.read_only()).await?),
             BrokerQuery::Settings => Reply::Settings(Box::new(settings::view(broker, &self.settings).await?)),
         })
     }

@@ -101,7 +101,7 @@ pub(crate) fn full_job(key: u64) -> Job {
         priority: -1_000_000,
         delay: Millis(5),
         max_attempts: 1000,
-        backoff: Backoff { delay: Millis(7), fixed: true, as_object: true },
+        backoff: Backoff { delay: Millis(7), fixed: true, as_object: true, max_delay: Some(Millis(9)) },
         lifo: true,
         remove_on_complete: true,
         remove_on_fail: true,

@@ -19,10 +19,13 @@ fn each_question() {
     let minutes = |failed, start, end| Monitor::QueueMetrics { queue: "q".into(), failed, start, end };
     let table = vec![
         (json!({"cmd": "Stats"}), Monitor::Stats),
-        (json!({"cmd": "ListAdds"}), Monitor::Adds { queue: None, before: None, after: None, limit: 100 }),
         (
-            json!({"cmd": "ListAdds", "queue": "q", "before": 9, "after": 3, "limit": 5_000}),
-            Monitor::Adds { queue: Some("q".into()), before: Some(9), after: Some(3), limit: 1_000 },
+            json!({"cmd": "ListAdds"}),
+            Monitor::Adds { queue: None, before: None, after: None, limit: 100, ascending: false },
+        ),
+        (
+            json!({"cmd": "ListAdds", "queue": "q", "before": 9, "after": 3, "limit": 5_000, "asc": true}),
+            Monitor::Adds { queue: Some("q".into()), before: Some(9), after: Some(3), limit: 1_000, ascending: true },
         ),
         (json!({"cmd": "Metrics"}), Monitor::Metrics),
         (json!({"cmd": "Metrics", "queue": "q", "type": "completed", "start": 0, "end": -1}), minutes(false, 0, None)),

@@ -215,7 +215,7 @@ fn changes_of_a_job() {
         (json!({"cmd": "Progress", "id": "a"}), "progress must be a number"),
         (json!({"cmd": "Progress", "id": "a", "progress": "x"}), "progress must be a number"),
         (json!({"cmd": "ChangePriority", "id": "a"}), "priority is required"),
-        (json!({"cmd": "ChangeDelay", "id": "a", "delay": -1}), "delay must be at least 0"),
+        (json!({"cmd": "ChangeDelay", "id": "a", "delay": "soon"}), "delay must be a number"),
         (json!({"cmd": "MoveToDelayed", "id": "a"}), "delay is required"),
         (json!({"cmd": "AddLog", "id": "a"}), "message is required"),
         (json!({"cmd": "MoveToWait", "id": "a", "token": 5}), "token must be a string"),

@@ -131,7 +131,7 @@ fn options_show_in_the_record() {
         DedupRequest { from_hash: false, ttl: Some(Millis(60_000)), extend: true, replace: true, keep_last: false };
     let spec = JobSpec {
         dedup,
-        backoff: Backoff { delay: Millis(7), fixed: true, as_object: true },
+        backoff: Backoff { delay: Millis(7), fixed: true, as_object: true, max_delay: None },
         remove_on_complete: true,
         durable: true,
         rare: Some(Box::new(rare)),

@@ -26,6 +26,7 @@ pub mod reach;
 mod readable;
 pub mod request;
 mod rule_key;
+pub mod schema;
 
 pub use decode::decode;
 pub use field_path::field_at;

@@ -135,7 +135,7 @@ pub(crate) fn notes(stored: &[u8], long_integers: Vec<LongInteger>) -> AddNotes 
         let first = || Rounded { field: field.to_owned(), sent: sent.to_owned(), stored: stored.to_owned(), count: 0 };
         rounded.get_or_insert_with(first).count += 1;
     });
-    AddNotes { long_integers, rounded, rule_skipped: None }
+    AddNotes { long_integers, rounded, ..AddNotes::default() }
 }
 
 /// Calls `found` with the path, the digits and the stored digits of each long integer that a double cannot hold.

@@ -52,5 +52,5 @@ fn the_hash_vectors_hold_for_adds_in_json() {
 
 #[test]
 fn a_long_integer_is_still_a_number_in_options() {
-    assert_eq!(add(r#""delay": 9007199254740993"#).unwrap_err(), "delay must be at most 31536000000");
+    assert_eq!(add(r#""priority": 9007199254740993"#).unwrap_err(), "priority must be at most 2147483647");
 }

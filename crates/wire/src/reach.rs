@@ -77,3 +77,9 @@ fn of_ipv6(ip: Ipv6Addr) -> Reach {
         _ => Reach::World,
     }
 }
+
+/// Returns a webhook URL without its path and query, which are often the receiver's only secret.
+#[must_use]
+pub fn origin(url: &str) -> String {
+    url::Url::parse(url).map(|url| url.origin().ascii_serialization()).unwrap_or_default()
+}

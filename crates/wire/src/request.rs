@@ -110,6 +110,8 @@ pub enum Monitor {
         /// Those with greater numbers.
         after: Option<u64>,
         limit: usize,
+        /// Start with the oldest add in the range instead of the newest.
+        ascending: bool,
     },
 }
 
@@ -125,6 +127,8 @@ pub struct Decoded {
     /// This frame shows that its connection speaks protocol 2: a name inside the data, or an id that only those clients
     /// make. The connection remembers it, see [`crate::encode::EncodeCtx`].
     pub protocol2: bool,
+    /// Job options in the request that the broker does not know.
+    pub unknown_options: Vec<String>,
 }
 
 /// A request that cannot be carried out. `Display` is the answer's text.

@@ -98,4 +98,4 @@ def backoff():
                 queue.wait_for_job(job.id, 60_000)
             pauses = [after - before for before, after in zip(tries, tries[1:])]
             assert len(pauses) == 2 and min(pauses) >= shortest, f"backoff {delay}: pauses {pauses}"
-        refused("backoff.type must be 'fixed' or 'exponential'", lambda: queue.add("x", {}, backoff={"type": "odd", "delay": 1}))
+        refused("backoff.delay must be at least 0", lambda: queue.add("x", {}, backoff={"type": "fixed", "delay": -1}))

@@ -355,8 +355,8 @@ def children_of_a_job():
 def refused_fields():
     """a bad option is refused with the field's name, and nothing is added"""
     with connect() as queue:
-        bad = {"priority": ("x", "priority must be a number"), "delay": (-1, "delay must be at least 0"),
-               "attempts": (0, "maxAttempts must be at least 1"), "timeout": (10**9, "timeout must be at most 86400000")}
+        bad = {"priority": ("x", "priority must be a number"), "delay": ("soon", "delay must be a number"),
+               "attempts": ("many", "maxAttempts must be a number"), "timeout": (-1, "timeout must be at least 0")}
         for name, (value, text) in bad.items():
             refused(text, lambda name=name, value=value: queue.add("x", {}, **{name: value}))
         refused("jobs[1]: priority must be a number",

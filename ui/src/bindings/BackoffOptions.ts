@@ -4,4 +4,4 @@ import type { BackoffKind } from "./BackoffKind";
 /**
  * The delay before a retry. Sent as a number if `kind` is absent, and as an object otherwise.
  */
-export type BackoffOptions = { kind: BackoffKind | null, delayMs: number, };
+export type BackoffOptions = { kind: BackoffKind | null, delayMs: number, maxDelayMs?: number, };

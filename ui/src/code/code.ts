@@ -94,7 +94,9 @@ function wireOptions(add: NewAdd): Options {
 
 function backoff(add: NewAdd): unknown {
   if (!add.backoff) return undefined;
-  return add.backoff.kind ? { type: add.backoff.kind, delay: add.backoff.delayMs } : add.backoff.delayMs;
+  const { kind, delayMs, maxDelayMs } = add.backoff;
+  if (maxDelayMs !== undefined) return { type: kind ?? 'exponential', delay: delayMs, maxDelay: maxDelayMs };
+  return kind ? { type: kind, delay: delayMs } : delayMs;
 }
 
 function repeat(add: NewAdd): Options | undefined {
@@ -312,9 +314,10 @@ function deduplication(value: Options): string {
   return `Deduplication { ${fields.join(', ')} }`;
 }
 
-function rustBackoff(value: number | { type: string; delay: number }): string {
+function rustBackoff(value: number | { type: string; delay: number; maxDelay?: number }): string {
   if (typeof value === 'number') return `Backoff::Milliseconds(${value})`;
-  return `Backoff::Strategy { kind: ${rustString(value.type)}.into(), delay: ${value.delay}, max_delay: None }`;
+  const maxDelay = value.maxDelay === undefined ? 'None' : `Some(${value.maxDelay})`;
+  return `Backoff::Strategy { kind: ${rustString(value.type)}.into(), delay: ${value.delay}, max_delay: ${maxDelay} }`;
 }
 
 function php(add: NewAdd, { host, port }: Place): string {

@@ -92,7 +92,7 @@
         name="backoff"
         value={add.backoff?.delayMs ?? null}
         placeholder="1s"
-        onchange={(ms) => (add.backoff = ms === null ? null : { kind: add.backoff?.kind ?? null, delayMs: ms })}
+        onchange={(ms) => (add.backoff = ms === null ? null : { kind: null, ...add.backoff, delayMs: ms })}
       />
       {#if add.backoff}
         <label class="opt"

@@ -10,11 +10,11 @@ export interface Snippet {
 }
 
 export function snippets(host: string, port: number, httpUrl: string | null): Snippet[] {
-  const http = httpUrl === null ? [] : [curl(httpUrl)];
+  const http = httpUrl === null ? [] : [node(httpUrl), curl(httpUrl)];
   return [
     {
       id: 'typescript',
-      label: 'TypeScript',
+      label: 'Bun',
       install: 'bun add bunqueue',
       code: `import { Queue } from 'bunqueue/client';
 
@@ -55,6 +55,28 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     },
     ...http,
   ];
+}
+
+function node(httpUrl: string): Snippet {
+  return {
+    id: 'node',
+    label: 'Node',
+    install: null,
+    code: `// Save as add.mjs and run it with Node 18 or later.
+// bunqueue's client for Node and Deno is bunqueue-client (untested).
+const add = async () => {
+  const response = await fetch('${httpUrl}/queues/emails/jobs', {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json', 'Idempotency-Key': 'user-42' },
+    body: JSON.stringify({ name: 'welcome', data: { user: 42 } }),
+  });
+  if (!response.ok) throw new Error(await response.text());
+  return response.json();
+};
+const first = await add();
+const again = await add();
+console.log(first.id === again.id); // true: one job`,
+  };
 }
 
 function curl(httpUrl: string): Snippet {

@@ -8,7 +8,10 @@ import { HostError, type Host, type Link } from './types';
 /** Waits between attempts to reach the broker again, in ms; the last one repeats. */
 const RETRY_MS = [500, 1000, 2000, 3000, 5000];
 
-const SESSION = 'onceover.session';
+/** The path under which a proxy serves the page; empty at the site's root. Every request stays below it. */
+const BASE = location.pathname.replace(/\/[^/]*$/, '');
+
+const SESSION = `onceover.session${BASE}`;
 const session = () => localStorage.getItem(SESSION) ?? '';
 
 const WINDOW = 'onceover.window';
@@ -79,7 +82,7 @@ async function openSession(): Promise<void> {
 /** With `keepalive`, the request is also sent while the tab is closing. */
 async function post(path: string, body: unknown, keepalive = false): Promise<Response> {
   try {
-    return await fetch(path, {
+    return await fetch(BASE + path, {
       method: 'POST',
       credentials: 'omit',
       cache: 'no-store',
@@ -133,7 +136,7 @@ class Feed {
   private async read(): Promise<number> {
     const headers = { authorization: `Bearer ${session()}` };
     const { signal } = this.ending;
-    const response = await fetch('/changes', { credentials: 'omit', cache: 'no-store', headers, signal });
+    const response = await fetch(`${BASE}/changes`, { credentials: 'omit', cache: 'no-store', headers, signal });
     if (!response.ok || !response.body) return response.status;
     this.since = 0;
     this.attempts = 0;

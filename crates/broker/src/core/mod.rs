@@ -334,7 +334,7 @@ impl<S: Storage> Core<S> {
                 Output::Reply { to: Origin::Inspector { call }, reply } => turn.answers.push((call, Ok(reply))),
                 // The broker's own adds have nobody who waits for an answer.
                 Output::Reply { to: Origin::Internal, .. } => {}
-                Output::RulesChanged => self.tell_rules(),
+                Output::RuleChanged(queue) => self.publisher.rule_book.update(&queue, self.engine.rule_of(&queue)),
                 Output::Event(event) => {
                     self.publisher.event(&self.engine, &event, turn.effects.watched);
                     let subscribers = self.subscribers.of(&event.queue);

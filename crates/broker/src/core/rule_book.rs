@@ -34,6 +34,16 @@ impl RuleBook {
         self.0.has_rules.store(has_rules, Ordering::Release);
     }
 
+    /// Sets or removes the rule of one queue.
+    pub(crate) fn update(&self, queue: &Arc<str>, rule: Option<Arc<DeduplicationRule>>) {
+        let mut by_queue = self.0.by_queue.write().unwrap_or_else(PoisonError::into_inner);
+        match rule {
+            Some(rule) => by_queue.insert(Arc::clone(queue), rule),
+            None => by_queue.remove(queue),
+        };
+        self.0.has_rules.store(!by_queue.is_empty(), Ordering::Release);
+    }
+
     /// Whether any queue has a rule.
     #[must_use]
     pub fn has_rules(&self) -> bool {

@@ -183,7 +183,7 @@ impl Forward<'_> {
                     frames.push(self.admit(decoded, payload));
                 }
                 NextFrame::Oversize { payload_bytes } => {
-                    let frame = self.filter.oversize(payload_bytes, decoder.buffer());
+                    let frame = self.filter.oversize(payload_bytes);
                     self.asked.ask(frame.request, None, false);
                     frames.push(frame);
                     break Then::End;
@@ -224,6 +224,12 @@ impl Forward<'_> {
     }
 
     fn admit(&mut self, decoded: Decoded, payload: &[u8]) -> Frame {
+        if !decoded.unknown_options.is_empty()
+            && let Some(problem) = self.filter.unknown_options(&decoded)
+        {
+            // If the core has stopped, sending the frame fails too.
+            let _ = self.session.inbox.send(Message::Problem(Arc::clone(&self.session.client), problem));
+        }
         let admitted = self.filter.admit(decoded, payload);
         self.asked.ask(admitted.frame.request, admitted.req_id, admitted.protocol2);
         if matches!(&admitted.frame.ask, CoreRequest::Engine(command) if command.is_chunked()) {

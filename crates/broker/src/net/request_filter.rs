@@ -15,6 +15,9 @@ use onceover_wire::request::{DecodeError, DecodeErrorKind, Decoded, ReqId, Reque
 use std::sync::Arc;
 use std::time::Instant;
 
+/// The number of different unknown options that are reported for one connection.
+const UNKNOWN_OPTIONS_MAX: usize = 20;
+
 /// The state of one connection's requests.
 pub struct RequestFilter {
     access: Arc<Access>,
@@ -24,6 +27,8 @@ pub struct RequestFilter {
     reported: bool,
     requests: u64,
     rate: Option<RateWindow>,
+    /// The unknown options that were reported for this connection.
+    unknown_options: Vec<String>,
 }
 
 /// A frame on its way to the core, and what its answer needs.
@@ -41,13 +46,21 @@ impl RequestFilter {
     #[must_use]
     pub fn new(access: Arc<Access>, client: Arc<Client>, rate: Option<RateLimit>) -> RequestFilter {
         let rate = rate.map(RateWindow::new);
-        RequestFilter { authenticated: access.enter(&client), access, client, reported: false, requests: 0, rate }
+        RequestFilter {
+            authenticated: access.enter(&client),
+            access,
+            client,
+            reported: false,
+            requests: 0,
+            rate,
+            unknown_options: Vec::new(),
+        }
     }
 
     /// Decides what becomes of a frame.
     pub fn admit(&mut self, decoded: Decoded, payload: &[u8]) -> Admitted {
         let is_auth = decoded.cmd.as_deref() == Some("Auth");
-        let ask = match decoded.result {
+        let mut ask = match decoded.result {
             _ if self.rate.as_mut().is_some_and(|rate| !rate.allows(Instant::now())) => self.too_fast(payload),
             Err(error) if is_unreadable(&error) => refuse_undecoded(error, payload),
             Ok(Request::Auth { token }) => self.authenticate(&token),
@@ -60,12 +73,32 @@ impl RequestFilter {
             Ok(Request::Monitor(question)) => CoreRequest::Monitor(Box::new(question)),
             Ok(Request::Engine(command)) => CoreRequest::Engine(command),
         };
+        // The bytes of an unauthenticated client may be a password that was meant for another server.
+        if !self.authenticated
+            && let CoreRequest::Refuse(refusal) = &mut ask
+        {
+            refusal.problem.iter_mut().for_each(|problem| problem.bytes.clear());
+        }
         let frame = Frame { request: self.next_request(), cmd: decoded.cmd, ask };
         Admitted { frame, req_id: decoded.req_id, protocol2: decoded.protocol2 }
     }
 
-    /// The answer to a frame that is too large to be read; `start` is the header and what came behind it.
-    pub fn oversize(&mut self, payload_bytes: u32, start: &[u8]) -> Frame {
+    /// Returns a problem that names the request's unknown options, unless they were already reported for this connection.
+    #[cold]
+    pub fn unknown_options(&mut self, decoded: &Decoded) -> Option<Problem> {
+        let is_new = |path: &&String| !self.unknown_options.contains(path);
+        let new: Vec<String> = decoded.unknown_options.iter().filter(is_new).cloned().collect();
+        if new.is_empty() || !self.authenticated || self.unknown_options.len() >= UNKNOWN_OPTIONS_MAX {
+            return None;
+        }
+        let (command, options) = (decoded.cmd.as_deref()?, if new.len() == 1 { "option" } else { "options" });
+        let text = format!("Ignored the unknown {command} {options} {}.", new.join(", "));
+        self.unknown_options.extend(new);
+        Some(Problem { label: "unknown option", text, bytes: Vec::new() })
+    }
+
+    /// The answer to a frame that is too large to be read. Its bytes are not kept: they are usually another protocol's login.
+    pub fn oversize(&mut self, payload_bytes: u32) -> Frame {
         let text = oversize_error(payload_bytes);
         // Other protocols on our port look like a very large frame; the app says what they are.
         let (label, words) = match &payload_bytes.to_be_bytes() {
@@ -79,9 +112,14 @@ impl RequestFilter {
                 "The client sent an HTTP request to the port for SDK clients. The web UI and the HTTP API use a \
                      different port.",
             ),
+            [b'*', b'0'..=b'9', ..] => (
+                "Redis",
+                "The client sent a Redis command, but this is not a Redis server. To connect onceoverd to this broker, \
+                     use a bunqueue:// address.",
+            ),
             _ => ("frame too large", text.as_str()),
         };
-        let problem = Problem { label, text: words.to_owned(), bytes: without_secrets(label, start_of(start)) };
+        let problem = Problem { label, text: words.to_owned(), bytes: Vec::new() };
         let ask = refuse(text, Some(problem));
         Frame { request: self.next_request(), cmd: None, ask }
     }
@@ -147,14 +185,6 @@ fn problem(label: &'static str, text: &str, payload: &[u8]) -> Problem {
         Some(fields) => Problem { label, text: format!("{text} Request: {{{fields}}}"), bytes: Vec::new() },
         None => Problem { label, text: text.to_owned(), bytes: start_of(payload) },
     }
-}
-
-/// Of HTTP the first line, up to the query: tokens stand behind that.
-fn without_secrets(label: &str, mut bytes: Vec<u8>) -> Vec<u8> {
-    if label == "HTTP" {
-        bytes.truncate(bytes.iter().position(|byte| b"?\r\n".contains(byte)).unwrap_or(bytes.len()));
-    }
-    bytes
 }
 
 fn refuse(text: String, problem: Option<Problem>) -> CoreRequest {

@@ -101,24 +101,31 @@ fn frames_are_counted_from_zero_and_only_their_start_is_kept() {
         let CoreRequest::Refuse(refusal) = frame.ask else { panic!("a broken frame was accepted") };
         assert_eq!(refusal.problem.map(|problem| problem.bytes.len()), Some(PROBLEM_FRAME_BYTES_MAX));
     }
-    assert_eq!(filter.oversize(u32::MAX, &[0xff; 4]).request, 3);
+    assert_eq!(filter.oversize(u32::MAX).request, 3);
 }
 
 #[test]
-fn other_protocols_are_recognised() {
-    let tls = &b"\x16\x03\x01\x02\x00\x01"[..];
-    for (start, label, shown) in [
-        (tls, "TLS", tls),
-        (b"GET /queues?token=secret HTTP/1.1\r\n", "HTTP", b"GET /queues"),
-        (b"POST /rpc HTTP/1.1\r\nAuthorization: Bearer secret", "HTTP", b"POST /rpc HTTP/1.1"),
-        (b"\xff\xff\xff\xff\x81", "frame too large", b"\xff\xff\xff\xff\x81"),
+fn other_protocols_are_recognized_and_their_bytes_are_not_kept() {
+    for (header, label) in [
+        (b"\x16\x03\x01\x02", "TLS"),
+        (b"GET ", "HTTP"),
+        (b"*2\r\n", "Redis"),
+        (b"\xff\xff\xff\xff", "frame too large"),
     ] {
-        let header = *start.first_chunk().expect("a header");
-        let CoreRequest::Refuse(refusal) = filter(&[]).oversize(u32::from_be_bytes(header), start).ask else {
+        let CoreRequest::Refuse(refusal) = filter(&[]).oversize(u32::from_be_bytes(*header)).ask else {
             panic!("it was accepted")
         };
         assert!(refusal.text.starts_with("Frame too large: "), "what is answered stays the same");
         let problem = refusal.problem.expect("a problem");
-        assert_eq!((problem.label, &problem.bytes[..]), (label, shown));
+        assert_eq!((problem.label, problem.bytes.len()), (label, 0));
     }
+}
+
+#[test]
+fn no_bytes_of_an_unauthenticated_client_are_kept() {
+    let request = b"\xc1secret";
+    let CoreRequest::Refuse(refusal) = filter(&["one"]).admit(decode(request), request).frame.ask else {
+        panic!("a broken frame was accepted")
+    };
+    assert_eq!(refusal.problem.expect("a problem").bytes, b"");
 }

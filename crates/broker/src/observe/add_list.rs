@@ -6,25 +6,33 @@ use crate::observe::core_view::CoreView;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DecisionCode;
 use serde_json::{Value, json};
+use std::ops::Range;
 
-/// Bytes of data in an answer: others wait while it is made. The newest add always has its own.
+/// Bytes of data in an answer: others wait while it is made. The first add always has its own.
 const DATA_BYTES_MAX: usize = 1024 * 1024;
 
-/// Adds between two numbers, newest first. `newest` is the number of the newest one of all queues.
-pub fn page(core: &CoreView<'_>, queue: Option<&str>, before: Option<u64>, after: Option<u64>, limit: usize) -> Value {
-    let after = after.unwrap_or(0);
-    let mut bytes = 0;
-    let entries = core.activity.before(before.unwrap_or(u64::MAX)).take_while(|entry| entry.seq > after);
-    let wanted = entries.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).take(limit);
-    let adds: Vec<Value> = wanted
-        .take_while(|entry| {
-            let is_first = bytes == 0;
-            bytes += entry.data_bytes.max(1);
-            is_first || bytes <= DATA_BYTES_MAX
-        })
-        .map(|entry| row(entry, core.activity.explainer))
-        .collect();
-    json!({ "adds": adds, "newest": core.activity.newest_seq(), "now": core.now.0 })
+/// Returns a page of the adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
+pub fn page(core: &CoreView<'_>, queue: Option<&str>, range: Range<u64>, limit: usize, ascending: bool) -> Value {
+    let entries: Box<dyn Iterator<Item = &AddEntry>> = match ascending {
+        true => Box::new(core.activity.after(range.start - 1)),
+        false => Box::new(core.activity.before(range.end)),
+    };
+    let in_range = entries.take_while(|entry| range.contains(&entry.seq));
+    let mut wanted = in_range.filter(|entry| queue.is_none_or(|queue| entry.queue() == Some(queue))).peekable();
+    let (mut adds, mut bytes) = (Vec::new(), 0);
+    while adds.len() < limit
+        && let Some(entry) = wanted.next_if(|entry| adds.is_empty() || bytes + entry.data_bytes <= DATA_BYTES_MAX)
+    {
+        bytes += entry.data_bytes;
+        adds.push(row(entry, core.activity.explainer));
+    }
+    json!({
+        "adds": adds,
+        "hasMore": wanted.peek().is_some(),
+        "oldest": core.activity.oldest_seq(),
+        "newest": core.activity.newest_seq(),
+        "now": core.now.0,
+    })
 }
 
 fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
@@ -58,6 +66,9 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
             }
             if let Some(rounded) = record.add.rounded() {
                 row["roundedField"] = rounded.field.as_str().into();
+            }
+            if !record.add.unknown_options().is_empty() {
+                row["ignored"] = record.add.unknown_options().into();
             }
             // Only the start of a large payload is kept, which is no payload.
             if let Some(data) = record.add.data.as_ref().filter(|_| !entry.data_is_cut()) {

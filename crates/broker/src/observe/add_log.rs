@@ -13,7 +13,7 @@ use crate::observe::add_ring::Ring;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::ids::Origin;
 use onceover_engine::model::job_spec::Add;
-use onceover_engine::model::key::Outcome;
+use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Timestamp;
 use onceover_wire::request::RefusedAdd;
 use serde::{Deserialize, Serialize};
@@ -203,7 +203,8 @@ fn add_bytes(add: &Add) -> usize {
     });
     let long =
         add.notes.as_ref().map_or(0, |notes| notes.long_integers.iter().map(|long| long.digits.len() + 40).sum());
-    spec.queue.len() + spec.name.len() + key + data + rare + long
+    let unknown: usize = add.unknown_options().iter().map(|path| path.len() + 24).sum();
+    spec.queue.len() + spec.name.len() + key + data + rare + long + unknown
 }
 
 /// What entries are picked by. The log keeps the numbers of each mark's entries, so that a page of them needs no search.
@@ -237,6 +238,8 @@ pub struct Activity {
     /// Numbers that were given out for other data, or before the log was cleared.
     numbered_elsewhere: u64,
     rate: Rate,
+    /// Indexed by `DecisionCode`.
+    totals: [u64; DecisionCode::ALL.len()],
     pub(crate) explainer: Option<Explainer>,
 }
 
@@ -307,6 +310,16 @@ impl Activity {
         merged(self.named.before(before), self.plain.before(before), |entry| entry.seq)
     }
 
+    /// Returns the entries with a greater number than `after`, oldest first.
+    pub fn after(&self, after: u64) -> impl Iterator<Item = &AddEntry> {
+        merged(self.named.after(after), self.plain.after(after), |entry| u64::MAX - entry.seq)
+    }
+
+    /// Returns how many adds got each decision since the broker started.
+    pub fn totals(&self) -> impl Iterator<Item = (DecisionCode, u64)> {
+        DecisionCode::ALL.into_iter().map(|code| (code, self.totals[code as usize]))
+    }
+
     /// How many entries have a mark and a greater number than `since`.
     #[must_use]
     pub fn marked(&self, mark: Mark, since: u64) -> usize {
@@ -337,6 +350,7 @@ impl Activity {
     /// The numbers go on behind `before`, whose entries belong to other data: a number never means two adds.
     pub(crate) fn take_over(&mut self, before: &Activity) {
         self.explainer = before.explainer;
+        self.totals = before.totals;
         self.newest_seq += before.newest_seq;
         self.numbered_elsewhere += before.newest_seq;
         self.plain.shift(before.newest_seq);
@@ -364,6 +378,11 @@ impl Activity {
     pub(crate) fn record(&mut self, now: Timestamp, add: LoggedAdd, source: AddSource, took_us: u64) -> u64 {
         self.newest_seq += 1;
         self.rate.add(now, 1);
+        let code = match &add {
+            LoggedAdd::Decided(record) => record.decision.code,
+            LoggedAdd::Refused(_) => DecisionCode::RejectedInvalid,
+        };
+        self.totals[code as usize] += 1;
         let (add, data_bytes) = with_short_data(add);
         let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes };
         self.ring_of(&entry).push(entry);

@@ -43,6 +43,11 @@ impl Ring {
         self.entries.range(..end).rev()
     }
 
+    /// Returns the entries with a greater number than `after`, oldest first.
+    pub(crate) fn after(&self, after: u64) -> impl Iterator<Item = &AddEntry> {
+        self.entries.range(self.entries.partition_point(|entry| entry.seq <= after)..)
+    }
+
     pub(crate) fn marked_since(&self, mark: Mark, since: u64) -> usize {
         let numbers = &self.marked[mark as usize];
         numbers.len() - numbers.partition_point(|seq| *seq <= since)

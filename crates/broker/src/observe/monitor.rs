@@ -45,8 +45,9 @@ pub fn answer(core: &CoreView<'_>, question: &Monitor) -> Value {
         Monitor::Queues => json!({ "data": { "queues": queue_list(core), "timestamp": core.now.0 } }),
         Monitor::Queue { queue, jobs } => json!({ "data": queue_page(core, queue, *jobs) }),
         Monitor::TrimEvents => json!({ "data": { "removed": 0 } }),
-        Monitor::Adds { queue, before, after, limit } => {
-            json!({ "data": add_list::page(core, queue.as_deref(), *before, *after, *limit) })
+        Monitor::Adds { queue, before, after, limit, ascending } => {
+            let range = after.unwrap_or(0).saturating_add(1)..before.unwrap_or(u64::MAX);
+            json!({ "data": add_list::page(core, queue.as_deref(), range, *limit, *ascending) })
         }
     }
 }

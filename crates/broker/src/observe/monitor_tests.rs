@@ -111,14 +111,16 @@ fn a_scrape_is_well_formed() {
 #[test]
 fn the_log_of_adds_is_read_from_the_newest_back() {
     let seqs = |queue: Option<&str>, before, after, limit| {
-        let answer = command(Monitor::Adds { queue: queue.map(Into::into), before, after, limit });
+        let answer = command(Monitor::Adds { queue: queue.map(Into::into), before, after, limit, ascending: false });
         let adds = answer["data"]["adds"].as_array().unwrap().clone();
         adds.iter().map(|add| add["seq"].as_u64().unwrap()).collect::<Vec<_>>()
     };
     assert_eq!(seqs(None, None, None, 9), [3, 2, 1]);
     assert_eq!(seqs(Some("b"), None, None, 9), [3, 2]);
     assert_eq!((seqs(None, Some(3), None, 1), seqs(None, None, Some(2), 9)), (vec![2], vec![3]));
-    let newest = command(Monitor::Adds { queue: None, before: None, after: None, limit: 1 })["data"]["adds"][0].clone();
+    let newest = command(Monitor::Adds { queue: None, before: None, after: None, limit: 1, ascending: false })["data"]
+        ["adds"][0]
+        .clone();
     assert_eq!(
         (newest["decision"].as_str(), newest["queue"].as_str(), newest["name"].as_str()),
         (Some("created"), Some("b"), Some("n"))

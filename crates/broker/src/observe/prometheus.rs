@@ -7,6 +7,8 @@ use crate::observe::metrics::{CLASS_ENDS_US, Durations};
 use crate::observe::monitor::{active_workers, cpu_seconds};
 use crate::observe::process::ProcessFigures;
 use onceover_engine::api::reply::{JobCounts, WorkerRecord};
+use onceover_engine::api::view::QueueView;
+use onceover_engine::model::key::Outcome;
 use std::fmt::Write as _;
 
 /// Queues with series of their own; more would make a scrape as large as the broker.
@@ -21,6 +23,7 @@ pub fn text(core: &CoreView<'_>) -> String {
     workers(&mut page, core);
     process(&mut page, core);
     queues(&mut page, core);
+    deduplication(&mut page, core);
     let figures = core.figures;
     page.histogram("push", "Time from receiving an add until it is committed.", &figures.push);
     page.histogram("pull", "Time from receiving a PULL until it returns or starts waiting.", &figures.pull);
@@ -137,6 +140,29 @@ fn queues(page: &mut Page, core: &CoreView<'_>) {
     }
 }
 
+fn deduplication(page: &mut Page, core: &CoreView<'_>) {
+    page.header("onceover_adds_total", "counter", "Total adds since startup, by decision and its outcome.");
+    for (code, count) in core.activity.totals() {
+        let outcome = match code.outcome() {
+            Outcome::Created => "created",
+            Outcome::Deduplicated => "deduplicated",
+            Outcome::Rejected => "rejected",
+        };
+        page.line(
+            &format!("onceover_adds_total{{decision=\"{}\",outcome=\"{outcome}\"}}", code.as_str()),
+            count as f64,
+        );
+    }
+    page.keys(core, "deduplication_keys", "Number of held deduplication keys", |queue| queue.keys as u64);
+}
+
+/// Returns the metrics for stuck keys, which the broker leaves to its caller to count.
+pub fn stuck_keys(core: &CoreView<'_>, count: impl Fn(&QueueView) -> u64) -> String {
+    let mut page = Page(String::new());
+    page.keys(core, "stuck_keys", "Number of stuck deduplication keys", count);
+    page.0
+}
+
 /// Names of queues have no such characters today; a label must not break whatever they become.
 fn escaped(label: &str) -> String {
     label.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
@@ -145,6 +171,16 @@ fn escaped(label: &str) -> String {
 struct Page(String);
 
 impl Page {
+    /// Writes `onceover_NAME` for the whole broker and `onceover_queue_NAME` for each exported queue.
+    fn keys(&mut self, core: &CoreView<'_>, name: &str, help: &str, count: impl Fn(&QueueView) -> u64) {
+        let queues = core.engine.queues();
+        self.gauge(&format!("onceover_{name}"), &format!("{help}."), queues.iter().map(&count).sum::<u64>() as f64);
+        self.header(&format!("onceover_queue_{name}"), "gauge", &format!("{help}, per queue."));
+        for queue in queues.iter().take(QUEUES_MAX) {
+            self.line(&format!("onceover_queue_{name}{{queue=\"{}\"}}", escaped(&queue.name)), count(queue) as f64);
+        }
+    }
+
     fn gauge(&mut self, name: &str, help: &str, value: f64) {
         self.header(name, "gauge", help);
         self.line(name, value);

@@ -266,7 +266,9 @@ impl fmt::Display for ServerUrl {
         let user = user.unwrap_or_default();
         let secure = if self.tls.is_some() { "s" } else { "" };
         match &self.server {
-            Server::Link(url) => write!(out, "{}/", url.origin().ascii_serialization())?,
+            Server::Link(url) => {
+                write!(out, "{}{}/", url.origin().ascii_serialization(), onceover_client::base_path(url))?
+            }
             Server::Bunqueue(at) => write!(out, "bunqueue{secure}://{at}")?,
             Server::RedisSocket(path) => write!(out, "unix://{user}{}", utf8_percent_encode(path, ESCAPED_IN_PATH))?,
             Server::Redis(at) => {

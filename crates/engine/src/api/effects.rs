@@ -19,8 +19,8 @@ pub enum Output {
     Reply { to: Origin, reply: Reply },
     /// To every subscriber of its queue.
     Event(Event),
-    /// To whoever gives keys to adds: the rules of queues are others from now on.
-    RulesChanged,
+    /// To whoever gives keys to adds: this queue's rule has changed or is gone.
+    RuleChanged(Arc<str>),
 }
 
 /// Collected over a turn; released only after its commit.

@@ -50,6 +50,8 @@ pub struct QueueView {
     pub keys: usize,
     /// Pulls that wait for a job.
     pub parked: usize,
+    /// When a pull last returned without a job and without waiting.
+    pub polled_at: Option<Timestamp>,
     /// Its stall configuration.
     pub stall: StallConfig,
     /// What becomes of its dead letters; `max_entries` is set.

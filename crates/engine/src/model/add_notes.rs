@@ -17,6 +17,9 @@ pub struct AddNotes {
     /// Set if the queue's rule gave the add no key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rule_skipped: Option<RuleSkipped>,
+    /// Options that the broker does not know, such as `deduplication.tll`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unknown_options: Vec<String>,
 }
 
 /// An integer of 2^53 or more, as it was written in JSON.
@@ -65,6 +68,11 @@ impl Add {
     #[must_use]
     pub fn rule_skipped(&self) -> Option<&RuleSkipped> {
         self.notes.as_ref()?.rule_skipped.as_ref()
+    }
+
+    #[must_use]
+    pub fn unknown_options(&self) -> &[String] {
+        self.notes.as_ref().map_or(&[], |notes| &notes.unknown_options)
     }
 
     /// Records why the queue's rule gave the add no key, or clears that record.

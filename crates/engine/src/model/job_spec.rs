@@ -24,13 +24,13 @@ pub struct JobSpec {
     /// What is to be done about its key; means nothing without one.
     #[serde(default, skip_serializing_if = "DedupRequest::is_plain")]
     pub dedup: DedupRequest,
-    /// -1,000,000 to 1,000,000; higher first.
+    /// Higher first.
     #[serde(default, skip_serializing_if = "is_default")]
     pub priority: i32,
-    /// 0 to 365 days.
+    /// At least 0.
     #[serde(default, skip_serializing_if = "is_default")]
     pub delay: Millis,
-    /// 1 to 1000 executions.
+    /// At least 1.
     pub max_attempts: u32,
     /// How long to wait before the next attempt.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -187,17 +187,20 @@ impl DedupRequest {
 /// Delay before the next attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Backoff {
-    /// Base delay, 0 to 86,400,000 ms.
+    /// Base delay, at least 0.
     pub delay: Millis,
     /// `b * U[0.8, 1.2)` instead of `b * 2^a * U[0.5, 1.5)`.
     pub fixed: bool,
     /// Whether it was given as an object; shown as `backoffConfig` then.
     pub as_object: bool,
+    /// The longest delay, jitter included.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_delay: Option<Millis>,
 }
 
 impl Default for Backoff {
     fn default() -> Backoff {
-        Backoff { delay: Millis(1000), fixed: false, as_object: false }
+        Backoff { delay: Millis(1000), fixed: false, as_object: false, max_delay: None }
     }
 }
 
@@ -308,9 +311,15 @@ pub struct Repeat {
     /// others follow.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub offset: Millis,
-    /// A name that clients give the repetition; goes back to them with each job.
+    /// The name of the series. A queue has one series per name; see [`series_key`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job_id: Option<Arc<str>>,
+}
+
+/// Returns the key that the runs of a named series hold, unless the add has a key of its own.
+#[must_use]
+pub fn series_key(name: &str) -> String {
+    format!("repeat:{name}")
 }
 
 fn is_zero(time: &Millis) -> bool {

@@ -287,6 +287,29 @@ pub enum Outcome {
 }
 
 impl DecisionCode {
+    pub const ALL: [DecisionCode; 20] = [
+        DecisionCode::Created,
+        DecisionCode::CreatedFreed,
+        DecisionCode::CreatedTwin,
+        DecisionCode::CreatedAgain,
+        DecisionCode::CreatedMarked,
+        DecisionCode::ExistingKey,
+        DecisionCode::ExistingJobId,
+        DecisionCode::ExistingElsewhere,
+        DecisionCode::ExistingHash,
+        DecisionCode::Extended,
+        DecisionCode::ExtendedNoTtl,
+        DecisionCode::Replaced,
+        DecisionCode::Moved,
+        DecisionCode::NextHeld,
+        DecisionCode::NextUpdated,
+        DecisionCode::RejectedExtend,
+        DecisionCode::RejectedDependents,
+        DecisionCode::RejectedInvalid,
+        DecisionCode::RejectedLimit,
+        DecisionCode::RejectedStorage,
+    ];
+
     /// Its name in the log of adds, in filters and in the file.
     pub fn as_str(self) -> &'static str {
         match self {

@@ -62,7 +62,7 @@ pub const ACKS_AT_ONCE_MAX: usize = 100;
 pub const CHECKED_PER_JOB: usize = 10;
 /// Jobs that one Clean removes: their ids are its answer.
 pub const CLEANED_MAX: usize = 100_000;
-/// Longest wait before a retry, jitter included.
+/// Longest wait before a retry, jitter included, unless the job sets `backoff.maxDelay`.
 pub const BACKOFF_MAX: Millis = Millis(3_600_000);
 /// By how much a fixed wait may be shorter or longer, so that not all jobs are retried at the same moment.
 pub const BACKOFF_SPREAD_MAX: Millis = Millis(60_000);
@@ -79,7 +79,11 @@ pub const WORKER_BYTES_MAX: usize = 16 * 1024;
 /// Timed-out deliveries per job whose late answers are still recognised.
 pub const TIMED_OUT_TOKENS_MAX: usize = 20;
 /// Highest priority of a job without a group; the lowest is its opposite.
-pub const PRIORITY_MAX: i64 = 1_000_000;
+pub const PRIORITY_MAX: i64 = i32::MAX as i64;
+/// Most attempts of a job. It stands for "retry forever".
+pub const ATTEMPTS_MAX: i64 = i32::MAX as i64;
+/// Longest delay, timeout or TTL of a job: half the range of a JavaScript `Date`, so that adding it to a timestamp gives a valid date.
+pub const DURATION_MAX: Millis = Millis(4_320_000_000_000_000);
 /// Highest priority number of a job in a group; the lowest is 0.
 pub const GROUP_PRIORITY_MAX: i64 = 2_097_151;
 /// Schedules at once: as many as one answer can list.

@@ -173,7 +173,7 @@ fn events_come_in_order_and_before_the_reply() {
                 format!("reply {:?} {}", added.duplicate, added.replaced.is_some())
             }
             Output::Reply { reply, .. } => format!("{reply:?}"),
-            Output::RulesChanged => "rules".to_owned(),
+            Output::RuleChanged(_) => "rules".to_owned(),
         };
         effects.outputs.into_iter().map(word).collect()
     };

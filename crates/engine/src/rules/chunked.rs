@@ -164,7 +164,7 @@ impl Engine {
                 effects.handled += removed;
                 *count += removed as u64;
                 if is_last && *all {
-                    effects.outputs.push(Output::RulesChanged);
+                    effects.outputs.push(Output::RuleChanged(Arc::clone(queue)));
                     effects.obliterated.push(Arc::clone(queue));
                 }
                 is_last

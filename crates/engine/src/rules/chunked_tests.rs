@@ -103,7 +103,7 @@ fn pull_of(queue: &str) -> Pull {
 fn replies(effects: Effects) -> Vec<Reply> {
     let reply = |output| match output {
         Output::Reply { reply, .. } => Some(reply),
-        Output::Event(_) | Output::RulesChanged => None,
+        Output::Event(_) | Output::RuleChanged(_) => None,
     };
     effects.outputs.into_iter().filter_map(reply).collect()
 }

@@ -55,7 +55,7 @@ impl Bench {
 fn replies(effects: Effects) -> Vec<Reply> {
     let reply = |output| match output {
         Output::Reply { reply, .. } => Some(reply),
-        Output::Event(_) | Output::RulesChanged => None,
+        Output::Event(_) | Output::RuleChanged(_) => None,
     };
     effects.outputs.into_iter().filter_map(reply).collect()
 }

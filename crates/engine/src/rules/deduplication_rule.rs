@@ -69,7 +69,7 @@ impl Engine {
         let id = self.ensure_registered(queue);
         self.dirty.queue(queue);
         self.marks.forget(id);
-        effects.outputs.push(Output::RulesChanged);
+        effects.outputs.push(Output::RuleChanged(Arc::clone(queue)));
         std::mem::replace(&mut self.queues.get_mut(id).settings.rule, rule)
     }
 

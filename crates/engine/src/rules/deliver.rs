@@ -35,6 +35,9 @@ impl Engine {
         let has_work = self.queues.get(queue).offer(pull.group.as_deref(), now).is_some();
         if !has_work {
             self.queues.get(queue).notify_of_refusal(now, effects);
+            if !may_wait {
+                self.queues.get_mut(queue).polled_at = Some(now);
+            }
         }
         if has_work || !may_wait {
             return Ok(Some(self.deliver(now, origin, &pull, effects)));

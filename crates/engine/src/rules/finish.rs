@@ -208,9 +208,10 @@ impl Engine {
             // 2^30 times the smallest base is past the cap already. It grows to an hour, unless more was requested at once.
             false => {
                 let grown = self.jitter(base * 2f64.powi(attempts.min(30) as i32), 0.5, 1.5);
-                grown.min(BACKOFF_MAX.max(backoff.delay))
+                grown.min(backoff.max_delay.unwrap_or(BACKOFF_MAX.max(backoff.delay)))
             }
         };
+        let delay = backoff.max_delay.map_or(delay, |max| delay.min(max));
         self.leave(key);
         let job = self.job_mut(key);
         // At a start, what an earlier job's end brought about may have joined it before it was put back.
@@ -353,7 +354,7 @@ impl Engine {
     /// The next occurrence of a repeating job: a new id, due when its timing says, its count one higher. None after the last.
     fn next_run(&self, job: &Job, now: Timestamp) -> Option<Add> {
         let repeat = job.spec.rare.as_ref()?.repeat.as_ref()?;
-        if repeat.limit.is_some_and(|limit| repeat.count >= limit) {
+        if repeat.limit.is_some_and(|limit| repeat.count >= limit) || self.is_series_taken_over(job, now) {
             return None;
         }
         let mut spec = (*job.spec).clone();
@@ -365,7 +366,7 @@ impl Engine {
             Blob::InMemory(bytes) => Some(bytes.clone()),
             Blob::Absent | Blob::OnDisk => None,
         };
-        Some(Add { dedup_key: job.dedup_key.as_deref().map(Arc::from), data, ..Add::new(spec) })
+        Some(Add { dedup_key: Engine::key_of_next_run(job), data, ..Add::new(spec) })
     }
 
     /// A finished job waits again by somebody's wish, so that what it had been through is forgotten.

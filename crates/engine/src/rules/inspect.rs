@@ -66,6 +66,7 @@ impl Engine {
                 counts: queue.counts(),
                 keys: queue.keys.len(),
                 parked: queue.parked.len(),
+                polled_at: queue.polled_at,
                 stall: queue.settings.stall,
                 dlq: self.dlq_config(queue.settings.dlq),
                 limits: queue.settings.limits,

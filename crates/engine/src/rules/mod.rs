@@ -37,6 +37,7 @@ mod queue_control;
 pub(crate) mod restore;
 mod rows;
 mod schedule;
+mod series;
 mod transition;
 mod webhook;
 mod workers;

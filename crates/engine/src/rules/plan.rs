@@ -161,7 +161,9 @@ impl Engine {
             Some(_) | None => OwnerStanding::Ended,
         };
         let tied = Engine::is_tied_to(add, &entry.owner_id) || self.consumers.contains_key(&entry.owner_id);
-        let verdict = decide(Some(standing), DedupPolicy::of(&add.spec.dedup), tied, now);
+        let redefines = add.spec.rare.is_some() && self.redefines_series(add, entry);
+        let policy = if redefines { DedupPolicy::Replace } else { DedupPolicy::of(&add.spec.dedup) };
+        let verdict = decide(Some(standing), policy, tied, now);
         let plan = self.plan_held_key(now, add, entry, verdict, retired);
         if let Action::Create { replaced, .. } = plan.action {
             self.check_group(add, replaced)?;

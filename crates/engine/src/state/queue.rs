@@ -43,6 +43,8 @@ pub(crate) struct Queue {
     by_age: [RankedSet<(Timestamp, Generation)>; 7],
     /// Pulls that wait, first come first served among those who want the same.
     pub(crate) parked: ParkedPulls,
+    /// When a pull last returned without a job and without waiting. Workers that poll over HTTP show only in this.
+    pub(crate) polled_at: Option<Timestamp>,
     /// The keys held in it, in order of registration.
     pub(crate) keys: RankedSet<EntryId>,
     pub(crate) totals: Totals,
@@ -70,6 +72,7 @@ impl Queue {
             failed: RankedSet::default(),
             by_age: Default::default(),
             parked: ParkedPulls::default(),
+            polled_at: None,
             keys: RankedSet::default(),
             totals: Totals::default(),
             emptied_by: 0,

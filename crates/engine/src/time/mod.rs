@@ -17,7 +17,7 @@ pub struct Timestamp(pub i64);
 pub struct Millis(pub i64);
 
 impl Millis {
-    /// 365 days: the longest delay, and the longest window of a key.
+    /// 365 days.
     pub const YEAR: Millis = Millis(365 * 86_400_000);
 }
 

@@ -171,7 +171,7 @@ impl Stage {
         let bound = self.bind(&effects.adds);
         let reply = effects.outputs.iter().rev().find_map(|output| match output {
             Output::Reply { reply, .. } => Some(reply),
-            Output::Event(_) | Output::RulesChanged => None,
+            Output::Event(_) | Output::RuleChanged(_) => None,
         });
         self.same_answer(reply.ok_or("a command without an answer")?, &wanted)?;
         bound

@@ -1,13 +1,12 @@
 //! Executes commands that arrive as JSON. A command is encoded as the frame that a TCP client would send and goes through the
 //! same decoder, so validation is not duplicated. The response is the TCP response as JSON.
 
-use crate::rest::remarks;
+use crate::rest::remarks::{self, as_map};
 use bytes::{Bytes, BytesMut};
 use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
-use onceover_inspect::compose::unknown_fields::as_map;
 use onceover_inspect::text::decision::sentence;
 use onceover_wire::decode;
 use onceover_wire::encode::{EncodeCtx, encode_error, encode_hello, encode_pong, encode_reply};
@@ -82,6 +81,11 @@ impl Body {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    #[must_use]
+    pub fn has_fields(&self) -> bool {
+        self.fields().is_some_and(|fields| !fields.is_empty())
     }
 
     #[must_use]
@@ -199,6 +203,19 @@ impl Call {
         self
     }
 
+    /// Returns the MessagePack value of a field, unless it is missing or null.
+    pub fn get(&self, name: &str) -> Option<Raw<'_>> {
+        let (_, value) = self.fields.iter().rfind(|(key, _)| key == name)?;
+        Raw::parse(value).ok().filter(|value| !value.is_nil())
+    }
+
+    /// Sets a field to a MessagePack value.
+    #[must_use]
+    pub fn raw(mut self, name: &str, value: Vec<u8>) -> Call {
+        self.fields.push((name.to_owned(), value));
+        self
+    }
+
     fn with(mut self, name: &str, write: impl FnOnce(&mut BytesMut)) -> Call {
         let mut value = BytesMut::new();
         write(&mut value);
@@ -245,17 +262,7 @@ impl Call {
     async fn run_frame(frame: &[u8], broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
         let mut out = BytesMut::new();
         match decode(frame).result {
-            Ok(Request::Engine(command)) => {
-                let is_batch = matches!(command, Command::PushBulk { .. });
-                let (reply, mut decided) = broker.act_for_client(command, decision).await;
-                encode_reply(&mut out, None, &reply?, EncodeCtx::default());
-                let response = parse_response(&out);
-                return Ok(match decided.pop() {
-                    Some(decision) if !is_batch => response.with("decision", &decision),
-                    Some(last) => response.with("decisions", &decided.into_iter().chain([last]).collect()),
-                    None => response,
-                });
-            }
+            Ok(Request::Engine(command)) => return run_command(command, broker).await,
             Ok(Request::Monitor(query)) => {
                 let body = broker.view(move |core| monitor::answer(core, &query)).await?;
                 return Ok(JsonResponse::ok(body));
@@ -269,6 +276,23 @@ impl Call {
         }
         Ok(parse_response(&out))
     }
+}
+
+/// Runs an engine command. The response to an add includes the decision.
+///
+/// # Errors
+/// The broker has stopped, or cannot write to its database.
+pub async fn run_command(command: Command, broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
+    let is_batch = matches!(command, Command::PushBulk { .. });
+    let (reply, mut decided) = broker.act_for_client(command, decision).await;
+    let mut out = BytesMut::new();
+    encode_reply(&mut out, None, &reply?, EncodeCtx::default());
+    let response = parse_response(&out);
+    Ok(match decided.pop() {
+        Some(decision) if !is_batch => response.with("decision", &decision),
+        Some(last) => response.with("decisions", &decided.into_iter().chain([last]).collect()),
+        None => response,
+    })
 }
 
 fn write_renamed(out: &mut BytesMut, add: Map<'_>, name: &str, field: &str) {

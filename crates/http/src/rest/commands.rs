@@ -3,8 +3,9 @@
 use crate::guard::Access;
 use crate::rest::body::{essence, read, read_unchecked};
 use crate::rest::call::{Body, Call, JsonResponse};
+use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::queries::is_query;
-use crate::rest::{READ_ONLY, Rest, param, respond, unavailable};
+use crate::rest::{READ_ONLY, Rest, param, respond, secrets, unavailable};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
@@ -22,6 +23,7 @@ pub async fn run(
     request: Request,
 ) -> Response {
     let cmd = param(&params, "cmd").to_owned();
+    let key = IdempotencyKey::read(&cmd, request.headers());
     let content_type = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let is_packed = content_type.is_some_and(|value| essence(value).eq_ignore_ascii_case(MESSAGEPACK));
     let read =
@@ -30,7 +32,10 @@ pub async fn run(
         Ok(read) => read,
         Err(response) => return *response,
     };
-    let call = Call::new(&cmd).copy_all(&body);
+    let call = match key {
+        Ok(key) => key.apply(Call::new(&cmd).copy_all(&body)),
+        Err(text) => return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text)),
+    };
     if access == Access::ReadOnly && !is_query(&cmd, &call) {
         return respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY));
     }
@@ -38,9 +43,12 @@ pub async fn run(
         let text = "To pull jobs, use POST /queues/:queue/jobs/pull or /pull-batch";
         return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(text));
     }
-    let response = match is_packed {
+    let response = match is_packed && !secrets::must_redact(access, &cmd) {
         true => call.run_packed(&rest.broker).await.map(|body| ([(CONTENT_TYPE, MESSAGEPACK)], body).into_response()),
-        false => call.run(&rest.broker).await.map(|response| respond(StatusCode::OK, &response)),
+        false => {
+            let response = call.run(&rest.broker).await;
+            response.map(|response| respond(StatusCode::OK, &secrets::response_for(access, &cmd, response)))
+        }
     };
     response.unwrap_or_else(|error| unavailable(&error.to_string()))
 }

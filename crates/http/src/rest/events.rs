@@ -4,8 +4,10 @@
 //! receives what it missed. A stream that falls too far behind is closed. Queue counts follow each job event, and metrics are
 //! sent every few seconds.
 
+use crate::guard::Access;
 use crate::rest::call::JsonResponse;
-use crate::rest::{Rest, respond};
+use crate::rest::{Rest, respond, secrets};
+use axum::Extension;
 use axum::extract::{RawPathParams, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::sse::{Event, KeepAlive, Sse};
@@ -16,6 +18,7 @@ use onceover_broker::observe::event_feed::{FeedItem, Stream};
 use onceover_broker::observe::event_json::{Item, item};
 use onceover_broker::observe::monitor;
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -68,9 +71,15 @@ impl Frame {
         matches!((filter, &self.queue), (Some(filter), Some(queue)) if *filter != **queue)
     }
 
+    /// Returns the data as a client with this access may see it.
+    fn data_for(&self, access: Access) -> Cow<'_, str> {
+        let redacted = (access == Access::ReadOnly).then(|| secrets::event_data(self.name, &self.data)).flatten();
+        redacted.map_or(Cow::Borrowed(&self.data), Cow::Owned)
+    }
+
     /// Formats the event for a WebSocket that has sent `Subscribe`.
-    pub fn as_subscribed_event(&self) -> String {
-        let Frame { name, timestamp, data, .. } = self;
+    pub fn as_subscribed_event(&self, access: Access) -> String {
+        let (Frame { name, timestamp, .. }, data) = (self, self.data_for(access));
         format!(r#"{{"event":"{name}","ts":{timestamp},"data":{data}}}"#)
     }
 
@@ -255,6 +264,7 @@ impl Hub {
 
 /// One client's stream.
 struct Subscriber {
+    access: Access,
     /// `None` means all queues.
     queue: Option<String>,
     first: bool,
@@ -277,29 +287,36 @@ impl Subscriber {
                 None => self.live.recv().await.ok()?,
             };
             if !frame.is_of_another_queue(self.queue.as_deref()) {
-                return Some(Event::default().id(frame.id.to_string()).event(frame.name).data(&frame.data));
+                return Some(
+                    Event::default().id(frame.id.to_string()).event(frame.name).data(frame.data_for(self.access)),
+                );
             }
         }
     }
 }
 
-pub async fn all(State(rest): State<Arc<Rest>>, headers: HeaderMap) -> Response {
-    open(&rest, None, &headers)
+pub async fn all(State(rest): State<Arc<Rest>>, Extension(access): Extension<Access>, headers: HeaderMap) -> Response {
+    open(&rest, None, access, &headers)
 }
 
 /// Streams all events except the job events of other queues.
-pub async fn for_queue(State(rest): State<Arc<Rest>>, params: RawPathParams, headers: HeaderMap) -> Response {
+pub async fn for_queue(
+    State(rest): State<Arc<Rest>>,
+    Extension(access): Extension<Access>,
+    params: RawPathParams,
+    headers: HeaderMap,
+) -> Response {
     let queue = params.iter().find(|(name, _)| *name == "queue").map(|(_, queue)| queue.to_owned());
-    open(&rest, queue, &headers)
+    open(&rest, queue, access, &headers)
 }
 
-fn open(rest: &Rest, queue: Option<String>, headers: &HeaderMap) -> Response {
+fn open(rest: &Rest, queue: Option<String>, access: Access, headers: &HeaderMap) -> Response {
     let Some(stream) = rest.broker.event_feed().stream(STREAMS_MAX) else {
         return respond(StatusCode::SERVICE_UNAVAILABLE, &JsonResponse::error("Too many event streams (max 1000)"));
     };
     let last_id = headers.get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
     let (missed, live) = rest.hub.listen(last_id);
-    let subscriber = Subscriber { queue, first: true, missed, live, stream };
+    let subscriber = Subscriber { queue, access, first: true, missed, live, stream };
     let events = stream::unfold(subscriber, |mut subscriber| async move {
         subscriber.next().await.map(|event| (Ok::<_, Infallible>(event), subscriber))
     });

@@ -7,6 +7,7 @@
 
 use crate::rest::body::{Parse, essence, read_unchecked};
 use crate::rest::call::{Body, Call, JsonResponse};
+use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::routes::query;
 use crate::rest::{Rest, param, respond, unavailable};
 use axum::extract::{RawPathParams, Request, State};
@@ -38,6 +39,7 @@ pub async fn add(State(rest): State<Arc<Rest>>, params: RawPathParams, request: 
                     token from AUTH_TOKENS in the URL, as ?token=TOKEN.";
         return respond(StatusCode::UNSUPPORTED_MEDIA_TYPE, &JsonResponse::error(text));
     };
+    let key = IdempotencyKey::read("PUSH", request.headers());
     let (uri, body, _permit) = match read_unchecked(&rest, request, parse).await {
         Ok(read) => read,
         Err(response) => return *response,
@@ -51,6 +53,10 @@ pub async fn add(State(rest): State<Arc<Rest>>, params: RawPathParams, request: 
     // Without an explicit name, the add would take `name` from its payload.
     let name = query(&uri).find(|(name, _)| name == "name").map_or_else(|| "default".to_owned(), |(_, value)| value);
     let call = Call::new("PUSH").text("queue", param(&params, "queue")).text("name", &name).nest(&body, "data");
+    let call = match key {
+        Ok(key) => key.apply(call),
+        Err(text) => return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text)),
+    };
     let ignored: BTreeSet<String> =
         query(&uri).map(|(name, _)| name).filter(|name| !QUERY.contains(&&**name)).collect();
     match call.run(&rest.broker).await {

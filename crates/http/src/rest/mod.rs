@@ -1,8 +1,8 @@
 //! The HTTP API, compatible with bunqueue's and served on the web UI's port (docs/http.md, "Access").
 //!
 //! It authenticates like the TCP port: if the broker has tokens, a request needs one of them or a web UI token. Web UI sessions
-//! are not accepted. Health checks need no token, but remote callers without one get only the status. `GET` never changes
-//! anything, so pulling jobs requires `POST`. Other origins are rejected unless CORS allows them.
+//! are not accepted. Health checks need no token, but remote callers without one get only the status. `GET` changes
+//! nothing, except in `pull`. Other origins are rejected unless CORS allows them.
 //!
 //! Routes that map to one command are listed in `routes`, all others in `views`.
 
@@ -10,12 +10,16 @@ pub mod body;
 mod call;
 mod commands;
 pub mod cors;
+mod deduplication;
 pub mod events;
+mod idempotency;
 mod ingest;
 mod openapi;
+mod pull;
 mod queries;
 mod remarks;
 pub mod routes;
+mod secrets;
 mod views;
 mod websocket;
 
@@ -25,11 +29,13 @@ use crate::remote_access::RemoteAccess;
 use crate::rest::body::read_json;
 use crate::rest::call::{Body, JsonResponse};
 use crate::rest::events::Hub;
+use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::VIEWS;
 use crate::server::HttpConfig;
 use axum::Router;
 use axum::body::Body as HttpBody;
+use axum::extract::rejection::RawPathParamsRejection;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::{
     ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_MAX_AGE,
@@ -38,7 +44,7 @@ use axum::http::header::{
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodFilter, get, on};
+use axum::routing::{MethodFilter, on};
 use onceover_broker::BrokerHandle;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -96,7 +102,7 @@ impl Rest {
 }
 
 pub fn router(rest: Arc<Rest>) -> Router {
-    let mut router = Router::new().route("/queues/{queue}/jobs", get(views::reject_get_pull));
+    let mut router = Router::new();
     for view in VIEWS {
         router = router.route(view.path, (view.handler)());
     }
@@ -109,6 +115,7 @@ pub fn router(rest: Arc<Rest>) -> Router {
         .method_not_allowed_fallback(|| async {
             respond(StatusCode::METHOD_NOT_ALLOWED, &JsonResponse::error("Method not allowed"))
         })
+        .route_layer(middleware::from_fn(check_path))
         .layer(middleware::from_fn_with_state(Arc::clone(&rest), guarded))
         .with_state(rest)
 }
@@ -169,10 +176,18 @@ async fn guarded(State(rest): State<Arc<Rest>>, mut request: Request, next: Next
     response
 }
 
+/// Reports a path parameter that is not UTF-8 as JSON. The handlers' extractors would report it as plain text.
+async fn check_path(params: Result<RawPathParams, RawPathParamsRejection>, request: Request, next: Next) -> Response {
+    match params {
+        Ok(_) => next.run(request).await,
+        Err(error) => respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&error.body_text())),
+    }
+}
+
 fn preflight() -> Response {
     let headers = [
         (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, DELETE, OPTIONS"),
-        (ACCESS_CONTROL_ALLOW_HEADERS, "Content-Type, Authorization, Last-Event-ID"),
+        (ACCESS_CONTROL_ALLOW_HEADERS, "Content-Type, Authorization, Idempotency-Key, Last-Event-ID"),
         (ACCESS_CONTROL_MAX_AGE, "86400"),
     ];
     (StatusCode::NO_CONTENT, headers).into_response()
@@ -185,19 +200,22 @@ async fn run(
     params: RawPathParams,
     request: Request,
 ) -> Response {
+    let access = request.extensions().get().copied().unwrap_or(Access::ReadOnly);
+    let key = IdempotencyKey::read(route.cmd, request.headers());
     // An add that is not an object gets a more specific error from `routes::check`.
     let parse = if route.with == With::Add { Body::parse_any } else { Body::parse };
     let (uri, body, _permit) = match read_json(&rest, request, parse).await {
         Ok(read) => read,
         Err(response) => return *response,
     };
-    if let Err(text) = routes::check(route, &body) {
-        return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text));
-    }
+    let key = match routes::check(route, &body).and(key) {
+        Ok(key) => key,
+        Err(text) => return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text)),
+    };
     let params: Vec<(&str, &str)> = params.iter().collect();
-    let call = routes::call(route, &params, &uri, &body);
+    let call = key.apply(routes::call(route, &params, &uri, &body));
     match call.run(&rest.broker).await {
-        Ok(response) if response.ok => respond(StatusCode::OK, &response),
+        Ok(response) if response.ok => respond(StatusCode::OK, &secrets::response_for(access, route.cmd, response)),
         Ok(response) => respond(StatusCode::from_u16(route.error_status).unwrap_or(StatusCode::BAD_REQUEST), &response),
         Err(error) => unavailable(&error.to_string()),
     }

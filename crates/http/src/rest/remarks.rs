@@ -1,11 +1,9 @@
 //! Warnings about a JSON request that are added to its response: unknown fields and rounded numbers (docs/http.md).
 
-use onceover_inspect::compose::unknown_fields::{as_map, ignored_in_dedup, unknown_names};
-use onceover_wire::decode::{is_push_field, is_rule_field};
 use onceover_wire::long_integer::for_each_rounded;
 use onceover_wire::msgpack::{Map, Raw, Value};
+use onceover_wire::schema::{fields_of, unknown_options};
 use serde_json::Value as Json;
-use std::collections::BTreeSet;
 
 /// Maximum number of fields listed under `rounded`.
 const ROUNDED_FIELDS_MAX: usize = 100;
@@ -40,34 +38,30 @@ fn is_in_payload(path: &str) -> bool {
     matches!(field, Some("data" | "result" | "results"))
 }
 
-fn ignored(command: Map<'_>) -> BTreeSet<String> {
-    match command.get("cmd").map(Raw::value) {
-        Some(Value::Str(b"PUSH")) => unknown_names(command, is_push_field).chain(ignored_in_dedup(command)).collect(),
-        Some(Value::Str(b"PUSHB")) => {
-            let in_batch = unknown_names(command, |name| matches!(name, "cmd" | "reqId" | "queue" | "jobs"));
-            let in_adds =
-                jobs(command).flat_map(|(_, add)| unknown_names(add, is_batch_field).chain(ignored_in_dedup(add)));
-            in_batch.chain(in_adds).collect()
-        }
-        Some(Value::Str(b"Cron")) => ignored_in_dedup(command).into_iter().collect(),
-        Some(Value::Str(b"SetDeduplicationRule")) => unknown_names(command, is_rule_field).collect(),
-        _ => BTreeSet::new(),
-    }
+/// Lists the unknown fields of the commands that have job options or set a rule.
+fn ignored(command: Map<'_>) -> Vec<String> {
+    let name = command.get("cmd").map(Raw::value);
+    let mut checked = ["PUSH", "PUSHB", "PUSHF", "Cron", "SetDeduplicationRule"].into_iter();
+    let checked = checked.find(|checked| name == Some(Value::Str(checked.as_bytes())));
+    checked.map(|name| unknown_options(name, command)).unwrap_or_default()
+}
+
+pub fn as_map(value: Raw<'_>) -> Option<Map<'_>> {
+    if let Value::Map(map) = value.value() { Some(map) } else { None }
 }
 
 /// Returns whether an add looks like a bare payload, which would create a job without data: it has no `data`, and most of its
 /// fields are unknown. A few known ones prove nothing, since many events have a `name` or a `timestamp`.
 pub fn is_bare_payload(add: Map<'_>) -> bool {
-    add.get("data").is_none()
-        && 2 * unknown_names(add, |name| name == "attempts" || is_batch_field(name)).count() > add.len()
+    let is_known = |name: &[u8]| {
+        let mut options = fields_of("PUSH").unwrap_or_default().iter().map(|field| field.name);
+        options.any(|option| option.as_bytes() == name) || matches!(name, b"attempts" | b"customId" | b"cmd" | b"reqId")
+    };
+    add.get("data").is_none() && 2 * add.iter().filter(|(name, _)| !is_known(name)).count() > add.len()
 }
 
 /// Returns the adds of a batch with their positions.
 pub fn jobs(batch: Map<'_>) -> impl Iterator<Item = (usize, Map<'_>)> {
     let list = batch.get("jobs").and_then(|jobs| if let Value::Array(list) = jobs.value() { Some(list) } else { None });
     list.into_iter().flat_map(|list| list.iter()).enumerate().filter_map(|(at, add)| Some((at, as_map(add)?)))
-}
-
-fn is_batch_field(name: &str) -> bool {
-    name == "customId" || is_push_field(name)
 }

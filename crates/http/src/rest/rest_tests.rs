@@ -104,10 +104,10 @@ async fn allows_only_listed_origins() {
 #[tokio::test]
 async fn get_and_read_only_mode_change_nothing() {
     let fixture = open_fixture();
-    assert_eq!(fixture.status(to("GET", "/queues/q/jobs")).await, 405);
     assert_eq!(fixture.status(to("GET", "/queues/q/pause")).await, 405);
     let read_only = super::rest_tests::fixture(&[], Cors::Any, true);
     assert_eq!(read_only.status(to("POST", "/queues/q/pause")).await, 403);
+    assert_eq!(read_only.status(to("GET", "/queues/q/jobs")).await, 403);
     assert_eq!(read_only.status(to("GET", "/queues")).await, 200);
 }
 

@@ -6,6 +6,7 @@
 use crate::rest::call::{Body, Call};
 use With::{Add, Batch, Clean, Concurrency, Config, ListQuery, Nothing, NumbersQuery, Rule, Schedule};
 use axum::http::Uri;
+use onceover_wire::schema::{Kind, fields_of};
 use serde_json::{Value, json};
 
 pub struct Route {
@@ -138,8 +139,8 @@ pub fn call(route: &Route, params: &[(&str, &str)], uri: &Uri, body: &Body) -> C
         Concurrency => call.copy(body, &["limit"]).copy_as(body, "concurrency", "limit"),
         Config if body.has("config") => call.copy(body, &["config"]),
         Config => call.nest(body, "config"),
-        ListQuery => list_query(call, uri),
-        NumbersQuery => numbers(call, uri, &["start", "end"]),
+        ListQuery => list_query(route.cmd, uri),
+        NumbersQuery => typed_query(route.cmd, uri, &["start", "end"]),
     };
     params.iter().fold(call, |call, (name, value)| call.text(name, value))
 }
@@ -162,22 +163,25 @@ pub fn check(route: &Route, body: &Body) -> Result<(), String> {
 }
 
 /// Adds `limit`, `offset` and the states, from any number of comma-separated `state`, `status` or `states` parameters.
-fn list_query(call: Call, uri: &Uri) -> Call {
+fn list_query(cmd: &str, uri: &Uri) -> Call {
     let states: Vec<Value> = query(uri)
         .filter(|(name, _)| matches!(name.as_str(), "state" | "status" | "states"))
         .flat_map(|(_, value)| value.split(',').map(|state| json!(state.trim())).collect::<Vec<_>>())
         .filter(|state| *state != "")
         .collect();
-    let call = numbers(call, uri, &["limit", "offset"]);
+    let call = typed_query(cmd, uri, &["limit", "offset"]);
     if states.is_empty() { call } else { call.json("state", &Value::Array(states)) }
 }
 
-/// Adds numeric query parameters. Other values are passed on as text, so that the command reports them.
-fn numbers(call: Call, uri: &Uri, names: &[&str]) -> Call {
-    query(uri).filter(|(name, _)| names.contains(&name.as_str())).fold(call, |call, (name, value)| {
+/// Builds a command from the named query parameters. A value that should be a number but is not is passed on as text, so that the
+/// command reports it.
+pub fn typed_query(cmd: &str, uri: &Uri, names: &[&str]) -> Call {
+    let fields = fields_of(cmd).unwrap_or_default();
+    query(uri).filter(|(name, _)| names.contains(&name.as_str())).fold(Call::new(cmd), |call, (name, value)| {
+        let is_number = fields.iter().any(|field| field.name == name && matches!(field.kind, Kind::Number(_)));
         match value.parse::<i64>() {
-            Ok(number) => call.json(&name, &json!(number)),
-            Err(_) => call.text(&name, &value),
+            Ok(number) if is_number => call.json(&name, &json!(number)),
+            Ok(_) | Err(_) => call.text(&name, &value),
         }
     })
 }

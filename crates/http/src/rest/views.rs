@@ -2,36 +2,32 @@
 //! "Routes").
 
 use crate::listener::Connection;
-use crate::rest::body::read;
-use crate::rest::call::{Body, Call, JsonResponse};
+use crate::rest::call::{Call, JsonResponse};
 use crate::rest::routes::{number, query};
-use crate::rest::{Rest, commands, events, ingest, openapi, param, respond, unavailable, websocket};
+use crate::rest::{
+    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, unavailable, websocket,
+};
 use axum::Extension;
-use axum::extract::{RawPathParams, Request, State};
-use axum::http::header::{ACCEPT, ALLOW, CONTENT_TYPE};
+use axum::extract::{RawPathParams, State};
+use axum::http::header::{ACCEPT, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{MethodRouter, get, post};
+use axum::routing::{MethodRouter, delete, get, post};
 use onceover_broker::CoreView;
 use onceover_broker::observe::{monitor, prometheus};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::time::{Instant, sleep};
 
 type Shared = State<Arc<Rest>>;
 
 /// The media type of Prometheus's text format.
 const PROMETHEUS_MEDIA_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
-/// How often a long poll checks for jobs.
-const PULL_INTERVAL: Duration = Duration::from_millis(100);
-const PULL_TIMEOUT_MAX: Duration = Duration::from_secs(60);
 /// The default and maximum page size for dead letters.
 const DEAD_LETTERS_DEFAULT: usize = 100;
 const DEAD_LETTERS_MAX: usize = 1_000;
 
 pub struct View {
-    /// GET or POST.
+    /// GET, POST or DELETE.
     pub method: &'static str,
     /// The path, with parameters in braces.
     pub path: &'static str,
@@ -52,6 +48,7 @@ const fn post_view(path: &'static str, about: &'static str, handler: Handler) ->
     View { method: "POST", path, query: &[], about, handler }
 }
 
+pub const KEY_PATH: &str = "/queues/{queue}/deduplication-keys/{key}";
 const PAGE: &[&str] = &["limit", "offset"];
 
 #[rustfmt::skip]
@@ -74,8 +71,15 @@ pub const VIEWS: &[View] = &[
     get_view("/queues/{queue}/dlq", PAGE, "A page of dead letters and the total count", || get(dead_letters)),
     get_view("/queues/{queue}/dlq/stats", &[], "Dead letter counts by failure reason", || get(dead_letter_stats)),
     View { query: ingest::QUERY, ..post_view(ingest::PATH, "Adds a job with the request body as its payload, for incoming webhooks", || post(ingest::add)) },
-    post_view("/queues/{queue}/jobs/pull", "Runs `PULL`. The maximum `timeout` is 60,000ms", || post(pull)),
-    post_view("/queues/{queue}/jobs/pull-batch", "Runs `PULLB`. The maximum `timeout` is 60,000ms", || post(pull_batch)),
+    get_view("/queues/{queue}/jobs", pull::QUERY, "Pulls a job, for bunqueue's HTTP workers. Requires write permission", || get(pull::with_get)),
+    get_view("/deduplication-keys", dedup::KEYS_QUERY, "A page of the held keys, in the order in which they were taken", || get(dedup::list_keys)),
+    get_view("/queues/{queue}/deduplication-keys", &["after", "offset", "limit"], "A page of one queue's keys", || get(dedup::list_keys)),
+    get_view(KEY_PATH, &[], "One key and its owner, or 404 if the key is free", || get(dedup::get_key)),
+    View { method: "DELETE", ..get_view(KEY_PATH, dedup::RELEASE_QUERY, "Releases a key. With `owner`, returns 409 if another job holds it", || delete(dedup::release_key)) },
+    get_view("/adds", dedup::ADDS_QUERY, "A page of the add log, with each decision and its explanation", || get(dedup::list_adds)),
+    post_view("/adds/{seq}/replay", "Sends a logged add again with the same payload and options", || post(dedup::replay)),
+    post_view("/queues/{queue}/jobs/pull", "Runs `PULL`. The maximum `timeout` is 60,000ms", || post(pull::one)),
+    post_view("/queues/{queue}/jobs/pull-batch", "Runs `PULLB`. The maximum `timeout` is 60,000ms", || post(pull::batch)),
     post_view("/commands/{cmd}", "Runs any command except `PULL` and `PULLB`, with its fields in the body", || post(commands::run)),
     get_view("/events", &[], "Server-sent events", || get(events::all)),
     get_view("/events/queues/{queue}", &[], "Server-sent events, excluding job events from other queues", || get(events::for_queue)),
@@ -125,7 +129,11 @@ async fn ready(State(rest): Shared, connection: Option<Extension<Connection>>, h
 }
 
 async fn prometheus(State(rest): Shared) -> Response {
-    match rest.broker.view(prometheus::text).await {
+    let text = |core: &CoreView<'_>| {
+        let stuck = onceover_inspect::stuck_keys(core);
+        prometheus::text(core) + &prometheus::stuck_keys(core, |queue| stuck.get(&queue.id).copied().unwrap_or(0))
+    };
+    match rest.broker.view(text).await {
         Ok(text) => ([(CONTENT_TYPE, PROMETHEUS_MEDIA_TYPE)], text).into_response(),
         Err(error) => unavailable(&error.to_string()),
     }
@@ -243,52 +251,4 @@ async fn unwrapped(rest: &Rest, call: &Call, error_status: StatusCode, body: fn(
         Ok(response) => respond(error_status, &response),
         Err(error) => unavailable(&error.to_string()),
     }
-}
-
-async fn pull(State(rest): Shared, params: RawPathParams, request: Request) -> Response {
-    long_poll(&rest, "PULL", params, request, |json| json["job"].is_null()).await
-}
-
-/// Rejects the `GET` request with which bunqueue pulls a job.
-pub async fn reject_get_pull() -> Response {
-    let text = "GET cannot pull a job, because pulling changes its state. Use POST /queues/:queue/jobs/pull";
-    ([(ALLOW, "POST")], respond(StatusCode::METHOD_NOT_ALLOWED, &JsonResponse::error(text))).into_response()
-}
-
-async fn pull_batch(State(rest): Shared, params: RawPathParams, request: Request) -> Response {
-    long_poll(&rest, "PULLB", params, request, |json| json["jobs"].as_array().is_some_and(Vec::is_empty)).await
-}
-
-/// Polls until there are jobs or the timeout expires. The pull is never parked in the core, so no job is handed to a client
-/// that has disconnected while waiting.
-async fn long_poll(
-    rest: &Rest,
-    cmd: &str,
-    params: RawPathParams,
-    request: Request,
-    is_empty: fn(&Value) -> bool,
-) -> Response {
-    let (_, body, _permit) = match read(rest, request).await {
-        Ok(read) => read,
-        Err(response) => return *response,
-    };
-    let timeout = body.number("timeout").unwrap_or(0.0).max(0.0);
-    let deadline = Instant::now() + Duration::from_millis(timeout as u64).min(PULL_TIMEOUT_MAX);
-    // An invalid timeout is passed on, so that the command reports it.
-    let call = Call::new(cmd).copy_all(&body).text("queue", param(&params, "queue"));
-    let poll = if has_valid_timeout(&body) { call.json("timeout", &json!(0)) } else { call };
-    loop {
-        let response = match poll.run(&rest.broker).await {
-            Ok(response) => response,
-            Err(error) => return unavailable(&error.to_string()),
-        };
-        if !response.ok || Instant::now() >= deadline || !is_empty(&response.to_value()) {
-            return respond(StatusCode::OK, &response);
-        }
-        sleep(PULL_INTERVAL).await;
-    }
-}
-
-fn has_valid_timeout(body: &Body) -> bool {
-    !body.has("timeout") || body.number("timeout").is_some_and(|timeout| (0.0..=60_000.0).contains(&timeout))
 }

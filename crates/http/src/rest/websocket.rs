@@ -10,7 +10,7 @@ use crate::rest::events::Frame;
 use crate::rest::{READ_ONLY, Rest, respond};
 use axum::Extension;
 use axum::extract::ws::rejection::WebSocketUpgradeRejection;
-use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
+use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
 use axum::extract::{RawPathParams, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -25,7 +25,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, ReadHalf, WriteHalf};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
-use tokio::time::{interval, timeout};
+use tokio::time::{interval, sleep, timeout};
 
 pub const SOCKETS_MAX: usize = 1_000;
 const MESSAGE_BYTES_MAX: usize = 1024 * 1024;
@@ -34,6 +34,9 @@ const RESPONSES_MAX: usize = 16;
 const PING_INTERVAL: Duration = Duration::from_secs(30);
 /// A client that sends nothing for this long, not even a pong, is disconnected.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// How long a client has to read the close frame. Closing a socket with unread data resets it, which can discard that frame.
+const CLOSE_DELAY: Duration = Duration::from_secs(2);
 
 /// All event names by group. A client can subscribe to one event, to a group or to `*`.
 const EVENTS: &[(&str, &str)] = &[
@@ -113,7 +116,7 @@ fn open(
         }
     };
     let (_, events) = rest.hub.listen(None);
-    let subscriber = Subscriber { events, queue, subscribed: None };
+    let subscriber = Subscriber { events, queue, access, subscribed: None };
     let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);
     upgrade.on_upgrade(move |socket| serve(socket, broker, subscriber, (connection, permit)))
 }
@@ -123,6 +126,8 @@ enum Outgoing {
     Text(String),
     Subscribe(Envelope),
     Unsubscribe(Envelope),
+    /// The client has sent a message that is too large.
+    TooLarge,
     /// The broker has closed the connection.
     End,
 }
@@ -161,12 +166,17 @@ async fn read(
     mut commands: Option<WriteHalf<DuplexStream>>,
     to: mpsc::Sender<Outgoing>,
 ) {
-    while let Ok(Some(Ok(message))) = timeout(IDLE_TIMEOUT, from.next()).await {
+    while let Ok(Some(message)) = timeout(IDLE_TIMEOUT, from.next()).await {
         let text = match message {
-            Message::Text(text) => text.into(),
-            Message::Binary(bytes) => bytes,
-            Message::Ping(_) | Message::Pong(_) => continue,
-            Message::Close(_) => return,
+            Ok(Message::Text(text)) => text.into(),
+            Ok(Message::Binary(bytes)) => bytes,
+            Ok(Message::Ping(_) | Message::Pong(_)) => continue,
+            // axum does not expose the kind of error.
+            Err(error) if error.to_string().contains("Message too long") => {
+                let _ = to.send(Outgoing::TooLarge).await;
+                return sleep(CLOSE_DELAY).await;
+            }
+            Ok(Message::Close(_)) | Err(_) => return,
         };
         let head = serde_json::from_slice::<Envelope>(&text).ok();
         let next = match (head, encode_frame(&text)) {
@@ -214,6 +224,11 @@ async fn write(mut to: SplitSink<WebSocket, Message>, mut next: mpsc::Receiver<O
                 Some(Outgoing::Text(text)) => Message::text(text),
                 Some(Outgoing::Subscribe(head)) => Message::text(subscriber.subscribe(head)),
                 Some(Outgoing::Unsubscribe(head)) => Message::text(subscriber.unsubscribe(head)),
+                Some(Outgoing::TooLarge) => {
+                    let reason = format!("The message is too large (max {} MiB)", MESSAGE_BYTES_MAX >> 20).into();
+                    let _ = to.send(Message::Close(Some(CloseFrame { code: close_code::SIZE, reason }))).await;
+                    return pending().await;
+                }
                 Some(Outgoing::End) | None => break,
             },
             event = subscriber.next() => match event {
@@ -232,6 +247,7 @@ async fn write(mut to: SplitSink<WebSocket, Message>, mut next: mpsc::Receiver<O
 
 /// A client's event subscriptions.
 struct Subscriber {
+    access: Access,
     events: broadcast::Receiver<Arc<Frame>>,
     /// Limits job events to this queue.
     queue: Option<String>,
@@ -266,7 +282,7 @@ impl Subscriber {
                 || pattern == frame.name
                 || pattern.strip_suffix(":*").is_some_and(|pattern| pattern == group)
         };
-        subscribed.iter().any(matches).then(|| frame.as_subscribed_event())
+        subscribed.iter().any(matches).then(|| frame.as_subscribed_event(self.access))
     }
 
     fn subscribe(&mut self, Envelope { req_id, events, .. }: Envelope) -> String {

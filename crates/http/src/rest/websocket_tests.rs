@@ -3,7 +3,12 @@
 use super::*;
 
 fn subscriber() -> Subscriber {
-    Subscriber { events: broadcast::Sender::new(1).subscribe(), queue: None, subscribed: None }
+    Subscriber {
+        events: broadcast::Sender::new(1).subscribe(),
+        queue: None,
+        access: Access::ReadWrite,
+        subscribed: None,
+    }
 }
 
 fn request(events: Value) -> Envelope {

@@ -7,7 +7,6 @@ use crate::query::core_access::{Outcome, broker_error, check_reply, done, read_c
 use crate::query::data::{can_replay, full_payload};
 use crate::text::decision::sentence;
 use crate::text::notes;
-use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{Answered, BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::deduplication_rule::as_sent;
@@ -15,18 +14,19 @@ use onceover_engine::model::job_spec::Add;
 
 /// Sends a logged add again, with the same options and payload.
 pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
-    let logged = read_core(broker, move |core| core.activity.get(seq).map(|entry| add_for_replay(core, entry))).await?;
-    let add = match logged {
-        None => Err((RefusalCode::Gone, format!("Add #{seq} is no longer in the add log."))),
-        Some(logged) => logged,
-    };
-    match add {
+    match read_core(broker, move |core| add_for_replay(core, seq)).await? {
         Ok(add) => push(broker, add, Some(seq)).await,
         Err((code, text)) => Ok(refused(code, text)),
     }
 }
 
-fn add_for_replay(core: &CoreView<'_>, entry: &AddEntry) -> Result<Add, (RefusalCode, String)> {
+/// Returns a logged add as its client sent it.
+///
+/// # Errors
+/// The add is not in the log, was invalid, or its payload was not kept.
+pub fn add_for_replay(core: &CoreView<'_>, seq: u64) -> Result<Add, (RefusalCode, String)> {
+    let missing = if seq > core.activity.newest_seq() { "does not exist" } else { "is no longer in the add log" };
+    let entry = core.activity.get(seq).ok_or_else(|| (RefusalCode::Gone, format!("Add #{seq} {missing}.")))?;
     let data = full_payload(core, entry);
     let status = can_replay(entry, data.is_some());
     match (entry.decided(), status.reason) {

@@ -19,8 +19,9 @@ enum Group {
     Connection(u64),
 }
 
-/// Lists clients, most recently connected first. Runs on the core thread.
-pub fn view(core: &CoreView<'_>) -> ClientsView {
+/// Lists clients, most recently connected first. Runs on the core thread. In read-only mode, raw bytes are left out,
+/// because they may contain a token.
+pub fn view(core: &CoreView<'_>, read_only: bool) -> ClientsView {
     let mut groups: BTreeMap<Group, Vec<&ConnInfo>> = BTreeMap::new();
     for conn in core.connections.iter() {
         groups.entry(group(conn)).or_default().push(conn);
@@ -32,7 +33,7 @@ pub fn view(core: &CoreView<'_>) -> ClientsView {
         revision: core.revision,
         now: core.now.0,
         processes,
-        problems: core.connections.problems().take(PROBLEMS_MAX).map(problem).collect(),
+        problems: core.connections.problems().take(PROBLEMS_MAX).map(|entry| problem(entry, read_only)).collect(),
     }
 }
 
@@ -122,15 +123,16 @@ fn worker(record: &WorkerRecord) -> WorkerRow {
     }
 }
 
-fn problem(entry: &ProblemEntry) -> ProtocolProblem {
-    let hex: Vec<String> = entry.problem.bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+fn problem(entry: &ProblemEntry, read_only: bool) -> ProtocolProblem {
+    let bytes = if read_only { &[][..] } else { &entry.problem.bytes };
+    let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     ProtocolProblem {
         at: entry.at.0,
         client: entry.client.label(),
         label: entry.problem.label.to_owned(),
         text: entry.problem.text.clone(),
         bytes_hex: hex.join(" "),
-        bytes_text: entry.problem.bytes.iter().map(|byte| printable(*byte)).collect(),
+        bytes_text: bytes.iter().map(|byte| printable(*byte)).collect(),
     }
 }
 

@@ -9,22 +9,25 @@ use onceover_engine::api::command::{Command, WebhookCommand};
 use onceover_engine::model::webhook::{WEBHOOKS_MAX, Webhook};
 use onceover_wire::decode;
 use onceover_wire::json::write_json;
+use onceover_wire::reach::origin;
 use onceover_wire::request::Request;
 use serde_json::json;
 use std::sync::Arc;
 
-pub async fn view(broker: &BrokerHandle) -> Result<WebhooksView, ApiError> {
-    let found = read_core(broker, |core| {
-        let rows = core.engine.webhooks().map(|hook| row(hook, core.engine.webhook_error(&hook.id))).collect();
+/// Lists the webhooks. In read-only mode, only the origin of each URL is shown.
+pub async fn view(broker: &BrokerHandle, read_only: bool) -> Result<WebhooksView, ApiError> {
+    let found = read_core(broker, move |core| {
+        let rows =
+            core.engine.webhooks().map(|hook| row(hook, core.engine.webhook_error(&hook.id), read_only)).collect();
         WebhooksView { revision: core.revision, most: WEBHOOKS_MAX as u64, rows }
     });
     found.await
 }
 
-fn row(hook: &Webhook, error: Option<&str>) -> WebhookRow {
+fn row(hook: &Webhook, error: Option<&str>, read_only: bool) -> WebhookRow {
     WebhookRow {
         id: hook.id.to_string(),
-        url: hook.url.to_string(),
+        url: if read_only { origin(&hook.url) } else { hook.url.to_string() },
         events: hook.events.iter().map(|event| event.as_str().to_owned()).collect(),
         queue: hook.queue.as_ref().map(|queue| queue.to_string()),
         signed: hook.secret.is_some(),

@@ -98,6 +98,11 @@ pub(crate) fn queue_metrics(core: &CoreView<'_>) -> Vec<QueueMetrics> {
     core.engine.queues().iter().map(to_metrics).collect()
 }
 
+/// Counts the stuck keys in each queue, as the alert does.
+pub fn stuck_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, u64> {
+    alerted_keys(core).into_iter().map(|(queue, keys)| (queue, keys.stuck)).collect()
+}
+
 #[derive(Clone, Copy, Default)]
 struct AlertedKeys {
     stuck: u64,

@@ -70,6 +70,9 @@ pub struct BackoffOptions {
     #[serde(default)]
     pub kind: Option<BackoffKind>,
     pub delay_ms: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub max_delay_ms: Option<u64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -67,7 +67,7 @@ fn dry_run_predicts_the_decision_without_side_effects() {
     assert_eq!((&row["decision"], &row["facts"][0]["label"]), (&again["decision"], &again["facts"][0]["label"]));
     let invalid = [
         (json!({ "queue": "" }), "queue", "Queue name is required"),
-        (json!({ "attempts": 0 }), "maxAttempts", "maxAttempts must be at least 1"),
+        (json!({ "priority": i32::MIN }), "priority", "priority must be at least -2147483647"),
         (
             json!({ "dedupId": "", "extend": true }),
             "dedup.key",
@@ -105,7 +105,7 @@ fn command_text_is_parsed_or_rejected() {
         ("{\"cmd\": \"PUSH\"}", "Queue name is required"),
         ("{\"queue\": \"q\"}", "cmd must be \"PUSH\""),
         ("{\"cmd\": \"PULL\", \"queue\": \"q\"}", "cmd must be \"PUSH\""),
-        ("{\"cmd\": \"PUSH\", \"queue\": \"q\", \"priority\": 1.5}", "priority must be an integer"),
+        ("{\"cmd\": \"PUSH\", \"queue\": \"q\", \"priority\": true}", "priority must be a number"),
         ("[]", "The command must be an object."),
         ("{", "This is not valid JSON: EOF while parsing an object at line 1 column 1"),
     ];
@@ -165,8 +165,8 @@ fn a_thousand_adds_over_sixteen_connections_make_one_job() {
     };
     assert_eq!(options(&replayed), options(&first));
     assert_eq!(&*logged_payload(&bench, 1), &*logged_payload(&bench, 2));
-    let bad = bench.call(run(1, 1, json!({ "attempts": 0 })));
-    assert_eq!((&bad["ok"], &bad["message"]), (&json!(false), &json!("maxAttempts must be at least 1")));
+    let bad = bench.call(run(1, 1, json!({ "priority": i32::MIN })));
+    assert_eq!((&bad["ok"], &bad["message"]), (&json!(false), &json!("priority must be at least -2147483647")));
     for (request, text) in [
         (run(0, 1, json!({})), "times: must be between 1 and 1000"),
         (run(1, 17, json!({})), "connections: must be between 1 and 16"),

@@ -3,7 +3,7 @@
 use crate::api::new_add::{BackoffKind, BackoffOptions, NewAdd, RepeatOptions};
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::ids::JobId;
-use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, RareOptions, Repeat};
+use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, RareOptions, Repeat, series_key};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 
@@ -27,8 +27,11 @@ pub fn options(add: &Add) -> NewAdd {
         remove_on_fail: spec.remove_on_fail,
         ..NewAdd::default()
     };
-    // A key that came from a rule is omitted, because the rule derives it again.
-    if let Some(key) = add.dedup_key.as_deref().filter(|key| !is_key_of_rule(key)) {
+    // A key that came from a rule or a series is omitted, because it is derived again.
+    let series = spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref()?.job_id.as_deref()).map(series_key);
+    let is_derived =
+        |key: &str| is_key_of_rule(key) || (series.as_deref() == Some(key) && spec.dedup == DedupRequest::default());
+    if let Some(key) = add.dedup_key.as_deref().filter(|key| !is_derived(key)) {
         copy_dedup(&mut draft, key, &spec.dedup);
     }
     if let Some(source) = &spec.rare {
@@ -73,7 +76,11 @@ fn copy_rare_options(draft: &mut NewAdd, source: &RareOptions) {
 
 fn backoff(source: Backoff) -> BackoffOptions {
     let kind = if source.fixed { BackoffKind::Fixed } else { BackoffKind::Exponential };
-    BackoffOptions { kind: source.as_object.then_some(kind), delay_ms: millis(source.delay) }
+    BackoffOptions {
+        kind: source.as_object.then_some(kind),
+        delay_ms: millis(source.delay),
+        max_delay_ms: source.max_delay.map(millis),
+    }
 }
 
 fn repeat(source: &Repeat) -> RepeatOptions {

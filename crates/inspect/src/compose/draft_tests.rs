@@ -27,7 +27,7 @@ fn random_backoff(rng: &mut Rng) -> Backoff {
     if rng.flip() {
         Backoff { delay, ..Backoff::default() }
     } else {
-        Backoff { delay, fixed: rng.flip(), as_object: true }
+        Backoff { delay, fixed: rng.flip(), as_object: true, max_delay: rng.flip().then_some(delay) }
     }
 }
 

@@ -3,7 +3,6 @@
 
 use crate::api::request::NewAdd;
 use crate::api::view::{Chip, DryRun, Fact};
-use crate::compose::send::OPTIONS;
 use crate::query;
 use crate::text::decision;
 use crate::text::words::{self, plural, short_id};
@@ -93,7 +92,7 @@ fn rejected_field(message: &str) -> Option<String> {
     }
     let first = message.split([' ', ':', '[']).next().unwrap_or_default();
     let option = first.split('.').next().unwrap_or_default();
-    OPTIONS.contains(&option).then(|| first.to_owned())
+    onceover_wire::schema::fields_of("PUSH")?.iter().any(|field| field.name == option).then(|| first.to_owned())
 }
 
 /// Lists notes on options that have no effect in combination with others.

@@ -4,11 +4,9 @@ pub(crate) mod draft;
 mod dry_run;
 pub(crate) mod runs;
 pub(crate) mod send;
-pub mod unknown_fields;
 
 use crate::api::new_add::NewAdd;
 use crate::api::view::{ApiError, DraftView, DryRun, ParsedAdd, Text};
-use crate::compose::send::OPTIONS;
 use crate::payload;
 use crate::query::core_access::{add_not_found, not_found, read_core};
 use crate::query::data::{can_replay, full_payload};
@@ -89,10 +87,7 @@ pub fn parse_command(text: &str, origin: Option<u64>) -> ParsedAdd {
     let Ok(Value::Map(fields)) = Raw::parse(&command).map(Raw::value) else {
         return ParsedAdd { error: Some("The command must be an object.".to_owned()), ..base };
     };
-    let names = fields.iter().map(|(name, _)| String::from_utf8_lossy(&name).into_owned());
-    let mut ignored: Vec<String> =
-        names.filter(|name| name != "deduplication" && !OPTIONS.contains(&name.as_str())).collect();
-    ignored.extend(unknown_fields::ignored_in_dedup(fields));
+    let ignored = onceover_wire::schema::unknown_options("PUSH", fields);
     let decoded = match decode(&command).result {
         Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
         Ok(_) => Err("cmd must be \"PUSH\"".to_owned()),

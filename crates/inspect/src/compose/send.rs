@@ -9,48 +9,6 @@ use onceover_wire::decode;
 use onceover_wire::msgpack::write::MapWriter;
 use onceover_wire::request::Request;
 
-/// Every field that an add can have on the wire.
-pub const OPTIONS: [&str; 38] = [
-    "cmd",
-    "queue",
-    "name",
-    "data",
-    "jobId",
-    "uniqueKey",
-    "dedup",
-    "delay",
-    "maxAttempts",
-    "priority",
-    "backoff",
-    "timeout",
-    "ttl",
-    "stallTimeout",
-    "repeat",
-    "timestamp",
-    "lifo",
-    "durable",
-    "removeOnComplete",
-    "removeOnFail",
-    "stackTraceLimit",
-    "keepLogs",
-    "sizeLimit",
-    "dependsOn",
-    "parentId",
-    "childrenIds",
-    "groupId",
-    "groupMaxSize",
-    "tags",
-    "debounceId",
-    "debounceTtl",
-    "failParentOnFailure",
-    "removeDependencyOnFailure",
-    "continueParentOnFailure",
-    "ignoreDependencyOnFailure",
-    "reqId",
-    "protocolVersion",
-    "customId",
-];
-
 /// Converts a draft and its MessagePack payload to an engine add. The error is the message that a client would receive.
 pub fn add(new: &NewAdd, data: Option<&[u8]>) -> Result<Add, String> {
     match decode(&frame(new, data)).result {
@@ -110,17 +68,18 @@ fn write_scheduling(map: &mut MapWriter<'_>, new: &NewAdd) {
     }
     match new.backoff {
         None => {}
-        Some(BackoffOptions { kind: None, delay_ms }) => put_u64(map, "backoff", Some(delay_ms)),
-        Some(BackoffOptions { kind: Some(kind), delay_ms }) => {
+        Some(BackoffOptions { kind: None, delay_ms, max_delay_ms: None }) => put_u64(map, "backoff", Some(delay_ms)),
+        Some(BackoffOptions { kind, delay_ms, max_delay_ms }) => {
             let mut map = map.map("backoff");
             map.str(
                 "type",
                 match kind {
-                    BackoffKind::Fixed => "fixed",
-                    BackoffKind::Exponential => "exponential",
+                    Some(BackoffKind::Fixed) => "fixed",
+                    Some(BackoffKind::Exponential) | None => "exponential",
                 },
             );
             put_u64(&mut map, "delay", Some(delay_ms));
+            put_u64(&mut map, "maxDelay", max_delay_ms);
         }
     }
     put_u64(map, "timeout", new.timeout_ms);

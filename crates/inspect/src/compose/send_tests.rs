@@ -25,7 +25,7 @@ fn options_reach_the_engine_add() {
         extend: true,
         priority: Some(-5),
         delay_ms: Some(10),
-        backoff: Some(BackoffOptions { kind: Some(BackoffKind::Fixed), delay_ms: 5 }),
+        backoff: Some(BackoffOptions { kind: Some(BackoffKind::Fixed), delay_ms: 5, max_delay_ms: Some(9) }),
         ..minimal_add()
     };
     let add = add(&draft, Some(&parse("{\"n\": 9007199254740993}", None).unwrap())).unwrap();
@@ -33,7 +33,10 @@ fn options_reach_the_engine_add() {
     assert_eq!(add.dedup_key.as_deref(), Some("k"));
     assert_eq!((dedup.ttl, dedup.extend, dedup.replace), (Some(Millis(60_000)), true, false));
     assert_eq!((add.spec.priority, add.spec.delay), (-5, Millis(10)));
-    assert_eq!(add.spec.backoff, Backoff { delay: Millis(5), fixed: true, as_object: true });
+    assert_eq!(
+        add.spec.backoff,
+        Backoff { delay: Millis(5), fixed: true, as_object: true, max_delay: Some(Millis(9)) }
+    );
     assert_eq!(line(&add.data.unwrap(), 100), "{\"n\": 9007199254740993}");
 }
 
@@ -52,8 +55,7 @@ fn invalid_adds_are_rejected() {
     let table = [
         (NewAdd::default(), "Queue name is required"),
         (NewAdd { queue: "a b".to_owned(), ..minimal_add() }, "Queue name contains invalid characters"),
-        (NewAdd { priority: Some(1_000_001), ..minimal_add() }, "priority must be at most 1000000"),
-        (NewAdd { attempts: Some(0), ..minimal_add() }, "maxAttempts must be at least 1"),
+        (NewAdd { priority: Some(i32::MIN), ..minimal_add() }, "priority must be at least -2147483647"),
         (NewAdd { extend: true, ..minimal_add() }, "Deduplication requires either hash: true or a custom key"),
     ];
     for (draft, text) in table {

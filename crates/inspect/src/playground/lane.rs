@@ -281,7 +281,7 @@ impl Lane {
             match output {
                 Output::Reply { reply, .. } => response = Some(reply),
                 Output::Event(event) => self.timeline.record_event(now, &event, &self.engine),
-                Output::RulesChanged => {}
+                Output::RuleChanged(_) => {}
             }
         }
         for add in internal_adds {
@@ -304,7 +304,7 @@ fn build_add(lane: &LaneSpec, queue: &str, key: &str, data: Payload) -> Add {
         dedup: if strategy.has_key() { dedup_request(lane) } else { DedupRequest::default() },
         delay: Millis(i64::from(lane.delay_ms)),
         max_attempts: MAX_ATTEMPTS,
-        backoff: Backoff { delay: Millis(BACKOFF_MS), fixed: true, as_object: true },
+        backoff: Backoff { delay: Millis(BACKOFF_MS), fixed: true, as_object: true, max_delay: None },
         ..JobSpec::new(queue, "job")
     };
     Add { spec: spec.into(), custom_id, dedup_key, data: Some(data), notes: None }

@@ -14,6 +14,7 @@ use onceover_engine::model::ids::QueueId;
 use onceover_engine::model::job::{Delivery, Job, StoredState};
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
 use onceover_engine::model::limits::SWEEP_EVERY;
+use onceover_engine::model::limits::WORKER_STALE_AFTER;
 use onceover_engine::time::{Millis, Timestamp};
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -158,9 +159,10 @@ pub struct QueueState {
     pub has_worker: bool,
 }
 
-/// Returns whether the queue has an active job, a waiting pull or a registered worker.
+/// Returns whether the queue has an active job, a waiting or recent pull, or a registered worker.
 pub fn has_worker(core: &CoreView<'_>, queue: &QueueView) -> bool {
     queue.parked > 0
+        || queue.polled_at.is_some_and(|at| core.now.since(at) < WORKER_STALE_AFTER)
         || queue.counts.active > 0
         || core.engine.workers().any(|worker| worker.queues.contains(&queue.name))
 }

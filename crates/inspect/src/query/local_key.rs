@@ -25,6 +25,13 @@ pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> K
     }
 }
 
+/// Returns whether each of these keys, given as queue and key, is held and stuck.
+pub fn are_stuck(core: &CoreView<'_>, keys: &[(String, String)]) -> Vec<bool> {
+    let mut cache = BlockerCache::default();
+    let entries = keys.iter().map(|(queue, name)| core.engine.key(queue, name, core.now));
+    entries.map(|entry| entry.is_some_and(|entry| key(core, entry, &mut cache).stuck().is_some())).collect()
+}
+
 /// Describes the ID of an unfinished job.
 pub fn job_id(core: &CoreView<'_>, job: &Job, cache: &mut BlockerCache) -> Key {
     let owner = Owner {

@@ -1,4 +1,4 @@
-//! Sentences about an add's rounded numbers, and about a rule that was not applied to it.
+//! Sentences about an add's rounded numbers and unknown options, and about a rule that was not applied to it.
 
 use crate::api::view::Fact;
 use crate::text::words::{code, plural};
@@ -39,6 +39,13 @@ pub fn rounded(Rounded { field, sent, stored, count }: &Rounded) -> String {
     format!("{subject} was rounded from {sent} to {stored}{others}. {ROUNDING_ADVICE}")
 }
 
+/// Names the options that the broker ignored, if there are any.
+pub fn unknown_options(add: &Add) -> Option<String> {
+    let names: Vec<String> = add.unknown_options().iter().map(|name| code(name)).collect();
+    let noun = if names.len() == 1 { "option" } else { "options" };
+    (!names.is_empty()).then(|| format!("Ignored the unknown {noun} {}.", names.join(", ")))
+}
+
 /// Names a field at the start of a sentence. An empty path is the payload itself.
 pub fn field_or_payload(path: &str) -> String {
     if path.is_empty() { "The payload".to_owned() } else { code(path) }
@@ -46,6 +53,10 @@ pub fn field_or_payload(path: &str) -> String {
 
 /// Returns the warnings for the add's row.
 pub fn facts(add: &Add) -> impl Iterator<Item = Fact> {
-    let texts = [("rule not applied", rule_skipped(add)), ("number rounded", add.rounded().map(rounded))];
+    let texts = [
+        ("rule not applied", rule_skipped(add)),
+        ("number rounded", add.rounded().map(rounded)),
+        ("unknown option", unknown_options(add)),
+    ];
     texts.into_iter().filter_map(|(label, text)| Some(Fact { label: label.to_owned(), text: text?, warn: true }))
 }

@@ -58,7 +58,8 @@ fn backoff(backoff: Backoff) -> String {
         (false, _) => backoff.delay.0.to_string(),
         (true, fixed) => {
             let kind = if fixed { "fixed" } else { "exponential" };
-            format!("{{\"type\": \"{kind}\", \"delay\": {}}}", backoff.delay.0)
+            let max_delay = backoff.max_delay.map(|max| format!(", \"maxDelay\": {}", max.0)).unwrap_or_default();
+            format!("{{\"type\": \"{kind}\", \"delay\": {}{max_delay}}}", backoff.delay.0)
         }
     }
 }

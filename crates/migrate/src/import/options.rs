@@ -5,10 +5,9 @@
 use super::record::Record;
 use super::report::{Note, Reason};
 use onceover_engine::model::job_spec::{Backoff, JobSpec, RareOptions};
-use onceover_engine::model::limits::{GROUP_PRIORITY_MAX, PRIORITY_MAX};
+use onceover_engine::model::limits::{ATTEMPTS_MAX, GROUP_PRIORITY_MAX, PRIORITY_MAX};
 use onceover_engine::time::Millis;
 
-const ATTEMPTS_MAX: i64 = 1_000;
 /// The largest integer that a JavaScript client reads exactly.
 const DURATION_MAX: i64 = (1 << 53) - 1;
 
@@ -50,6 +49,7 @@ impl Options<'_, '_> {
                 delay: Options { record: config, notes: self.notes }.duration("delay").unwrap_or(default.delay),
                 fixed: config.text("type").as_deref() == Some("fixed"),
                 as_object: true,
+                max_delay: Options { record: config, notes: self.notes }.duration("maxDelay"),
             },
             None => Backoff { delay: self.duration("backoff").unwrap_or(default.delay), ..default },
         }

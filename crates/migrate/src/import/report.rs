@@ -54,9 +54,7 @@ impl Reason {
     fn describe(self) -> (Heading, String) {
         use Heading::{Adjusted, Skipped};
         let (heading, text) = match self {
-            Reason::AttemptsClamped => {
-                (Adjusted, "the number of attempts was set to the nearest allowed value (1 to 1000).")
-            }
+            Reason::AttemptsClamped => (Adjusted, "the number of attempts was set to the nearest allowed value."),
             Reason::PriorityClamped => (Adjusted, "the priority was set to the nearest allowed value."),
             Reason::DurationClamped => {
                 (Adjusted, "a negative or infinite duration was set to the nearest allowed value.")

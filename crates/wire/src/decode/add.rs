@@ -3,19 +3,20 @@
 //! Checks follow the order in which bunqueue makes them, so that of several mistakes the same one is named. A batch is
 //! checked as a whole before the engine sees any of it; a mistake in it is named as `jobs[i]: …`.
 
-use super::fields::{Bounds, Fields, Places, utf8};
-use super::names::{self, DAY, GROUP_PRIORITY, PRIORITY, YEAR};
-use super::{Hints, Result, engine, repeat};
+use super::fields::{Fields, Places, utf8};
+use super::unknown::{self, Nested};
+use super::{Hints, Result, engine, names, repeat};
 use crate::canonical::{Canonical, sha256};
 use crate::envelope;
 use crate::long_integer;
 use crate::markers::{PARENT_ID, PARENT_QUEUE};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, RefusedAdd, Request};
+use crate::schema::numbers as n;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::add_notes::LongInteger;
 use onceover_engine::model::ids::JobId;
-use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpec, Payload, RareOptions};
+use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpec, Payload, RareOptions, series_key};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
@@ -24,51 +25,6 @@ const NIL: &[u8] = &[0xc0];
 
 /// 2^64. A float up to here may be a rounded 64-bit ID; a larger one is hashed as the quantity that RFC 8785 takes it for.
 const ROUNDED_ID_MAX: f64 = 18_446_744_073_709_551_616.0;
-
-/// Every field of `dedup` or `deduplication`.
-pub const DEDUP_FIELDS: &[&str] = &["extend", "hash", "id", "keepLastIfActive", "key", "replace", "ttl"];
-
-/// Every field of an add. Its id is `jobId` alone; clients call it `customId` in a batch, where both are read.
-pub const FIELDS: &[&str] = &[
-    "backoff",
-    "childrenIds",
-    "cmd",
-    "continueParentOnFailure",
-    "customId",
-    "data",
-    "debounceId",
-    "debounceTtl",
-    "dedup",
-    "deduplication",
-    "delay",
-    "dependsOn",
-    "durable",
-    "failParentOnFailure",
-    "groupId",
-    "groupMaxSize",
-    "ignoreDependencyOnFailure",
-    "jobId",
-    "keepLogs",
-    "lifo",
-    "maxAttempts",
-    "name",
-    "parentId",
-    "priority",
-    "queue",
-    "removeDependencyOnFailure",
-    "removeOnComplete",
-    "removeOnFail",
-    "repeat",
-    "reqId",
-    "sizeLimit",
-    "stackTraceLimit",
-    "stallTimeout",
-    "tags",
-    "timeout",
-    "timestamp",
-    "ttl",
-    "uniqueKey",
-];
 
 /// Fields that have nothing to do with [`RareOptions`].
 const PLAIN: Places = Places::of(&[
@@ -93,7 +49,8 @@ const PLAIN: Places = Places::of(&[
 
 pub fn push(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     let before = hints.spec.clone();
-    let add = queue_text(fields, before.as_deref()).and_then(|queue| add(fields, queue, "jobId", hints));
+    let add =
+        queue_text(fields, before.as_deref()).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, hints));
     match add {
         Ok(add) => engine(Command::Push { add, replay_of: None }),
         Err(error) => Err(with_add(error, fields, fields, "jobId")),
@@ -108,6 +65,7 @@ pub fn push_bulk(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
         hints.put_off = true;
         return engine(Command::PushBulk { adds: Vec::new() });
     }
+    unknown::of_batch(fields, hints);
     let mut adds = Vec::with_capacity(jobs.len());
     let mut reader = jobs.reader();
     for at in 0..jobs.len() {
@@ -116,7 +74,7 @@ pub fn push_bulk(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
             return Err(prefixed(DecodeError::invalid("job must be an object")));
         };
         let id_field = if job.raw("jobId").is_some() && job.raw("customId").is_none() { "jobId" } else { "customId" };
-        match add(&job, queue, id_field, hints) {
+        match add(&job, queue, id_field, &unknown::BATCH_JOB, hints) {
             Ok(add) => adds.push(add),
             Err(error) => return Err(with_add(prefixed(error), fields, &job, "customId")),
         }
@@ -136,52 +94,57 @@ pub fn with_add(error: DecodeError, request: &Fields<'_>, job: &Fields<'_>, id_f
     DecodeError { add: Some(Box::new(add)), ..error }
 }
 
-pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, hints: &mut Hints) -> Result<Add> {
+pub fn add(fields: &Fields<'_>, queue: &str, id_field: &str, known: &unknown::Known, hints: &mut Hints) -> Result<Add> {
     if let Some(raw) = fields.raw("data") {
         names::check_payload(raw)?;
     }
     let group = group(fields)?;
     let priority = priority(fields, group.is_some())?;
-    let delay = fields.millis("delay", YEAR)?.unwrap_or_default();
-    let timeout = fields.millis("timeout", DAY)?;
-    let max_attempts = fields.integer("maxAttempts", Bounds::new(1, 1000))?.unwrap_or(3) as u32;
-    let backoff = backoff(fields)?;
-    let ttl = fields.millis("ttl", YEAR)?;
+    let delay = fields.millis(&n::DELAY)?.unwrap_or_default();
+    let timeout = fields.millis(&n::TIMEOUT)?;
+    let max_attempts = max_attempts(fields)?.unwrap_or(3);
+    let mut nested = Nested::default();
+    let backoff = backoff(fields, &mut nested)?;
+    let ttl = fields.millis(&n::JOB_TTL)?;
     let depends_on = fields.job_ids("dependsOn")?;
     let before = hints.spec.clone();
-    let (known, mut long) = (before.as_deref().map(|before| &*before.name), Vec::new());
-    let (name, data) = name_and_data(fields, "name", known, &mut long, hints)?;
+    let (known_name, mut long) = (before.as_deref().map(|before| &*before.name), Vec::new());
+    let (name, data) = name_and_data(fields, "name", known_name, &mut long, hints)?;
     let custom_id = fields.ident(id_field)?.map(|text| JobId::parse(&text));
     let max_size = group_max_size(fields)?;
     let group = group.map(|group| Group { max_size, ..group });
-    let mut given = None;
+    let (mut given, mut series) = (None, None);
     if fields.go_beyond(PLAIN) {
         let options = RareOptions { timeout, ttl, depends_on, group, ..rare(fields)? };
-        if options.repeat.is_some() {
+        if let Some(repeat) = &options.repeat {
+            series = repeat.job_id.as_deref().map(series_key);
             repeat::check_alone(&options, custom_id.is_some())?;
         }
         given = (options != RareOptions::default()).then(|| Box::new(options));
     }
-    let (dedup_key, dedup) = dedup(fields, data.as_deref(), &long, None)?;
+    let (dedup_key, dedup) = dedup(fields, data.as_deref(), &long, series.as_deref(), &mut nested)?;
     let options = Options {
         dedup,
         priority,
         delay,
         max_attempts,
         backoff,
-        lifo: fields.is_set("lifo")?,
-        remove_on_complete: fields.is_set("removeOnComplete")?,
-        remove_on_fail: fields.is_set("removeOnFail")?,
-        durable: fields.is_set("durable")?,
+        lifo: fields.has_option("lifo")?,
+        remove_on_complete: fields.has_option("removeOnComplete")?,
+        remove_on_fail: fields.has_option("removeOnFail")?,
+        durable: fields.has_option("durable")?,
     };
     let spec = match given {
         None => options.shared(queue, name, hints),
         Some(rare) => Arc::new(JobSpec { rare: Some(rare), ..options.asked(Arc::from(queue), Arc::from(name)) }),
     };
-    let notes = match &data {
+    let mut notes = match &data {
         Some(data) if !long.is_empty() => Some(Arc::new(long_integer::notes(data, long))),
         _ => None,
     };
+    if !known.covers(fields, nested) {
+        known.record(fields, &mut notes, hints);
+    }
     Ok(Add { spec, custom_id, dedup_key, data, notes })
 }
 
@@ -260,17 +223,17 @@ fn rare(fields: &Fields<'_>) -> Result<RareOptions> {
         parent_queue: parent_queue(fields)?,
         children_ids: fields.job_ids("childrenIds")?,
         tags: owned(fields.texts("tags")?),
-        stall_timeout: fields.millis("stallTimeout", Bounds::NATURAL)?,
-        timestamp: names::moment(fields, "timestamp")?,
-        stack_trace_limit: fields.number_in("stackTraceLimit", Bounds::NATURAL)?.map(|limit| limit as u32),
-        keep_logs: fields.number("keepLogs")?,
-        size_limit: fields.number("sizeLimit")?,
+        stall_timeout: fields.millis(&n::STALL_TIMEOUT)?,
+        timestamp: fields.timestamp(&n::CREATED_AT)?,
+        stack_trace_limit: fields.number(&n::STACK_TRACE_LIMIT)?.map(|limit| limit as u32),
+        keep_logs: fields.number(&n::KEEP_LOGS)?,
+        size_limit: fields.number(&n::SIZE_LIMIT)?,
         debounce_id: fields.ident("debounceId")?.map(|text| text.into_owned()),
-        debounce_ttl: fields.number("debounceTtl")?,
-        fail_parent_on_failure: fields.is_set("failParentOnFailure")?,
-        remove_dependency_on_failure: fields.is_set("removeDependencyOnFailure")?,
-        continue_parent_on_failure: fields.is_set("continueParentOnFailure")?,
-        ignore_dependency_on_failure: fields.is_set("ignoreDependencyOnFailure")?,
+        debounce_ttl: fields.number(&n::DEBOUNCE_TTL)?,
+        fail_parent_on_failure: fields.has_option("failParentOnFailure")?,
+        remove_dependency_on_failure: fields.has_option("removeDependencyOnFailure")?,
+        continue_parent_on_failure: fields.has_option("continueParentOnFailure")?,
+        ignore_dependency_on_failure: fields.has_option("ignoreDependencyOnFailure")?,
         repeat: repeat::repeat(fields)?,
         ..RareOptions::default()
     })
@@ -315,20 +278,28 @@ pub fn name_and_data<'a>(
     Ok(("default", data.map(payload)))
 }
 
-/// The wait before another attempt: a number, or `{type, delay}`.
-pub fn backoff(fields: &Fields<'_>) -> Result<Backoff> {
+/// Reads `maxAttempts`. A fraction is rounded up, because a job with 2.5 attempts has one left after two.
+#[inline]
+pub fn max_attempts(fields: &Fields<'_>) -> Result<Option<u32>> {
+    Ok(fields.number(&n::MAX_ATTEMPTS)?.map(|attempts| attempts.ceil() as u32))
+}
+
+/// Reads the delay before a retry: a number, or `{type, delay, maxDelay}`. As in bunqueue, an unknown type is exponential.
+pub fn backoff(fields: &Fields<'_>, nested: &mut Nested) -> Result<Backoff> {
+    let default = Backoff::default();
     let Some(Value::Map(map)) = fields.given("backoff") else {
-        let delay = fields.millis("backoff", DAY)?;
-        return Ok(delay.map_or_else(Backoff::default, |delay| Backoff { delay, ..Backoff::default() }));
+        return Ok(fields.millis(&n::BACKOFF)?.map_or(default, |delay| Backoff { delay, ..default }));
     };
     let config = Fields::new(map, "backoff.")?;
-    let fixed = match config.given("type") {
-        Some(Value::Str(b"fixed")) => true,
-        Some(Value::Str(b"exponential")) => false,
-        _ => return Err(config.must_be("type", "'fixed' or 'exponential'")),
-    };
-    let delay = config.millis("delay", DAY)?.ok_or_else(|| config.required("delay"))?;
-    Ok(Backoff { delay, fixed, as_object: true })
+    let kind = config.text("type")?;
+    nested.check(&config, &unknown::BACKOFF);
+    nested.has_unknown |= !matches!(kind, None | Some("fixed" | "exponential"));
+    Ok(Backoff {
+        delay: config.millis(&n::BACKOFF_DELAY)?.unwrap_or(default.delay),
+        fixed: kind == Some("fixed"),
+        as_object: true,
+        max_delay: config.millis(&n::BACKOFF_MAX_DELAY)?,
+    })
 }
 
 /// The key an add requests: `uniqueKey`, then `dedup.key`, then the hash of the payload, then
@@ -339,6 +310,7 @@ pub fn dedup(
     data: Option<&[u8]>,
     long: &[LongInteger],
     fallback: Option<&str>,
+    nested: &mut Nested,
 ) -> Result<(Option<Arc<str>>, DedupRequest)> {
     let unique_key = fields.ident("uniqueKey")?;
     let options = match fields.map("dedup", "dedup.")? {
@@ -348,12 +320,13 @@ pub fn dedup(
     let Some(options) = options else {
         return Ok((unique_key.as_deref().or(fallback).map(Arc::from), DedupRequest::default()));
     };
+    nested.check(&options, &unknown::DEDUP);
     let key = options.ident("key")?.or(options.ident("id")?);
-    let hash = options.is_set("hash")?;
-    let ttl = options.millis("ttl", Bounds::NATURAL)?;
-    let extend = options.is_set("extend")?;
-    let replace = options.is_set("replace")?;
-    let keep_last = options.is_set("keepLastIfActive")?;
+    let hash = options.has_option("hash")?;
+    let ttl = options.millis(&n::DEDUP_TTL)?;
+    let extend = options.has_option("extend")?;
+    let replace = options.has_option("replace")?;
+    let keep_last = options.has_option("keepLastIfActive")?;
     let (key, from_hash) = match unique_key.or(key).as_deref() {
         Some(key) => (Arc::from(key), false),
         // Data that is absent reads as null in JSON.
@@ -384,18 +357,15 @@ fn group(fields: &Fields<'_>) -> Result<Option<Group>> {
     Ok(Some(Group { id: super::group::group_id(fields, raw.value())?, max_size: None }))
 }
 
+#[inline]
 fn group_max_size(fields: &Fields<'_>) -> Result<Option<u64>> {
-    let Some(size) = fields.raw("groupMaxSize") else { return Ok(None) };
-    match size.value().integer().and_then(|size| u64::try_from(size).ok()) {
-        Some(size @ 1..) => Ok(Some(size)),
-        Some(0) | None => Err(DecodeError::invalid("group.maxSize must be a positive safe integer")),
-    }
+    let size = fields.integer(&n::GROUP_MAX_SIZE).map(|size| size.map(i64::unsigned_abs));
+    size.map_err(|_| DecodeError::invalid("group.maxSize must be a positive safe integer"))
 }
 
 /// In a group the lower number goes first, and the range is another one.
 fn priority(fields: &Fields<'_>, grouped: bool) -> Result<i32> {
-    let bounds = if grouped { GROUP_PRIORITY } else { PRIORITY };
-    let value = match fields.integer("priority", bounds) {
+    let value = match fields.integer(if grouped { &n::GROUP_PRIORITY } else { &n::PRIORITY }) {
         Err(_) if grouped => {
             return Err(DecodeError::invalid("group.priority must be an integer between 0 and 2097151"));
         }

@@ -1,19 +1,17 @@
 //! Changes of one job: progress, data, priority, place, logs, its key.
 
-use super::fields::{Bounds, Fields};
-use super::names::{self, YEAR, claim};
+use super::fields::Fields;
+use super::names::{self, claim};
 use super::query::deduplication_key;
 use super::{Hints, Result, engine};
 use crate::request::Request;
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, JobCommand, KeyCommand};
 use onceover_engine::time::Millis;
 
-/// Any number; the engine bounds it.
-const ANY: Bounds = Bounds::new(i64::MIN, i64::MAX);
-
 pub fn progress(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let id = fields.job_id("id")?;
-    let progress = fields.number_in("progress", ANY)?.ok_or_else(|| fields.must_be("progress", "a number"))?;
+    let progress = fields.number(&n::PROGRESS)?.ok_or_else(|| fields.must_be("progress", "a number"))?;
     let message = match fields.raw("message") {
         None => None,
         Some(_) => Some(fields.prose("message")?),
@@ -32,9 +30,9 @@ pub fn update(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 
 pub fn change_priority(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let id = fields.job_id("id")?;
-    // Its bounds depend on the job: the engine knows whether it has a group.
-    let priority = fields.integer("priority", ANY)?.ok_or_else(|| fields.required("priority"))?;
-    let lifo = fields.flag("lifo")?;
+    let lifo = fields.option_flag("lifo")?;
+    // Clients send `changePriority({lifo: true})` without a priority.
+    let priority = fields.integer(&n::NEW_PRIORITY)?.or(lifo.map(|_| 0)).ok_or_else(|| fields.required("priority"))?;
     engine(Command::Job(JobCommand::ChangePriority { id, priority, lifo }))
 }
 
@@ -47,7 +45,7 @@ pub fn move_to_delayed(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 }
 
 fn delay(fields: &Fields<'_>) -> Result<Millis> {
-    fields.millis("delay", YEAR)?.ok_or_else(|| fields.required("delay"))
+    fields.millis(&n::DELAY)?.ok_or_else(|| fields.required("delay"))
 }
 
 pub fn move_to_wait(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
@@ -81,7 +79,7 @@ pub fn add_log(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 pub fn clear_logs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Job(JobCommand::ClearLogs {
         id: fields.job_id("id")?,
-        keep: fields.count("keepLogs")?.unwrap_or(0),
+        keep: fields.number(&n::KEEP_LOGS)?.unwrap_or(0.0) as usize,
     }))
 }
 

@@ -1,13 +1,10 @@
 //! Dead letters: what there is, what becomes of it, and what is set about it (docs/queues.md, "Dead letters").
 
-use super::fields::{Bounds, Fields};
+use super::fields::Fields;
 use super::{Hints, Result, engine, names};
 use crate::request::Request;
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{ChunkedCommand, Command, DeadLetterCommand, DlqFilter, DlqPatch};
-use onceover_engine::time::Millis;
-
-/// Counts of retries and entries: what is above is taken for the highest.
-const COUNT_MAX: f64 = u32::MAX as f64;
 
 pub fn list(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let queue = names::queue(fields)?;
@@ -44,21 +41,17 @@ pub fn config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 pub fn set_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let queue = names::queue(fields)?;
     let config = fields.map("config", "config.")?.ok_or_else(|| fields.required("config"))?;
-    let whole = |name: &str, least: f64, most: f64| -> Result<Option<f64>> {
-        Ok(config.number(name)?.map(|number| number.floor().clamp(least, most)))
-    };
-    let millis = |name: &str| Ok(whole(name, 0.0, Bounds::NATURAL.max as f64)?.map(|number| Millis(number as i64)));
-    let count = |name: &str, least: f64| Ok(whole(name, least, COUNT_MAX)?.map(|number| number as u32));
+    let count = |field| Ok(config.number(field)?.map(|number| number as u32));
     let max_age = match config.raw("maxAge") {
         Some(raw) if raw.is_nil() => Some(None),
-        Some(_) | None => millis("maxAge")?.map(Some),
+        Some(_) | None => config.millis(&n::MAX_AGE)?.map(Some),
     };
     let patch = DlqPatch {
         auto_retry: config.flag("autoRetry")?,
-        auto_retry_interval: millis("autoRetryInterval")?,
-        max_auto_retries: count("maxAutoRetries", 0.0)?,
+        auto_retry_interval: config.millis(&n::AUTO_RETRY_INTERVAL)?,
+        max_auto_retries: count(&n::MAX_AUTO_RETRIES)?,
         max_age,
-        max_entries: count("maxEntries", 1.0)?,
+        max_entries: count(&n::MAX_ENTRIES)?,
     };
     letters(DeadLetterCommand::Configure { queue, patch })
 }
@@ -66,14 +59,14 @@ pub fn set_config(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 /// The field `filter`. Zero and empty texts mean "not set", as in 2.9.5.
 fn filter(fields: &Fields<'_>) -> Result<Option<DlqFilter>> {
     let Some(filter) = fields.map("filter", "filter.")? else { return Ok(None) };
-    let moment = |name: &str| Ok(names::moment(&filter, name)?.filter(|at| at.0 != 0));
+    let moment = |field| Ok(filter.timestamp(field)?.filter(|at| at.0 != 0));
     let limit = filter.count("limit")?.filter(|limit| *limit > 0);
     // What is due for a retry or past its age is retried or removed before anybody can ask.
     let none_can_match = filter.is_set("retriable")? | filter.is_set("expired")?;
     Ok(Some(DlqFilter {
         reason: filter.filled_text("reason")?.map(str::to_owned),
-        older_than: moment("olderThan")?,
-        newer_than: moment("newerThan")?,
+        older_than: moment(&n::OLDER_THAN)?,
+        newer_than: moment(&n::NEWER_THAN)?,
         offset: filter.count("offset")?.unwrap_or(0),
         limit: if none_can_match { Some(0) } else { limit },
     }))

@@ -4,34 +4,19 @@
 //! refused: replacing bytes would make two ids one. Texts for people ([`Fields::prose`]) are read with replacement
 //! characters instead, because losing a FAIL over its message would be worse.
 //!
-//! Which fields a command has is not known here.
+//! The `schema` module lists which fields each command has.
 
 use crate::limits::{FIELDS_MAX, LIST_ENTRIES_MAX};
 use crate::long_integer::{self, IMPRECISE_FROM};
 use crate::msgpack::read::Token;
 use crate::msgpack::{Array, Map, Raw, Reader, Value};
 use crate::request::DecodeError;
+use crate::schema::Number;
 use onceover_engine::model::ids::JobId;
-use onceover_engine::time::Millis;
+use onceover_engine::time::{Millis, Timestamp};
 use std::borrow::Cow;
 
 type Result<T> = std::result::Result<T, DecodeError>;
-
-/// An inclusive range of a numeric field.
-#[derive(Clone, Copy)]
-pub struct Bounds {
-    pub min: i64,
-    pub max: i64,
-}
-
-impl Bounds {
-    pub const fn new(min: i64, max: i64) -> Bounds {
-        Bounds { min, max }
-    }
-
-    /// From 0 up to what a double counts exactly.
-    pub const NATURAL: Bounds = Bounds::new(0, 9_007_199_254_740_991);
-}
 
 /// The fields of one map.
 pub struct Fields<'a> {
@@ -62,6 +47,17 @@ impl Places {
             at += 1;
         }
         Places(places)
+    }
+}
+
+/// Names for [`Fields::has_only`]. Of two names with the same place it keeps one, so it can lack a name but never has a wrong one.
+pub struct NameSet([&'static [u8]; 128]);
+
+impl FromIterator<&'static str> for NameSet {
+    fn from_iter<I: IntoIterator<Item = &'static str>>(names: I) -> NameSet {
+        let mut set = NameSet([b"\0"; 128]);
+        names.into_iter().for_each(|name| set.0[usize::from(place(name.as_bytes()))] = name.as_bytes());
+        set
     }
 }
 
@@ -125,6 +121,8 @@ impl<'a> Fields<'a> {
     /// inlined up to here, so that for a name known to the compiler it is one comparison.
     #[inline]
     fn lacks(&self, name: &str) -> bool {
+        #[cfg(test)]
+        super::schema_tests::record_read(self.path, name);
         self.present.0 & (1 << place(name.as_bytes())) == 0
     }
 
@@ -132,6 +130,17 @@ impl<'a> Fields<'a> {
     #[inline]
     pub fn go_beyond(&self, places: Places) -> bool {
         self.present.0 & !places.0 != 0
+    }
+
+    /// Returns whether every field has one of these names.
+    #[inline]
+    pub fn has_only(&self, names: &NameSet) -> bool {
+        self.entries.iter().all(|entry| names.0[usize::from(entry.place)] == entry.name)
+    }
+
+    /// Returns the names and values of all fields.
+    pub fn entries(&self) -> impl Iterator<Item = (&'a [u8], Raw<'a>)> {
+        self.entries.iter().map(|entry| (entry.name, entry.value))
     }
 
     /// The field as it was sent; of fields sent twice the last one counts.
@@ -173,6 +182,23 @@ impl<'a> Fields<'a> {
     #[inline]
     pub fn flag(&self, name: &str) -> Result<Option<bool>> {
         if self.lacks(name) { Ok(None) } else { self.some_flag(name) }
+    }
+
+    /// Reads a boolean job option. Clients do not check these, and some programs pass 0 or 1.
+    #[inline]
+    pub fn option_flag(&self, name: &str) -> Result<Option<bool>> {
+        match self.given(name) {
+            None => Ok(None),
+            Some(Value::Bool(flag)) => Ok(Some(flag)),
+            Some(Value::Int(number @ (0 | 1))) => Ok(Some(number == 1)),
+            Some(_) => Err(self.must_be(name, "a boolean")),
+        }
+    }
+
+    /// Reads a boolean job option that is false by default.
+    #[inline]
+    pub fn has_option(&self, name: &str) -> Result<bool> {
+        Ok(!self.lacks(name) && self.option_flag(name)? == Some(true))
     }
 
     fn some_flag(&self, name: &str) -> Result<Option<bool>> {
@@ -251,50 +277,52 @@ impl<'a> Fields<'a> {
         self.required_ident(name).map(|text| JobId::parse(&text))
     }
 
-    /// A number; nil and absent are none.
+    /// Reads a number as its table entry says. Nil and absent are none.
     #[inline]
-    pub fn number(&self, name: &str) -> Result<Option<f64>> {
-        if self.lacks(name) { Ok(None) } else { self.some_number(name) }
+    pub fn number(&self, field: &Number) -> Result<Option<f64>> {
+        if self.lacks(field.name) { Ok(None) } else { self.some_number(field) }
     }
 
-    fn some_number(&self, name: &str) -> Result<Option<f64>> {
-        let Some(value) = self.given(name) else { return Ok(None) };
-        let number = value.number().ok_or_else(|| self.must_be(name, "a number"))?;
-        if number.is_finite() { Ok(Some(number)) } else { Err(self.must_be(name, "a finite number")) }
-    }
-
-    /// A number within bounds.
-    #[inline]
-    pub fn number_in(&self, name: &str, bounds: Bounds) -> Result<Option<f64>> {
-        if self.lacks(name) { Ok(None) } else { self.some_number_in(name, bounds) }
-    }
-
-    fn some_number_in(&self, name: &str, bounds: Bounds) -> Result<Option<f64>> {
-        let number = self.some_number(name)?;
-        match number {
-            Some(number) if number < bounds.min as f64 => Err(self.must_be(name, &format!("at least {}", bounds.min))),
-            Some(number) if number > bounds.max as f64 => Err(self.must_be(name, &format!("at most {}", bounds.max))),
-            Some(_) | None => Ok(number),
+    fn some_number(&self, field: &Number) -> Result<Option<f64>> {
+        let (name, min, max) = (field.name, field.min as f64, field.max as f64);
+        let number = match self.given(name) {
+            None => return Ok(None),
+            Some(Value::Str(text)) if field.accepts_text => decimal(text),
+            Some(value) => value.number(),
+        };
+        match number.ok_or_else(|| self.must_be(name, "a number"))? {
+            number if number.is_nan() || (number.is_infinite() && !field.accepts_infinity) => {
+                Err(self.must_be(name, "a finite number"))
+            }
+            number if field.integer && number.fract() != 0.0 => Err(self.must_be(name, "an integer")),
+            number if number < min && field.raises_to_min => Ok(Some(min)),
+            number if number > max && field.lowers_to_max => Ok(Some(max)),
+            number if number < min && field.min > i64::MIN => {
+                Err(self.must_be(name, &format!("at least {}", field.min)))
+            }
+            number if number > max && field.max < i64::MAX => {
+                Err(self.must_be(name, &format!("at most {}", field.max)))
+            }
+            number => Ok(Some(number)),
         }
     }
 
-    /// An integer within bounds, integral floats included.
+    /// Reads a number and rounds it to the nearest integer.
     #[inline]
-    pub fn integer(&self, name: &str, bounds: Bounds) -> Result<Option<i64>> {
-        if self.lacks(name) { Ok(None) } else { self.some_integer(name, bounds) }
-    }
-
-    fn some_integer(&self, name: &str, bounds: Bounds) -> Result<Option<i64>> {
-        match self.some_number(name)? {
-            Some(number) if number.fract() != 0.0 => Err(self.must_be(name, "an integer")),
-            Some(_) | None => Ok(self.some_number_in(name, bounds)?.map(|number| number as i64)),
-        }
+    pub fn integer(&self, field: &Number) -> Result<Option<i64>> {
+        Ok(self.number(field)?.map(|number| number.round() as i64))
     }
 
     /// A duration in milliseconds, fractions rounded down.
     #[inline]
-    pub fn millis(&self, name: &str, bounds: Bounds) -> Result<Option<Millis>> {
-        Ok(self.number_in(name, bounds)?.map(|number| Millis(number.floor() as i64)))
+    pub fn millis(&self, field: &Number) -> Result<Option<Millis>> {
+        Ok(self.number(field)?.map(|number| Millis(number.floor() as i64)))
+    }
+
+    /// A timestamp in milliseconds since the epoch, fractions rounded down.
+    #[inline]
+    pub fn timestamp(&self, field: &Number) -> Result<Option<Timestamp>> {
+        Ok(self.number(field)?.map(|number| Timestamp(number.floor() as i64)))
     }
 
     /// How many of something, rounded down; what is not positive is 0.
@@ -374,6 +402,13 @@ impl<'a> Fields<'a> {
     }
 }
 
+/// Parses a plain decimal number such as `-2.5`, with optional spaces around it.
+#[cold]
+fn decimal(text: &[u8]) -> Option<f64> {
+    let is_plain = text.trim_ascii().iter().all(|byte| byte.is_ascii_digit() || b"+-.".contains(byte));
+    std::str::from_utf8(text.trim_ascii()).ok().filter(|_| is_plain)?.parse().ok()
+}
+
 fn too_many(what: &str) -> DecodeError {
     DecodeError::invalid(format!("{what} must have at most {FIELDS_MAX} fields"))
 }
@@ -412,7 +447,8 @@ mod place_tests {
     #[test]
     fn every_option_of_an_add_has_a_place_of_its_own() {
         let mut by_place: BTreeMap<u8, &str> = BTreeMap::new();
-        for name in crate::decode::add::FIELDS {
+        let names = crate::schema::BATCH_JOB.iter().map(|field| field.name);
+        for name in names.chain(["cmd", "reqId", "queue"]) {
             assert_eq!(by_place.insert(place(name.as_bytes()), name), None, "{name} is not alone");
         }
     }

@@ -4,8 +4,8 @@
 //! make a tree is for the engine.
 
 use super::add::{add, with_add};
-use super::fields::{Bounds, Fields, utf8};
-use super::{Hints, Result, engine, names};
+use super::fields::{Fields, utf8};
+use super::{Hints, Result, engine, names, unknown};
 use crate::limits::{FLOW_JOBS_MAX, FLOW_RECORD_BYTES_MAX, ID_CHARS_MAX, NAME_CHARS_MAX};
 use crate::markers::CHILDREN_IDS;
 use crate::msgpack::{Raw, Value};
@@ -16,28 +16,8 @@ use onceover_engine::model::limits::ANSWER_BYTES_MAX;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-const DAY_MILLIS: f64 = names::DAY.max as f64;
-const YEAR_MILLIS: f64 = names::YEAR.max as f64;
-const SAFE_INTEGER_MAX: f64 = Bounds::NATURAL.max as f64;
-
-/// A numeric option, what it is called in texts, its bounds, and whether it must be whole. They are stricter than those of a
-/// single add, as in 2.9.5.
-const NUMBERS: [(&str, &str, f64, f64, bool); 10] = [
-    ("delay", "delay", 0.0, YEAR_MILLIS, false),
-    ("timeout", "timeout", 0.0, DAY_MILLIS, false),
-    ("ttl", "ttl", 0.0, YEAR_MILLIS, false),
-    ("maxAttempts", "attempts", 1.0, 1_000.0, true),
-    ("stallTimeout", "stallTimeout", 0.0, DAY_MILLIS, false),
-    ("stackTraceLimit", "stackTraceLimit", 0.0, 10_000.0, true),
-    ("keepLogs", "keepLogs", 0.0, 1_000_000.0, true),
-    ("sizeLimit", "sizeLimit", 0.0, 10_485_760.0, true),
-    ("timestamp", "timestamp", 0.0, SAFE_INTEGER_MAX, false),
-    ("groupMaxSize", "group.maxSize", 1.0, SAFE_INTEGER_MAX, true),
-];
-
 const POLICIES: [&str; 4] =
     ["failParentOnFailure", "removeDependencyOnFailure", "continueParentOnFailure", "ignoreDependencyOnFailure"];
-const FLAGS: [&str; 4] = ["lifo", "removeOnComplete", "removeOnFail", "durable"];
 
 fn invalid<T>(text: impl Into<String>) -> Result<T> {
     Err(DecodeError::invalid(text))
@@ -78,7 +58,7 @@ fn job(fields: &Fields<'_>, hints: &mut Hints) -> Result<Planned> {
         return invalid(format!("flow job input is invalid: {id}"));
     };
     let input = Fields::new(input, "")?;
-    let planned = check_input(&input, id).and_then(|()| add(&input, queue, "customId", hints));
+    let planned = check_input(&input, id).and_then(|()| add(&input, queue, "customId", &unknown::BATCH_JOB, hints));
     match planned {
         Ok(add) => Ok(Planned { id: JobId::parse(id), add }),
         Err(error) => Err(with_add(error, fields, &input, "customId")),
@@ -117,13 +97,9 @@ fn check_input(input: &Fields<'_>, id: &str) -> Result<()> {
     if !matches!(input.given("data"), Some(Value::Map(_))) {
         return invalid("flow job data must be an object");
     }
-    check_numbers(input)?;
-    for name in FLAGS {
-        input.flag(name)?;
-    }
     let mut policies = 0;
     for name in POLICIES {
-        policies += usize::from(input.is_set(name)?);
+        policies += usize::from(input.has_option(name)?);
     }
     let is_tag = |tag: Raw<'_>| {
         matches!(tag.value(), Value::Str(text)
@@ -152,37 +128,6 @@ fn check_input(input: &Fields<'_>, id: &str) -> Result<()> {
 fn is_id(value: Value<'_>) -> bool {
     let Value::Str(bytes) = value else { return false };
     std::str::from_utf8(bytes).is_ok_and(|id| !id.is_empty() && !names::longer_than(id, ID_CHARS_MAX))
-}
-
-fn check_numbers(input: &Fields<'_>) -> Result<()> {
-    for (field, name, min, max, is_whole) in NUMBERS {
-        check_number(input.given(field), name, min, max, is_whole)?;
-    }
-    // Within a group the bounds are other ones, and an add checks them.
-    if input.raw("groupId").is_none() {
-        check_number(input.given("priority"), "priority", -1_000_000.0, 1_000_000.0, true)?;
-    }
-    match input.given("backoff") {
-        Some(Value::Map(map)) => {
-            let config = Fields::new(map, "backoff.")?;
-            check_number(config.given("delay"), "backoff.delay", 0.0, DAY_MILLIS, false)
-        }
-        other => check_number(other, "backoff", 0.0, DAY_MILLIS, false),
-    }
-}
-
-fn check_number(value: Option<Value<'_>>, name: &str, min: f64, max: f64, is_whole: bool) -> Result<()> {
-    let Some(value) = value else { return Ok(()) };
-    let Some(number) = value.number().filter(|number| number.is_finite()) else {
-        return invalid(format!("{name} must be a finite number"));
-    };
-    if is_whole && number.fract() != 0.0 {
-        return invalid(format!("{name} must be an integer"));
-    }
-    match (min..=max).contains(&number) {
-        true => Ok(()),
-        false => invalid(format!("{name} must be between {min} and {max}")),
-    }
 }
 
 /// Clients read a job's links in its data, so that must name the same ones.

@@ -1,10 +1,11 @@
 //! The group commands, and what a pull says about groups (docs/queues.md, "Groups").
 
-use super::fields::{Bounds, Fields, utf8};
+use super::fields::{Fields, utf8};
 use super::{Hints, Result, engine, names};
 use crate::limits::NAME_CHARS_MAX;
 use crate::msgpack::Value;
 use crate::request::{DecodeError, Request};
+use crate::schema::Number;
 use onceover_engine::api::command::{Command, GroupAction, GroupCommand};
 use onceover_engine::model::settings::{Affinity, GroupLimits, GroupWants, Rate};
 use onceover_engine::time::Millis;
@@ -121,12 +122,9 @@ fn duration(fields: &Fields<'_>) -> Result<Millis> {
     positive(fields, "duration").map(|duration| Millis(duration.cast_signed()))
 }
 
-/// The largest whole number that a double counts exactly, which clients call safe.
-const SAFE_MAX: i64 = Bounds::NATURAL.max;
-
-fn positive(fields: &Fields<'_>, name: &str) -> Result<u64> {
-    match fields.given(name).and_then(Value::integer) {
-        Some(number @ 1..=SAFE_MAX) => Ok(number.unsigned_abs()),
-        Some(_) | None => Err(fields.must_be(name, "a positive safe integer")),
+fn positive(fields: &Fields<'_>, name: &'static str) -> Result<u64> {
+    match fields.integer(&Number::positive_integer(name)) {
+        Ok(Some(number)) => Ok(number.unsigned_abs()),
+        Ok(None) | Err(_) => Err(fields.must_be(name, "a positive safe integer")),
     }
 }

@@ -1,9 +1,10 @@
 //! Whole queues, stall configuration, and what concerns the connection itself.
 
-use super::fields::{Bounds, Fields};
+use super::fields::Fields;
 use super::{Hints, Result, engine, names};
 use crate::msgpack::Value;
 use crate::request::Request;
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{ChunkedCommand, Command, Query, QueueCommand, StallPatch};
 use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
@@ -66,7 +67,7 @@ pub fn promote_jobs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 
 pub fn clean(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let queue = names::queue(fields)?;
-    let grace = fields.millis("grace", Bounds::NATURAL)?.ok_or_else(|| fields.required("grace"))?;
+    let grace = fields.millis(&n::CLEAN_GRACE)?.ok_or_else(|| fields.required("grace"))?;
     let limit = match fields.given("limit").and_then(Value::number) {
         // No limit is not "all": 2.9.5 removes nothing then, and a client that errs must not lose more than it meant.
         Some(limit) if !limit.is_finite() => 0,
@@ -93,7 +94,7 @@ pub fn retry_completed(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
         queue: names::queue(fields)?,
         id: names::optional_job_id(fields, "id")?,
         count: fields.count("count")?,
-        until: names::moment(fields, "timestamp")?,
+        until: fields.timestamp(&n::COMPLETED_BEFORE)?,
     }))
 }
 

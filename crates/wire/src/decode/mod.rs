@@ -1,7 +1,7 @@
 //! Frames to requests: a table from command name to a function, one file per family.
 //!
 //! Everything about the form of a request is checked here, with the texts that bunqueue clients know; what depends on
-//! the state of queues and jobs is left to the engine. Unknown fields are ignored, unknown commands are answered as
+//! the state of queues and jobs is left to the engine. Unknown job options are reported, unknown commands are answered as
 //! such, and no bytes can make decoding panic or take memory out of proportion.
 
 mod add;
@@ -18,6 +18,7 @@ mod query;
 mod repeat;
 mod rule;
 mod schedule;
+mod unknown;
 mod unreadable;
 mod webhook;
 mod work;
@@ -43,6 +44,7 @@ struct Hints {
     put_off: bool,
     /// What the last plain add requested.
     spec: Option<Arc<JobSpec>>,
+    unknown_options: Vec<String>,
 }
 
 type Decode = fn(&Fields<'_>, &mut Hints) -> Result<Request>;
@@ -164,24 +166,6 @@ const COMMANDS: &[(&str, Decode)] = &[
     ("WaitJob", query::wait),
 ];
 
-/// Whether a field of `PUSH` means something. One that does not is no mistake of the protocol, but mostly one of who wrote it.
-#[must_use]
-pub fn is_push_field(name: &str) -> bool {
-    name != "customId" && add::FIELDS.contains(&name)
-}
-
-/// Returns whether an add's `dedup` or `deduplication` option has such a field.
-#[must_use]
-pub fn is_dedup_field(name: &str) -> bool {
-    add::DEDUP_FIELDS.contains(&name)
-}
-
-/// Returns whether `SetDeduplicationRule` has such a field.
-#[must_use]
-pub fn is_rule_field(name: &str) -> bool {
-    rule::is_field(name)
-}
-
 /// The names of all commands, for tools that try each of them.
 pub fn command_names() -> impl ExactSizeIterator<Item = &'static str> {
     COMMANDS.iter().map(|(name, _)| *name)
@@ -218,14 +202,27 @@ impl Decoder {
             let Some(cmd) = command_name(fields) else { return Some(unreadable::no_name(fields)) };
             let error = DecodeError::unknown(&cmd);
             let cmd = Some(Cow::Owned(cmd.into_owned()));
-            return Some(Decoded { req_id: as_sent, cmd, result: Err(error), protocol2: comes_from_protocol2(fields) });
+            let protocol2 = comes_from_protocol2(fields);
+            return Some(Decoded { req_id: as_sent, cmd, result: Err(error), protocol2, unknown_options: Vec::new() });
         };
         let spec = self.spec.take();
-        let mut hints = Hints { protocol2: comes_from_protocol2(fields), batch_max, put_off: false, spec };
+        let mut hints = Hints {
+            protocol2: comes_from_protocol2(fields),
+            batch_max,
+            put_off: false,
+            spec,
+            unknown_options: Vec::new(),
+        };
         let result = decode(fields, &mut hints);
-        self.spec = hints.spec;
-        let protocol2 = hints.protocol2;
-        (!hints.put_off).then_some(Decoded { req_id: as_sent, cmd: Some(Cow::Borrowed(name)), result, protocol2 })
+        let Hints { protocol2, put_off, spec, unknown_options, .. } = hints;
+        self.spec = spec;
+        (!put_off).then_some(Decoded {
+            req_id: as_sent,
+            cmd: Some(Cow::Borrowed(name)),
+            result,
+            protocol2,
+            unknown_options,
+        })
     }
 }
 
@@ -259,6 +256,9 @@ fn comes_from_protocol2(fields: &Fields<'_>) -> bool {
 fn engine(command: Command) -> Result<Request> {
     Ok(Request::Engine(command))
 }
+
+#[cfg(test)]
+mod schema_tests;
 
 #[cfg(test)]
 mod table_tests {

@@ -54,6 +54,7 @@ pub fn adds(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
         before: number("before")?,
         after: number("after")?,
         limit: fields.count("limit")?.unwrap_or(ADDS_DEFAULT).min(ADDS_MAX),
+        ascending: fields.is_set("asc")?,
     }))
 }
 

@@ -1,7 +1,7 @@
-//! Names and numbers that several commands check alike: queue names, job names, payloads.
+//! Values that several commands check alike: queue names, job names, payloads.
 
 use super::Result;
-use super::fields::{Bounds, Fields, utf8};
+use super::fields::{Fields, utf8};
 use crate::canonical::CanonicalError;
 use crate::json_size::json_units;
 use crate::limits::{NAME_CHARS_MAX, PAYLOAD_JSON_UNITS_MAX};
@@ -12,20 +12,7 @@ use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::add_notes::LongInteger;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::Payload;
-use onceover_engine::model::limits::{GROUP_PRIORITY_MAX, PRIORITY_MAX};
-use onceover_engine::time::{Millis, Timestamp};
 use std::sync::Arc;
-
-/// Longest delay and ttl: 365 days in milliseconds.
-pub const YEAR: Bounds = Bounds::new(0, Millis::YEAR.0);
-/// Longest timeout and backoff: 24 hours in milliseconds.
-pub const DAY: Bounds = Bounds::new(0, 86_400_000);
-/// Priorities of jobs without a group.
-pub const PRIORITY: Bounds = Bounds::new(-PRIORITY_MAX, PRIORITY_MAX);
-/// Priorities of jobs in a group.
-pub const GROUP_PRIORITY: Bounds = Bounds::new(0, GROUP_PRIORITY_MAX);
-/// Moments that JavaScript can name, which is what clients send.
-const MOMENT: Bounds = Bounds::new(-8_640_000_000_000_000, 8_640_000_000_000_000);
 
 /// The field `queue`, as every command with a queue checks it.
 pub fn queue(fields: &Fields<'_>) -> Result<Arc<str>> {
@@ -111,9 +98,4 @@ pub fn claim(fields: &Fields<'_>) -> Result<Claim> {
 /// The id of a job that may be missing.
 pub fn optional_job_id(fields: &Fields<'_>, name: &str) -> Result<Option<JobId>> {
     Ok(fields.ident(name)?.map(|text| JobId::parse(&text)))
-}
-
-/// A moment in milliseconds since the epoch.
-pub fn moment(fields: &Fields<'_>, name: &str) -> Result<Option<Timestamp>> {
-    Ok(fields.number_in(name, MOMENT)?.map(|number| Timestamp(number.floor() as i64)))
 }

@@ -1,9 +1,10 @@
 //! Questions: jobs, states, results, counts, logs, keys, figures. Nothing here changes anything.
 
-use super::fields::{Bounds, Fields};
+use super::fields::Fields;
 use super::{Hints, Result, engine, names};
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Monitor, Request};
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, Query};
 use onceover_engine::api::view::KeyFilter;
 use onceover_engine::model::ids::EntryId;
@@ -11,8 +12,6 @@ use onceover_engine::model::job_state::{JobState, ListState};
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// Longest wait for a job's end.
-const WAIT_TIMEOUT: Bounds = Bounds::new(0, 600_000);
 /// Wait of a WaitJob that does not say.
 const WAIT_TIMEOUT_DEFAULT: Millis = Millis(30_000);
 /// Jobs or keys on a page whose size is not given.
@@ -40,7 +39,7 @@ pub fn progress(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 
 pub fn wait(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let id = fields.job_id("id")?;
-    let timeout = fields.millis("timeout", WAIT_TIMEOUT)?.unwrap_or(WAIT_TIMEOUT_DEFAULT);
+    let timeout = fields.millis(&n::WAIT_TIMEOUT)?.unwrap_or(WAIT_TIMEOUT_DEFAULT);
     engine(Command::WaitJob { id, timeout })
 }
 
@@ -97,7 +96,7 @@ pub fn logs(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::Query(Query::GetLogs {
         id: fields.job_id("id")?,
         start: fields.count("start")?.unwrap_or(0),
-        end: fields.number("end")?.map(|end| end.floor() as i64),
+        end: fields.number(&n::LOGS_END)?.map(|end| end.floor() as i64),
     }))
 }
 

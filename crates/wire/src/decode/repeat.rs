@@ -1,8 +1,9 @@
 //! The `repeat` option of an add: a job that makes its successor when it completes.
 
 use super::Result;
-use super::fields::{Bounds, Fields};
+use super::fields::Fields;
 use crate::request::DecodeError;
+use crate::schema::{Number, numbers as n};
 use onceover_engine::model::job_spec::{RareOptions, Repeat};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::calendar::Pattern;
@@ -18,11 +19,11 @@ pub fn repeat(fields: &Fields<'_>) -> Result<Option<Repeat>> {
     let timing = timing(&options)?;
     Ok(Some(Repeat {
         timing,
-        limit: options.integer("limit", Bounds::NATURAL)?.map(|limit| limit as u64),
-        count: options.integer("count", Bounds::NATURAL)?.unwrap_or(0) as u64,
+        limit: options.integer(&n::REPEAT_LIMIT)?.map(|limit| limit as u64),
+        count: options.integer(&n::REPEAT_COUNT)?.unwrap_or(0) as u64,
         immediately: options.flag("immediately")?,
-        start: moment(&options, "startDate")?,
-        end: moment(&options, "endDate")?,
+        start: moment(&options, &n::REPEAT_START)?,
+        end: moment(&options, &n::REPEAT_END)?,
         offset: offset(&options)?,
         job_id: options.ident("jobId")?.filter(|id| !id.is_empty()).map(|id| Arc::from(&*id)),
     }))
@@ -35,26 +36,22 @@ fn timing(options: &Fields<'_>) -> Result<Timing> {
         let text = options.text("pattern")?.unwrap_or_default();
         return Pattern::parse(text, zone).map(Timing::Calendar).map_err(bad);
     }
-    match options.number("every") {
+    match options.number(&n::REPEAT_EVERY) {
         // Less than a millisecond is not zero, which would be no interval.
         Ok(Some(every)) if every > 0.0 => Ok(Timing::Every(Millis((every.floor() as i64).max(1)))),
         Ok(_) | Err(_) => Err(options.must_be("every", "a positive finite number")),
     }
 }
 
-/// A part of a day, mostly; not more than a year, so that no sum is out of range.
 fn offset(options: &Fields<'_>) -> Result<Millis> {
-    match options.number("offset") {
-        Ok(None) => Ok(Millis(0)),
-        Ok(Some(offset)) if offset.abs() <= Millis::YEAR.0 as f64 => Ok(Millis(offset.floor() as i64)),
-        Ok(Some(_)) => Err(options.must_be("offset", "between -31536000000 and 31536000000")),
-        Err(_) => Err(options.must_be("offset", "a finite number")),
-    }
+    let Number { name, min, max, .. } = n::REPEAT_OFFSET;
+    options.number(&Number::any(name)).map_err(|_| options.must_be(name, "a finite number"))?;
+    let offset = options.millis(&n::REPEAT_OFFSET).map(Option::unwrap_or_default);
+    offset.map_err(|_| options.must_be(name, &format!("between {min} and {max}")))
 }
 
-fn moment(options: &Fields<'_>, name: &str) -> Result<Option<Timestamp>> {
-    let moment = super::names::moment(options, name);
-    moment.map_err(|_| options.must_be(name, "a finite timestamp"))
+fn moment(options: &Fields<'_>, field: &Number) -> Result<Option<Timestamp>> {
+    options.timestamp(field).map_err(|_| options.must_be(field.name, "a finite timestamp"))
 }
 
 /// A repeating job cannot have a fixed id, which its successor could not take, nor relations, which that would not

@@ -1,16 +1,13 @@
 //! Rules by which queues find repeats (docs/dedup.md, "Rules").
 
-use super::fields::{Bounds, Fields};
-use super::names::{self, YEAR};
-use super::{Hints, Result, engine};
+use super::fields::Fields;
+use super::{Hints, Result, engine, names};
 use crate::msgpack::Value;
 use crate::request::{DecodeError, Request};
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
 use std::sync::Arc;
-
-/// Longest time for which a repeat is one, at least 1 ms.
-const TTL: Bounds = Bounds::new(1, YEAR.max);
 
 /// Each option of a rule, with other words that people use for it, in lower case and without separators.
 const OPTIONS: [(&str, &[&str]); 5] = [
@@ -21,7 +18,7 @@ const OPTIONS: [(&str, &[&str]); 5] = [
     ("mark", &["dry", "dryrun", "enforce", "onlymark"]),
 ];
 
-pub fn is_field(name: &str) -> bool {
+fn is_field(name: &str) -> bool {
     matches!(name, "cmd" | "reqId" | "queue") || OPTIONS.iter().any(|(option, _)| *option == name)
 }
 
@@ -68,7 +65,7 @@ pub fn set(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let rule = DeduplicationRule {
         queue,
         same: fields.given("same").map(|_| parts),
-        ttl: fields.millis("ttl", TTL)?,
+        ttl: fields.millis(&n::RULE_TTL)?,
         extend: fields.is_set("extend")?,
         replace: fields.is_set("replace")?,
         mark: fields.is_set("mark")?,

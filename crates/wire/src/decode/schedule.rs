@@ -3,11 +3,12 @@
 //! Everything but the name of the time zone, whose rules the engine has, is checked here. Where 2.9.5 takes anything (queue, jobOptions, an unknown zone beside an
 //! interval), the rules of an add hold here.
 
-use super::fields::{Bounds, Fields};
-use super::names::{self, DAY, PRIORITY, YEAR};
-use super::{Hints, Result, add, engine};
+use super::fields::Fields;
+use super::unknown::{self, Nested};
+use super::{Hints, Result, add, engine, names};
 use crate::limits::SCHEDULE_NAME_CHARS_MAX;
 use crate::request::{DecodeError, Request};
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, SaveSchedule, ScheduleCommand};
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::{Rule, Timing, overlap_key};
@@ -25,15 +26,15 @@ pub fn save(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     let (job_name, data) = add::name_and_data(fields, "jobName", None, &mut long, hints)?;
     let timezone = fields.filled_text("timezone")?;
     let (timing, also_every) = timing(fields, timezone)?;
-    let limit = fields.integer("maxLimit", Bounds::new(-Bounds::NATURAL.max, Bounds::NATURAL.max))?;
+    let limit = fields.integer(&n::SCHEDULE_LIMIT)?;
     let prevent_overlap = fields.flag("preventOverlap")?;
     let own_key = Some(overlap_key(&name)).filter(|_| prevent_overlap.unwrap_or(true));
-    let (dedup_key, dedup) = add::dedup(fields, data.as_deref(), &long, own_key.as_deref())?;
+    let (dedup_key, dedup) = add::dedup(fields, data.as_deref(), &long, own_key.as_deref(), &mut Nested::default())?;
     let is_own = dedup_key.is_some() && dedup_key.as_deref() == own_key.as_deref();
     let drop_if_lost = is_own && fields.ident("uniqueKey")?.is_none();
     let spec = JobSpec {
         dedup,
-        priority: fields.integer("priority", PRIORITY)?.unwrap_or(0) as i32,
+        priority: fields.integer(&n::PRIORITY)?.unwrap_or(0) as i32,
         ..job_options(fields, JobSpec::new(queue, job_name))?
     };
     let rare =
@@ -50,6 +51,7 @@ pub fn save(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
         dedup_key,
     };
     let immediately = fields.is_set("immediately")?;
+    unknown::of_schedule(fields, hints);
     let takes_back = prevent_overlap == Some(true);
     ask(ScheduleCommand::Save(Box::new(SaveSchedule { rule: Arc::new(rule), data, immediately, takes_back })))
 }
@@ -81,7 +83,7 @@ fn name(fields: &Fields<'_>) -> Result<Arc<str>> {
 /// A pattern or an interval; of both, the pattern decides and the interval is only shown.
 fn timing(fields: &Fields<'_>, timezone: Option<&str>) -> Result<(Timing, Option<Millis>)> {
     const NOT_POSITIVE: &str = "Cron repeatEvery must be a positive safe integer number of milliseconds";
-    let every = match fields.integer("repeatEvery", Bounds { min: 1, ..Bounds::NATURAL }) {
+    let every = match fields.integer(&n::SCHEDULE_EVERY) {
         Ok(every) => every.map(Millis),
         Err(_) => return Err(DecodeError::invalid(NOT_POSITIVE)),
     };
@@ -100,18 +102,16 @@ fn timing(fields: &Fields<'_>, timezone: Option<&str>) -> Result<(Timing, Option
 fn job_options(fields: &Fields<'_>, job: JobSpec) -> Result<JobSpec> {
     let Some(options) = fields.map("jobOptions", "jobOptions.")? else { return Ok(job) };
     let rare = RareOptions {
-        timeout: options.millis("timeout", DAY)?,
-        stall_timeout: options.millis("stallTimeout", Bounds::NATURAL)?,
+        timeout: options.millis(&n::TIMEOUT)?,
+        stall_timeout: options.millis(&n::STALL_TIMEOUT)?,
         ..RareOptions::default()
     };
     Ok(JobSpec {
-        delay: options.millis("delay", YEAR)?.unwrap_or_default(),
-        max_attempts: options
-            .integer("maxAttempts", Bounds::new(1, 1000))?
-            .map_or(job.max_attempts, |most| most as u32),
-        backoff: add::backoff(&options)?,
-        remove_on_complete: options.is_set("removeOnComplete")?,
-        remove_on_fail: options.is_set("removeOnFail")?,
+        delay: options.millis(&n::DELAY)?.unwrap_or_default(),
+        max_attempts: add::max_attempts(&options)?.unwrap_or(job.max_attempts),
+        backoff: add::backoff(&options, &mut Nested::default())?,
+        remove_on_complete: options.has_option("removeOnComplete")?,
+        remove_on_fail: options.has_option("removeOnFail")?,
         rare: Some(Box::new(rare)),
         ..job
     })

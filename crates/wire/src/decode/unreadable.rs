@@ -51,5 +51,5 @@ pub fn no_name(fields: &Fields<'_>) -> Decoded {
 }
 
 fn without_command(error: DecodeError) -> Decoded {
-    Decoded { req_id: None, cmd: None, result: Err(error), protocol2: false }
+    Decoded { req_id: None, cmd: None, result: Err(error), protocol2: false, unknown_options: Vec::new() }
 }

@@ -1,11 +1,12 @@
 //! What workers say: take jobs, finish them, keep them alive, register.
 
-use super::fields::{Bounds, Fields, utf8};
+use super::fields::{Fields, utf8};
 use super::names::{self, claim};
 use super::{Hints, Result, engine, group};
 use crate::canonical::canonical_json;
 use crate::msgpack::{Array, Raw, Value};
 use crate::request::{DecodeError, Request};
+use crate::schema::{Number, numbers as n};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, Renewal, WorkerInfo};
 use onceover_engine::model::ids::JobId;
@@ -13,8 +14,6 @@ use onceover_engine::model::limits::STACK_LINES_MAX;
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
-/// Longest wait of a parked pull.
-const PULL_TIMEOUT: Bounds = Bounds::new(0, 60_000);
 /// Time to live of a lock whose taker does not say.
 const LOCK_TTL_DEFAULT: Millis = Millis(30_000);
 /// Longest JSON text that is made of a FAIL's error when that is not a text.
@@ -26,20 +25,20 @@ pub fn pull(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 
 pub fn pull_bulk(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     let pull = take(fields, 1, true)?;
-    let count = fields.number_in("count", Bounds::new(1, 1000))?.ok_or_else(|| fields.required("count"))?;
+    let count = fields.number(&n::PULL_COUNT)?.ok_or_else(|| fields.required("count"))?;
     engine(Command::Pull(Pull { count: count.ceil() as u32, ..pull }))
 }
 
 fn take(fields: &Fields<'_>, count: u32, bulk: bool) -> Result<Pull> {
     let queue = names::queue(fields)?;
-    let timeout = fields.millis("timeout", PULL_TIMEOUT)?.unwrap_or_default();
+    let timeout = fields.millis(&n::PULL_TIMEOUT)?.unwrap_or_default();
     Ok(Pull {
         queue,
         count,
         bulk,
         timeout,
         owner: fields.filled_text("owner")?.map(Arc::from),
-        lock_ttl: fields.millis("lockTtl", Bounds::NATURAL)?.unwrap_or(LOCK_TTL_DEFAULT),
+        lock_ttl: fields.millis(&n::LOCK_TTL)?.unwrap_or(LOCK_TTL_DEFAULT),
         detach: fields.is_set("detach")?,
         group: group::wants(fields)?,
     })
@@ -123,7 +122,7 @@ pub fn extend_locks(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
 
 fn renewal(fields: &Fields<'_>) -> Result<Renewal> {
     let claim = claim(fields)?;
-    Ok(Renewal { claim, duration: fields.millis("duration", Bounds::NATURAL)? })
+    Ok(Renewal { claim, duration: fields.millis(&n::LOCK_DURATION)? })
 }
 
 fn renewals(fields: &Fields<'_>) -> Result<Vec<Renewal>> {
@@ -173,19 +172,19 @@ pub fn register_worker(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
         worker_id: fields.ident("workerId")?.map(|id| id.into_owned()),
         name: fields.prose("name")?.unwrap_or_default(),
         queues: fields.texts("queues")?.into_iter().map(Arc::from).collect(),
-        concurrency: fields.number_in("concurrency", Bounds::NATURAL)?.unwrap_or(1.0) as u32,
+        concurrency: fields.number(&n::WORKER_CONCURRENCY)?.unwrap_or(1.0) as u32,
         hostname: fields.prose("hostname")?.unwrap_or_else(|| "unknown".to_owned()),
-        pid: natural(fields, "pid")?.unwrap_or(0),
-        started_at: names::moment(fields, "startedAt")?,
+        pid: natural(fields, &n::WORKER_PID)?.unwrap_or(0),
+        started_at: fields.timestamp(&n::WORKER_STARTED_AT)?,
     }))
 }
 
 pub fn worker_heartbeat(fields: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::WorkerHeartbeat {
         id: fields.required_ident("id")?.into_owned(),
-        active_jobs: natural(fields, "activeJobs")?,
-        processed: natural(fields, "processed")?,
-        failed: natural(fields, "failed")?,
+        active_jobs: natural(fields, &n::WORKER_ACTIVE_JOBS)?,
+        processed: natural(fields, &n::WORKER_PROCESSED)?,
+        failed: natural(fields, &n::WORKER_FAILED)?,
     })
 }
 
@@ -197,6 +196,6 @@ pub fn list_workers(_: &Fields<'_>, _: &mut Hints) -> Result<Request> {
     engine(Command::ListWorkers)
 }
 
-fn natural(fields: &Fields<'_>, name: &str) -> Result<Option<u64>> {
-    Ok(fields.number_in(name, Bounds::NATURAL)?.map(|number| number as u64))
+fn natural(fields: &Fields<'_>, field: &Number) -> Result<Option<u64>> {
+    Ok(fields.number(field)?.map(|number| number as u64))
 }

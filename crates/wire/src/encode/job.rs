@@ -133,7 +133,7 @@ fn spans(map: &mut MapWriter<'_>, rare: &Rare<'_>) {
 fn policies(map: &mut MapWriter<'_>, job: &Job) {
     let spec = &job.spec;
     map.int("maxAttempts", i64::from(spec.max_attempts));
-    map.int("backoff", spec.backoff.delay.0);
+    millis(map.key("backoff"), spec.backoff.delay);
     let config = spec.backoff.as_object.then_some(spec.backoff);
     map.or_nil("backoffConfig", config, backoff_config);
     map.bool("removeOnComplete", spec.remove_on_complete);
@@ -144,7 +144,10 @@ fn policies(map: &mut MapWriter<'_>, job: &Job) {
 pub(super) fn backoff_config(out: &mut BytesMut, backoff: Backoff) {
     let mut map = MapWriter::begin(out);
     map.str("type", if backoff.fixed { "fixed" } else { "exponential" });
-    map.int("delay", backoff.delay.0);
+    millis(map.key("delay"), backoff.delay);
+    if let Some(max_delay) = backoff.max_delay {
+        millis(map.key("maxDelay"), max_delay);
+    }
 }
 
 fn keeping_and_relations(map: &mut MapWriter<'_>, rare: &Rare<'_>) {

@@ -36,21 +36,22 @@ pub enum Must {
     Flag(&'static str),
     /// A number from 0, also one written as text.
     FromZero(&'static str),
+    /// A numeric job option, which may also be written as text.
+    Loose(&'static str),
+    /// The same, from 0.
+    Duration(&'static str),
+    /// A boolean job option, which may also be 0 or 1.
+    Switch(&'static str),
     /// A map.
     Object(&'static str),
     /// A map whose members must be something themselves.
     Members(&'static str, &'static [Must]),
 }
 
-use Must::{
-    AnyNumber, Flag, FromZero, GroupId, Id, Integer, Limit, List, MaybeId, Members, Number, Object, Positive, Queue,
-    Text, Texts, There, Time,
-};
+use Must::*;
 
 const YEAR: i64 = 31_536_000_000;
 const SAFE: i64 = 9_007_199_254_740_991;
-
-const DAY: i64 = 86_400_000;
 
 const STALL_CONFIG: &[Must] =
     &[Flag("enabled"), FromZero("stallInterval"), FromZero("maxStalls"), FromZero("gracePeriod")];
@@ -58,11 +59,11 @@ const STALL_CONFIG: &[Must] =
 const DEDUP: &[Must] = &[
     MaybeId("key"),
     MaybeId("id"),
-    Flag("hash"),
-    Number("ttl", 0, SAFE),
-    Flag("extend"),
-    Flag("replace"),
-    Flag("keepLastIfActive"),
+    Switch("hash"),
+    Duration("ttl"),
+    Switch("extend"),
+    Switch("replace"),
+    Switch("keepLastIfActive"),
 ];
 /// What a queue takes for a repeat. What its fields mean together is tested with the rule itself.
 const RULE: &[Must] = &[Texts("same"), Number("ttl", 1, YEAR), Flag("extend"), Flag("replace"), Flag("mark")];
@@ -71,13 +72,13 @@ const REPEAT: &[Must] =
     &[Text("tz"), Integer("limit", 0, SAFE), Integer("count", 0, SAFE), Flag("immediately"), MaybeId("jobId")];
 /// The jobs of a schedule.
 const JOB_OPTIONS: &[Must] = &[
-    Number("timeout", 0, DAY),
-    Number("stallTimeout", 0, SAFE),
-    Number("delay", 0, YEAR),
-    Integer("maxAttempts", 1, 1_000),
-    Number("backoff", 0, DAY),
-    Flag("removeOnComplete"),
-    Flag("removeOnFail"),
+    Duration("timeout"),
+    Loose("stallTimeout"),
+    Loose("delay"),
+    Loose("maxAttempts"),
+    Duration("backoff"),
+    Switch("removeOnComplete"),
+    Switch("removeOnFail"),
 ];
 /// Which dead letters.
 const FILTER: &[Must] = &[
@@ -103,19 +104,19 @@ const ADD: &[Must] = &[
     Queue,
     MaybeId("jobId"),
     MaybeId("uniqueKey"),
-    Integer("priority", -1_000_000, 1_000_000),
-    Number("delay", 0, YEAR),
-    Integer("maxAttempts", 1, 1_000),
-    Number("timeout", 0, DAY),
-    Number("ttl", 0, YEAR),
-    Number("backoff", 0, DAY),
-    Members("backoff", &[Number("delay", 0, DAY)]),
-    Number("stallTimeout", 0, SAFE),
-    Number("stackTraceLimit", 0, SAFE),
-    AnyNumber("keepLogs"),
-    AnyNumber("sizeLimit"),
-    AnyNumber("debounceTtl"),
-    AnyNumber("timestamp"),
+    Loose("priority"),
+    Loose("delay"),
+    Loose("maxAttempts"),
+    Duration("timeout"),
+    Duration("ttl"),
+    Duration("backoff"),
+    Members("backoff", &[Duration("delay"), Duration("maxDelay"), Text("type")]),
+    Loose("stallTimeout"),
+    Loose("stackTraceLimit"),
+    Loose("keepLogs"),
+    Loose("sizeLimit"),
+    Loose("debounceTtl"),
+    Loose("timestamp"),
     MaybeId("debounceId"),
     MaybeId("parentId"),
     Texts("dependsOn"),
@@ -128,17 +129,17 @@ const ADD: &[Must] = &[
     Object("repeat"),
     Members("repeat", REPEAT),
     Text("groupId"),
-    Flag("lifo"),
-    Flag("removeOnComplete"),
-    Flag("removeOnFail"),
-    Flag("durable"),
-    Flag("failParentOnFailure"),
-    Flag("removeDependencyOnFailure"),
-    Flag("continueParentOnFailure"),
-    Flag("ignoreDependencyOnFailure"),
+    Switch("lifo"),
+    Switch("removeOnComplete"),
+    Switch("removeOnFail"),
+    Switch("durable"),
+    Switch("failParentOnFailure"),
+    Switch("removeDependencyOnFailure"),
+    Switch("continueParentOnFailure"),
+    Switch("ignoreDependencyOnFailure"),
 ];
 
-/// Each command with a request that is right, and its fields. `docs/commands.md` is made of it.
+/// Each command with a request that is right, and its fields.
 pub fn table() -> Vec<(Json, Vec<Must>)> {
     let mut table = work();
     table.extend(of_one_job());
@@ -172,8 +173,8 @@ pub fn table() -> Vec<(Json, Vec<Must>)> {
 fn of_one_job() -> Vec<(Json, Vec<Must>)> {
     let of_job = |cmd: &str, more: &[Must]| (json!({"cmd": cmd, "id": "a"}), [&[Id("id")], more].concat());
     let with = |(request, fields): (Json, Vec<Must>), more: Json| (merged(request, more), fields);
-    let delay = [Text("token"), There("delay"), Number("delay", 0, YEAR)];
-    let priority = [There("priority"), Integer("priority", -1_000_000, 1_000_000), Flag("lifo")];
+    let delay = [Text("token"), There("delay"), Loose("delay")];
+    let priority = [There("priority"), Loose("priority"), Switch("lifo")];
     let message = [There("message"), Text("message"), Text("level")];
     vec![
         with(of_job("AddLog", &message), json!({"message": "m"})),
@@ -181,7 +182,7 @@ fn of_one_job() -> Vec<(Json, Vec<Must>)> {
         with(of_job("MoveToDelayed", &delay), json!({"delay": 1})),
         with(of_job("ChangePriority", &priority), json!({"priority": 1})),
         with(of_job("Progress", &[Number("progress", i64::MIN, i64::MAX), Text("message")]), json!({"progress": 1})),
-        of_job("ClearLogs", &[AnyNumber("keepLogs")]),
+        of_job("ClearLogs", &[Loose("keepLogs")]),
         of_job("GetLogs", &[AnyNumber("start"), Number("end", i64::MIN, i64::MAX)]),
         of_job("WaitJob", &[Number("timeout", 0, 600_000)]),
         of_job("Discard", &[Text("token")]),
@@ -279,7 +280,7 @@ fn of_schedules() -> Vec<(Json, Vec<Must>)> {
         Text("schedule"),
         Text("timezone"),
         Integer("maxLimit", -SAFE, SAFE),
-        Integer("priority", -1_000_000, 1_000_000),
+        Loose("priority"),
         Object("dedup"),
         Members("dedup", DEDUP),
         Object("jobOptions"),
@@ -398,6 +399,9 @@ fn wrong(must: Must) -> Vec<(&'static str, Json, String)> {
         }
         List(name) => of_types(name, &[json!(5), json!("a"), json!({})], "an array"),
         Flag(name) => of_types(name, &[json!(1), json!("true"), json!([]), json!({})], "a boolean"),
+        Loose(name) => of_types(name, &[json!("5s"), json!(""), json!(true), json!([])], "a number"),
+        Duration(name) => [wrong(Loose(name)), of_types(name, &[json!(-1), json!("-1")], "at least 0")].concat(),
+        Switch(name) => of_types(name, &[json!(2), json!("true"), json!([]), json!({})], "a boolean"),
         Members(name, members) => members
             .iter()
             .flat_map(|must| wrong(*must))

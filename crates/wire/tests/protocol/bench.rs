@@ -230,7 +230,7 @@ impl Bench {
                     assert!(body.remove("queue").is_some_and(|queue| queue.is_string()));
                     self.events.push(frame["event"].take());
                 }
-                Output::RulesChanged => {}
+                Output::RuleChanged(_) => {}
             }
         }
         answer

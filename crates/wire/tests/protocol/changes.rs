@@ -124,8 +124,8 @@ fn priority_of_what_is_queued() {
     for (id, priority, text) in [
         ("g", -1, "group.priority must be an integer between 0 and 2097151"),
         ("g", 2_097_152, "group.priority must be an integer between 0 and 2097151"),
-        ("a", 1_000_001, "priority must be at most 1000000"),
-        ("a", -1_000_001, "priority must be at least -1000000"),
+        ("a", 2_147_483_648, "priority must be at most 2147483647"),
+        ("a", -2_147_483_648, "priority must be at least -2147483647"),
     ] {
         assert_eq!(bench.refusal(&change(id, priority)), text);
     }

@@ -83,7 +83,7 @@ pub(super) fn meaning(text: &str) -> &str {
 
 /// Reads a text of five or six fields, or a shortcut.
 pub(super) fn read(text: &str) -> Result<Fields, BadPattern> {
-    let parts: Vec<&str> = meaning(text).split_ascii_whitespace().collect();
+    let parts: Vec<&str> = meaning(text).split_whitespace().collect();
     let (seconds, rest) = match parts.len() {
         5 => (Field { values: 1, star: false }, &parts[..]),
         6 => (field(parts[0], &SECONDS)?, &parts[1..]),

@@ -97,7 +97,7 @@ impl Pattern {
     pub fn words(&self) -> String {
         // The search knows the values only; the text says whether they were a step.
         let parser = CronParser::builder().seconds(Seconds::Optional).sloppy_ranges(true).build();
-        let as_written = parser.parse(fields::meaning(&self.text)).ok();
+        let as_written = parser.parse(&fields::meaning(&self.text).replace(char::is_whitespace, " ")).ok();
         as_written.as_ref().unwrap_or(&self.search.cron).describe().trim_end_matches('.').to_owned()
     }
 

@@ -110,6 +110,7 @@ pub enum DedupWindow {
     /// When the TTL expires, regardless of the owner's state.
     Ttl,
     /// When the TTL expires or the owner finishes, whichever comes first.
+    #[serde(alias = "until-done")]
     UntilDone,
 }
 

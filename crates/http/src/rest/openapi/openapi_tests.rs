@@ -16,22 +16,20 @@ fn every_route_has_a_unique_operation_id() {
 }
 
 #[test]
-fn the_fields_of_each_command_are_known() {
-    for route in ROUTES.iter().filter(|route| route.with != With::Nothing) {
-        assert!(fields_of(route.cmd).count() > 0, "docs/commands.md has no fields of {}", route.cmd);
-        for field in fields_of(route.cmd) {
-            let is_number = field.kind.starts_with("number") || field.kind.starts_with("integer");
-            assert!(is_number || kind(field.kind)["description"].is_null(), "{}: {}", field.name, field.kind);
-        }
-    }
-    let add = add();
-    assert_eq!(add["properties"]["delay"]["type"], "number");
-    assert_eq!(add["required"], json!([]), "the queue stands in the path");
+fn request_bodies_have_the_fields_of_their_commands() {
+    let document = build();
+    let body = |path: &str| &document["paths"][path]["post"]["requestBody"]["content"]["application/json"]["schema"];
+    assert_eq!(body("/crons")["properties"]["repeatEvery"]["type"], "integer");
+    assert_eq!(body("/crons")["required"], json!(["name", "queue"]));
+    assert_eq!(body("/queues/{queue}/jobs/pull")["properties"]["group"]["properties"]["affinity"]["type"], "string");
+    let add = &document["components"]["schemas"]["Add"];
+    assert_eq!(add["properties"]["repeat"]["properties"]["every"]["type"], "number");
+    assert_eq!(add["required"], json!([]), "the queue is in the path");
 }
 
 #[test]
 fn the_manual_describes_every_route() {
-    let manual = include_str!("../../../../docs/http.md");
+    let manual = include_str!("../../../../../docs/http.md");
     let commands = ROUTES.iter().map(|route| {
         let error_status = if route.error_status == 200 { String::new() } else { route.error_status.to_string() };
         (route.method, route.path, format!("| `{}` | {error_status} |", route.cmd))

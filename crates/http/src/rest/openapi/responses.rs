@@ -1,0 +1,96 @@
+//! The response schemas of the OpenAPI document.
+
+use serde_json::{Value, json};
+
+pub fn schema(name: &str) -> Value {
+    json!({ "$ref": format!("#/components/schemas/{name}") })
+}
+
+pub fn as_json(schema: &Value) -> Value {
+    json!({ "application/json": { "schema": schema } })
+}
+
+pub fn success(schema: &Value) -> Value {
+    json!({ "description": "Success", "content": as_json(schema) })
+}
+
+pub fn error(description: &str) -> Value {
+    json!({ "description": description, "content": as_json(&schema("Refused")) })
+}
+
+/// Describes status 200 of a route that also reports errors with it, as bunqueue does.
+pub fn success_or_error() -> Value {
+    let either = json!({ "oneOf": [schema("Done"), schema("Refused")] });
+    json!({ "description": "Success or error", "content": as_json(&either) })
+}
+
+/// Returns the errors that do not depend on what a route does.
+pub fn common(has_body: bool, has_path_parameters: bool) -> Value {
+    let mut responses = json!({
+        "401": error("The token is missing or wrong"),
+        "403": error("The token is read-only, or the origin or host is not allowed"),
+        "503": error("The broker has stopped, cannot write to its database, or has too many connections"),
+    });
+    if has_body || has_path_parameters {
+        responses["400"] = error("The request is invalid");
+    }
+    if has_body {
+        responses["408"] = error("The body did not arrive in time");
+        responses["413"] = error("The body is too large");
+        responses["415"] = error("The body is not JSON");
+    }
+    responses
+}
+
+/// Builds the schema of a successful response with these fields.
+fn done(mut properties: Value, required: &[&str]) -> Value {
+    properties["ok"] = json!({ "const": true });
+    json!({ "type": "object", "properties": properties, "required": ([&["ok"], required].concat()) })
+}
+
+fn of_type(name: &str) -> Value {
+    json!({ "type": name })
+}
+
+fn nullable(name: &str) -> Value {
+    json!({ "type": [name, "null"] })
+}
+
+fn list(items: &Value) -> Value {
+    json!({ "type": "array", "items": items })
+}
+
+/// Returns the named schemas.
+pub fn schemas() -> Value {
+    let (string, integer, boolean) = (of_type("string"), of_type("integer"), of_type("boolean"));
+    let decision =
+        json!({ "type": "object", "properties": { "code": string, "why": string }, "required": ["code", "why"] });
+    let key = json!({
+        "queue": string, "key": string, "jobId": string, "state": string, "stuck": boolean, "hits": integer,
+        "ttl": nullable("integer"), "remainingMs": nullable("integer"), "expiresAt": nullable("integer"), "registeredAt": integer,
+    });
+    let logged_add = json!({
+        "seq": integer, "at": integer, "client": string, "queue": nullable("string"), "name": nullable("string"),
+        "deduplicationId": nullable("string"), "customId": nullable("string"), "jobId": nullable("string"),
+        "decision": string, "why": string, "data": {}, "ignored": list(&string),
+    });
+    let keys = json!({ "keys": list(&schema("Key")), "total": integer, "next": nullable("integer"), "now": integer });
+    let adds = json!({
+        "adds": list(&schema("LoggedAdd")), "hasMore": boolean, "oldest": nullable("integer"), "newest": integer, "now": integer,
+    });
+    json!({
+        "Done": done(json!({}), &[]),
+        "Refused": {
+            "type": "object",
+            "properties": { "ok": { "const": false }, "error": string },
+            "required": ["ok", "error"],
+        },
+        "Added": done(json!({ "id": string, "decision": decision, "ignored": list(&string) }), &["id", "decision"]),
+        "AddedBatch": done(json!({ "ids": list(&string), "decisions": list(&decision), "ignored": list(&string) }), &["ids"]),
+        "Key": { "type": "object", "properties": key, "required": ["queue", "key", "jobId", "state", "stuck", "remainingMs"] },
+        "KeyPage": done(keys, &["keys", "total", "next"]),
+        "Released": done(json!({ "released": boolean, "jobId": string }), &["released", "jobId"]),
+        "LoggedAdd": { "type": "object", "properties": logged_add, "required": ["seq", "at", "queue", "decision"] },
+        "AddPage": done(adds, &["adds", "hasMore", "newest"]),
+    })
+}
