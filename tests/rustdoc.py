@@ -3,6 +3,7 @@
 
 This is `cargo doc --no-deps --document-private-items` with warnings denied. `cargo doc` cannot use compiled libraries and would first
 type-check every third-party crate, which takes minutes. This script passes rustdoc the libraries that the build command reports.
+It also runs the documentation examples, without starting rustdoc for the crates that have none.
 """
 import json
 import os
@@ -20,6 +21,11 @@ def is_library(artifact):
 
 def crate_name(artifact):
     return artifact["target"]["name"].replace("-", "_")
+
+
+def has_examples(artifact):
+    sources = Path(artifact["target"]["src_path"]).parent.rglob("*.rs")
+    return is_library(artifact) and any("```" in source.read_text(encoding="utf-8") for source in sources)
 
 
 class Build:
@@ -73,10 +79,13 @@ class Build:
         with tempfile.TemporaryDirectory(prefix="onceover-rustdoc-") as output:
             command = [
                 "rustdoc", target["src_path"], "--crate-name", crate_name(artifact), "--crate-type", target["crate_types"][0],
-                "--edition", target["edition"], "--document-private-items", "--deny", "warnings", "--out-dir", output,
-                "-L", f"dependency={self.search_path}",
+                "--edition", target["edition"], "-L", f"dependency={self.search_path}",
                 *(f"--cfg={cfg}" for cfg in cfgs), *(f"--extern={extern}" for extern in self.externs(artifact)),
             ]
+            own_library = f"--extern={crate_name(artifact)}={artifact['filenames'][0]}"
+            if has_examples(artifact) and subprocess.call([*command, "--test", own_library], env=self.environment(artifact)) != 0:
+                return False
+            command += ["--document-private-items", "--deny", "warnings", "--out-dir", output]
             if not is_library(artifact):
                 # Cargo allows these too: an executable has no public documentation.
                 command += ["--allow", "rustdoc::private_intra_doc_links"]
