@@ -42,9 +42,9 @@ pub(crate) struct AddArgs {
     /// The payload. Use - to read it from stdin
     #[arg(long, value_name = "JSON")]
     data: String,
-    /// Name of the job
-    #[arg(long, default_value = "default")]
-    name: String,
+    /// Name of the job, which workers may use to choose a handler
+    #[arg(long)]
+    name: Option<String>,
     /// Deduplication key. While a job holds it, the add creates no new job
     #[arg(long)]
     key: Option<String>,
@@ -98,7 +98,7 @@ impl AddArgs {
     /// Returns the job. Its payload is `-` if it is to be read from stdin.
     pub fn job(&self) -> Result<NewJob> {
         for (flag, value) in
-            [("--name", Some(&self.name)), ("--key", self.key.as_ref()), ("--job-id", self.job_id.as_ref())]
+            [("--name", self.name.as_ref()), ("--key", self.key.as_ref()), ("--job-id", self.job_id.as_ref())]
         {
             if value.is_some_and(String::is_empty) {
                 return Err(format!("{flag} must not be empty.").into());
@@ -109,7 +109,7 @@ impl AddArgs {
             return Err("--ttl must be longer than 0. Omit it to hold the key until the job finishes.".into());
         }
         Ok(NewJob {
-            name: self.name.clone(),
+            name: self.name.clone().unwrap_or_default(),
             data: self.data.clone(),
             id: self.job_id.clone(),
             delay_ms: duration("--delay", self.delay.as_deref())?,

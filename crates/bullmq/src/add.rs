@@ -12,6 +12,8 @@ use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob,
 use redis::Pipeline;
 use serde_json::{Value as Json, json};
 
+/// BullMQ requires a name, so an add without one gets the name that Onceover and bunqueue would give it.
+const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 /// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
@@ -66,8 +68,9 @@ pub async fn add(servers: &Servers, queue: &QueueName, job: &NewJob) -> Result<A
     if let Some(problem) = job.id.as_deref().and_then(job_id_problem) {
         return Err(Error::new(ErrorKind::InvalidInput, format!("BullMQ does not allow a job ID that {problem}.")));
     }
+    let name = if job.name.is_empty() { DEFAULT_NAME } else { &job.name };
     let key = job.key.as_deref().unwrap_or_default();
-    send(&conn, &keyspace, &StoredJob { name: &job.name, data: &job.data, options: &options(job), key }).await
+    send(&conn, &keyspace, &StoredJob { name, data: &job.data, options: &options(job), key }).await
 }
 
 /// Returns the options that BullMQ stores for this add.

@@ -23,7 +23,7 @@ pub async fn add(backend: &dyn Backend, args: &QueueOptions, job: NewJob) -> Res
     adds::check_payload(&job.data)?;
     let target = backend.add_target(&args.queue).await?;
     note(&format!("Add to {} on {}", visible(&target.queue.to_string()), backend.title()));
-    note(&format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)));
+    note(format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)).trim_start());
     adds::describe_options(&job).inspect(|options| note(options));
     adds::new_queue_warning(backend, &target).await.inspect(|warning| terminal::warn(warning));
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Add the job?")) {

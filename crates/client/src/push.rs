@@ -20,10 +20,12 @@ pub struct Push {
 impl Client {
     /// Returns the command that adds a new job.
     pub fn add_command(&self, queue: &QueueName, job: &NewJob) -> Result<Push, Error> {
+        // Without a name, the server would take one from the payload's `name` field and remove it there.
+        let name = if job.name.is_empty() { "default" } else { &job.name };
         let dedup =
             job.key.as_ref().map(|_| json!({ "ttl": job.ttl_ms, "extend": job.extend, "replace": job.replace }));
         let fields = json!({
-            "queue": queue.name, "name": job.name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": dedup,
+            "queue": queue.name, "name": name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": dedup,
         });
         Ok(Push { fields, data: Some(self.pack_payload(&job.data)?) })
     }
