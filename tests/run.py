@@ -111,7 +111,7 @@ STAGES = [
     Stage("bad-door", "Unauthorized HTTP requests are rejected", [python("tests/badinput/test_door.py")], ("build",)),
     Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", [
         python("tests/http/test_rest.py"), python("tests/http/test_rules.py"), python("tests/http/test_events.py"), python("tests/http/test_websocket.py"), python("tests/http/test_webhooks.py"),
-        python("tests/http/test_metrics.py"), python("tests/http/test_elsewhere.py"),
+        python("tests/http/test_metrics.py"), python("tests/http/test_why.py"), python("tests/http/test_elsewhere.py"),
         python("tests/http/test_long_numbers.py"), python("tests/http/test_rule_input.py"), python("tests/http/test_ingest.py"),
         python("tests/http/test_keys_and_adds.py"), python("tests/http/test_access.py"),
     ], ("build",)),
@@ -127,7 +127,7 @@ STAGES = [
         python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
     ], ("build",)),
     Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
-          [python("tests/conformance/test_conformance.py")], ("build",)),
+          [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
         python("tests/attach/test_import_values.py"), python("tests/attach/test_import_flows.py"), python("tests/attach/test_import_repeat.py"),

@@ -54,7 +54,7 @@ HOMES = {
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
     "crates/broker/src/": "common outbox observe webhook core scheduler net load",
-    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif actions remote",
+    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif actions why remote",
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]

@@ -44,7 +44,7 @@ NOT_RUN = {
     "sudo": "changes the machine; tests/install unpacks the package",
 }
 QUERIES = {"keys", "adds", "jobs", "release", "retry", "promote", "remove", "replay", "mcp", "rule", "health", "queues", "add", "pause",
-           "resume", "clean"}
+           "resume", "clean", "why"}
 
 
 def commands(page):
@@ -131,7 +131,10 @@ class Shell:
 
 
 def fill_redis(redis, bullmq):
-    """Creates what the examples mention in the queue `orders`: the failed job 90377, and the stuck key `order-42`."""
+    """Creates what the examples mention in the queue `orders`: the failed job 90377, and the stuck key `order-42`.
+
+    The queue `invoices` has the failed job `invoice-10482`.
+    """
     def ask(action, **more):
         return bullmq.ask(action, "bullmq5", "bull", "orders", **more)
 
@@ -141,6 +144,9 @@ def fill_redis(redis, bullmq):
     same(ask("send"), "90377")
     ask("fail", id=ask("take"))
     redis("DEL", "bull:orders:" + ask("send", options={"deduplication": {"id": "order-42"}}))
+    invoices = ("bullmq5", "bull", "invoices")
+    bullmq.ask("send", *invoices, options={"jobId": "invoice-10482"})
+    bullmq.ask("fail", *invoices, id=bullmq.ask("take", *invoices))
 
 
 @contextlib.contextmanager

@@ -60,6 +60,7 @@ pub enum Operation {
     Adds { queue: Option<String>, follow: bool, json: bool },
     Jobs { query: JobsQuery, limit: usize, json: bool },
     Job { queue: String, id: String, json: bool },
+    Why(WhyOptions),
     Release(ReleaseOptions),
     Change(ChangeOptions),
     Replay(ReplayOptions),
@@ -69,6 +70,14 @@ pub enum Operation {
     Clean(QueueOptions, CleanOptions),
     Rule { action: RuleAction, json: bool },
     Mcp { allow_changes: bool },
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub struct WhyOptions {
+    pub queue: String,
+    /// A key or a job ID.
+    pub key: String,
+    pub json: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -135,6 +144,20 @@ pub(crate) enum ClientCommand {
         check: bool,
         #[command(flatten)]
         server: ServerArgs,
+    },
+    /// Explain what an add with a key or job ID would do now, and how to unblock it
+    #[command(override_usage = "onceoverd why [OPTIONS] --queue <QUEUE> [ADDRESS] <KEY_OR_ID>", after_help = footer(
+        &["why --queue orders order-42", "why redis://localhost:6379 --queue orders order-42 --json"],
+        None,
+    ))]
+    Why {
+        /// Name of the queue. For a custom BullMQ prefix, use PREFIX:QUEUE
+        #[arg(long)]
+        queue: String,
+        #[command(flatten)]
+        server: ServerArgs,
+        /// Deduplication key or job ID. If it starts with -, put -- before it
+        key_or_id: Option<String>,
     },
     /// List recent adds and explain each decision
     #[command(after_help = footer(&["adds --queue emails", "adds redis://localhost:6379 --follow"], None))]
@@ -354,6 +377,10 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
             server,
         ),
         ClientCommand::Adds { queue, follow, server } => (Operation::Adds { queue, follow, json: server.json }, server),
+        ClientCommand::Why { queue, mut server, key_or_id } => {
+            let key = server.take_operand(key_or_id).ok_or("missing the KEY_OR_ID to explain.")?;
+            (Operation::Why(WhyOptions { queue, key, json: server.json }), server)
+        }
         ClientCommand::Jobs(args) => (args.operation()?, args.server),
         ClientCommand::Release { common: ChangeArgs { queue, yes, mut server }, key, owner, drop_deferred } => {
             let key = server.take_operand(key).ok_or("missing the KEY to release.")?;

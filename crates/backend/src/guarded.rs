@@ -5,7 +5,7 @@ use crate::pages::Failing;
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Content, Error,
     ErrorKind, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob,
-    Omission, Outcome, Page, Pages, Queue, QueueName, Result, Schedule, async_trait,
+    Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, Result, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -164,6 +164,10 @@ impl Backend for Guarded {
 
     async fn known_queues(&self) -> Result<Vec<QueueName>> {
         self.read(self.backend.known_queues()).await
+    }
+
+    async fn policy(&self, queue: &str) -> Result<QueuePolicy> {
+        self.read(self.backend.policy(queue)).await
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

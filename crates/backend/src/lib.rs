@@ -34,6 +34,7 @@ mod key;
 mod pages;
 mod queue;
 mod refusal;
+mod system;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
 pub use async_trait::async_trait;
@@ -48,6 +49,7 @@ pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, S
 pub use pages::{Omission, Page, Pages};
 pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
 pub use refusal::{JobAction, JobLinks, Refusal};
+pub use system::{QueuePolicy, System};
 
 use crate::pages::Failing;
 
@@ -93,6 +95,11 @@ pub trait Backend: Send + Sync {
             names.extend(page.rows.into_iter().map(|queue| queue.name));
         }
         Ok(names)
+    }
+
+    /// Returns the queue's full name, the software that decides its adds, and its deduplication rule.
+    async fn policy(&self, _queue: &str) -> Result<QueuePolicy> {
+        Err(self.capabilities().unsupported(Capability::Keys))
     }
 
     /// Lists the keys of one queue or of all queues, each once, and the [retained](Verdict::Retained) job IDs that are known to have

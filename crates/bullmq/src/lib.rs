@@ -66,7 +66,7 @@ use crate::servers::Servers;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job,
     JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob, Outcome, Pages,
-    Queue, QueueName, Schedule, async_trait,
+    Queue, QueueName, QueuePolicy, Schedule, System, async_trait,
 };
 use redis::Pipeline;
 use std::sync::{Arc, Mutex};
@@ -159,6 +159,15 @@ impl Backend for BullMq {
         let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
         let found = queues::read(&conn, &[keyspace]).await?.pop();
         found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue `{queue}` was not found.")))
+    }
+
+    async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
+        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
+        let system = match flavor::of(&conn, &keyspace).await? {
+            flavor::Flavor::BullMq => System::BullMq,
+            flavor::Flavor::Bull => System::Bull,
+        };
+        Ok(QueuePolicy { queue: keyspace.queue(), system, rule: None })
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

@@ -11,8 +11,8 @@ use crate::keys::KeyPages;
 use crate::live::LiveAdds;
 use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction,
-    JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, Schedule,
-    async_trait,
+    JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy,
+    Schedule, System, async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities, single_page};
 
@@ -55,6 +55,10 @@ impl Backend for Bunqueue {
             .without(Capability::CleanUnfinished, CLEANS_ALL_STATES)
             .without(Capability::AddClient, "bunqueue does not report which client sent an add.")
             .without(Capability::DuplicatePayloads, "bunqueue does not store the payloads of duplicates.")
+    }
+
+    async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
+        Ok(QueuePolicy { queue: onceover_client::parse::queue(queue), system: System::Bunqueue, rule: None })
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

@@ -14,6 +14,7 @@ mod mcp;
 mod queues;
 mod release;
 mod rule;
+mod why;
 
 pub use generate::generate;
 
@@ -65,6 +66,7 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
         Operation::Adds { queue, follow, json } => adds::list(&connect().await?, queue.as_deref(), follow, json).await,
         Operation::Jobs { query, limit, json } => jobs::list(&connect().await?, query, limit, json).await,
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
+        Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
         Operation::Release(options) => release::release(&connect().await?, &options).await,
         Operation::Change(options) => change::change(&connect().await?, &options).await,
         Operation::Replay(options) => add::replay(&connect().await?, options).await,

@@ -8,14 +8,25 @@ pub const COMPLETED_NOT_REMOVABLE: &str =
     "Completed jobs cannot be removed individually over this connection. Use `onceoverd clean` to remove old ones.";
 
 impl Client {
-    /// Releases `key` if it still matches `current`, which the caller has just read. The server also checks that the same job ID
-    /// still owns the key.
+    /// Releases `key` if it still matches `current`, which the caller has just read. If the owner exists, the server also checks that
+    /// it still owns the key.
     pub async fn release(&self, key: &Key, current: Option<Key>) -> Result<Outcome, Error> {
         let is_unchanged = current.is_some_and(|current| current.is_unchanged_since(key));
         let Some(owner) = key.owner.as_ref().filter(|_| is_unchanged) else { return Ok(Outcome::Stale) };
-        let response = self.connection.execute(json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id })).await??;
+        let command = match owner.state {
+            // A key with a TTL can outlive its job, and then cannot be found through it.
+            JobState::Gone => {
+                json!({ "cmd": "RemoveDeduplicationKey", "queue": key.queue.name, "deduplicationId": key.key })
+            }
+            _ => json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id }),
+        };
+        let response = self.connection.execute(command).await??;
         self.evict(&owner.id);
-        Ok(if response["data"]["removed"] == true { Outcome::Applied } else { Outcome::Stale })
+        Ok(if response["data"]["removed"] == true || response["data"]["count"] == 1 {
+            Outcome::Applied
+        } else {
+            Outcome::Stale
+        })
     }
 
     pub async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {

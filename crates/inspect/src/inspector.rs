@@ -20,7 +20,7 @@ use crate::keys::{self, alert_groups, bulk, release};
 use crate::playground::{self, Playgrounds};
 use crate::query::core_access::{Outcome, read_core};
 use crate::remote::{Connections, parse_address};
-use crate::whatif;
+use crate::{whatif, why};
 use onceover_broker::BrokerHandle;
 use serde_json::Value;
 use std::time::Instant;
@@ -173,7 +173,10 @@ impl Inspector {
             QueueQuery::Adds(query) => Reply::Adds(adds::search::page(broker?, &query).await?),
             QueueQuery::Add { seq } => Reply::Add(Box::new(adds::row::get_detail(broker?, seq).await?)),
             QueueQuery::Keys(query) => Reply::Keys(keys::search::page(broker?, &query, &self.health).await?),
-            QueueQuery::Key { queue, key } => Reply::Key(Box::new(keys::detail::get(broker?, queue, key).await?)),
+            QueueQuery::Key { queue, key, job_id } => {
+                Reply::Key(Box::new(keys::detail::get(broker?, queue, key, job_id == Some(true)).await?))
+            }
+            QueueQuery::Why { queue, key } => Reply::Why(why::local::search(broker?, queue, key).await?),
             QueueQuery::ReleasePreview { queue, key } => {
                 Reply::ReleasePreview(release::view(broker?, queue, key).await?)
             }

@@ -23,6 +23,7 @@ mod query;
 mod remote;
 pub mod text;
 mod whatif;
+pub mod why;
 
 pub use crate::adds::actions::add_for_replay;
 pub use crate::admin::http::HttpHost;

@@ -11,7 +11,8 @@ use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Cleaned, Cleanup, Decision, Error, Job, JobAction, JobChange,
-    JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, Schedule, async_trait,
+    JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, Schedule,
+    System, async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, Push, protocol_capabilities};
 
@@ -47,6 +48,11 @@ impl Backend for RemoteOnceover {
 
     fn capabilities(&self) -> Capabilities {
         protocol_capabilities()
+    }
+
+    async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
+        let rule = RuleClient::new(self.client.clone()).rule(queue).await?.map(|rule| rule.to_string());
+        Ok(QueuePolicy { queue: onceover_client::parse::queue(queue), system: System::Onceover, rule })
     }
 
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {

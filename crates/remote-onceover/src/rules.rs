@@ -20,6 +20,12 @@ impl RuleClient {
         Ok(response["data"]["rules"].as_array_mut().map(std::mem::take).unwrap_or_default())
     }
 
+    /// Returns one queue's rule, if it has one.
+    pub async fn rule(&self, queue: &str) -> Result<Option<Value>, Error> {
+        let request = json!({ "cmd": "GetDeduplicationRule", "queue": queue });
+        Ok(Some(self.client.connection().query(request).await?["data"]["rule"].take()).filter(|rule| !rule.is_null()))
+    }
+
     /// Sets or replaces a queue's rule, and returns the rule as stored.
     pub async fn set_rule(&self, mut rule: Value) -> Result<Value, Error> {
         rule["cmd"] = json!("SetDeduplicationRule");

@@ -3,7 +3,11 @@
 /**
  * A summary of the stuck keys.
  */
-export type StuckKeys = { keys: number, title: string, 
+export type StuckKeys = { keys: number, 
+/**
+ * How many of them are safe to release together: keys without a TTL whose jobs have finished or no longer exist.
+ */
+releasable: number, title: string, 
 /**
  * Describes the adds that they have blocked. May be empty.
  */

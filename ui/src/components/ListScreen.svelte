@@ -39,6 +39,8 @@
     /** What the rows can be filtered by, for suggestions. */
     fields?: FilterField[];
     chips: QuickFilter[];
+    /** The width in px below which the chips move into a menu. */
+    chipsWidth?: number;
     /** Name of the chip in the address. */
     chipParam?: string;
     rowKey: (row: Row) => string;
@@ -94,7 +96,7 @@
   /** In a narrower list the chips would leave no room for the filter, in px. */
   const NARROW = 900;
   let width = $state(0);
-  const narrow = $derived(width > 0 && width < NARROW);
+  const narrow = $derived(width > 0 && width < (p.chipsWidth ?? NARROW));
   let table = $state<ReturnType<typeof DataTable<Row>>>();
   let view = $state.raw({ first: 0, last: 30 });
   let hold = $state<Hold>('no');

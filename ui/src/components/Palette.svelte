@@ -1,7 +1,8 @@
 <!-- @component Search or run a command. Text that is no command can be looked up as a job id or as a filter. -->
 <script lang="ts">
   import { Command, Dialog } from 'bits-ui';
-  import { openWith } from '../keys/keyActions.svelte';
+  import { idOf, openWith } from '../keys/keyActions.svelte';
+  import { rowsOf } from '../keys/why';
   import { copyText } from '../lib/actions';
   import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
@@ -9,7 +10,7 @@
   import { count, visible, type TimesMode } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { goHome, places } from '../lib/places.svelte';
-  import { go, goAt, joinKey, quoted, route } from '../lib/route.svelte';
+  import { go, goAt, quoted, route } from '../lib/route.svelte';
   import { focused } from '../lib/rowActions.svelte';
   import { setSetting, settings, TIMES_LABEL, type Density, type Theme } from '../lib/settings.svelte';
   import { STATES } from '../lib/words';
@@ -168,9 +169,10 @@
 
   async function look(wanted: string, mine: number) {
     const keysQuery = { filter: `key:*${quoted(wanted)}*`, chip: 'all', sort: 'attention', reverse: false } as const;
-    const [job, keys] = await Promise.all([
+    const [job, keys, why] = await Promise.all([
       ask({ type: 'job', id: wanted }).catch(() => null),
       ask({ type: 'keys', ...keysQuery, after: null, limit: FOUND_MAX }).catch(() => null),
+      ask({ type: 'why', queue: null, key: wanted }).catch(() => null),
     ]);
     if (mine !== asked) return;
     const named = queues.filter((name) => name.toLowerCase().includes(wanted.toLowerCase())).slice(0, FOUND_MAX);
@@ -194,19 +196,30 @@
         run: () => go('jobs', { queue: name }),
       })),
       ...(keys?.rows ?? []).map((row) => ({
-        id: `key ${row.queue} ${row.key}`,
-        kind: 'Key',
+        id: `key ${idOf(row)}`,
+        kind: row.kind === 'jobId' ? 'Job ID' : 'Key',
         name: row.key,
         hint: `in ${row.queue}`,
-        run: () => go('keys', { open: joinKey(row.queue, row.key) }),
+        run: () => go('keys', { open: idOf(row) }),
       })),
-      ...(live.canAct ? (keys?.rows ?? []) : []).map((row) => ({
-        id: `release ${row.queue} ${row.key}`,
-        kind: 'Release key…',
-        name: row.key,
-        hint: `in ${row.queue}`,
-        run: () => openWith(row, 'release'),
-      })),
+      ...(why?.answers ?? []).flatMap((answer) =>
+        rowsOf(answer).map(({ diagnosis, id }) => ({
+          id: `why ${id}`,
+          kind: 'Explain adds with',
+          name: wanted,
+          hint: `${diagnosis.title} · ${answer.queue}`,
+          run: () => go('keys', { q: quoted(wanted), open: id }),
+        })),
+      ),
+      ...(live.canAct ? (keys?.rows ?? []) : [])
+        .filter((row) => row.kind !== 'jobId')
+        .map((row) => ({
+          id: `release ${row.queue} ${row.key}`,
+          kind: 'Release key…',
+          name: row.key,
+          hint: `in ${row.queue}`,
+          run: () => openWith(row, 'release'),
+        })),
     ];
   }
 

@@ -24,22 +24,22 @@
         {#each place.warnings as warning (warning)}<Sentence text={` ${warning}`} />{/each}
       </div>
     </div>
-    {#if !shown && stuck.keys > 1}
+    {#if !shown && (stuck.keys > 1 || stuck.releasable === 0)}
       <button class="btn" type="button" data-testid="keys.stuck.show" onclick={() => setParams({ chip: 'attention' })}
-        >Show {stuck.keys === 1 ? 'key' : 'keys'}</button
+        >Show stuck</button
       >
     {/if}
-    <button
-      class="btn danger"
-      type="button"
-      aria-disabled={!live.canAct || can?.allowed === false}
-      title={can?.reason ?? undefined}
-      data-testid="keys.stuck.release"
-      onclick={() =>
-        live.canAct && can?.allowed !== false && (bulk.keys = { by: 'matching', filter: '', chip: 'attention' })}
-    >
-      Release {stuck.keys === 1 ? '1 key' : plural(stuck.keys, 'key')}…
-    </button>
+    {#if stuck.releasable > 0}<button
+        class="btn danger"
+        type="button"
+        aria-disabled={!live.canAct || can?.allowed === false}
+        title={can?.reason ?? undefined}
+        data-testid="keys.stuck.release"
+        onclick={() =>
+          live.canAct && can?.allowed !== false && (bulk.keys = { by: 'matching', filter: '', chip: 'attention' })}
+      >
+        Release {plural(stuck.releasable, 'key')}…
+      </button>{/if}
   </div>
 {:else if place && place.warnings.length > 0}
   <div class="line">

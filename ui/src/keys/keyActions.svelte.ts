@@ -9,30 +9,28 @@ import { askForMany } from '../jobs/jobActions.svelte';
 import { copyText, perform, replay } from '../lib/actions';
 import { count } from '../lib/format';
 import { ask } from '../lib/live.svelte';
-import { connectionState, go, joinKey, route } from '../lib/route.svelte';
+import { connectionState, go, route } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
+import { rowId } from './why';
 
 /** What the drawer of a key has open besides itself. */
-export type Asking = 'release' | 'window' | 'remove' | null;
+export type Asking = 'release' | 'window' | 'remove' | 'retry' | 'retry-child' | null;
 export const asking = connectionState<{ what: Asking }>({ what: null });
 
 /** The question before many keys are released. */
 export const bulk = connectionState<{ keys: KeySelection | null }>({ keys: null });
 
-export const idOf = (row: KeyRow) => joinKey(row.queue, row.key);
+const isJobId = (row: KeyRow) => row.kind === 'jobId';
+
+export const idOf = (row: KeyRow) => rowId(row.queue, row.key, isJobId(row));
 
 export function refOf(row: KeyRow): KeyRef {
   return { queue: row.queue, key: row.key, ownerId: row.ownerId, generation: row.generation };
 }
 
-/** Whether nothing will ever end it. */
-export const isStuck = (row: KeyRow) =>
-  row.expiresAt === null && row.attention.some(({ code }) => code === 'owner_missing' || code === 'owner_ended');
-
-const isJobId = (row: KeyRow) => row.kind === 'jobId';
 const isLive = (row: KeyRow) => !['completed', 'failed', 'gone'].includes(row.ownerState);
 const has = (row: KeyRow, code: string) => row.attention.some((item) => item.code === code);
 
@@ -50,7 +48,7 @@ async function replayLast(row: KeyRow) {
 }
 
 function chosen(selection: Selection<KeyRow>): KeySelection {
-  if (!selection.all) return { by: 'refs', keys: selection.rows.map(refOf) };
+  if (!selection.all) return { by: 'refs', keys: selection.rows.filter((row) => !isJobId(row)).map(refOf) };
   return { by: 'matching', filter: route.place.params.q ?? '', chip: (route.place.params.chip || 'all') as KeysChip };
 }
 
@@ -108,10 +106,6 @@ const REMOVE_JOB: RowAction<KeyRow> = {
   hidden: (row) => !isJobId(row),
   blocked: (row) => (row.ownerState === 'active' ? 'Cannot remove an active job.' : null),
   run: (row) => openWith(row, 'remove'),
-  bulk: {
-    label: (n) => `Remove ${n} jobs…`,
-    run: (selection) => void removeMany(selection),
-  },
 };
 
 const COMMON: RowAction<KeyRow>[] = [
@@ -142,7 +136,7 @@ const COMMON: RowAction<KeyRow>[] = [
     changes: true,
     can: 'retry',
     hidden: (row) => isLive(row) || row.ownerState === 'gone',
-    run: (row) => void perform({ type: 'retryJob', id: row.ownerId }),
+    run: (row) => (isJobId(row) ? openWith(row, 'retry') : void perform({ type: 'retryJob', id: row.ownerId })),
   },
   {
     id: 'replay',
@@ -165,7 +159,7 @@ const COMMON: RowAction<KeyRow>[] = [
     id: 'adds',
     label: 'Show adds',
     icon: 'adds',
-    run: (row) => go('adds', isJobId(row) ? { job: row.key } : { key: idOf(row) }),
+    run: (row) => go('adds', isJobId(row) ? { job: row.ownerId } : { key: idOf(row) }),
   },
   { id: 'copy', label: 'Copy key', icon: 'copy', run: (row) => void copyText(row.key, 'the key') },
   {
@@ -181,9 +175,12 @@ const COMMON: RowAction<KeyRow>[] = [
   },
 ];
 
-/** The actions of the list: of keys, or of job ids while those are shown. */
-export const KEY_ACTIONS: RowAction<KeyRow>[] = [RELEASE, ...COMMON];
-export const JOB_ID_ACTIONS: RowAction<KeyRow>[] = [REMOVE_JOB, ...COMMON];
+/** The actions of a list of keys, which can include job IDs, and of a list of only job IDs. Only the latter removes jobs in bulk. */
+export const KEY_ACTIONS: RowAction<KeyRow>[] = [RELEASE, REMOVE_JOB, ...COMMON];
+export const JOB_ID_ACTIONS: RowAction<KeyRow>[] = [
+  { ...REMOVE_JOB, bulk: { label: (n) => `Remove ${n} jobs…`, run: (selection) => void removeMany(selection) } },
+  ...COMMON,
+];
 export const actionsFor = (jobIds: boolean) => (jobIds ? JOB_ID_ACTIONS : KEY_ACTIONS);
 
 /** "18 waiting, 3 delayed, 1 active". */

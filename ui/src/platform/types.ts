@@ -39,6 +39,7 @@ import type { WebhooksView } from '../bindings/WebhooksView';
 import type { SettingsView } from '../bindings/SettingsView';
 import type { Text } from '../bindings/Text';
 import type { WhatIfView } from '../bindings/WhatIfView';
+import type { WhySearch } from '../bindings/WhySearch';
 
 interface Reads {
   overview: Overview;
@@ -52,6 +53,7 @@ interface Reads {
   exportAdds: ExportChunk;
   keys: KeysPage;
   key: KeyDetail;
+  why: WhySearch;
   releasePreview: ReleasePreview;
   keysPreview: KeysPreview;
   attention: KeyAlertsView;

@@ -2,6 +2,7 @@
   last adds. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { Diagnosis } from '../bindings/Diagnosis';
   import type { KeyAlert } from '../bindings/KeyAlert';
   import ActionButtons from '../components/ActionButtons.svelte';
   import AttentionCard from '../keys/AttentionCard.svelte';
@@ -16,7 +17,9 @@
   import Sentence from '../components/Sentence.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { actionsFor, asking, isStuck } from '../keys/keyActions.svelte';
+  import { actionsFor, asking } from '../keys/keyActions.svelte';
+  import KeyFixes from '../keys/KeyFixes.svelte';
+  import { isJobIdRow } from '../keys/why';
   import WindowPopover from '../keys/WindowPopover.svelte';
   import { brokerNow, second } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -39,22 +42,39 @@
   const BESIDE = ['release', 'window', 'return', 'retryOwner'];
   const name = $derived(splitKey(joined));
   const detail = new Detail<Awaited<ReturnType<typeof fetchKey>>>();
-  const fetchKey = () => ask({ type: 'key', queue: name.queue, key: name.key });
+  const fetchKey = () =>
+    ask({ type: 'key', queue: name.queue, key: name.key, ...(isJobIdRow(joined) && { jobId: true }) });
 
   const key = $derived(detail.value);
   const row = $derived(key?.row ?? null);
   const utc = $derived(settings.times === 'utc');
-  const isJobId = $derived(row?.kind === 'jobId');
+  const isJobId = $derived(row ? row.kind === 'jobId' : isJobIdRow(joined));
+  const noun = $derived(isJobId ? 'job ID' : 'key');
+  const hasFix = (action: string) => key?.diagnosis?.fixes.some((fix) => fix.action === action) ?? false;
   const can = (action: string) => key?.can.find((c) => c.action === action);
   // Release, window and removal have buttons with popovers. The others are plain buttons or entries of the menu.
   const others = $derived(
-    actionsFor(isJobId).filter((a) => !['release', 'window', 'removeJob', 'removeOwner'].includes(a.id)),
+    actionsFor(isJobId).filter(
+      (a) =>
+        !['release', 'window', 'removeJob', 'removeOwner'].includes(a.id) &&
+        !(a.id === 'retryOwner' && hasFix('retry')),
+    ),
   );
   const shown = $derived(others.filter((a) => ['return', 'retryOwner', 'replay'].includes(a.id)));
   const rest = $derived(others.filter((a) => !shown.includes(a)));
 
   /** The alerts as they were when the pointer reached the buttons. An alert that came or went would move the buttons away. */
   let heldAlerts = $state.raw<KeyAlert[] | null>(null);
+  const alerts = $derived(row ? withDiagnosis(row.attention, key?.diagnosis) : []);
+
+  /** Replaces the first alert, which says that the row is stuck, with the full explanation. */
+  function withDiagnosis(items: KeyAlert[], diagnosis: Diagnosis | undefined): KeyAlert[] {
+    if (!diagnosis) return items;
+    const [first, others] = diagnosis.stuck ? [items[0], items.slice(1)] : [undefined, items];
+    const [code, severity] = [first?.code ?? 'retained', diagnosis.stuck ? 'error' : 'info'] as const;
+    const { title, explanation: text } = diagnosis;
+    return [{ code, severity, title, text, since: null, healsAt: null }, ...others];
+  }
 
   $effect(() => () => (asking.what = null));
   // An action's effect is shown at once, and so is another key.
@@ -68,7 +88,7 @@
   });
   followPulse(500, () => void detail.load(fetchKey, false));
   // Attention texts count seconds ("left 12 s ago"), so they are asked for anew while there is one on the screen.
-  const complains = $derived((row?.attention.length ?? 0) > 0);
+  const complains = $derived(alerts.length > 0);
   $effect(() => {
     if (!complains) return;
     void second();
@@ -78,16 +98,16 @@
   });
 </script>
 
-<Drawer label="Key {visible(name.key)}" testid="keys" {grab} {onclose}>
+<Drawer label="{isJobId ? 'Job ID' : 'Key'} {visible(name.key)}" testid="keys" {grab} {onclose}>
   {#snippet title()}
     <div class="head">
       <h2><Ident text={name.key} max={120} strong /></h2>
-      <CopyButton text={name.key} what="the key" />
+      <CopyButton text={name.key} what="the {noun}" />
     </div>
     <div class="t2 cut">
-      Queue: <code>{name.queue}</code>
+      Queue: <code>{row?.queue ?? name.queue}</code>
       {#if row}
-        {#if row.kind === 'jobId'}· custom job ID{:else if row.kind === 'hash'}· payload hash{/if}
+        {#if row.kind === 'jobId'}· job ID{:else if row.kind === 'hash'}· payload hash{/if}
         {#if row.kind !== 'jobId'}· {STRATEGIES[row.strategy]} strategy · {row.ttlMs !== null
             ? `TTL ${span(row.ttlMs)}`
             : 'no TTL'}{/if}
@@ -97,7 +117,7 @@
 
   {#if detail.gone}
     <p class="gone t2" data-testid="keys.gone" role="status">
-      This key is no longer held. The next add with this key creates a job.{key
+      This {noun} is no longer held. The next add with this {noun} creates a job.{key
         ? ' Its last known state is shown below.'
         : ''}
     </p>
@@ -106,9 +126,20 @@
   {/if}
   {#if key && row}
     <div class:past={detail.gone || !live.connected}>
-      {#each heldAlerts ?? row.attention as item (item.code)}
+      {#each heldAlerts ?? alerts as item (item.code)}
         <AttentionCard {item} {row} can={key.can} testid="keys" without={BESIDE} />
       {/each}
+
+      {#if key.diagnosis && !detail.gone}
+        <div
+          role="group"
+          aria-label="Fixes"
+          onpointerenter={() => (heldAlerts = alerts)}
+          onpointerleave={() => (heldAlerts = null)}
+        >
+          <KeyFixes detail={key} diagnosis={key.diagnosis} />
+        </div>
+      {/if}
 
       <h3>Status</h3>
       <dl class="facts-list" data-testid="keys.holds" data-owner={row.ownerId} data-generation={row.generation}>
@@ -125,19 +156,18 @@
           >
             <Ident text={row.ownerId} id max={26} />
           </button>
-          <WordMark
-            word={row.ownerState === 'gone' ? { ...STATES.gone, text: 'no longer exists' } : STATES[row.ownerState]}
-          />
+          {#if row.ownerState !== 'gone'}<WordMark word={STATES[row.ownerState]} />
+          {:else if !key.diagnosis && !row.holder}<WordMark word={{ ...STATES.gone, text: 'no longer exists' }} />{/if}
         </dd>
         {#if row.kind !== 'jobId'}
           <dt>Time left</dt>
           <dd class="line">
-            <TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={isStuck(row)} />
+            <TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={row.stuck} />
             {#if row.expiresAt !== null}
               <span class="t2 until">expires at {clock(row.expiresAt, brokerNow(), utc, false)}</span>
             {/if}
           </dd>
-          {#if key.windowNote}<dt></dt>
+          {#if key.windowNote && !key.diagnosis}<dt></dt>
             <dd class="t2"><Sentence text={key.windowNote} /></dd>{/if}
         {/if}
         {#if row.registeredAt !== null}<dt>Acquired</dt>
@@ -171,22 +201,24 @@
       </dl>
 
       {#if !detail.gone}
-        <h3>{row.kind === 'jobId' ? 'A job ID cannot be released' : 'If you release the key now'}</h3>
-        <p data-testid="keys.preview"><Sentence text={key.release.text} /></p>
+        {#if !key.diagnosis}
+          <h3>{row.kind === 'jobId' ? 'A job ID cannot be released' : 'If you release the key now'}</h3>
+          <p data-testid="keys.preview"><Sentence text={key.release.text} /></p>
+        {/if}
         <div
           class="row-buttons actions"
           role="group"
           aria-label="Actions"
-          onpointerenter={() => (heldAlerts = row.attention)}
+          onpointerenter={() => (heldAlerts = alerts)}
           onpointerleave={() => (heldAlerts = null)}
         >
           {#if !isJobId}
-            <ReleasePopover
-              {row}
-              preview={key.release}
-              canReturn={can('return')?.allowed ?? false}
-              bind:open={() => asking.what === 'release', (open) => (asking.what = open ? 'release' : null)}
-            />
+            {#if !hasFix('release')}<ReleasePopover
+                {row}
+                preview={key.release}
+                canReturn={can('return')?.allowed ?? false}
+                bind:open={() => asking.what === 'release', (open) => (asking.what = open ? 'release' : null)}
+              />{/if}
             {#if live.offers('window')}
               <WindowPopover
                 {row}
@@ -196,7 +228,7 @@
             {/if}
           {/if}
           <ActionButtons testid="keys" actions={shown} {row} can={key.can} />
-          {#if live.offers('remove') && (isJobId || row.ownerState !== 'gone')}
+          {#if live.offers('remove') && (isJobId ? !key.diagnosis : row.ownerState !== 'gone')}
             <ConfirmPopover
               label="Remove job…"
               title="Remove job"
@@ -228,13 +260,13 @@
             class="btn"
             type="button"
             data-testid="keys.showAdds"
-            onclick={() => go('adds', row.kind === 'jobId' ? { job: name.key } : { key: joined })}
+            onclick={() => go('adds', row.kind === 'jobId' ? { job: row.ownerId } : { key: joined })}
           >
             Show all adds
           </button>
         </div>
       {:else}
-        <p class="t2">The add log no longer has any adds with this key.</p>
+        <p class="t2">The add log has no adds with this {noun}.</p>
       {/if}
     </div>
   {/if}

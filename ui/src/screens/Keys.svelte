@@ -15,7 +15,8 @@
   import WordMark from '../components/WordMark.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import KeyBulkDialog from '../keys/KeyBulkDialog.svelte';
-  import { actionsFor, byOwnerState, idOf, isStuck } from '../keys/keyActions.svelte';
+  import { actionsFor, byOwnerState, idOf } from '../keys/keyActions.svelte';
+  import WhyAnswers from '../keys/WhyAnswers.svelte';
   import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
   import { count, visible } from '../lib/format';
@@ -81,6 +82,8 @@
   const counts = $derived(pager.last?.counts);
   const actions = $derived(actionsFor(chip === 'jobIds'));
 
+  const isRetained = (row: KeyRow) => row.kind === 'jobId' && route.place.at !== undefined;
+
   function reasonOf(row: KeyRow, page: KeysPage): string | undefined {
     const isIt = (key: ReleasedKey) =>
       key.key === row.key && key.queue === row.queue && key.generation === row.generation;
@@ -95,23 +98,23 @@
   question={String(clearSelection)}
   everyMs={500}
   {columns}
-  placeholder="Filter, e.g. key:user-*"
+  placeholder="Key or job ID, or key:user-*"
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
-    { id: 'attention', label: !hasAlerts ? 'Stuck' : 'Alerts', n: counts?.attention, icon: 'warn', warn: true },
+    // A remote connection has no other alerts, so there the two chips would be the same.
+    { id: hasAlerts ? 'stuck' : 'attention', label: 'Stuck', n: counts?.stuck, icon: 'warn', warn: true },
+    ...(hasAlerts ? [{ id: 'attention', label: 'Alerts', n: counts?.attention, warn: true }] : []),
     { id: 'expiring', label: 'Expiring soon', n: counts?.expiring },
     { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
-    ...(!hasAlerts
-      ? []
-      : [
-          { id: 'hot', label: 'Many duplicates', n: counts?.hot },
-          { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
-        ]),
+    ...(hasAlerts ? [{ id: 'hot', label: 'Many duplicates', n: counts?.hot }] : []),
+    { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
   ]}
+  chipsWidth={hasAlerts ? 1_000 : 900}
   rowKey={idOf}
   rowAttrs={(row) => ({
     'data-key': row.key,
+    'data-kind': row.kind,
     'data-queue': row.queue,
     'data-owner': row.ownerId,
     'data-state': row.ownerState,
@@ -127,7 +130,10 @@
   {reasonOf}
   ticking
 >
-  {#snippet notes()}<StuckKeys />{/snippet}
+  {#snippet notes()}
+    <StuckKeys />
+    <WhyAnswers filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
+  {/snippet}
   {#snippet cell(row, column, ended)}
     {#if column === 'mark'}
       {@const worst = row.attention[0]}
@@ -136,16 +142,19 @@
           <Icon name={worst.severity === 'info' ? 'info' : 'warn'} /><span class="sr">{worst.title}</span>
         </span>
       {/if}
+    {:else if column === 'key' && row.kind === 'jobId' && chip !== 'jobIds'}
+      <span class="pair"><Ident text={row.key} strong /><span class="tag t3">job ID</span></span>
+    {:else if column === 'left' && isRetained(row) && !ended}<span class={row.stuck ? 'bad' : 't2'}>until removed</span>
     {:else if column === 'key'}<Ident text={row.kind === 'hash' ? `hash:${row.key}` : row.key} strong />
     {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
     {:else if column === 'left'}{#if ended}<span class="t2" data-testid="keys.ended">{ended}</span>{:else}<TimeLeft
           expiresAt={row.expiresAt}
           ttlMs={row.ttlMs}
           held={row.ownerId !== ''}
-          stuck={isStuck(row)}
+          stuck={row.stuck}
         />{/if}
     {:else if column === 'holder'}<span title={row.holder}
-        ><span class={isStuck(row) ? 'bad' : 't2'}><Sentence text={row.holder ?? ''} /></span></span
+        ><span class={row.stuck ? 'bad' : 't2'}><Sentence text={row.holder ?? ''} /></span></span
       >
     {:else if column === 'owner'}
       <span class="pair"
@@ -175,7 +184,9 @@
     {/if}
   {/snippet}
   {#snippet nothing()}
-    {#if chip === 'jobIds'}
+    {#if chip === 'jobIds' && route.place.at}
+      <p>No retained job is known to have blocked an add. To check one job ID, type it into the filter.</p>
+    {:else if chip === 'jobIds'}
       <p>
         No custom job IDs are in use. An ID appears here when a job is added with <code>jobId</code> and remains until the
         job finishes.
@@ -208,6 +219,10 @@
 <JobBulkDialog ondone={() => (clearSelection += 1)} />
 
 <style>
+  .tag {
+    flex: none;
+    font-size: 11px;
+  }
   .center {
     justify-content: center;
   }

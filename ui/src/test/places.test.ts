@@ -33,7 +33,7 @@ beforeEach(() => {
   localStorage.clear();
   places.recent = [];
   location.hash = '#/keys';
-  there = placeView({ stuck: { keys: 1, title: '1 key is stuck.', text: '' } });
+  there = placeView({ stuck: { keys: 1, releasable: 1, title: '1 key is stuck.', text: '' } });
   host = new FakeHost({
     overview: (request) => overview(isThere(request) ? { place: there } : {}),
     places: () => ({ asked: null, allowed: true }),

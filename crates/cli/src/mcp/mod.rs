@@ -28,11 +28,12 @@ use tokio::sync::OnceCell;
 const INSTRUCTIONS: &str = "\
 Onceover explains the decision for each add (a request to create a job in a queue). An add with a deduplication key normally creates \
 no job while another job holds that key. A stuck key never expires, and blocks new jobs until it is released. Call explain_key first \
-if an add with a known key created no job. Call list_keys with stuck: true if jobs are missing.";
+if an add with a known key or job ID created no job. Call list_keys with stuck: true if jobs are missing.";
 
 /// The tools of a connected server.
 struct McpServer {
     backend: Arc<Guarded>,
+    address: ServerUrl,
 }
 
 /// One client's session. It connects on first use, so the client can start before the server does.
@@ -50,7 +51,7 @@ impl Session {
             backend.set_write_access(WriteAccess::Always);
         }
         backend.warnings().iter().for_each(|warning| terminal::warn(warning));
-        Ok(McpServer { backend: Arc::new(backend) })
+        Ok(McpServer { backend: Arc::new(backend), address: self.address.clone() })
     }
 }
 

@@ -3,17 +3,14 @@
 use crate::listing::Listing;
 use crate::mcp::McpServer;
 use crate::mcp::response::{self, Range, Response, error_message, list};
+use crate::why;
 use onceover_args::choice::parse_state;
-use onceover_backend::{Add, AddsMode, Backend, Capability, Job, JobsQuery, Key, Queue};
+use onceover_backend::{Add, AddsMode, Backend, Job, JobsQuery, Key, Queue};
 use onceover_inspect::actions::jobs;
-use onceover_inspect::actions::keys::{self, DeferredAdd};
-use onceover_inspect::text::visible;
+use onceover_inspect::why::ask;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
-
-/// Recent adds that `explain_key` lists.
-const KEY_ADDS_MAX: usize = 20;
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct KeysArgs {
@@ -30,7 +27,7 @@ pub struct KeysArgs {
 pub struct KeyArgs {
     /// The queue name, as returned by list_keys.
     queue: String,
-    /// The deduplication key.
+    /// The deduplication key or the custom job ID (jobId).
     key: String,
 }
 
@@ -88,27 +85,14 @@ impl McpServer {
     }
 
     #[tool(
-        title = "Explain why a key blocks adds",
-        description = "Explains one deduplication key: its owner, the effect of releasing it, and the decisions for its recent adds.",
+        title = "Explain why a key or job ID blocks adds",
+        description = "Says what an add with this deduplication key or job ID would do now, why, how to fix and prevent it, and what happened to its recent adds.",
         annotations(read_only_hint = true)
     )]
     async fn explain_key(&self, Parameters(args): Parameters<KeyArgs>) -> Response {
-        let held = match self.backend.key(&args.queue, &args.key).await.map_err(error_message)? {
-            Some(key) => {
-                format!("{}\nIf released now: {}", response::key(&key), keys::preview(&key, DeferredAdd::Keep))
-            }
-            None => format!(
-                "Key {} is not held in {}. The next add with this key will create a job.",
-                visible(&args.key),
-                visible(&args.queue)
-            ),
-        };
-        if let Some(reason) = self.backend.capabilities().reason(Capability::PastAdds) {
-            return Ok(format!("{held}\nRecent adds are not available. {reason}"));
-        }
-        let has_key = |add: &Add| add.key.as_ref() == Some(&args.key);
-        let adds = list(self.past_adds(Some(&args.queue)), Some(KEY_ADDS_MAX), has_key, response::add).await?;
-        Ok(format!("{held}\nRecent adds, newest first:\n{adds}"))
+        let answer = ask(&*self.backend, &self.address, &args.queue, &args.key).await.map_err(error_message)?;
+        let lines = why::lines(&answer.why, answer.adds.iter().map(response::add).collect());
+        Ok(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n"))
     }
 
     #[tool(

@@ -207,6 +207,22 @@ impl ServerUrl {
         }
     }
 
+    /// Returns the command-line arguments that select this server, without its password or token.
+    pub fn arguments(&self) -> Vec<String> {
+        match &self.server {
+            // Without an address, a command detects whether the local broker uses TLS.
+            Server::Bunqueue(HostPort { host, port: Some(port) }) if self.is_loopback_broker && self.tls.is_none() => {
+                let host = if host == "127.0.0.1" { Vec::new() } else { vec!["--host".to_owned(), host.clone()] };
+                [host, vec!["--port".to_owned(), port.to_string()]].concat()
+            }
+            Server::Link(link) => {
+                let fingerprint = link_field(link, "cert").map(|cert| format!("#cert={cert}")).unwrap_or_default();
+                vec![format!("{self}{fingerprint}")]
+            }
+            _ => vec![self.to_string()],
+        }
+    }
+
     fn new(server: Server) -> ServerUrl {
         let is_https = matches!(&server, Server::Link(url) if url.scheme() == "https");
         ServerUrl {

@@ -22,6 +22,7 @@ pub mod routes;
 mod secrets;
 mod views;
 mod websocket;
+mod why;
 
 use crate::guard::{Access, Guard, bearer};
 use crate::listener::Connection;

@@ -5,7 +5,7 @@ use crate::listener::Connection;
 use crate::rest::call::{Call, JsonResponse};
 use crate::rest::routes::{number, query};
 use crate::rest::{
-    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, unavailable, websocket,
+    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, unavailable, websocket, why,
 };
 use axum::Extension;
 use axum::extract::{RawPathParams, State};
@@ -70,6 +70,7 @@ pub const VIEWS: &[View] = &[
     get_view("/queues/{queue}/workers", &[], "A queue's workers", || get(queue_workers)),
     get_view("/queues/{queue}/dlq", PAGE, "A page of dead letters and the total count", || get(dead_letters)),
     get_view("/queues/{queue}/dlq/stats", &[], "Dead letter counts by failure reason", || get(dead_letter_stats)),
+    get_view(why::PATH, &[], "What an add with this key or job ID would do now, why, and how to fix that", || get(why::explain)),
     View { query: ingest::QUERY, ..post_view(ingest::PATH, "Adds a job with the request body as its payload, for incoming webhooks", || post(ingest::add)) },
     get_view("/queues/{queue}/jobs", pull::QUERY, "Pulls a job, for bunqueue's HTTP workers. Requires write permission", || get(pull::with_get)),
     get_view("/deduplication-keys", dedup::KEYS_QUERY, "A page of the held keys, in the order in which they were taken", || get(dedup::list_keys)),

@@ -21,14 +21,17 @@ pub async fn check(backend: &dyn Backend, queue: &str) -> Result<Option<String>,
     }
     match backend.has_queue(queue).await {
         Ok(true) => Ok(None),
-        Ok(false) => {
-            let missing = format!("Queue {} was not found on {}.", code(queue), backend.title());
-            match suggestion(queue, &backend.known_queues().await?) {
-                Some(suggestion) => Err(Error::new(ErrorKind::InvalidInput, format!("{missing} {suggestion}"))),
-                None => Ok(Some(format!("{missing} The name is misspelled, or the queue has no jobs."))),
-            }
-        }
+        Ok(false) => unlisted(queue, backend.title(), &backend.known_queues().await?).map(Some),
         Err(error) => Err(with_suggestion(backend, queue, error).await),
+    }
+}
+
+/// Words that a server does not list a queue. Fails if one of the `known` queues has a similar name.
+pub(crate) fn unlisted(queue: &str, server: &str, known: &[QueueName]) -> Result<String, Error> {
+    let missing = format!("Queue {} was not found on {server}.", code(queue));
+    match suggestion(queue, known) {
+        Some(suggestion) => Err(Error::new(ErrorKind::InvalidInput, format!("{missing} {suggestion}"))),
+        None => Ok(format!("{missing} The name is misspelled, or the queue has no jobs.")),
     }
 }
 

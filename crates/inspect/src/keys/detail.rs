@@ -1,15 +1,18 @@
 //! Key details: the key's row, its owner's worker, recent adds and the release preview.
 
-use crate::api::view::{Action, ActionStatus, ApiError, KeyDetail};
+use crate::api::view::{Action, ActionStatus, ApiError, Diagnosis, KeyDetail};
 use crate::keys::job_ids;
 use crate::keys::release::{self, preview};
 use crate::keys::row::{HeldKey, row};
 use crate::query::core_access::{not_found, read_core};
 use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
+use crate::query::local_key;
 use crate::query::worker::worker;
+use crate::text::diagnosis::{Context, diagnose, needs_fix};
 use crate::text::words::code;
 use crate::{adds, jobs, query};
+use onceover_backend::{Key, System};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView, canonical_json};
 use onceover_engine::api::view::BlockerCache;
@@ -17,10 +20,16 @@ use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
 
-/// Returns the details of a held key or of an unfinished job's custom ID.
-pub async fn get(broker: &BrokerHandle, queue: String, key: String) -> Result<KeyDetail, ApiError> {
+/// Returns the details of a held key or of an unfinished job's ID. With `is_job_id`, the job can be in any queue.
+pub async fn get(broker: &BrokerHandle, queue: String, key: String, is_job_id: bool) -> Result<KeyDetail, ApiError> {
     let missing = key_not_found(&key);
-    read_core(broker, move |core| find(core, &queue, &key)).await?.ok_or(missing)
+    let found = read_core(broker, move |core| match is_job_id {
+        true => {
+            core.engine.job_by_id(&JobId::parse(&key)).filter(|job| job.is_live()).map(|job| job_id_detail(core, job))
+        }
+        false => find(core, &queue, &key),
+    });
+    found.await?.ok_or(missing)
 }
 
 pub fn key_not_found(key: &str) -> ApiError {
@@ -28,7 +37,9 @@ pub fn key_not_found(key: &str) -> ApiError {
 }
 
 fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
-    let Some(entry) = core.engine.key(queue, key, core.now) else { return find_job_id(core, queue, key) };
+    let Some(entry) = core.engine.key(queue, key, core.now) else {
+        return job_by_custom_id(core, queue, key).map(|job| job_id_detail(core, job));
+    };
     let owner = core.engine.job_by_key(entry.owner);
     let inspector = KeyInspector::new(core);
     let held = HeldKey { core, entry, queue, codes: inspector.codes(entry, owner) };
@@ -37,6 +48,7 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
         revision: core.revision,
         now: core.now.0,
         row: row(&inspector, &held),
+        diagnosis: diagnosis(&local_key::key(core, entry, &mut BlockerCache::default())),
         worker: owner.and_then(|job| worker(core, &inspector, job)),
         window_note: expiry_note(core, entry, owner),
         hashed_text: hashed_text(core, entry),
@@ -44,6 +56,17 @@ fn find(core: &CoreView<'_>, queue: &str, key: &str) -> Option<KeyDetail> {
         last_adds: adds.iter().map(|entry| adds::row::short_row(entry)).collect(),
         can: action_statuses(core, None, owner, adds.first().copied()),
     })
+}
+
+fn diagnosis(key: &Key) -> Option<Diagnosis> {
+    let context = Context {
+        queue: &key.queue,
+        system: System::Onceover,
+        server: None,
+        discards_deferred: false,
+        cannot_remove: None,
+    };
+    needs_fix(key).then(|| diagnose(key, context))
 }
 
 /// Returns the status of each action on a key, its owner and its last add. `refusal` is the reason why the key itself
@@ -75,24 +98,24 @@ pub fn job_by_custom_id<'a>(core: &'a CoreView<'_>, queue: &str, id: &str) -> Op
     (job.is_live() && job.has_custom_id && *job.spec.queue == *queue).then_some(job)
 }
 
-fn find_job_id(core: &CoreView<'_>, queue: &str, id: &str) -> Option<KeyDetail> {
-    let job = job_by_custom_id(core, queue, id)?;
+fn job_id_detail(core: &CoreView<'_>, job: &Job) -> KeyDetail {
     let has_this_id =
         |entry: &&AddEntry| entry.decided().is_some_and(|record| record.add.custom_id.as_ref() == Some(&job.id));
     let recent = core.activity.iter().take(LOG_SCAN_MAX);
     let adds: Vec<&AddEntry> = recent.filter(has_this_id).take(KEY_ADDS_MAX).collect();
-    let release = release::job_id_preview(core, job);
-    Some(KeyDetail {
+    let (release, mut blockers) = (release::job_id_preview(core, job), BlockerCache::default());
+    KeyDetail {
         revision: core.revision,
         now: core.now.0,
-        row: job_ids::row(core, job, &mut BlockerCache::default()),
+        row: job_ids::row(core, job, &mut blockers),
+        diagnosis: diagnosis(&local_key::job_id(core, job, &mut blockers)),
         worker: worker(core, &KeyInspector::new(core), job),
         window_note: Some("Job IDs are shared by all queues. An ID is in use until its job finishes.".to_owned()),
         hashed_text: None,
         last_adds: adds.iter().map(|entry| adds::row::short_row(entry)).collect(),
         can: action_statuses(core, release.reason.as_deref(), Some(job), adds.first().copied()),
         release,
-    })
+    }
 }
 
 fn replay_unavailable() -> ActionStatus {

@@ -13,6 +13,8 @@ use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
 
+pub const JOB_ID_NOT_RELEASABLE: &str = "A job ID cannot be released. Remove the job instead.";
+
 /// Previews the release of a key or of an unfinished job's custom ID.
 pub async fn view(broker: &BrokerHandle, queue: String, key: String) -> Result<ReleasePreview, ApiError> {
     let missing = key_not_found(&key);
@@ -53,7 +55,7 @@ pub fn describe_effect(entry: &KeyEntry, state: Option<JobState>, worker: Option
 /// Returns a preview that refuses the release, because a custom ID stays in use until its job finishes.
 pub fn job_id_preview(core: &CoreView<'_>, job: &Job) -> ReleasePreview {
     let id = job.id.to_string();
-    let reason = "A job ID cannot be released. Remove the job instead.";
+    let reason = JOB_ID_NOT_RELEASABLE;
     ReleasePreview {
         queue: job.spec.queue.to_string(),
         text: format!("The ID {} is in use until its job finishes. {reason}", code(&id)),

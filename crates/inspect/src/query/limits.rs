@@ -19,6 +19,14 @@ pub const LOG_STEP_MAX: usize = 10_000;
 pub const LOG_SCAN_MAX: usize = 50_000;
 /// Most recent adds shown for a key.
 pub const KEY_ADDS_MAX: usize = 20;
+/// Newest adds of a queue that `why` searches.
+pub const WHY_ADDS_SCAN_MAX: usize = 10_000;
+/// Time after which `why` stops searching the adds of a server.
+pub const WHY_ADDS_TIME_MAX: Duration = Duration::from_secs(10);
+/// Queues of a remote server in which the UI's search looks for a key or job ID. Each costs several requests.
+pub const WHY_QUEUES_MAX: usize = 20;
+/// The same for the local broker.
+pub const WHY_LOCAL_QUEUES_MAX: usize = 10_000;
 /// Adds shown in a job's timeline.
 pub const JOB_ADDS_MAX: usize = 100;
 /// Bytes of text shown for one payload.

@@ -47,7 +47,7 @@ fn blocker(record: &BlockerRecord) -> Blocker {
     Blocker { queue: queue(&record.queue), id, state: state(record.state), depth: record.depth }
 }
 
-fn queue(name: &str) -> QueueName {
+pub fn queue(name: &str) -> QueueName {
     QueueName { prefix: None, name: name.to_owned() }
 }
 

@@ -85,7 +85,12 @@ pub fn of_key(cache: &Cache, name: &KeyName, max: usize) -> Vec<AddRow> {
         KeyKind::Key => item.add.queue == name.0 && item.add.key.as_ref() == Some(&name.1),
         KeyKind::JobId => item.add.queue == name.0 && item.add.job.as_ref() == Some(&name.1),
     };
-    cache.adds().filter(has_key).take(max).map(|item| cache.add_row(&item)).collect()
+    // The details already describe the key's current state, which each add would repeat.
+    let row = |item: AddItem<'_>| {
+        let why = remote_sentence(&Add { held_key: None, data: None, ..item.add.clone() });
+        AddRow { short: why.clone(), why, ..cache.add_row(&item) }
+    };
+    cache.adds().filter(has_key).take(max).map(row).collect()
 }
 
 /// Returns an add's details, with its job's payload if the job still exists.

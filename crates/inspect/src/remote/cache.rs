@@ -226,7 +226,8 @@ impl Cache {
         self.keys.insert(name, CachedKey { id: self.last_id, key, read_at, scan });
     }
 
-    fn take_key(&mut self, name: &KeyName) -> Option<CachedKey> {
+    /// Removes a key without reporting it as freed.
+    pub fn take_key(&mut self, name: &KeyName) -> Option<CachedKey> {
         self.keys.remove(name).inspect(|held| self.limits.uncount(&held.key))
     }
 

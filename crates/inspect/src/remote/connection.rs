@@ -11,7 +11,7 @@ use crate::query::limits::REMOTE_BATCH_SIZE;
 use crate::remote::cache::{Cache, key_name};
 use crate::remote::jobs::Search;
 use crate::remote::poller::{Poller, is_disconnected};
-use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release};
+use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release, why};
 use crate::text::key::stuck_rows;
 use crate::text::words::{count, duration, plural};
 use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, KeyKind, Verdict, WriteAccess};
@@ -113,9 +113,12 @@ impl Connection {
         Ok(match query {
             QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
             QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
-            QueueQuery::Key { queue, key } => Reply::Key(Box::new(keys::open(self, &queue, &key).await?)),
+            QueueQuery::Key { queue, key, job_id } => {
+                Reply::Key(Box::new(keys::open(self, &queue, &key, job_id == Some(true)).await?))
+            }
+            QueueQuery::Why { queue, key } => Reply::Why(why::search(self, queue.as_deref(), &key).await?),
             QueueQuery::ReleasePreview { queue, key } => {
-                Reply::ReleasePreview(keys::open(self, &queue, &key).await?.release)
+                Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
             }
             QueueQuery::KeysPreview { keys } => Reply::KeysPreview(release::preview(self, keys).await?),
             QueueQuery::Adds(query) => Reply::Adds(adds::page(self, &query)?),
@@ -314,10 +317,11 @@ impl Connection {
 fn stuck(cache: &Cache) -> Option<StuckKeys> {
     let stuck = cache.keys.iter().filter(|(_, held)| held.key.is_stuck());
     let (mut keys, mut deduplicated, mut since) = (cache.limits.excess.stuck as u64, 0, i64::MAX);
-    let (mut job_ids, mut can_expire) = (0, false);
+    let (mut job_ids, mut releasable, mut can_expire) = (0, 0, false);
     for (name, held) in stuck {
         let stats = cache.stats(name);
         job_ids += u64::from(held.key.kind == KeyKind::JobId);
+        releasable += u64::from(held.key.verdict() == Verdict::Stray);
         can_expire |= held.key.ttl_ms.is_some();
         (keys, deduplicated) = (keys + 1, deduplicated + stats.deduplicated);
         if stats.deduplicated > 0 {
@@ -334,7 +338,7 @@ fn stuck(cache: &Cache) -> Option<StuckKeys> {
             format!("{} created no job in the last {recent}.", plural(deduplicated, "add"))
         }
     };
-    Some(StuckKeys { keys, title, text })
+    Some(StuckKeys { keys, releasable, title, text })
 }
 
 fn scan_status(cache: &Cache) -> KeyScan {

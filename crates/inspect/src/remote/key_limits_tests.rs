@@ -51,7 +51,7 @@ async fn a_key_beyond_the_limit_is_read_from_the_server() {
         let page = keys::page(&connection, &query).await.expect("the filter is valid");
         assert_eq!(page.rows.iter().map(|row| row.key.as_str()).collect::<Vec<_>>(), [expected]);
     }
-    assert!(keys::open(&connection, "orders", "held-7").await.is_ok());
+    assert!(keys::open(&connection, "orders", "held-7", false).await.is_ok());
     assert_eq!(connection.cache().keys.len(), 10);
 }
 

@@ -8,17 +8,18 @@ use crate::api::view::{
 };
 use crate::keys::detail::key_not_found;
 use crate::keys::order::{SortFields, descending};
+use crate::keys::release::JOB_ID_NOT_RELEASABLE;
 use crate::keys::row::{EXPIRING, Field, ParsedQuery, parse_query, strategy_name};
 use crate::payload::Needle;
 use crate::query::filter::Row;
 use crate::query::key_alerts::{code_name, stuck_alert};
 use crate::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use crate::query::paging::Rank;
-use crate::remote::adds;
 use crate::remote::cache::{Cache, CachedKey, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
 use crate::remote::connection::Connection;
 use crate::remote::key_limits;
 use crate::remote::names::qualified_id;
+use crate::remote::{adds, why};
 use crate::text::key::holder;
 use crate::text::words::plural;
 use onceover_backend::{Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Owner, Verdict};
@@ -71,28 +72,35 @@ pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage
     })
 }
 
-/// Rereads a key and returns its details.
-pub async fn open(connection: &Connection, queue: &str, key: &str) -> Result<KeyDetail, ApiError> {
+/// Rereads a key or job ID and returns its details.
+pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bool) -> Result<KeyDetail, ApiError> {
     let (qualified, before) = {
         let cache = connection.cache();
-        let held = cache.named(queue, key).next();
+        let held = cache.named(queue, key).find(|held| !is_job_id || held.key.kind == BackendKind::JobId);
         (cache.names.qualified(queue), held.map(|held| held.key.clone()))
     };
     let now = match &before {
         Some(before) => connection.backend.refresh_keys(std::slice::from_ref(before)).await?.pop().flatten(),
+        None if is_job_id => connection.backend.job_id(&qualified, key).await?,
         None => connection.backend.key(&qualified, key).await?,
     };
-    let Some(now) = now else {
+    let Some(mut now) = now else {
         if let Some(before) = before {
             connection.cache().remove_key(&key_name(&before), "no longer held");
         }
         return Err(key_not_found(key));
     };
-    let name = key_name(&now);
+    before.iter().for_each(|before| now.inherit(before));
+    let (name, diagnosis) = (key_name(&now), why::diagnosis(connection, &now).await?);
     let mut cache = connection.cache();
     cache.insert_key(now.clone());
     let row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
+    // The list has only the IDs of retained jobs.
+    if now.kind == BackendKind::JobId && now.verdict() != Verdict::Retained {
+        cache.take_key(&name);
+    }
     Ok(KeyDetail {
+        diagnosis,
         revision: cache.revision,
         now: cache.now(),
         worker: None,
@@ -106,14 +114,22 @@ pub async fn open(connection: &Connection, queue: &str, key: &str) -> Result<Key
 }
 
 fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
-    let reason = connection.backend.capabilities().reason(Capability::Release).map(str::to_owned);
+    let (text, reason) = match key.kind {
+        BackendKind::JobId => {
+            (format!("{} {JOB_ID_NOT_RELEASABLE}", holder(key)), Some(JOB_ID_NOT_RELEASABLE.to_owned()))
+        }
+        BackendKind::Key => (
+            actions::preview(key, DeferredAdd::DiscardIfOrphaned),
+            connection.backend.capabilities().reason(Capability::Release).map(str::to_owned),
+        ),
+    };
     ReleasePreview {
         queue: row.queue.clone(),
         key: row.key.clone(),
         owner_id: row.owner_id.clone(),
         owner_state: row.owner_state,
         generation: row.generation,
-        text: actions::preview(key, DeferredAdd::DiscardIfOrphaned),
+        text,
         risky: row.owner_state == JobState::Active,
         allowed: reason.is_none(),
         reason,

@@ -21,6 +21,7 @@ mod omissions;
 mod poller;
 mod queues;
 mod release;
+mod why;
 
 pub use connections::{Connections, parse_address};
 

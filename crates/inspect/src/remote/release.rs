@@ -5,6 +5,7 @@ use crate::actions::{Report, SkipReason};
 use crate::api::request::{KeyRef, KeySelection, KeysQuery, QueueAction, Request};
 use crate::api::view::{ActionResult, ApiError, KeyGroup, KeysPreview, RefusalCode, Skipped};
 use crate::keys::bulk::{ReleaseSummary, check_limit, describe_owners, restore_message, skipped_row};
+use crate::keys::release::JOB_ID_NOT_RELEASABLE;
 use crate::keys::row::parse_query;
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
@@ -178,7 +179,7 @@ async fn release(connection: &Connection, refs: &[KeyRef]) -> Result<(Report<Key
         let cache = connection.cache();
         match cache.unchanged(key) {
             Some(held) if held.key.kind == KeyKind::JobId => {
-                skipped.push(skipped_row(key, "A job ID cannot be released. Remove the job instead.".to_owned()));
+                skipped.push(skipped_row(key, JOB_ID_NOT_RELEASABLE.to_owned()));
             }
             Some(held) => keys.push(held.key.clone()),
             None => skipped.push(stale(&cache, key)),

@@ -116,6 +116,10 @@ impl Backend for Fake {
         found?.ok_or_else(|| Error::new(ErrorKind::InvalidInput, "There is no such queue."))
     }
 
+    async fn policy(&self, _: &str) -> Result<onceover_backend::QueuePolicy, Error> {
+        Ok(onceover_backend::QueuePolicy { queue: queue(), system: onceover_backend::System::BullMq, rule: None })
+    }
+
     fn keys(&self, _: Option<&str>) -> Box<dyn Pages<Key>> {
         self.rows(|content| content.keys.clone(), true)
     }

@@ -2,6 +2,7 @@
 
 pub mod content;
 pub mod decision;
+pub(crate) mod diagnosis;
 pub mod duration;
 pub(crate) mod fold;
 pub(crate) mod hidden;
@@ -9,6 +10,7 @@ pub mod key;
 pub(crate) mod notes;
 pub(crate) mod options;
 pub mod rule;
+pub(crate) mod shell;
 pub(crate) mod words;
 
 pub use hidden::{control_symbol, flag_hidden};

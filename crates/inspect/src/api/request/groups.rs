@@ -23,8 +23,16 @@ pub enum QueueQuery {
     Add { seq: u64 },
     /// Returns a `KeysPage`.
     Keys(KeysQuery),
-    /// Returns a `KeyDetail`.
-    Key { queue: String, key: String },
+    /// Returns a `KeyDetail`. Without `jobId`, a key takes precedence over a job ID with the same text.
+    Key {
+        queue: String,
+        key: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        job_id: Option<bool>,
+    },
+    /// Returns a `WhySearch`: what an add with this key or job ID would do now, in one queue or in those where it is in use.
+    Why { queue: Option<String>, key: String },
     /// Returns a `ReleasePreview`: the effect of releasing the key now.
     ReleasePreview { queue: String, key: String },
     /// Returns a `KeysPreview`: the effect of releasing these keys now.

@@ -78,6 +78,8 @@ pub struct CaptureStatus {
 #[serde(rename_all = "camelCase")]
 pub struct StuckKeys {
     pub keys: u64,
+    /// How many of them are safe to release together: keys without a TTL whose jobs have finished or no longer exist.
+    pub releasable: u64,
     pub title: String,
     /// Describes the adds that they have blocked. May be empty.
     pub text: String,

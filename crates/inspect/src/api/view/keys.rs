@@ -1,6 +1,6 @@
 //! Views of deduplication keys, their alerts and release previews.
 
-use super::{ActionStatus, AddRow, Chip, JobState};
+use super::{ActionStatus, AddRow, Chip, Diagnosis, JobState};
 use crate::api::request::KeyRef;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
@@ -178,6 +178,10 @@ pub struct KeyDetail {
     pub revision: u64,
     pub now: i64,
     pub row: KeyRow,
+    /// The cause, the fixes and their prevention. Set only if the row blocks adds until somebody acts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub diagnosis: Option<Diagnosis>,
     pub worker: Option<KeyWorker>,
     /// Additional information about the TTL, such as the setting that applies to it.
     pub window_note: Option<String>,

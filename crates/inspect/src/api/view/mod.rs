@@ -20,6 +20,7 @@ pub(crate) mod settings;
 pub(crate) mod system;
 pub(crate) mod webhooks;
 pub(crate) mod what_if;
+pub(crate) mod why;
 
 use crate::api::request::Request;
 use crate::api::scenario::Scenario;
@@ -56,6 +57,7 @@ pub use system::{
 };
 pub use webhooks::{WebhookRow, WebhooksView};
 pub use what_if::{ActiveRule, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};
+pub use why::{BlockKind, Diagnosis, Fix, FixAction, Prevention, RecentAdd, Why, WhySearch};
 
 /// Any response. It has no tag, because the request determines its type.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -72,6 +74,7 @@ pub enum Reply {
     Keys(KeysPage),
     Key(Box<KeyDetail>),
     ReleasePreview(ReleasePreview),
+    Why(WhySearch),
     Jobs(JobsPage),
     Job(Box<JobDetail>),
     Flow(FlowView),

@@ -1,0 +1,83 @@
+//! `onceoverd why`: says what an add with a key or job ID would do now, why, and how to fix that.
+
+use crate::adds::time;
+use onceover_args::client::WhyOptions;
+use onceover_backend::{Backend, Error};
+use onceover_connect::ServerUrl;
+use onceover_inspect::api::view::{Diagnosis, Fix, FixAction, Why};
+use onceover_inspect::why::ask;
+use onceover_terminal::{self as terminal, Style, Text};
+
+pub async fn run(backend: &dyn Backend, address: &ServerUrl, options: &WhyOptions) -> Result<u8, Error> {
+    let why = ask(backend, address, &options.queue, &options.key).await?.why;
+    if options.json {
+        terminal::print_json(&why);
+        return Ok(0);
+    }
+    let adds = why.recent_adds.iter().flatten().map(|add| format!("{}  {}", time(add.at), add.why));
+    for (style, line) in lines(&why, adds.collect()) {
+        terminal::print(Text::styled(style, line));
+    }
+    if address.has_secret() && has_command(&why) {
+        let (secret, variable) =
+            if address.is_broker() { ("token", "AUTH_TOKENS") } else { ("password", "REDISCLI_AUTH") };
+        terminal::note(format!("\nThe commands above do not contain the {secret}. They read it from {variable}."));
+    }
+    Ok(0)
+}
+
+fn has_command(why: &Why) -> bool {
+    why.also.iter().chain([&why.diagnosis]).flat_map(|diagnosis| &diagnosis.fixes).any(|fix| fix.command.is_some())
+}
+
+/// Formats an answer for people. `adds` has one line for each of its recent adds.
+pub fn lines(why: &Why, adds: Vec<String>) -> Vec<(Style, String)> {
+    let mut lines = diagnosis_lines(&why.diagnosis);
+    if let Some(other) = &why.also {
+        lines.push((Style::Strong, "\nThe same text is in use both as a key and as a job ID.\n".to_owned()));
+        lines.extend(diagnosis_lines(other));
+    }
+    lines.push((Style::Plain, String::new()));
+    match &why.recent_adds {
+        Some(found) if found.is_empty() => {
+            lines.push((Style::Plain, "No recent add had this key or job ID.".to_owned()))
+        }
+        Some(_) => lines.push((Style::Strong, "Recent adds, newest first:".to_owned())),
+        None => {}
+    }
+    lines.extend(adds.into_iter().map(|add| (Style::Plain, format!("  {add}"))));
+    lines.extend(why.recent_adds_note.clone().map(|note| (Style::Dim, note)));
+    lines
+}
+
+fn diagnosis_lines(diagnosis: &Diagnosis) -> Vec<(Style, String)> {
+    let style = match (diagnosis.stuck, diagnosis.blocked) {
+        (true, _) => Style::Bad,
+        (false, true) => Style::Warning,
+        (false, false) => Style::Good,
+    };
+    let mut lines = vec![(style, diagnosis.title.clone()), (Style::Plain, diagnosis.explanation.clone())];
+    for fix in &diagnosis.fixes {
+        lines.push((Style::Strong, format!("\n{}", heading(fix))));
+        lines.push((Style::Plain, format!("  {}", fix.effect)));
+        lines.push(match &fix.command {
+            Some(command) => (Style::Accent, format!("  {command}")),
+            None => (Style::Dim, "  The key or ID cannot be passed on a command line. Use the app instead.".to_owned()),
+        });
+    }
+    for (index, change) in diagnosis.prevention.iter().enumerate() {
+        lines.push((Style::Strong, if index == 0 { "\nTo prevent this:" } else { "Or:" }.to_owned()));
+        lines.push((Style::Plain, format!("  {}", change.text)));
+        lines.push((Style::Accent, format!("  {}", change.code)));
+    }
+    lines
+}
+
+fn heading(fix: &Fix) -> &'static str {
+    match fix.action {
+        FixAction::Release => "To release the key:",
+        FixAction::Remove => "To remove the job:",
+        FixAction::Retry => "To retry the job:",
+        FixAction::RetryChild => "To retry the failed child:",
+    }
+}

@@ -1,0 +1,61 @@
+//! Handles the UI's questions about a key or job ID on a remote connection.
+
+use crate::api::view::{ApiError, Diagnosis, WhySearch};
+use crate::remote::connection::Connection;
+use crate::remote::names::qualified_id;
+use crate::text::diagnosis::{Context, diagnose, needs_fix};
+use crate::why::server;
+use onceover_backend::{Backend, Key, QueueName, Verdict};
+
+/// Answers for one queue, or for the queues in which the text is in use. The answers name queues as the UI displays them.
+pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
+    let backend = &connection.backend;
+    let mut found = match queue {
+        Some(queue) => {
+            let queue = connection.cache().names.qualified(queue);
+            WhySearch { answers: vec![server::predict(backend, &queue, text).await?], note: None }
+        }
+        None => server::search(backend, &likely_queues(connection, text).await?, text).await?,
+    };
+    let mut cache = connection.cache();
+    for why in &mut found.answers {
+        let queue = QueueName { prefix: why.prefix.take(), name: why.queue.clone() };
+        cache.names.register(&queue);
+        cache.names.display(&queue).clone_into(&mut why.queue);
+    }
+    Ok(found)
+}
+
+/// Returns the queues, starting with those in which the cache has the text.
+async fn likely_queues(connection: &Connection, text: &str) -> Result<Vec<QueueName>, ApiError> {
+    let mut queues: Vec<QueueName> = connection.cache().queues.keys().cloned().collect();
+    if queues.is_empty() {
+        queues = connection.backend.known_queues().await?;
+    }
+    let cache = connection.cache();
+    queues.sort_by_cached_key(|queue| cache.named(&queue.to_string(), text).next().is_none());
+    Ok(queues)
+}
+
+/// Returns the cause and the fixes for the details of a row, if it blocks adds until somebody acts.
+pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diagnosis>, ApiError> {
+    if !needs_fix(key) {
+        return Ok(None);
+    }
+    let system = connection.backend.policy(&key.queue.to_string()).await?.system;
+    let cannot_remove = server::removal_refusal(&connection.backend, key).await?;
+    let context = Context {
+        queue: &key.queue,
+        system,
+        server: None,
+        discards_deferred: key.verdict() != Verdict::Held,
+        cannot_remove: cannot_remove.as_deref(),
+    };
+    let mut diagnosis = diagnose(key, context);
+    let cache = connection.cache();
+    for fix in &mut diagnosis.fixes {
+        let queue = cache.names.find(&fix.queue).map_or(fix.queue.as_str(), |queue| cache.names.display(queue));
+        fix.job = qualified_id(queue, &fix.job);
+    }
+    Ok(Some(diagnosis))
+}

@@ -1,0 +1,161 @@
+//! Words what an add with a key or job ID would do now, and why.
+
+use crate::text::diagnosis::Context;
+use crate::text::key::millis;
+use crate::text::words::{ago, code, duration, plural, remaining_time};
+use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
+use onceover_engine::time::Millis;
+
+pub const NOT_BLOCKED: &str = "Not blocked";
+
+pub fn title(key: &Key) -> &'static str {
+    let Some(owner) = key.owner.as_ref().filter(|_| key.blocks_adds()) else { return NOT_BLOCKED };
+    match (key.stuck(), key.kind) {
+        (Some(StuckReason::Stray), _) => "Stuck key",
+        (Some(StuckReason::Renewed { .. }), _) => "Stuck key, held by renewals",
+        (Some(StuckReason::Blocked(_)), _) => "Stuck behind another job",
+        (Some(StuckReason::Retained), _) if owner.state == JobState::Failed => "Stuck job ID, held by a failed job",
+        (Some(StuckReason::Retained), _) => "Stuck job ID, held by a job that cannot run",
+        (None, _) if owner.state.is_unfinished() => "Blocked by an unfinished job",
+        (None, KeyKind::JobId) => "Blocked by a completed job",
+        (None, KeyKind::Key) => "Blocked until the TTL expires",
+    }
+}
+
+pub fn explain_unused(text: &str, context: Context<'_>) -> String {
+    let (queue, text) = (code(&context.queue.to_string()), code(text));
+    format!("An add to {queue} with {text} as its key or job ID creates a job. No job holds that key or ID.")
+}
+
+pub fn explain(key: &Key, context: Context<'_>) -> String {
+    let noun = if key.kind == KeyKind::Key { "key" } else { "job ID" };
+    let add = format!("An add to {} with {noun} {}", code(&context.queue.to_string()), code(&key.key));
+    let Some(owner) = &key.owner else {
+        return format!(
+            "{add} creates a job. The key has no owner, but a leftover deferred add also becomes a job when that job finishes."
+        );
+    };
+    if key.heals_on_next_add {
+        let system = context.system.name();
+        return format!(
+            "{add} creates a job. {}, and this {system} version frees such a key on the next add.",
+            status(key, owner)
+        );
+    }
+    let cause = match key.kind {
+        KeyKind::Key => key_cause(key, owner),
+        KeyKind::JobId => job_id_cause(key, owner, context),
+    };
+    let sentences = [
+        Some(format!("{add} creates no job. {cause}")),
+        owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
+        owner.abandoned.then(|| "No worker is processing the job.".to_owned()),
+        key.has_deferred_add.then(|| "A deferred add is stored with the key.".to_owned()),
+        duplicates(key),
+        other_strategies(key, owner, context.system).map(str::to_owned),
+        context
+            .cannot_remove
+            .filter(|_| key.kind == KeyKind::JobId)
+            .map(|reason| format!("The job cannot be removed now. {reason}")),
+    ];
+    sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// Returns a clause such as "Job `7` failed 3h ago".
+fn status(key: &Key, owner: &Owner) -> String {
+    let finished = |verb: &str| match owner.finished_at {
+        Some(at) => format!("{verb} {}", ago(Millis(key.read_at.saturating_sub(at)))),
+        None => format!("has {verb}"),
+    };
+    let predicate = match owner.state {
+        JobState::Completed => finished("completed"),
+        JobState::Failed => finished("failed"),
+        JobState::WaitingChildren => "is waiting for its children".to_owned(),
+        JobState::OtherJob => "does not reference this key".to_owned(),
+        state => condition(state),
+    };
+    format!("Job {} {predicate}", code(&owner.id))
+}
+
+fn condition(state: JobState) -> String {
+    match state {
+        JobState::Gone => "no longer exists".to_owned(),
+        JobState::InNoList => "is in none of its queue's lists and will never run".to_owned(),
+        JobState::Failed => "has failed permanently".to_owned(),
+        state => format!("is {}", state.as_str()),
+    }
+}
+
+fn key_cause(key: &Key, owner: &Owner) -> String {
+    let status = status(key, owner);
+    let expiry = key.ttl_ms.map(|ttl| match (key.is_ttl_minimum, remaining_time(millis(ttl))) {
+        (true, _) if ttl == 0 => "Its TTL was extended, and the server does not report until when.".to_owned(),
+        (true, time) => format!("The key expires in {time}, or later if its TTL was extended."),
+        (false, time) => format!("The key expires in {time}."),
+    });
+    match (key.stuck(), expiry) {
+        (Some(StuckReason::Renewed { for_ms }), _) => format!(
+            "{status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
+            duration(millis(for_ms))
+        ),
+        (Some(StuckReason::Stray), _) => format!("{status}, and the key has no TTL, so nothing will release it."),
+        (_, Some(expiry)) if owner.state.is_unfinished() => format!("{status} and holds the key. {expiry}"),
+        (_, Some(expiry)) => format!("{status}, but still holds the key. {expiry}"),
+        (_, None) => format!("{status} and holds the key until it finishes."),
+    }
+}
+
+fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
+    let (status, system) = (status(key, owner), context.system.name());
+    let ignores = format!("{system} ignores every add with this ID until the job is removed.");
+    match (owner.state, context.system) {
+        (JobState::Completed, _) => {
+            format!("{status} and is retained. {ignores} This is intended if each ID should run only once.")
+        }
+        (JobState::Failed, _) => format!("{status} and is retained. {ignores}"),
+        (state, _) if !state.is_unfinished() => format!("{status}. {ignores}"),
+        (_, System::BullMq | System::Bull) => format!("{status}. The ID is in use for as long as the job exists."),
+        _ if key.queue != *context.queue => format!(
+            "{status} in queue {}. Job IDs are shared by all queues, and this one is in use until the job finishes.",
+            code(&key.queue.to_string())
+        ),
+        _ => format!("{status}. The ID is in use until the job finishes."),
+    }
+}
+
+fn blocked(key: &Key, blocker: &Blocker) -> String {
+    let relation = if blocker.depth > 1 { "a descendant" } else { "a child" };
+    let queue = match blocker.queue == key.queue {
+        true => String::new(),
+        false => format!(" in {}", code(&blocker.queue.to_string())),
+    };
+    format!("It cannot run, because {relation}, job {}{queue}, {}.", code(&blocker.id), condition(blocker.state))
+}
+
+fn duplicates(key: &Key) -> Option<String> {
+    let duplicates = key.duplicates.filter(|duplicates| duplicates.count > 0)?;
+    let at_least = if duplicates.is_minimum { "At least " } else { "" };
+    let last = duplicates.last_at.map(|at| format!(", most recently {}", ago(Millis(key.read_at.saturating_sub(at)))));
+    Some(format!("{at_least}{} created no job{}.", plural(duplicates.count, "add"), last.unwrap_or_default()))
+}
+
+/// Names the options with which an add would get another result.
+fn other_strategies(key: &Key, owner: &Owner, system: System) -> Option<&'static str> {
+    if key.kind == KeyKind::JobId {
+        return None;
+    }
+    match (system, owner.state) {
+        (System::BullMq, JobState::Delayed) => Some("An add with `replace` replaces the job instead."),
+        (System::BullMq, JobState::Active) => {
+            Some("An add with `keepLastIfActive` is deferred until the job finishes instead.")
+        }
+        (System::BullMq | System::Bull, _) => None,
+        (System::Onceover | System::Bunqueue, JobState::Active) => {
+            Some("An add with `replace` creates a second job instead, and one with `extend` is rejected.")
+        }
+        (System::Onceover | System::Bunqueue, state) if state.is_unfinished() => {
+            Some("An add with `replace` replaces the job instead, unless other jobs depend on it.")
+        }
+        (System::Onceover | System::Bunqueue, _) => Some("An add with `replace` creates a job instead."),
+    }
+}

@@ -1,0 +1,80 @@
+//! Lists the changes on the server that resolve a blocked key or job ID.
+
+use crate::api::view::{Fix, FixAction};
+use crate::text::diagnosis::Context;
+use crate::text::words::code;
+use crate::text::{key as key_text, shell};
+use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName};
+
+/// Returns the fixes, starting with the one that lets the next add create a job.
+pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
+    let Some(owner) = key.owner.as_ref().filter(|_| key.blocks_adds()) else { return Vec::new() };
+    let mut fixes = Vec::new();
+    match key.kind {
+        KeyKind::Key => fixes.push(release(key, owner, context)),
+        KeyKind::JobId => {
+            if context.cannot_remove.is_none() {
+                fixes.push(remove(key, owner, context));
+            }
+            if matches!(owner.state, JobState::Failed | JobState::Completed) {
+                let effect = "The job runs again with its original payload. Its ID stays in use while the job exists.";
+                fixes.push(job_fix(FixAction::Retry, &key.queue, (&owner.id, owner.state), effect.to_owned(), context));
+            }
+        }
+    }
+    let failed_child = owner.blocked_by.as_ref().filter(|blocker| blocker.state == JobState::Failed);
+    fixes.extend(failed_child.map(|child| retry_child(owner, child, context)));
+    fixes
+}
+
+fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
+    let effect = if owner.state.is_unfinished() {
+        key_text::release(key, context.discards_deferred)
+    } else {
+        let deferred = match (key.has_deferred_add, context.discards_deferred) {
+            (false, _) => "",
+            (true, true) => " The deferred add is discarded.",
+            (true, false) => " The deferred add also becomes a job when that job finishes.",
+        };
+        format!("The next add with this key creates a job.{deferred}")
+    };
+    let queue = key.queue.to_string();
+    let flags = [("queue", queue.as_str()), ("owner", owner.id.as_str())];
+    let command = context.server.and_then(|server| shell::command("release", server, &flags, &key.key));
+    Fix { action: FixAction::Release, queue, job: owner.id.clone(), effect, unblocks: true, command }
+}
+
+fn remove(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
+    let deleted = match owner.state.is_unfinished() {
+        true => "The job is deleted permanently and will not run.",
+        false => "The job and its logs are deleted permanently.",
+    };
+    let effect = format!("{deleted} The next add with this ID creates a job.");
+    job_fix(FixAction::Remove, &key.queue, (&owner.id, owner.state), effect, context)
+}
+
+fn retry_child(owner: &Owner, child: &Blocker, context: Context<'_>) -> Fix {
+    let effect = format!(
+        "Job {} runs again. If it completes, job {} no longer waits for it. Adds stay blocked meanwhile.",
+        code(&child.id),
+        code(&owner.id)
+    );
+    job_fix(FixAction::RetryChild, &child.queue, (&child.id, child.state), effect, context)
+}
+
+fn job_fix(
+    action: FixAction,
+    queue: &QueueName,
+    (job, state): (&str, JobState),
+    effect: String,
+    context: Context<'_>,
+) -> Fix {
+    let (queue, unblocks) = (queue.to_string(), action == FixAction::Remove);
+    let name = if unblocks { "remove" } else { "retry" };
+    let mut flags = vec![("queue", queue.as_str())];
+    if !unblocks && state == JobState::Completed {
+        flags.push(("state", state.as_str()));
+    }
+    let command = context.server.and_then(|server| shell::command(name, server, &flags, job));
+    Fix { action, queue, job: job.to_owned(), effect, unblocks, command }
+}

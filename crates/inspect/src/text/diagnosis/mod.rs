@@ -1,0 +1,67 @@
+//! Says whether a key or job ID blocks adds, why, how to fix it and how to prevent it.
+//!
+//! The Keys screen, `onceoverd why`, MCP and the HTTP API all show the result of [`diagnose`].
+
+mod cause;
+mod fixes;
+mod prevention;
+
+use crate::api::view::{BlockKind, Diagnosis};
+use onceover_backend::{Key, KeyKind, QueueName, System, Verdict};
+
+/// The facts about a question that the key itself does not have.
+#[derive(Clone, Copy, Debug)]
+pub struct Context<'a> {
+    /// The queue that the add is for. A job ID can be held in another one.
+    pub queue: &'a QueueName,
+    pub system: System,
+    /// The command-line arguments that select the server. Fixes have commands only if they are given.
+    pub server: Option<&'a [String]>,
+    /// Whether a release also discards the key's deferred add.
+    pub discards_deferred: bool,
+    /// Why the job that holds a job ID cannot be removed.
+    pub cannot_remove: Option<&'a str>,
+}
+
+/// Describes what an add with this key or job ID would do now.
+pub fn diagnose(key: &Key, context: Context<'_>) -> Diagnosis {
+    Diagnosis {
+        blocked: key.blocks_adds(),
+        stuck: key.is_stuck(),
+        kind: Some(match key.kind {
+            KeyKind::Key => BlockKind::Key,
+            KeyKind::JobId => BlockKind::JobId,
+        }),
+        owner: key.owner.as_ref().map(|owner| owner.id.clone()),
+        owner_state: key.owner.as_ref().map(|owner| owner.state.as_str().to_owned()),
+        ttl_ms: key.ttl_ms,
+        title: cause::title(key).to_owned(),
+        explanation: cause::explain(key, context),
+        fixes: fixes::list(key, context),
+        prevention: prevention::list(key, context.system),
+    }
+}
+
+/// Describes a text that is in use neither as a key nor as a job ID.
+pub fn unused(text: &str, context: Context<'_>) -> Diagnosis {
+    Diagnosis {
+        blocked: false,
+        stuck: false,
+        kind: None,
+        owner: None,
+        owner_state: None,
+        ttl_ms: None,
+        title: cause::NOT_BLOCKED.to_owned(),
+        explanation: cause::explain_unused(text, context),
+        fixes: Vec::new(),
+        prevention: Vec::new(),
+    }
+}
+
+/// Returns whether the key or job ID blocks adds until somebody acts.
+pub fn needs_fix(key: &Key) -> bool {
+    key.is_stuck() || key.verdict() == Verdict::Retained
+}
+
+#[cfg(test)]
+mod diagnosis_tests;

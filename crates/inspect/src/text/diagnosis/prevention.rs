@@ -1,0 +1,98 @@
+//! Lists the one-line changes that keep a key or job ID from blocking adds again, in the terms of the system in use.
+
+use crate::api::view::Prevention;
+use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
+use onceover_engine::model::deduplication_rule::is_key_of_rule;
+
+/// Returns alternatives, best first. A key or job ID that waiting will free has none.
+pub fn list(key: &Key, system: System) -> Vec<Prevention> {
+    let Some(owner) = &key.owner else { return Vec::new() };
+    match key.stuck() {
+        Some(StuckReason::Stray) => stray(owner, system),
+        Some(StuckReason::Renewed { .. }) => renewed(key, system),
+        Some(StuckReason::Blocked(blocker)) => blocked(key, blocker, system),
+        Some(StuckReason::Retained) => retained(owner, system),
+        None if key.kind == KeyKind::JobId && owner.state == JobState::Completed => retained(owner, system),
+        None => Vec::new(),
+    }
+}
+
+fn change(text: impl Into<String>, code: impl Into<String>) -> Prevention {
+    Prevention { text: text.into(), code: code.into() }
+}
+
+/// Returns the name of the job option that sets a key.
+fn key_option(system: System) -> &'static str {
+    if system == System::Bull { "debounce" } else { "deduplication" }
+}
+
+fn add_ttl(system: System) -> Prevention {
+    let text = "Give the key a TTL, so that it always expires. It is then held for that time, even if the job finishes earlier.";
+    change(text, format!("{}: {{ id, ttl: 3_600_000 }}", key_option(system)))
+}
+
+fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
+    let version = if system == System::Bull { " This needs Bull 4.16 or later." } else { "" };
+    let use_key = change(
+        format!("Use a key instead of `jobId`. A key without a TTL is released when its job finishes.{version}"),
+        format!("{}: {{ id }}", key_option(system)),
+    );
+    match owner.state {
+        JobState::Failed => vec![change("Remove failed jobs, which frees their IDs.", "removeOnFail: true"), use_key],
+        JobState::Completed => {
+            vec![change("Remove completed jobs, which frees their IDs.", "removeOnComplete: true"), use_key]
+        }
+        _ => vec![change(
+            format!("Use a key with a TTL instead of `jobId`. The key expires whatever happens to its job.{version}"),
+            add_ttl(system).code,
+        )],
+    }
+}
+
+fn stray(owner: &Owner, system: System) -> Vec<Prevention> {
+    // BullMQ ignores the TTL of such a key.
+    if owner.dedup.is_some_and(|dedup| dedup.keep_last) {
+        let text = "Do not combine `keepLastIfActive` with `ttl` and `extend`. Such an add makes a finished job's key permanent.";
+        return vec![change(text, "deduplication: { id, keepLastIfActive: true }")];
+    }
+    let mut changes = vec![add_ttl(system)];
+    if system == System::BullMq && owner.state == JobState::Gone {
+        changes.push(change(
+            "Upgrade to BullMQ 6.3.7 or later, which frees such a key on the next add.",
+            "npm install bullmq@latest",
+        ));
+    }
+    changes
+}
+
+fn renewed(key: &Key, system: System) -> Vec<Prevention> {
+    let without_extend = match is_key_of_rule(&key.key) && system == System::Onceover {
+        true => {
+            change("Turn off `extend` in the queue's rule, so that duplicates do not reset the TTL.", "extend: false")
+        }
+        false => change("Remove `extend`, so that duplicates do not reset the TTL.", "deduplication: { id, ttl }"),
+    };
+    let text = "Start the broker with this flag, so that a key is released when its job finishes. In the desktop app, this is \"Keys with a TTL\" in Settings.";
+    let setting = (system == System::Onceover).then(|| change(text, "--dedup-window until-done"));
+    setting.into_iter().chain([without_extend]).collect()
+}
+
+fn blocked(key: &Key, blocker: &Blocker, system: System) -> Vec<Prevention> {
+    let mut changes = Vec::new();
+    if blocker.state == JobState::Failed {
+        let scope = if blocker.depth > 1 { "every child, at each level of the flow" } else { "each child of a flow" };
+        changes.push(change(
+            format!("Set this option on {scope}, so that the parent fails with it."),
+            "failParentOnFailure: true",
+        ));
+    }
+    match key.kind {
+        KeyKind::Key => changes.push(add_ttl(system)),
+        KeyKind::JobId if changes.is_empty() => changes.push(change(
+            "Detach a child from its parent before you delete it.",
+            "await child.removeChildDependency()",
+        )),
+        KeyKind::JobId => {}
+    }
+    changes
+}

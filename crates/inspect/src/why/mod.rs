@@ -1,0 +1,169 @@
+//! Answers what an add with a key or job ID would do now (docs/cli.md, "why").
+//!
+//! `local` and `server` gather the same facts, from the local broker and from any backend. The answer is built from them here, so it
+//! does not depend on the front end.
+
+pub(crate) mod local;
+mod recent;
+pub(crate) mod server;
+
+pub use local::ask_broker;
+pub use server::ask;
+
+use crate::api::view::{Diagnosis, Why, WhySearch};
+use crate::text::diagnosis::{Context, diagnose, unused};
+use crate::text::rule::{self, DeduplicationRule};
+use crate::text::words::{code, count, plural};
+use crate::why::recent::RecentAdds;
+use onceover_backend::{Add, Decision, Key, QueueName, System};
+
+const EMPTY_TEXT: &str =
+    "The key or job ID is empty. An add without either is never a duplicate, unless its queue has a rule.";
+/// The Redis keys of a queue that have the same form as those of its jobs.
+const REDIS_NAMES: &[&str] = &[
+    "active",
+    "completed",
+    "delayed",
+    "events",
+    "failed",
+    "id",
+    "limiter",
+    "marker",
+    "meta",
+    "paused",
+    "pc",
+    "prioritized",
+    "priority",
+    "repeat",
+    "stalled",
+    "stalled-check",
+    "wait",
+    "waiting-children",
+];
+/// Answers that a search of all queues returns.
+const SEARCH_ANSWERS_MAX: usize = 5;
+
+/// An answer, and the complete adds behind [`Why::recent_adds`].
+#[derive(Debug)]
+pub struct Answer {
+    pub why: Why,
+    pub adds: Vec<Add>,
+}
+
+/// What a server knows about a text in one queue.
+struct Facts {
+    queue: QueueName,
+    text: String,
+    system: System,
+    rule: Option<DeduplicationRule>,
+    key: Option<Key>,
+    job_id: Option<Key>,
+    /// Why the job that holds the job ID cannot be removed.
+    cannot_remove: Option<String>,
+    recent: RecentAdds,
+}
+
+impl Facts {
+    fn answer(mut self, server: Option<&[String]>) -> Answer {
+        let id_caveat = self.id_caveat();
+        if id_caveat.is_some() {
+            self.job_id = None;
+            self.recent.rows.iter_mut().for_each(|adds| adds.retain(|add| add.key.as_ref() == Some(&self.text)));
+        }
+        let context = Context {
+            queue: &self.queue,
+            system: self.system,
+            server,
+            discards_deferred: false,
+            cannot_remove: self.cannot_remove.as_deref(),
+        };
+        let mut held: Vec<&Key> = self.key.iter().chain(&self.job_id).collect();
+        held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds()));
+        let mut diagnoses = held.into_iter().map(|key| diagnose(key, context));
+        let mut diagnosis = diagnoses.next().unwrap_or_else(|| unused(&self.text, context));
+        let also = diagnoses.next();
+        if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
+            let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
+            diagnosis.explanation =
+                format!("An add to {queue} with key {text} creates a job. No job holds that key. {caveat}");
+        }
+        if let Some(note) = self.rule_note(&diagnosis) {
+            diagnosis.explanation += &format!(" {note}");
+        }
+        let why = Why {
+            prefix: self.queue.prefix,
+            queue: self.queue.name,
+            key: self.text,
+            diagnosis,
+            also,
+            recent_adds: self.recent.summaries(),
+            recent_adds_note: self.recent.note,
+        };
+        Answer { why, adds: self.recent.rows.unwrap_or_default() }
+    }
+
+    /// Returns whether there is an answer although the server does not list the queue. A rule, or an ID that is in use in another
+    /// queue, also applies to a queue that has never had a job.
+    fn shows_queue_is_in_use(&self) -> bool {
+        self.key.is_some() || self.job_id.is_some() || self.rule.is_some()
+    }
+
+    /// Explains why the text cannot be a custom job ID on this system. It is then treated only as a key, so that the key `42` is not
+    /// confused with job 42.
+    fn id_caveat(&self) -> Option<String> {
+        let system = self.system.name();
+        if matches!(self.system, System::BullMq | System::Bull)
+            && REDIS_NAMES.contains(&&*self.text)
+            && self.job_id.is_none()
+        {
+            return Some(format!(
+                "Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores the add."
+            ));
+        }
+        let is_integer = self.text.parse::<u64>().is_ok_and(|number| number.to_string() == self.text);
+        // Early versions and clients in other languages accept integers.
+        let has_blocked = self.recent.rows.iter().flatten().any(|add| add.decision == Decision::ExistingJobId)
+            || self.job_id.as_ref().and_then(|id| id.duplicates).is_some_and(|duplicates| duplicates.count > 0);
+        (self.system == System::BullMq && is_integer && !has_blocked)
+            .then(|| format!("{system} does not accept an integer as `jobId`."))
+    }
+
+    /// Points to the queue's rule, which can be the reason for a missing job although the text blocks nothing.
+    fn rule_note(&self, diagnosis: &Diagnosis) -> Option<String> {
+        let rule = self.rule.as_ref().filter(|rule| !rule.mark && !diagnosis.blocked)?;
+        let mut keys = self.recent.rows.iter().flatten().filter_map(|add| add.key.as_deref());
+        let hint = keys.find(|key| recent::is_rule_key_with(key, &self.text)).map(|key| {
+            format!(" The rule gave the key {} to recent adds with this value. Check that key too.", code(key))
+        });
+        let rule = rule::sentence(rule);
+        Some(format!("A rule applies to adds that have no key or job ID. {rule}{}", hint.unwrap_or_default()))
+    }
+}
+
+/// Collects the answers of a search. `checked` of `total` queues were read.
+fn search_result(text: &str, found: Vec<Facts>, checked: usize, total: usize) -> WhySearch {
+    let mut answers: Vec<Why> = found.into_iter().map(|facts| facts.answer(None).why).collect();
+    answers.retain(|why| why.diagnosis.kind.is_some());
+    answers.sort_by_key(|why| (!why.diagnosis.stuck, !why.diagnosis.blocked));
+    let hidden = answers.len().saturating_sub(SEARCH_ANSWERS_MAX);
+    answers.truncate(SEARCH_ANSWERS_MAX);
+    let advice = "To check one queue, add `queue:NAME` to the filter.";
+    let note = if checked < total {
+        Some(format!(
+            "Checked {} of {} for {}. {advice}",
+            count(checked as u64),
+            plural(total as u64, "queue"),
+            code(text)
+        ))
+    } else if hidden > 0 {
+        Some(format!("{} is also in use in {}. {advice}", code(text), plural(hidden as u64, "more queue")))
+    } else {
+        answers.is_empty().then(|| format!("No job in any queue holds {} as a key or custom job ID.", code(text)))
+    };
+    WhySearch { answers, note }
+}
+
+/// Returns whether a job ID is held in the queue itself. A search would otherwise list an ID that spans queues once for each queue.
+fn is_held_in(job_id: &Key, queue: &QueueName) -> bool {
+    job_id.queue == *queue
+}

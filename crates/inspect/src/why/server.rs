@@ -1,0 +1,109 @@
+//! Gathers the facts for an answer from a backend.
+
+use crate::actions::queue_name;
+use crate::api::view::{Why, WhySearch};
+use crate::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX};
+use crate::text::content::incomplete_note;
+use crate::why::recent::{RecentAdds, is_relevant};
+use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
+use onceover_backend::{
+    AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, JobAction, JobChange, Key, KeyKind, QueueName,
+    QueuePolicy,
+};
+use onceover_connect::ServerUrl;
+use std::time::Instant;
+
+/// Answers what an add to `queue` with this key or job ID would do now. `address` is used in the commands of the fixes.
+///
+/// # Errors
+/// The text is empty, the queue is unknown, or the server cannot be read.
+pub async fn ask(backend: &dyn Backend, address: &ServerUrl, queue: &str, text: &str) -> Result<Answer, Error> {
+    let mut facts = read_checked(backend, queue, text).await?;
+    facts.recent = recent_adds(backend, &facts.queue.to_string(), text).await;
+    Ok(facts.answer(Some(&address.arguments())))
+}
+
+/// Answers like [`ask`], without recent adds and without commands.
+pub async fn predict(backend: &dyn Backend, queue: &str, text: &str) -> Result<Why, Error> {
+    Ok(read_checked(backend, queue, text).await?.answer(None).why)
+}
+
+/// Looks for a key or job ID in the first of `queues`.
+pub async fn search(backend: &dyn Backend, queues: &[QueueName], text: &str) -> Result<WhySearch, Error> {
+    let (mut found, checked) = (Vec::new(), queues.len().min(WHY_QUEUES_MAX));
+    for queue in &queues[..checked] {
+        match read(backend, &queue.to_string(), text).await {
+            Ok(facts) => found.push(Facts { job_id: facts.job_id.filter(|id| is_held_in(id, queue)), ..facts }),
+            // The queue was deleted after it was listed.
+            Err(error) if error.kind == ErrorKind::InvalidInput => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(search_result(text, found, checked, queues.len()))
+}
+
+async fn read_checked(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, Error> {
+    if text.is_empty() {
+        return Err(Error::new(ErrorKind::InvalidInput, EMPTY_TEXT));
+    }
+    let unlisted = queue_name::check(backend, queue).await?;
+    let facts = read(backend, queue, text).await?;
+    match unlisted.filter(|_| !facts.shows_queue_is_in_use()) {
+        Some(message) => Err(Error::new(ErrorKind::InvalidInput, message)),
+        None => Ok(facts),
+    }
+}
+
+async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, Error> {
+    let QueuePolicy { queue, system, rule } = backend.policy(queue).await?;
+    let invalid = |error| Error::new(ErrorKind::Other, format!("The server returned an invalid rule: {error}"));
+    let rule = rule.map(|json| serde_json::from_str(&json)).transpose().map_err(invalid)?;
+    let name = queue.to_string();
+    let (key, job_id) = (backend.key(&name, text).await?, backend.job_id(&name, text).await?);
+    let cannot_remove = match &job_id {
+        Some(id) => removal_refusal(backend, id).await?,
+        None => None,
+    };
+    Ok(Facts { queue, text: text.to_owned(), system, rule, key, job_id, cannot_remove, recent: RecentAdds::default() })
+}
+
+/// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key.
+pub async fn removal_refusal(backend: &dyn Backend, id: &Key) -> Result<Option<String>, Error> {
+    if id.kind != KeyKind::JobId {
+        return Ok(None);
+    }
+    let Some(detail) = backend.job(&id.queue.to_string(), &id.key).await? else { return Ok(None) };
+    let remove = JobAction::Change(JobChange::Remove);
+    let links = backend.job_links(std::slice::from_ref(&detail.job), &[remove]).await?.pop().unwrap_or_default();
+    // The capabilities of this connection do not matter, because the fix can be run on another one.
+    let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
+    Ok(refusal.map(|refusal| refusal.to_string()))
+}
+
+/// Searches the queue's adds. An error becomes a note, because the prediction does not depend on them.
+async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAdds {
+    if let Some(reason) = backend.capabilities().reason(Capability::PastAdds) {
+        return RecentAdds::unavailable(reason);
+    }
+    let (mut recent, mut pages) = (RecentAdds::start(), backend.adds(Some(queue), AddsMode::Past));
+    let started = Instant::now();
+    loop {
+        let rows = match pages.next().await {
+            Ok(Some(page)) => page.rows,
+            Ok(None) => break,
+            Err(error) => return RecentAdds::unavailable(&error.message),
+        };
+        for add in rows {
+            let is_wanted = is_relevant(text, add.key.as_deref(), add.job.as_deref(), add.decision.as_str());
+            if !recent.record(is_wanted.then_some(add)) {
+                return recent;
+            }
+        }
+        if started.elapsed() >= WHY_ADDS_TIME_MAX {
+            recent.stop();
+            return recent;
+        }
+    }
+    recent.note = incomplete_note(&pages.omissions(), "add");
+    recent
+}

@@ -1,0 +1,213 @@
+#!/usr/bin/env python3
+"""Checks the predictions and fixes of `onceoverd why` against real adds: `test_why.py [SERVER [SEED [ROUNDS]]]`.
+
+Each round builds a random state in a queue of its own. For each of its keys and job IDs, the test then asks `why`, really adds, runs the
+printed command in a shell, and adds again. Every TTL and delay is an hour, so no result depends on time.
+"""
+import collections
+import contextlib
+import itertools
+import json
+import os
+import random
+import subprocess
+import sys
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+
+from drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
+
+from kit.broker import program
+from kit.checks import PATIENCE_S, same
+
+SEED, ROUNDS, STEPS = 1, 16, 14
+# Each is used both as a key and as a job ID. All but the first need quoting.
+TEXTS = ["order-{}", "-it's {} $HOME `id`", "ä\n{}\u200b"]
+UNFINISHED = {"waiting", "prioritized", "delayed", "active", "waiting-children"}
+
+
+class Redis:
+    """Builds states with BullMQ or Bull. `expected` lists the answers that the rounds must include, as (kind, owner state, stuck)."""
+
+    secret = "REDISCLI_AUTH"
+
+    def __init__(self, stack, package):
+        self.driver, self.package = BullMq(stack, package), package
+        self.expected = {("job-id", "failed", True), ("job-id", "completed", False), ("job-id", "in-no-list", True)}
+        self.expected |= {("key", "gone", package != "bullmq6"), ("key", "completed", True), ("key", "completed", False)}
+        if package == "bullmq5":
+            self.expected.add(("key", "waiting-children", True))
+
+    def call(self, action, queue, **fields):
+        return self.driver.program.ask(action, self.package, "bull", queue, **fields)
+
+    def add(self, queue, data, key=None, ttl=None, **options):
+        if key:
+            options["debounce" if self.package == "bull4" else "deduplication"] = {"id": key, **({"ttl": ttl} if ttl else {})}
+        return self.call("send", queue, data=data, options=options)
+
+    def data(self, queue, job):
+        return json.loads(self.driver.redis("HGET", f"bull:{queue}:{job}", "data") or "null")
+
+    def take(self, queue):
+        return self.call("take", queue)
+
+    def add_behind_failed_job(self, queue, text, as_key):
+        # Bull has no flows, and BullMQ 6 allows no key on a parent. An existing job would get a child that it does not wait for.
+        if self.package == "bull4" or self.data(queue, text) is not None:
+            return
+        options = {"deduplication": {"id": text}} if as_key and self.package == "bullmq5" else {"jobId": text}
+        children = [{"name": "child", "queueName": f"{queue}-children"}]
+        self.call("flow", queue, tree={"name": "parent", "queueName": queue, "opts": options, "children": children})
+        if child := self.take(f"{queue}-children"):
+            self.driver.fail(f"{queue}-children", child)
+
+    def damage(self, chance, queue, text):
+        """Does what eviction, a cleanup script or a known bug in the library does."""
+        redis, base = self.driver.redis, f"bull:{queue}"
+        job = chance.choice([text, self.driver.owner(queue, text)])
+        damage = chance.choice(["delete", "unlist", *["persist"] * 3 * (redis("PTTL", f"{base}:de:{text}") > 0)])
+        if damage == "persist":
+            redis("PERSIST", f"{base}:de:{text}")
+        elif job:
+            for name in ("wait", "active"):
+                redis("LREM", f"{base}:{name}", "0", job)
+            for name in ("delayed", "completed", "failed", "waiting-children"):
+                redis("ZREM", f"{base}:{name}", job)
+            redis("DEL", f"{base}:{job}:lock", *([f"{base}:{job}"] if damage == "delete" else []))
+
+
+class Protocol:
+    """Builds states on bunqueue or Onceover, whose job IDs span queues."""
+
+    secret = "AUTH_TOKENS"
+
+    def __init__(self, driver):
+        self.driver = driver
+        self.expected = {("key", "waiting", False), ("job-id", "delayed", False), ("key", "waiting-children", True)}
+        if isinstance(driver, Onceover):
+            self.expected |= {("key", "completed", False), ("key", "gone", False)}
+
+    def add(self, queue, data, **options):
+        return self.driver.add(queue, data=data, **options)
+
+    def data(self, _queue, job):
+        return (self.driver.wire.call("GetJob", id=job).get("job") or {}).get("data")
+
+    def take(self, queue):
+        pulled = self.driver.wire.call("PULL", queue=queue, owner="driver", lockTtl=HOUR)
+        if not pulled.get("job"):
+            return None
+        self.driver.locks[pulled["job"]["id"]] = pulled["token"]
+        return pulled["job"]["id"]
+
+    def add_behind_failed_job(self, queue, text, as_key):
+        failed = self.driver.add_in_state(f"{queue}-children", "active")
+        self.add(queue, {}, dependsOn=[failed], **{"key" if as_key else "jobId": text})
+        self.driver.fail(f"{queue}-children", failed)
+
+    def damage(self, _chance, queue, text):
+        """These servers keep their data consistent, so this only takes the ID in another queue."""
+        self.add(f"{queue}-other", {}, jobId=text)
+
+
+SERVERS = {
+    "bullmq5": lambda stack: Redis(stack, "bullmq5"),
+    "bullmq6": lambda stack: Redis(stack, "bullmq6"),
+    "bull4": lambda stack: Redis(stack, "bull4"),
+    "bunqueue": lambda stack: Protocol(Bunqueue(stack)),
+    "onceover": lambda stack: Protocol(Onceover(stack)),
+}
+
+
+def build(server, chance, queue, texts):
+    server.add(queue, {}, delay=HOUR)
+    for _ in range(STEPS):
+        step, text = chance.choices(["add", "finish", "take", "release", "flow"], [10, 9, 1, 1, 1])[0], chance.choice(texts)
+        if step == "add":
+            options = chance.choice([{"key": text}, {"key": text, "ttl": HOUR}, {"jobId": text}, {"jobId": text, "key": chance.choice(texts)}])
+            extra = chance.choice([{}, {}, {}, {"delay": HOUR}, {"removeOnComplete": True, "removeOnFail": True}])
+            server.add(queue, {}, **options, **extra)
+        elif step == "release":
+            server.driver.release(queue, text)
+        elif step == "flow":
+            server.add_behind_failed_job(queue, text, chance.random() < 0.7)
+        elif (job := server.take(queue)) and step == "finish":
+            chance.choice([server.driver.complete, server.driver.fail])(queue, job)
+    for text in texts:
+        if chance.random() < 0.6:
+            server.damage(chance, queue, text)
+
+
+class Trial:
+    """Asks about one server and checks the answers."""
+
+    def __init__(self, server):
+        self.server, self.seen, self.numbers = server, collections.Counter(), itertools.count()
+
+    def run(self, command, **more):
+        env = {"PATH": os.path.dirname(program()) + os.pathsep + os.environ["PATH"], self.server.secret: TOKEN}
+        done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=PATIENCE_S, **more)
+        assert done.returncode == 0, f"{command} exited with {done.returncode}: {done.stderr}"
+        assert TOKEN not in done.stdout + done.stderr, f"{command} printed the password"
+        return done.stdout
+
+    def creates_job(self, queue, kind, text):
+        data = {"probe": next(self.numbers)}
+        return self.server.data(queue, self.server.add(queue, data, **{"key" if kind == "key" else "jobId": text})) == data
+
+    def check(self, queue, text):
+        why = json.loads(self.run([program(), "why", self.server.driver.address(), "--queue", queue, "--json", "--", text]))
+        answers = {answer["kind"]: answer for answer in (why, why["also"]) if answer and answer["kind"]}
+        blocked = {kind: answer for kind, answer in answers.items() if answer["blocked"]}
+        self.seen.update((kind, answer["ownerState"], answer["stuck"]) for kind, answer in answers.items())
+        try:
+            same(why["blocked"], bool(blocked))
+            for kind in ("job-id", "key"):
+                same((kind, self.creates_job(queue, kind, text)), (kind, kind not in blocked))
+            # Removing a job can also release the key, so the key is fixed first.
+            for kind in sorted(blocked, reverse=True):
+                self.check_fix(queue, text, blocked[kind])
+        except AssertionError as error:
+            raise AssertionError(f"{error}; the answer was {why}") from None
+
+    def check_fix(self, queue, text, answer):
+        # A retry does not unblock the add, but the server must accept it.
+        for fix in answer["fixes"]:
+            if not fix["unblocks"] and next(self.numbers) % 2:
+                self.run(["bash", "-c", fix["command"]], input="y\n")
+        if not answer["fixes"] or not answer["fixes"][0]["unblocks"]:
+            assert answer["kind"] == "job-id" and answer["ownerState"] in UNFINISHED, "no fix is offered"
+            assert "cannot be removed" in answer["explanation"], "no reason is given for the lack of a fix"
+            return
+        self.run(["bash", "-c", answer["fixes"][0]["command"]], input="y\n")
+        assert self.creates_job(queue, answer["kind"], text), f"the {answer['kind']} still blocks adds after the fix"
+
+
+def passes(name, server, seed, rounds):
+    trial, number = Trial(server), 0
+    try:
+        for number in range(rounds):
+            queue, texts = f"why{number}", [text.format(number) for text in TEXTS]
+            build(server, random.Random(f"{seed}/{number}"), queue, texts)
+            for text in texts:
+                trial.check(queue, text)
+        assert server.expected <= set(trial.seen), f"no round produced {server.expected - set(trial.seen)}"
+    except Exception:
+        print(f"FAIL {name}, seed {seed}, round {number}: {traceback.format_exc()}", flush=True)
+        return False
+    print(f"ok   {name}: {rounds * len(TEXTS)} answers with {len(trial.seen)} different causes match real adds\n", end="", flush=True)
+    return True
+
+
+def main():
+    wanted, seed, rounds = [*sys.argv[1:], *["", SEED, ROUNDS][len(sys.argv) - 1:]]
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor(len(SERVERS)) as pool:
+        servers = {name: start(stack) for name, start in SERVERS.items() if wanted in name}
+        results = list(pool.map(lambda entry: passes(*entry, seed, int(rounds)), servers.items()))
+    print(f"{sum(results)} passed, {results.count(False)} failed")
+    return 0 if results and all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""`GET /queues/:queue/why/:key` gives the answer of `onceoverd why --json`."""
+import json
+import os
+import subprocess
+import sys
+from urllib.parse import quote
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from kit.broker import Broker, program
+from kit.checks import PATIENCE_S, Checks, contains, same
+from kit.rest import Client
+
+checks = Checks("why")
+
+
+def why(broker, queue, text):
+    """Returns the answer, which must be the same over HTTP and on the command line."""
+    answer = Client(broker).good("GET", f"/queues/{queue}/why/{quote(text, safe='')}")
+    command = [program(), "why", "--port", str(broker.port), "--queue", queue, "--json", text]
+    same(answer, {"ok": True, **json.loads(subprocess.run(command, env={}, capture_output=True, check=True, timeout=PATIENCE_S).stdout)})
+    return answer
+
+
+@checks
+def key_and_job_id(broker):
+    """a text that is a key in this queue and a job ID in another one gets both answers"""
+    client, text = Client(broker), "a/b ä"
+    owner = [client.good("POST", "/queues/orders/jobs", {"data": 1, "deduplication": {"id": text}})["id"] for _ in range(2)][0]
+    client.good("POST", "/queues/mail/jobs", {"data": 1, "jobId": text})
+    answer = why(broker, "orders", text)
+    same((answer["blocked"], answer["kind"], answer["owner"], answer["also"]["kind"]), (True, "key", owner, "job-id"))
+    same([add["decision"] for add in answer["recentAdds"]], ["existing.key", "created"])
+    same(answer["also"]["fixes"][0]["command"], f"onceoverd remove --port {broker.port} --queue mail 'a/b ä'")
+
+
+@checks
+def rule(broker):
+    """a value that a rule compares leads to the rule's key"""
+    client, key = Client(broker), 'rule:["paid","in_1"]'
+    client.good("PUT", "/queues/invoices/deduplication-rule", {"same": ["invoice"]})
+    client.good("POST", "/queues/invoices/jobs", {"name": "paid", "data": {"invoice": "in_1"}})
+    answer = why(broker, "invoices", "in_1")
+    same(answer["blocked"], False)
+    contains(answer["explanation"], "the same `invoice`", key)
+    same(why(broker, "invoices", key)["blocked"], True)
+
+
+@checks
+def unknown_queue(broker):
+    """an unknown queue is a 404 that names similar queues"""
+    client = Client(broker)
+    client.good("POST", "/queues/reports/jobs", {"data": 1})
+    status, body = client.ask("GET", "/queues/reprots/why/k")
+    same((status, body["ok"], client.ask("GET", "/queues/nothing-like-it/why/k")[0]), (404, False, 404))
+    contains(body["error"], "Did you mean `reports`?")
+
+
+@checks
+def read_only(_):
+    """a read-only API answers too"""
+    with Broker(args=["--read-only"]) as broker, broker.connect() as wire:
+        wire.call("PUSH", queue="orders", name="ship", data=1, uniqueKey="k")
+        same(why(broker, "orders", "k")["blocked"], True)
+
+
+def main():
+    with Broker() as broker:
+        return broker.judge(checks.run(broker))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

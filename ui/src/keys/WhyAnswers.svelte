@@ -1,0 +1,94 @@
+<!-- @component Says above the key list what an add would do now, if the filter names one key or job ID. -->
+<script lang="ts">
+  import type { Diagnosis } from '../bindings/Diagnosis';
+  import type { WhySearch } from '../bindings/WhySearch';
+  import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import { KEYS_FIELDS } from '../lib/filter';
+  import { ask, followPulse } from '../lib/live.svelte';
+  import { go, quoted, setParams } from '../lib/route.svelte';
+  import { toasts } from '../lib/toasts.svelte';
+  import { questionOf, rowsOf } from './why';
+
+  interface Props {
+    filter: string;
+    /** Whether the list below has no rows. Otherwise the text is probably part of a key, and only exact matches are shown. */
+    isListEmpty: boolean;
+  }
+  let { filter, isListEmpty }: Props = $props();
+
+  const TYPING_MS = 250;
+  const REFRESH_MS = 5_000;
+  const FIELD_NAMES = [...KEYS_FIELDS.map((field) => field.name), 'id', 'attention', 'absorbed', 'collapsed'];
+  const question = $derived(questionOf(filter, FIELD_NAMES));
+  let response = $state.raw<({ filter: string } & WhySearch) | null>(null);
+  const result = $derived(response?.filter === filter ? response : null);
+  const rows = $derived(
+    (result?.answers ?? []).flatMap(rowsOf).filter(({ diagnosis }) => isListEmpty || diagnosis.kind !== null),
+  );
+
+  async function load() {
+    const asked = filter;
+    if (!question) return;
+    const found = await ask({ type: 'why', ...question }).catch((reason: Error) => ({
+      answers: [],
+      note: reason.message,
+    }));
+    if (asked === filter) response = { filter, ...found };
+  }
+
+  $effect(() => {
+    // A new toast means that an action may have changed the answer.
+    void [filter, toasts.past[0]];
+    const timer = setTimeout(() => void load(), TYPING_MS);
+    return () => clearTimeout(timer);
+  });
+  followPulse(REFRESH_MS, () => void load());
+
+  const color = ({ stuck, blocked }: Diagnosis) => (stuck ? 'rejected' : blocked ? 'warn' : 'created');
+</script>
+
+{#each rows as { diagnosis, id } (id)}
+  <div class="answer" style:--c="var(--{color(diagnosis)})" data-testid="keys.why" data-blocked={diagnosis.blocked}>
+    <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked ? 'info' : 'check'} size={20} />
+    <div class="text">
+      <b>{diagnosis.title}</b>
+      <div class="t2"><Sentence text={diagnosis.explanation} /></div>
+    </div>
+    {#if diagnosis.kind !== null}
+      <button class="btn" type="button" data-testid="keys.why.open" onclick={() => setParams({ open: id }, true)}>
+        {diagnosis.fixes.length > 0 ? 'Show fixes' : 'Show details'}
+      </button>
+    {:else if question}
+      {@const text = quoted(question.key)}
+      <button class="btn" type="button" onclick={() => go('adds', { q: text })}>Search adds</button>
+    {/if}
+  </div>
+{/each}
+{#if result?.note && (isListEmpty || rows.length > 0)}
+  <p class="answer t2" data-testid="keys.why.note"><Sentence text={result.note} /></p>
+{/if}
+
+<style>
+  .answer {
+    display: flex;
+    align-items: center;
+    gap: 12px;
+    padding: 9px 12px;
+    border-bottom: 1px solid var(--line);
+    border-left: 3px solid var(--c, var(--line));
+    background: var(--bg1);
+    overflow-wrap: anywhere;
+  }
+  .answer > :global(svg) {
+    flex: none;
+    color: var(--c);
+  }
+  .text {
+    flex: 1;
+    min-width: 0;
+  }
+  button {
+    flex: none;
+  }
+</style>
