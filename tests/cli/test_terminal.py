@@ -82,7 +82,7 @@ def tables(local, _):
     """tables fit the terminal, keep job IDs whole, and are not shortened in a pipe"""
     key = "注文-" * 30
     job = local.add("notifications", name="send-welcome-email", key=key, data={"text": "word " * 40})
-    for command in ("keys", "jobs", "adds"):
+    for command in ("keys", "jobs", "adds", "queues"):
         for columns in (40, 80, 120):
             lines = visible_lines(Terminal(command, local.address(), columns=columns).finish())
             assert 0 < max(map(width, lines)) <= columns, (columns, lines)
@@ -102,7 +102,7 @@ def progress(_, bullmq):
 def write_errors(_, bullmq):
     """a full disk is an error, and a closed pipe is not"""
     address = bullmq.address()
-    lines = [[command, address, *json_flag] for command in ("keys", "adds", "jobs") for json_flag in ([], ["--json"])]
+    lines = [[command, address, *json_flag] for command in ("keys", "adds", "jobs", "queues") for json_flag in ([], ["--json"])]
     for args in [*lines, ["jobs", address, "--queue", "mail", "--id", "1"], ["--help"], ["--version"]]:
         with open("/dev/full", "wb") as full:
             done = run(*args, stdout=full)

@@ -93,10 +93,15 @@ fn total(widths: &[usize]) -> usize {
 /// Narrows the columns until they fit. Columns that are removed from `widths` are printed below their row.
 fn fit(widths: &mut Vec<usize>, available: usize) {
     let excess = total(widths).saturating_sub(available);
+    let preferred = |(column, width): (usize, &usize)| {
+        (*width).min(if column == 0 { FIRST_WIDTH_PREFERRED } else { WIDTH_PREFERRED })
+    };
+    let is_crowded =
+        widths.len() > 1 && total(&widths.iter().enumerate().map(preferred).collect::<Vec<_>>()) > available;
     match widths.last_mut() {
         _ if excess == 0 => return,
         Some(last) if *last >= WRAP_WIDTH_MIN + excess => return *last -= excess,
-        Some(last) if *last > WIDTH_PREFERRED + GAP => drop(widths.pop()),
+        Some(last) if is_crowded || *last > WIDTH_PREFERRED + GAP => drop(widths.pop()),
         _ => {}
     }
     while widths.len() > 1 && total(&vec![1; widths.len()]) > available {

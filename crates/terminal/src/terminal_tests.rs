@@ -55,6 +55,12 @@ fn the_last_column_wraps_or_moves_below_its_row() {
 }
 
 #[test]
+fn a_short_last_column_moves_before_the_first_is_shortened() {
+    let table = lines(["QUEUE", "WAITING", "STATUS"], &[["bull:notifications", "3", "paused"]], Some(30));
+    assert_eq!(table[2..], ["bull:notifications  3", "  paused"]);
+}
+
+#[test]
 fn tables_fit_any_width_and_keep_ids_whole_at_80_columns() {
     let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"];
     let rows = [
