@@ -145,7 +145,8 @@ def banner(*_):
             return "\n".join(line for line in visible_lines(terminal.finish()) if "open-file limit" not in line)
 
     link = r"http://127\.0\.0\.1:\d+/#token=\S+"
-    expected = rf"Onceover [\d.]+\n\n  Broker +127\.0\.0\.1:\d+\n  Web UI +{link}\n  Read-only link +{link}\n\nPress Ctrl-C to stop\.\n"
+    addresses = rf"  Broker +127\.0\.0\.1:\d+\n  Web UI +{link}\n  Read-only link +{link}\n"
+    expected = rf"Onceover [\d.]+\n\n{addresses}\nThe read-only link restricts only the web UI\..*\n\nPress Ctrl-C to stop\.\n"
     output = start()
     assert re.fullmatch(expected, output), output
     contains(start(RUST_LOG="info"), " INFO stopping")
