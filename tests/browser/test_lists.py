@@ -134,7 +134,7 @@ def left_out(page):
     for box in page.at("keys.check").all():
         box.click()
     page.at("keys.bulk.release").click()
-    contains(page.at("keys.bulk.groups").inner_text(), "1 owner is waiting", "1 owner is active", "two jobs can run at the same time")
+    contains(page.at("keys.bulk.groups").inner_text(), "1 owner is waiting", "1 owner is active", "a new job may run alongside the owner")
     page.at("keys.bulk.leaveOut").check()
     expect(page.at("keys.bulk.dialog.confirm")).to_have_text("Release 1 key")
     page.at("keys.bulk.dialog.confirm").click()

@@ -87,7 +87,7 @@ def newest_wins(play):
     expect(play.lane(0, "last")).to_have_text("last run v1")
     expect(play.lane(0, "ran")).to_have_text("Only the first payload (v1) ran.")
     expect(play.lane(1, "last")).to_have_text("last run v4")
-    expect(play.lane(1, "ran")).to_have_text("The last to run was the newest payload (v4). v2 and v3 did not run.")
+    expect(play.lane(1, "ran")).to_have_text("The last job ran with the newest payload (v4). v2 and v3 did not run.")
 
 
 @checks

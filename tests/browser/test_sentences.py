@@ -154,7 +154,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, and extend requires a job that is waiting to run", "The TTL is reset to", " anyway."]
+    return ["is active, and the extend option only works while the job is waiting", "The TTL was still reset to"]
 
 
 def rejected_dependents(case):

@@ -29,11 +29,11 @@ def asks(page):
     page.at("whatif.parts").check()
     page.at("whatif.part", part="amount").uncheck()
     expect(page.at("whatif.answer")).to_contain_text("2 of the last 4 adds would have been deduplicated: 2 jobs instead of 4.")
-    expect(page.at("whatif.data")).to_have_text("Of the duplicates, 2 had a different payload, which would have been discarded.")
+    expect(page.at("whatif.data")).to_have_text("2 of the duplicates differed from the job that was kept, and those changes would have been lost.")
     page.at("whatif.group", loses="true").click()
     expect(page.at("whatif.add")).to_have_count(3)
     page.at("whatif.repeat", repeat="replace").check()
-    expect(page.at("whatif.data")).to_have_text("Of the duplicates, 1 would have replaced a different payload before it ran.")
+    expect(page.at("whatif.data")).to_have_text("1 of the duplicates would have replaced a waiting job that had a different payload.")
     page.at("whatif.repeat", repeat="ignored").check()
 
 
@@ -56,7 +56,7 @@ def absorbs(page):
     page.show("adds", q=f"queue:{QUEUE}")
     expect(page.at("adds.row", decision="existing.key")).to_contain_text("by the invoices rule")
     page.show("queues")
-    expect(page.at("queues.row", queue=QUEUE)).to_contain_text("has rule")
+    expect(page.at("queues.row", queue=QUEUE)).to_contain_text("dedup rule")
 
 
 def stops(page):

@@ -25,7 +25,7 @@ Environment variables (flags take precedence):
   BUNQUEUE_DATA_PATH       Path of the database file
   DATA_PATH                Used if BUNQUEUE_DATA_PATH is not set
   AUTH_TOKENS              Comma-separated tokens. Clients must authenticate with one of them
-  TCP_IDLE_TIMEOUT_MS      Timeout for an incomplete frame, or 0 for none [default: 60000]
+  TCP_IDLE_TIMEOUT_MS      Timeout for a partly received request; 0 disables it [default: 60000]
   RATE_LIMIT_MAX_REQUESTS  Maximum requests per connection in each window [default: unlimited]
   RATE_LIMIT_WINDOW_MS     Length of the rate limit window [default: 60000]
   WEBHOOK_MAX_RETRIES      Maximum number of webhook delivery attempts [default: 3]
@@ -91,8 +91,8 @@ pub struct BrokerFlags {
     /// Private key for the certificate, in PEM format
     #[arg(long, setting("FILE"), value_hint = ValueHint::FilePath)]
     tls_key: Option<String>,
-    /// Maximum number of client connections. A low open-file limit
-    /// reduces it [default: 10000]
+    /// Maximum number of client connections. Capped by the
+    /// open-file limit [default: 10000]
     #[arg(long, setting("N"), verbatim_doc_comment)]
     #[arg(value_parser = |text: &str| parse_connections_max("--max-connections", text))]
     max_connections: Option<usize>,

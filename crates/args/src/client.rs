@@ -33,7 +33,7 @@ fn footer(examples: &[&str], code_3: Option<&str>) -> String {
     let examples: String = examples.iter().map(|example| format!("  onceoverd {example}\n")).collect();
     let code_3 = code_3.map(|text| format!("\n  3  {text}")).unwrap_or_default();
     format!(
-        "Examples:\n{examples}\n{ADDRESS_HELP}\n\nExit codes:\n  0  Success\n  1  Error, or a declined prompt\n  2  Invalid usage{code_3}"
+        "Examples:\n{examples}\n{ADDRESS_HELP}\n\nExit codes:\n  0  Success\n  1  Error, or canceled at the confirmation prompt\n  2  Invalid usage{code_3}"
     )
 }
 
@@ -359,10 +359,10 @@ pub(crate) struct RuleArgs {
     /// Reset the TTL on each duplicate
     #[arg(long)]
     extend: bool,
-    /// Let a duplicate replace the waiting job instead of discarding its payload
+    /// Replace the waiting job with the duplicate (by default, the duplicate is discarded)
     #[arg(long)]
     replace: bool,
-    /// Only mark duplicates in the add log; create every job
+    /// Log duplicates, but still create their jobs
     #[arg(long, visible_alias = "mark")]
     dry_run: bool,
     /// Remove the rule and release its keys. Jobs are kept

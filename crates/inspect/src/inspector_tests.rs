@@ -161,7 +161,9 @@ fn rejected_adds_report_the_client_error() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("and `extend` requires a job that is waiting to run"));
+    assert!(
+        extended["detail"].as_str().unwrap().contains("and the `extend` option only works while the job is waiting")
+    );
 }
 
 #[test]
@@ -235,7 +237,7 @@ fn key_reports_disconnected_worker_and_recovery_time() {
     assert_eq!(attention["title"], "Job is active, but its worker has disconnected");
     // The estimate is the 30s lock plus the time until the next sweep.
     assert!(
-        attention["text"].as_str().unwrap().starts_with("The job recovers automatically in about 3"),
+        attention["text"].as_str().unwrap().starts_with("The broker will requeue the job automatically."),
         "{attention}"
     );
     assert_eq!((&key["worker"]["gone"], &key["release"]["risky"]), (&json!(true), &json!(true)));
@@ -302,7 +304,7 @@ fn the_playground_needs_no_broker() {
     assert_eq!(view["clock"], "done");
     assert_eq!(
         view["run"]["lanes"][1]["figures"]["ran"],
-        "The last to run was the newest payload (v4). v2 and v3 did not run."
+        "The last job ran with the newest payload (v4). v2 and v3 did not run."
     );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();

@@ -83,7 +83,7 @@
         <dt>Queues</dt>
         <dd>{worker.queues.join(', ')}</dd>
         <dt>Concurrency</dt>
-        <dd>{worker.active} of {worker.concurrency} slots used (self-reported)</dd>
+        <dd>Running {worker.active} of {worker.concurrency} jobs (self-reported)</dd>
         <dt>Jobs</dt>
         <dd>{count(worker.processed)} completed, {count(worker.failed)} failed</dd>
         <dt>Last seen</dt>

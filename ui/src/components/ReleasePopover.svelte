@@ -140,7 +140,7 @@
       {/if}
       <AllowNote />
       <p class="t3">
-        {seen.undoable ? 'You can undo this for 10s.' : 'This cannot be undone.'}
+        {seen.undoable ? 'You have 10 seconds to undo this.' : 'This cannot be undone.'}
       </p>
     {/if}
     <div class="row-buttons end">

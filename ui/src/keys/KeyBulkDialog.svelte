@@ -95,7 +95,7 @@
     </SampleList>
     <p class="t3">
       Releasing keys does not remove any jobs.
-      {seen.undoable ? 'You can undo this for 10s.' : 'This release cannot be undone.'}
+      {seen.undoable ? 'You have 10 seconds to undo this.' : 'This release cannot be undone.'}
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

@@ -54,7 +54,7 @@
 </script>
 
 <PopoverFrame
-  label={row.ttlMs === null ? 'Set TTL…' : 'Extend…'}
+  label={row.ttlMs === null ? 'Set TTL…' : 'Change TTL…'}
   hint={allowed ? 'Set how long the key is held from now (T)' : (can?.reason ?? 'Not connected to the broker.')}
   {allowed}
   testid="keys.window"

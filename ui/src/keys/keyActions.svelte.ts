@@ -121,7 +121,7 @@ const COMMON: RowAction<KeyRow>[] = [
   },
   {
     id: 'return',
-    label: 'Return job to waiting',
+    label: 'Requeue job',
     icon: 'return',
     changes: true,
     can: 'return',

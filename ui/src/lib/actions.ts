@@ -138,7 +138,7 @@ function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const left = result.leftAlone;
   if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left) };
   const { seq, jobId } = result;
-  if (seq != null) return { label: 'Show add', run: () => goAt(target, 'adds', { open: String(seq) }) };
+  if (seq != null) return { label: 'View in Adds', run: () => goAt(target, 'adds', { open: String(seq) }) };
   if (result.code !== 'keyTaken' || !jobId) return null;
   return { label: 'Show owner', run: () => goAt(target, 'jobs', { open: jobId }) };
 }

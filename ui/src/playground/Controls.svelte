@@ -71,7 +71,7 @@
           data-testid="playground.auto"
           onchange={(event) => set({ auto: event.currentTarget.checked })}
         />
-        auto worker
+        Run jobs automatically
       </label>
       {#if worker.auto}
         <label>

@@ -117,7 +117,7 @@
   {#if row}
     <h3>Will be deleted</h3>
     <ul>
-      <li>{plural(all, 'job')} in any state, including payloads, results and logs</li>
+      <li>All jobs ({all.toLocaleString('en-US')}), with their payloads, results and logs</li>
       {#if row.active > 0}
         <li class="warn">
           {plural(row.active, 'active job')}: workers keep running, but their results will be rejected

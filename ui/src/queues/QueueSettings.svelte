@@ -107,8 +107,8 @@
   {/each}
   {#if problem}<p class="bad" role="status">{problem}</p>{/if}
   <p>
-    When there are too many dead letters, the oldest are deleted. A new retry delay or retention period does not
-    reschedule jobs that have already failed.
+    When there are too many dead letters, the oldest are deleted. Changes to the retry delay or retention period only
+    apply to jobs that fail from now on.
   </p>
 </ConfirmDialog>
 

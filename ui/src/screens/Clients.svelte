@@ -127,7 +127,7 @@
               ><span class="t3">worker</span> {visible(w.name)} <span class="t3">{visible(w.host)}</span></span
             >
           {:else if column === 'role'}<span class="t2" title={w.queues.join(', ')}>{w.queues.join(', ')}</span>
-          {:else if column === 'connections'}<span class="t2">{w.active} of {w.concurrency} slots used</span>
+          {:else if column === 'connections'}<span class="t2">running {w.active} of {w.concurrency}</span>
           {:else if column === 'since'}<span class="t2" title="Last seen">seen <Moment at={w.lastSeenAt} ago /></span>
           {:else if column === 'last'}<span class="t2"
               >{count(w.processed)} completed{w.failed > 0 ? `, ${count(w.failed)} failed` : ''}</span

@@ -191,7 +191,7 @@
         <span class="pair">
           {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />{/if}
           <Ident text={row.key.key} />
-          {#if !row.key.held}<span class="t3" title="This job no longer holds the key">(former key)</span>{/if}
+          {#if !row.key.held}<span class="t3" title="This job no longer holds the key">(no longer held)</span>{/if}
         </span>
       {/if}
     {:else if column === 'found'}

@@ -237,7 +237,7 @@
   testid="schedules.delete.dialog"
   run={(send) => send({ type: 'actOnSchedule', name: named, act: 'delete' })}
 >
-  <p>The schedule stops adding jobs. Existing jobs are kept. This cannot be undone.</p>
+  <p>This schedule will no longer add jobs. Existing jobs are kept. This cannot be undone.</p>
 </ConfirmDialog>
 
 <style>

@@ -100,7 +100,7 @@
 
   <h2 class="test">Try it without code</h2>
   <p class="t2">
-    Add the same job twice, with queue <code>test</code>, key <code>hello</code> and a TTL of 1m.
+    Adds the same job to the <code>test</code> queue twice, using the key <code>hello</code> and a 1-minute TTL.
   </p>
   <div class="row-buttons gap">
     <ActionButton kind="primary" testid="start.test" run={test}>Add the same job twice</ActionButton>

@@ -74,7 +74,7 @@
       type="button"
       disabled={!live.canAct}
       data-testid="settings.startAfresh"
-      onclick={() => (asking = 'startAfresh')}>Reset…</button
+      onclick={() => (asking = 'startAfresh')}>Reset database…</button
     >
     <button
       class="btn"

@@ -36,7 +36,10 @@
     <span class="t2">Web UI link:</span><CopyButton text={view.pageLink} what="the link (contains a secret token)" />
   {/if}
 </div>
-<p class="t3">For dashboards, metrics and programs without a client library. Accessible only from this machine.</p>
+<p class="t3">
+  Use the API for dashboards and metrics, or from languages that have no client library. It is accessible only from this
+  machine.
+</p>
 
 <style>
   .line {

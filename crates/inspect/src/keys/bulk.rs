@@ -153,7 +153,7 @@ pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
         Some(JobState::Delayed) => {
             (format!("{owners} {are} delayed"), "the next add creates a second job, which may run before the owner")
         }
-        Some(JobState::Active) => (format!("{owners} {are} active"), "two jobs can run at the same time"),
+        Some(JobState::Active) => (format!("{owners} {are} active"), "a new job may run alongside the owner"),
     };
     KeyGroup { state: state_view(state), keys, owners, next: next.to_owned() }
 }

@@ -51,7 +51,7 @@ pub fn run_summary(added: &[u32], runs: &[u32]) -> String {
         if missed.is_empty() { String::new() } else { format!(" {} did not run.", format_versions(&missed)) };
     match runs.iter().all(|run| run == last) {
         true => format!("Only {payload} (v{last}) ran."),
-        false => format!("The last to run was {payload} (v{last}).{missed_note}"),
+        false => format!("The last job ran with {payload} (v{last}).{missed_note}"),
     }
 }
 

@@ -82,8 +82,8 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     assert_eq!(outcome(&run), expected);
     let summaries = [
         "Only the first payload (v1) ran.",
-        "The last to run was the newest payload (v4). v2 and v3 did not run.",
-        "The last to run was the newest payload (v4). v2 and v3 did not run.",
+        "The last job ran with the newest payload (v4). v2 and v3 did not run.",
+        "The last job ran with the newest payload (v4). v2 and v3 did not run.",
     ];
     assert_eq!(run_summaries(&run), summaries);
     let deferred = run.lanes[2].adds.last().unwrap();
@@ -224,13 +224,13 @@ fn run_summary_names_the_payloads_that_ran() {
         (&[1, 2], &[], "No job has run yet."),
         (&[1, 1], &[1], "v1 ran once."),
         (&[1], &[1, 1], "v1 ran twice."),
-        (&[1, 2, 3], &[1, 2, 3], "The last to run was the newest payload (v3)."),
-        (&[1, 2, 3, 4], &[1, 3], "The last to run was an intermediate payload (v3). v2 and v4 did not run."),
+        (&[1, 2, 3], &[1, 2, 3], "The last job ran with the newest payload (v3)."),
+        (&[1, 2, 3, 4], &[1, 3], "The last job ran with an intermediate payload (v3). v2 and v4 did not run."),
         (&[1, 2, 3, 4], &[1], "Only the first payload (v1) ran."),
         (
             &[1, 2, 3, 4, 5, 6, 8],
             &[3, 8],
-            "The last to run was the newest payload (v8). v1, v2 and v4 to v6 did not run.",
+            "The last job ran with the newest payload (v8). v1, v2 and v4 to v6 did not run.",
         ),
     ];
     for (added, runs, expected) in cases {

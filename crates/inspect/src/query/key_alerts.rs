@@ -352,8 +352,10 @@ impl<'a> KeyInspector<'a> {
 
     fn recovery_message(&self, owner: Option<&Job>) -> String {
         match self.recovers_at(owner) {
-            Some(at) => format!("The job recovers automatically in about {}.", duration(at.since(self.now))),
-            None => "The job will not recover automatically because stall detection is off for this queue.".to_owned(),
+            Some(_) => "The broker will requeue the job automatically.".to_owned(),
+            None => {
+                "The job will not be requeued automatically because stall detection is off for this queue.".to_owned()
+            }
         }
     }
 }

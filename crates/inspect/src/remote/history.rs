@@ -89,14 +89,14 @@ fn notes(cache: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
         ),
         None => "This server has not reported any adds yet.".to_owned(),
     };
-    let (jobs, queues) = (plural(sample.jobs.len() as u64, "job"), plural(sample.queues.len() as u64, "queue"));
+    let jobs = plural(sample.jobs.len() as u64, "job");
     let times = format!(
-        "Wait and run times are based on the most recently finished jobs ({jobs} in {queues}). Wait time starts \
+        "Wait times and run times are based on the most recently finished {jobs}. Wait time starts \
          when a job is added. This server does not report how many adds it rejected or how old its oldest waiting job was."
     );
     let metrics = (uncounted > 0).then(|| {
         let queues = plural(uncounted, "queue");
-        format!("Job metrics are not recorded for {queues}, so the charts count only the jobs that are still stored.")
+        format!("The server keeps no job metrics for {queues}, so the charts only include jobs that are still stored.")
     });
     [adds, times].into_iter().chain(metrics).collect()
 }

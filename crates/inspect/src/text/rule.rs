@@ -17,7 +17,7 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
     };
     let within = rule.ttl.map_or_else(
         || "as an unfinished job".to_owned(),
-        |ttl| format!("as an earlier add, within a TTL of {}", exact_duration(ttl)),
+        |ttl| format!("as an earlier add in the last {}", exact_duration(ttl)),
     );
     let action = match (rule.replace, rule.extend) {
         (true, _) => "replaces the waiting job",
@@ -53,7 +53,7 @@ mod rule_tests {
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "In `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add, within a TTL of 10m. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
+        let text = "In `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add in the last 10m. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
         assert_eq!(sentence(&fields), text);
     }
 }

@@ -60,10 +60,16 @@ pub fn payload_effect(analysis: &Analysis) -> String {
         (0, _, _) => String::new(),
         (_, 0, _) => "No payloads would be discarded.".to_owned(),
         (_, different, true) => {
-            format!("Of the duplicates, {} would have replaced a different payload before it ran.", count(different))
+            format!(
+                "{} of the duplicates would have replaced a waiting job that had a different payload.",
+                count(different)
+            )
         }
         (_, different, false) => {
-            format!("Of the duplicates, {} had a different payload, which would have been discarded.", count(different))
+            format!(
+                "{} of the duplicates differed from the job that was kept, and those changes would have been lost.",
+                count(different)
+            )
         }
     }
 }

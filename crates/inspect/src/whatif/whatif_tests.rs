@@ -55,7 +55,10 @@ fn groups_with_discarded_payloads_come_first_and_show_the_difference() {
     add_invoices(&bench);
     let view = what_if(&bench, rule(json!(["invoice"]), json!(600_000)));
     assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
-    assert_eq!(view["data"], "Of the duplicates, 2 had a different payload, which would have been discarded.");
+    assert_eq!(
+        view["data"],
+        "2 of the duplicates differed from the job that was kept, and those changes would have been lost."
+    );
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
     assert_eq!((&first["title"], &first["adds"], &first["loses"]), (&json!("A-1"), &json!(4), &json!(true)));
     assert_eq!(
@@ -67,7 +70,7 @@ fn groups_with_discarded_payloads_come_first_and_show_the_difference() {
 
     let replacing = json!({ "same": ["invoice"], "ttlMs": null, "extend": false, "replace": true });
     let view = what_if(&bench, replacing);
-    assert_eq!(view["data"], "Of the duplicates, 1 would have replaced a different payload before it ran.");
+    assert_eq!(view["data"], "1 of the duplicates would have replaced a waiting job that had a different payload.");
     assert_eq!(view["groups"][0]["data"], "replaced: amount.net 10 (12 kept)");
 }
 

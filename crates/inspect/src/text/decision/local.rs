@@ -253,14 +253,14 @@ impl<'a> Describer<'a> {
     fn rejected_extend(&self) -> String {
         let cause = match self.is_short {
             true => "but `extend` needs a waiting job",
-            false => "and `extend` requires a job that is waiting to run",
+            false => "and the `extend` option only works while the job is waiting",
         };
         let status = match self.state() {
             None => words::MISSING.to_owned(),
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("has {}", state.as_str()),
             Some(state) => format!("is {}", state.as_str()),
         };
-        format!("Rejected: job {} {status}, {cause}. The TTL is reset to {} anyway.", self.owner_id(), self.ttl())
+        format!("Rejected: job {} {status}, {cause}. The TTL was still reset to {}.", self.owner_id(), self.ttl())
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.
