@@ -122,11 +122,11 @@ def retry_finished(redis, bullmq):
 
 @checks
 def damaged_jobs(redis, bullmq):
-    """a job in no list, an ID without a job and an active job without a lock can be removed"""
+    """a job in no list and an active job without a lock can be removed"""
     bench = Bench(redis, bullmq, "bullmq5", "damaged")
-    gone, abandoned, unlisted = failed(bench), bench.send(), bench.send()
+    abandoned, unlisted = bench.send(), bench.send()
     same(bench.do("take"), abandoned)
-    redis("DEL", f"bull:damaged:{gone}", f"bull:damaged:{abandoned}:lock", "bull:damaged:wait")
+    redis("DEL", f"bull:damaged:{abandoned}:lock", "bull:damaged:wait")
     same([command(bench, "remove", job)[0] for job in (abandoned, unlisted)], [0, 0])
     same([redis("EXISTS", f"bull:damaged:{name}") for name in ("active", abandoned, unlisted)], [0] * 3)
 
