@@ -1,6 +1,6 @@
 // A program that uses BullMQ, told what to do line by line: {"bullmq", "prefix", "queue", "do", …}, answered by a line of JSON.
 //
-//   node program.js redis://127.0.0.1:PORT
+//   node program.js redis://127.0.0.1:PORT [--cluster]
 'use strict';
 
 const readline = require('node:readline');
@@ -9,7 +9,8 @@ const { runBull } = require('./bull.js');
 const { randomAdds } = require('./random.js');
 
 const HOUR = 3_600_000;
-const redis = new Redis(process.argv[2], { maxRetriesPerRequest: null });
+const redisOptions = { maxRetriesPerRequest: null, password: decodeURIComponent(new URL(process.argv[2]).password) };
+const redis = process.argv[3] === '--cluster' ? new Redis.Cluster([process.argv[2]], { redisOptions }) : new Redis(process.argv[2], redisOptions);
 const queues = new Map();
 
 /** Opened once: that alone writes into Redis. */

@@ -9,20 +9,20 @@ from kit.checks import PATIENCE_S, contains, same
 @case
 def misspelled_queue(t):
     """a misspelled queue is an error that names the similar queue, and an empty name is an error too"""
-    t.server.add("orders", key="order")
-    t.queue = "ordres"
+    right, t.queue = f"{t.queue}orders", f"{t.queue}ordres"
+    t.server.add(right, key="order")
     for command in ("keys", "jobs"):
         done = subprocess.run(t.command(command), env={}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         same((command, done.returncode, done.stdout), (command, 1, ""))
         contains(done.stderr, "ordres", "Did you mean", "orders")
     with t.mcp() as mcp:
         for tool in ("list_keys", "list_jobs"):
-            is_ok, text = mcp.call(tool, queue="ordres")
+            is_ok, text = mcp.call(tool, queue=t.queue)
             same((tool, is_ok), (tool, False))
             contains(text, "Did you mean", "orders")
         same(mcp.call("list_jobs", queue="")[0], False)
         assert "None found" not in mcp.call("list_jobs", queue="unrelated")[1], "an unknown queue looks like an empty one"
-        same(mcp.call("list_jobs", queue="orders", state="failed"), (True, "None found."))
+        same(mcp.call("list_jobs", queue=right, state="failed"), (True, "None found."))
 
 
 @case

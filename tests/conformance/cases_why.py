@@ -30,9 +30,9 @@ def why_in_every_front_end(t):
 @case
 def why_names_similar_queues(t):
     """a question about a misspelled queue is an error that names the queue"""
-    t.server.add("invoices")
+    t.server.add(f"{t.queue}invoices")
     t.connect()
-    t.queue = "invioces"
+    t.queue += "invioces"
     done = subprocess.run(t.command("why", "order"), env={}, capture_output=True, text=True, timeout=PATIENCE_S)
     same((done.returncode, done.stdout), (1, ""))
     contains(done.stderr, "invoices")

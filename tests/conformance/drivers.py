@@ -24,9 +24,15 @@ class Driver:
     has_prioritized = True
     # Capabilities that the connection declares but this server's queues lack, each with the reason.
     lacks = MappingProxyType({})
+    # The ports of further servers that this one refers its clients to.
+    announced = ()
+    queue_template = "{}"
 
     def address(self, port=None, secret=None):
         return self.template.format(port=port or self.port, secret=quote(secret or self.secret))
+
+    def verify(self):
+        """Checks what must hold on this server after every case."""
 
     def add_in_state(self, queue, state, **options):
         """Adds a job and brings it to a state. Jobs that a worker must take have to be added before any waiting job."""

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from driver_bull import Bull
 from drivers import BullMq, Bunqueue, Driver, Onceover, OnceoverLink
+from networks import BullMqCluster, BullMqSentinel, cut_reads
 from session import CASES, Session, Skipped
 
 from kit.broker import Broker
@@ -23,20 +24,26 @@ from kit.proxy import Proxy
 
 @dataclass
 class Server:
-    """`start` gets an ExitStack that stops the server. `latency` delays each of the product's requests, in seconds."""
+    """`start` gets an ExitStack that stops the server. `latency` delays each of the product's requests, in seconds.
+
+    With `cuts`, the proxy also closes connections at regular intervals.
+    """
 
     name: str
     start: Callable[[contextlib.ExitStack], Driver]
     latency: float = 0
+    cuts: bool = False
 
 
 SERVERS = [
     Server("bullmq5", lambda stack: BullMq(stack, "bullmq5")),
     Server("bullmq6", lambda stack: BullMq(stack, "bullmq6")),
     Server("bull4", lambda stack: Bull(stack, "bull4")),
+    Server("bullmq5-cluster", lambda stack: BullMqCluster(stack, "bullmq5")),
+    Server("bullmq6-sentinel-flaky", lambda stack: BullMqSentinel(stack, "bullmq6"), latency=0.005, cuts=True),
     Server("bunqueue", Bunqueue),
     Server("onceover-link", OnceoverLink),
-    Server("onceover-tcp", Onceover),
+    Server("onceover-tcp-flaky", Onceover, latency=0.005, cuts=True),
 ]
 
 
@@ -44,8 +51,9 @@ def run_case(case, host, server, driver):
     """Returns the outcome and its explanation."""
     try:
         driver.clear()
-        with Proxy(driver.port, latency=server.latency) as proxy:
-            case(Session(host, driver, proxy, f"q{CASES.index(case):03}"))
+        with Proxy(driver.port, cut_reads() if server.cuts else None, server.latency, driver.announced) as proxy:
+            case(Session(host, driver, proxy, driver.queue_template.format(f"q{CASES.index(case):03}")))
+        driver.verify()
     except Skipped as reason:
         return "skip", f" ({reason})"
     except Exception as error:
