@@ -129,6 +129,7 @@ def client_certificates(certs):
     contains(failure(address, *identity("plain", "stranger")), "does not belong to the certificate")
     contains(failure(address, "--cert", certs("plain")), "no PEM private key", "--key")
     contains(failure(address, "--tls-key", certs("plain", "key"), code=2), "--cert is required")
+    assert "s3cret" not in failure("--cacert", "rediss://:s3cret@127.0.0.1:1", code=2)
     contains(failure(address, "--cacert", certs("missing")), "Cannot use the CA certificate", "missing.pem")
     contains(failure(address, "--cacert", certs("ca", "key")), "BEGIN CERTIFICATE")
 

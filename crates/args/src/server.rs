@@ -4,7 +4,7 @@ use crate::tls::TlsArgs;
 use crate::{Env, Result, environment};
 use clap::Args;
 use onceover_broker::common::config::{PORT_DEFAULT, parse_host, parse_port};
-use onceover_connect::{ServerUrl, TlsOptions, broker_address};
+use onceover_connect::{AddressError, ServerUrl, TlsOptions, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// The arguments that every client command has.
@@ -29,7 +29,13 @@ impl ServerArgs {
     /// Returns the operand of `[ADDRESS] OPERAND`. A single positional argument is the operand, unless it is a URL with a password,
     /// because messages repeat keys, IDs and queue names.
     pub fn take_operand(&mut self, second: Option<String>) -> Option<String> {
-        let has_secret = |word: &str| word.contains("://") && ServerUrl::parse(word).is_ok_and(|url| url.has_secret());
+        let has_secret = |word: &str| match ServerUrl::parse(word) {
+            _ if !word.contains("://") => false,
+            Ok(url) => url.has_secret(),
+            Err(error) => {
+                error != AddressError::Scheme && ["@", "pass", "token="].iter().any(|part| word.contains(part))
+            }
+        };
         second.or_else(|| self.address.take_if(|word| !has_secret(word)))
     }
 

@@ -32,6 +32,13 @@ pub(crate) struct TlsArgs {
 impl TlsArgs {
     /// Adds the flags to an address. They replace its own TLS options.
     pub fn apply(&self, mut url: ServerUrl, env: Env) -> Result<ServerUrl> {
+        // A flag without its value takes the address that follows it, and a later error would repeat the password.
+        let values = [&self.cacert, &self.client_cert, &self.client_key, &self.sni];
+        if values.into_iter().flatten().any(|value| value.contains("://")) {
+            return Err(
+                "--cacert, --cert and --key take a file, and --sni takes a host name, but a URL was given.".into()
+            );
+        }
         let path = |flag, value: &Option<String>| value.as_ref().map(|value| parse_path(flag, value, &env)).transpose();
         let options = TlsOptions {
             cacert: path("--cacert", &self.cacert)?,
