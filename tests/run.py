@@ -122,6 +122,7 @@ STAGES = [
         python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"), python("tests/attach/test_stuck.py"),
         python("tests/attach/test_tls.py"), python("tests/attach/test_topology.py"),
+        python("tests/attach/test_reads.py"),
     ], ("build",)),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
         python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),

@@ -2,16 +2,19 @@
 """What it takes to look at a large BullMQ queue: 100,000 jobs and 20,000 keys, 1,000 adds a second.
 
 Prints the time until the app's window has the first stuck key and all keys, and the share of a core that Redis needs more while the
-window watches the adds.
+window watches the adds. Then prints the cost of idle queues, of connecting to many queues, and of very many adds and stuck keys.
 """
+import os
 import sys
 import threading
 import time
 
 from servers import Program, Redis
+from idle import Ui, idle_cost, make_queues
 from kit.broker import Broker
 
 JOBS, KEYS, SECONDS = 100_000, 20_000, 10
+IDLE_POLLS, MANY_QUEUES, MANY_ADDS, MANY_KEYS, BATCH = 60, 5_000, 600_000, 500_000, 5_000
 
 
 def fill(redis):
@@ -76,7 +79,75 @@ def load(redis, bullmq):
     return (busy(redis) - before) / (time.monotonic() - began)
 
 
-def main():
+def cpu_seconds(broker):
+    with open(f"/proc/{broker.process.pid}/stat", encoding="utf-8") as file:
+        fields = file.read().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def memory_mb(broker):
+    with open(f"/proc/{broker.process.pid}/statm", encoding="utf-8") as file:
+        return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
+
+
+def idle_queues():
+    figures = {}
+    for queues, goal in ((11, 5), (500, 20)):
+        with Redis() as redis, Broker() as broker:
+            make_queues(redis, queues)
+            commands, transferred = idle_cost(Ui(broker, redis.url), redis, IDLE_POLLS)
+        figures |= {f"{queues} idle queues, commands/s": (commands, goal), f"{queues} idle queues, kB/s": (transferred / 1e3, None)}
+    return figures
+
+
+def many_queues():
+    with Redis() as redis, Broker() as broker:
+        make_queues(redis, MANY_QUEUES)
+        before, ui = cpu_seconds(broker), Ui(broker, redis.url)
+        ui.read_everything()
+        used, counts = cpu_seconds(broker) - before, ui.ask("overview")["counts"]
+        assert (counts["queues"], counts["logged"]) == (MANY_QUEUES, MANY_QUEUES), counts
+    return {f"connecting to {MANY_QUEUES:,} queues, s of CPU": (used, 1)}
+
+
+def many_adds():
+    """Each key is used by one job and one duplicate, and is free by the time that it is read."""
+    script = """
+        for i = 1, ARGV[1] / 2 do
+          local id = redis.call('INCRBY', 'bull:org-1:id', 2) - 1
+          redis.call('XADD', KEYS[1], '*', 'event', 'added', 'jobId', id, 'name', 'ship')
+          redis.call('XADD', KEYS[1], 'MAXLEN', '~', 10000, '*',
+            'event', 'deduplicated', 'jobId', id, 'deduplicationId', 'order-' .. id, 'deduplicatedJobId', id + 1)
+        end"""
+    figures = {}
+    with Redis() as redis, Broker() as broker:
+        make_queues(redis, 1)
+        ui = Ui(broker, redis.url)
+        ui.read_everything()
+        for adds in range(BATCH, MANY_ADDS + 1, BATCH):
+            redis("EVAL", script, 1, "bull:org-1:events", BATCH)
+            ui.wait("the adds are read", lambda adds=adds: ui.ask("overview")["counts"]["adds"] >= adds)
+            if adds in (MANY_ADDS // 3, MANY_ADDS):
+                figures[f"memory after {adds:,} adds, MB"] = (memory_mb(broker), 120)
+    return figures
+
+
+def many_stuck_keys():
+    script = "for i = ARGV[1], ARGV[2] do redis.call('SET', 'bull:org-1:de:order-' .. i, 'lost-' .. i) end"
+    with Redis() as redis, Broker() as broker:
+        make_queues(redis, 1)
+        for first in range(1, MANY_KEYS, BATCH):
+            redis("EVAL", script, 0, first, first + BATCH - 1)
+        ui = Ui(broker, redis.url)
+        ui.read_everything()
+        assert ui.ask("overview")["place"]["stuck"]["keys"] == MANY_KEYS
+        started = time.monotonic()
+        ui.ask("keys", limit=100)
+        page_ms = (time.monotonic() - started) * 1000
+        return {f"{MANY_KEYS:,} stuck keys, MB": (memory_mb(broker), None), f"{MANY_KEYS:,} stuck keys, ms per page": (page_ms, 200)}
+
+
+def large_queue():
     with Redis() as redis, Broker() as broker:
         bullmq = Program(redis)
         bullmq.ask("open", "bullmq5", "bull", "orders")
@@ -93,11 +164,17 @@ def main():
         over.set()
         watcher.join()
         bullmq.end()
-    figures = {
+    return {
         "first stuck key, s": (first, 1), f"all {KEYS + 1:,} keys, s": (all_keys, 5), "share of a core while watched, %": (100 * (watched - alone), 5),
     }
-    for name, (value, goal) in figures.items():
-        print(f"{name:<40}{value:>8.2f}  goal {goal}")
+
+
+def main():
+    """Runs the measurements whose name contains the first argument, or all."""
+    for measure in (large_queue, idle_queues, many_queues, many_adds, many_stuck_keys):
+        if "".join(sys.argv[1:2]) in measure.__name__:
+            for name, (value, goal) in measure().items():
+                print(f"{name:<40}{value:>8.2f}" + (f"  goal {goal}" if goal else ""), flush=True)
     return 0
 
 

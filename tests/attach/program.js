@@ -87,6 +87,13 @@ const ACTIONS = {
     const { FlowProducer } = require(`./npm/node_modules/${bullmq}`);
     return (await new FlowProducer({ connection: redis, prefix }).add(tree)).job.id;
   },
+  limit: async (queue, { concurrency, rate, duration }) => {
+    await queue.setGlobalConcurrency(concurrency);
+    await queue.setGlobalRateLimit(rate, duration);
+  },
+  trimEvents: async queue => void (await redis.xtrim(queue.toKey('events'), 'MAXLEN', 0)),
+  /** Deletes a job's hash, as an eviction does. */
+  lose: async (queue, { id }) => void (await redis.del(queue.toKey(id))),
   pause: queue => queue.pause(),
   resume: queue => queue.resume(),
   schedule: async (queue, { id, repeat }) => (await queue.upsertJobScheduler(id, repeat, { name: 'nightly', data: { all: true } })).id,

@@ -94,8 +94,8 @@ def live(redis, bullmq):
 
 
 def _is_watched(redis):
-    """Whether somebody has asked for the newest event: what comes after it is told."""
-    return "cmdstat_xrevrange" in redis("INFO", "commandstats")
+    """Following starts at the time that the follower reads from the server."""
+    return "cmdstat_time" in redis("INFO", "commandstats")
 
 
 @checks
@@ -103,6 +103,7 @@ def goes_on(_, __):
     """a server that was stopped and started again is followed further"""
     with Redis() as redis:
         make(redis, "waiting")
+        redis("CONFIG", "RESETSTAT")
         with Follower(redis.url) as follower:
             until("it looks", lambda: _is_watched(redis))
             redis("SAVE")

@@ -208,10 +208,10 @@ def follow(redis, broker):
     redis("HSET", "bull:live:meta", "version", "bullmq:5.81.6")
     for user in (None, "no-scripts"):
         command = [program(), "adds", meter.url(user), "--queue", "live", "--follow", "--json"]
+        redis("CONFIG", "RESETSTAT")
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
             try:
-                redis("CONFIG", "RESETSTAT")
-                until("it follows the stream", lambda: time.sleep(0.05) or "cmdstat_xrange" in redis("INFO", "commandstats"))
+                until("it follows the stream", lambda: time.sleep(0.05) or "cmdstat_time" in redis("INFO", "commandstats"))
                 redis("MULTI")
                 for value in ["1"] * 30 + ["x" * MB] * 5:
                     redis("XADD", "bull:live:events", "*", "event", "progress", "jobId", "other", "data", value)

@@ -109,6 +109,20 @@ class BullMq(Driver):
     def pause(self, queue):
         self._call("pause", queue)
 
+    def set_limits(self, queue, **limits):
+        self._call("limit", queue, **limits)
+
+    def exhaust_rate_limit(self, queue):
+        """Does nothing, because BullMQ counts the jobs that started under the previous limit."""
+
+    def discard_add_history(self, queue):
+        self._call("trimEvents", queue)
+        return True
+
+    def lose_job(self, queue, job):
+        self._call("lose", queue, id=job)
+        return True
+
     def clear(self):
         self.redis("FLUSHALL")
 
@@ -190,6 +204,23 @@ class Protocol(Driver):
 
     def pause(self, queue):
         self._call("Pause", queue=queue)
+
+    def set_limits(self, queue, concurrency, rate, duration):
+        self._call("SetConcurrency", queue=queue, limit=concurrency)
+        self._call("RateLimit", queue=queue, limit=rate, duration=duration)
+
+    def exhaust_rate_limit(self, queue):
+        """Starts a job if the limit still allows one."""
+        if job := (pulled := self._call("PULL", queue=queue, owner="driver", lockTtl=HOUR)).get("job"):
+            self.locks[job["id"]] = pulled["token"]
+
+    def discard_add_history(self, queue):
+        """Returns False, because the protocol has no way to do this."""
+        return False
+
+    def lose_job(self, queue, job):
+        """Returns False, because a broker stores a job and its state together."""
+        return False
 
     def clear(self):
         for schedule in self._call("CronList")["crons"]:

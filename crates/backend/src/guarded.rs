@@ -5,7 +5,7 @@ use crate::pages::Failing;
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Content, Error,
     ErrorKind, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob,
-    Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, Result, Schedule, async_trait,
+    Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -154,6 +154,10 @@ impl Backend for Guarded {
         self.list(None, || self.backend.queues(), |_| {})
     }
 
+    fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        self.list(None, || self.backend.watch_queues(), |_| {})
+    }
+
     async fn queue(&self, queue: &str) -> Result<Queue> {
         self.read(self.backend.queue(queue)).await
     }
@@ -187,6 +191,11 @@ impl Backend for Guarded {
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {
         self.capabilities().require(Capability::Keys)?;
         self.read(self.backend.refresh_keys(keys)).await
+    }
+
+    async fn probe_keys(&self, keys: &[Key]) -> Result<Vec<bool>> {
+        self.capabilities().require(Capability::Keys)?;
+        self.read(self.backend.probe_keys(keys)).await
     }
 
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String> {

@@ -2,7 +2,7 @@
 
 use crate::{Content, QueueName};
 
-/// The state of a job, in list order. The last three occur only for a key's owner.
+/// The state of a job, in list order. The last two occur only for a key's owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum JobState {
     Active,
@@ -15,7 +15,7 @@ pub enum JobState {
     /// Failed, with no attempts left.
     Failed,
     Completed,
-    /// The job does not exist.
+    /// The job does not exist. In a list, only its ID is left, for example after an eviction.
     Gone,
     /// The ID was reused by a job that does not have this key.
     OtherJob,

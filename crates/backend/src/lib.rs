@@ -76,6 +76,12 @@ pub trait Backend: Send + Sync {
     /// Lists the queues in the order of discovery.
     fn queues(&self) -> Box<dyn Pages<Queue>>;
 
+    /// Reports every queue, and then its changes and the queues that are created later. Each page checks the server once. A page has a
+    /// `total` once all queues have been reported. By default the list ends after one pass, and the caller opens it again.
+    fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        Box::new(queue::OnePass(self.queues()))
+    }
+
     /// Reads one queue.
     async fn queue(&self, queue: &str) -> Result<Queue>;
 
@@ -136,6 +142,12 @@ pub trait Backend: Send + Sync {
             });
         }
         Ok(fresh)
+    }
+
+    /// Returns for each key whether it may have changed in a way that [`Backend::watch_queues`] does not report, such as a release.
+    /// This is much cheaper than [`Backend::refresh_keys`].
+    async fn probe_keys(&self, keys: &[Key]) -> Result<Vec<bool>> {
+        Ok(vec![true; keys.len()])
     }
 
     /// Explains an empty key list, for example a wrong database number.

@@ -1,6 +1,6 @@
 //! Queues and schedules.
 
-use crate::JobState;
+use crate::{JobState, Omission, Page, Pages, Result, async_trait};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -93,6 +93,25 @@ pub enum QueueUpdate {
     Polled(Queue),
     /// The queue no longer exists.
     Removed(QueueName),
+}
+
+/// Reports each queue of a list once.
+pub(crate) struct OnePass(pub Box<dyn Pages<Queue>>);
+
+#[async_trait]
+impl Pages<QueueUpdate> for OnePass {
+    async fn next(&mut self) -> Result<Option<Page<QueueUpdate>>> {
+        let convert = |page: Page<Queue>| Page {
+            rows: page.rows.into_iter().map(QueueUpdate::Polled).collect(),
+            scanned: page.scanned,
+            total: None,
+        };
+        Ok(self.0.next().await?.map(convert))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        self.0.omissions()
+    }
 }
 
 /// A schedule that adds jobs to a queue.

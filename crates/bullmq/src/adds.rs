@@ -1,26 +1,29 @@
-//! Lists adds and their decisions, either from BullMQ's retained events (newest first) or live.
+//! Lists past adds and their decisions from BullMQ's retained events, newest first.
 
 use crate::connection::Connection;
-use crate::decide::{DecidedAdd, Decider, settled};
-use crate::describe::Describer;
+use crate::decide::{DecidedAdd, settled};
+use crate::describe::{Describer, read_new_jobs};
 use crate::discovery::Discovery;
-use crate::events::{self, Entry, EventPage, after, before};
+use crate::events::{self, Entry, EventPage, STREAMS_PER_BATCH, before};
+use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
-use crate::monitor::Monitor;
-use onceover_backend::{Add, Error, Page, Pages, async_trait};
-use std::time::{Duration, Instant};
+use crate::value::{list, number};
+use onceover_backend::{Add, Error, Omission, Page, Pages, async_trait};
+use redis::Pipeline;
+use std::collections::VecDeque;
 
 /// Maximum number of event pages read for one page of adds.
 const READS_MAX: usize = 10;
-/// Pages and time after which a live read of one queue returns, even if events arrive faster than they are read.
-const LIVE_PAGES_MAX: usize = 200;
-const LIVE_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// Pages through past adds, newest first.
 pub struct PastAdds {
     discovery: Discovery,
-    queues: Vec<QueueHistory>,
+    /// Queues that have just been found, that have a long stream and are unread, and that have been read in part.
+    found: VecDeque<QueueHistory>,
+    unread: VecDeque<QueueHistory>,
+    started: Vec<QueueHistory>,
     is_discovery_done: bool,
+    missed: Vec<Omission>,
 }
 
 /// The part of one queue's event stream that has been read so far.
@@ -33,42 +36,103 @@ struct QueueHistory {
     counter: Option<u64>,
     /// Whether the oldest entry has been read.
     at_end: bool,
-    /// Number of adds returned so far, or `usize::MAX` once all have been returned.
+    /// Number of adds returned so far.
     returned: usize,
     describer: Describer,
 }
 
 impl PastAdds {
     pub fn new(discovery: Discovery) -> PastAdds {
-        PastAdds { discovery, queues: Vec::new(), is_discovery_done: false }
+        let (found, unread) = (VecDeque::new(), VecDeque::new());
+        PastAdds { discovery, found, unread, started: Vec::new(), is_discovery_done: false, missed: Vec::new() }
     }
 
-    /// Reads a page from the queue whose history has been read back the least.
-    async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
-        let page = |rows| Ok(Some(Page { rows, scanned: 0, total: None }));
+    /// Reads a page from the queue whose history has been read back the least. Returns `None` at the end.
+    async fn step(&mut self) -> Result<Option<Vec<Add>>, Error> {
         if !self.is_discovery_done {
-            match self.discovery.next().await? {
-                Some((conn, found)) => {
-                    self.queues.extend(found.into_iter().map(|keyspace| QueueHistory::new(&conn, keyspace)))
-                }
-                None => self.is_discovery_done = true,
-            }
+            self.discover().await?;
         }
-        let unread = self.queues.iter().position(|past| past.entries.is_empty() && !past.at_end);
-        let newest = || {
-            let unfinished = self.queues.iter().enumerate().filter(|(_, past)| !past.is_done());
-            unfinished.max_by_key(|(_, past)| past.entries.first().map(|entry| entry.id)).map(|(index, _)| index)
+        if self.found.len() >= STREAMS_PER_BATCH {
+            let mut batch: Vec<QueueHistory> = self.found.drain(..STREAMS_PER_BATCH).collect();
+            let rows = read_short_streams(&mut batch).await;
+            self.unread.extend(batch);
+            return rows.map(Some);
+        }
+        let newest =
+            || (0..self.started.len()).max_by_key(|index| self.started[*index].entries.first().map(|entry| entry.id));
+        let mut past = match self.unread.pop_front().or_else(|| self.found.pop_front()) {
+            Some(past) => past,
+            None => match newest() {
+                Some(index) => self.started.swap_remove(index),
+                None => return Ok((!self.is_discovery_done).then(Vec::new)),
+            },
         };
-        match unread.or_else(newest) {
-            Some(index) => {
-                let past = &mut self.queues[index];
-                past.conn = self.discovery.servers.reconnect_if_lost(&past.conn, &past.keyspace).await?;
-                page(past.next().await?)
-            }
-            None if self.is_discovery_done => Ok(None),
-            None => page(Vec::new()),
+        let rows = self.read(&mut past).await;
+        match &rows {
+            // The other queues come first, in case this one keeps failing.
+            Err(_) => self.unread.push_back(past),
+            Ok(_) if past.at_end => {}
+            Ok(_) => self.started.push(past),
         }
+        rows.map(Some)
     }
+
+    async fn discover(&mut self) -> Result<(), Error> {
+        let Some((conn, found)) = self.discovery.next().await? else {
+            self.is_discovery_done = true;
+            return Ok(());
+        };
+        self.found.extend(found.into_iter().map(|keyspace| QueueHistory::new(&conn, keyspace)));
+        Ok(())
+    }
+
+    async fn read(&mut self, past: &mut QueueHistory) -> Result<Vec<Add>, Error> {
+        past.conn = self.discovery.servers.reconnect_if_lost(&past.conn, &past.keyspace).await?;
+        let rows = past.next().await?;
+        // Every long-lived queue has lost old events. That is reported only where an empty list would suggest that it had no adds.
+        let has_none =
+            past.at_end && past.returned == 0 && (past.entries.is_empty() || self.discovery.is_for_one_queue());
+        if let Some(adds) = past.counter.filter(|adds| has_none && *adds > 0)
+            && flavor::of(&past.conn, &past.keyspace).await? == Flavor::BullMq
+        {
+            let cause = missed_cause(&past.conn, &past.keyspace).await?;
+            self.missed.push(Omission::MissedAdds { queue: past.keyspace.queue(), adds, cause });
+        }
+        Ok(rows)
+    }
+}
+
+/// Returns all adds of the queues whose streams are short, and removes those queues from `batch`.
+async fn read_short_streams(batch: &mut Vec<QueueHistory>) -> Result<Vec<Add>, Error> {
+    let conn = batch[0].conn.clone();
+    if batch.iter().any(|past| !past.conn.is_same(&conn)) || conn.is_lost() {
+        return Ok(Vec::new());
+    }
+    let pages = events::whole_streams(&conn, &batch.iter().map(|past| &past.keyspace).collect::<Vec<_>>()).await?;
+    // An empty stream of a queue that has had adds needs an explanation.
+    let pages = pages.into_iter().map(|page| page.filter(|page| !page.entries.is_empty() || page.counter.is_none()));
+    let decided: Vec<Option<Vec<DecidedAdd>>> =
+        pages.map(|page| page.map(|page| settled(&page.entries, page.counter, true))).collect();
+    let short: Vec<(&Keyspace, &[DecidedAdd])> =
+        batch.iter().zip(&decided).filter_map(|(past, decided)| Some((&past.keyspace, decided.as_deref()?))).collect();
+    let mut rows = Vec::new();
+    for ((keyspace, decided), new_jobs) in short.iter().zip(read_new_jobs(&conn, &short).await?) {
+        rows.extend(Describer::default().describe_with(&conn, keyspace, decided, new_jobs, false).await?);
+    }
+    let mut is_long = decided.iter().map(Option::is_none);
+    batch.retain(|_| is_long.next() == Some(true));
+    Ok(rows)
+}
+
+/// Explains why a queue's events no longer exist.
+pub async fn missed_cause(conn: &Connection, keyspace: &Keyspace) -> Result<String, Error> {
+    let mut command = Pipeline::new();
+    command.cmd("HMGET").arg(keyspace.key("meta")).arg("opts.maxLenEvents");
+    let max = conn.query(&command).await?.first().and_then(|values| number(list(values).first()?));
+    let kept = max.map(|max| format!("The queue keeps about {max} events (`opts.maxLenEvents`). ")).unwrap_or_default();
+    Ok(format!(
+        "Their events were trimmed before they could be read. {kept}To keep more, raise the queue option `streams.events.maxLen`."
+    ))
 }
 
 impl QueueHistory {
@@ -82,10 +146,6 @@ impl QueueHistory {
             returned: 0,
             describer: Describer::default(),
         }
-    }
-
-    fn is_done(&self) -> bool {
-        self.at_end && self.returned == usize::MAX
     }
 
     /// Returns the next adds, newest first. The result can be empty before the end of the stream.
@@ -105,7 +165,7 @@ impl QueueHistory {
             let adds = self.newly_settled();
             if !adds.is_empty() || self.at_end {
                 let rows = self.describer.describe(&self.conn, &self.keyspace, &adds, false).await?;
-                self.returned = if self.at_end { usize::MAX } else { self.returned + adds.len() };
+                self.returned += adds.len();
                 return Ok(rows);
             }
         }
@@ -122,118 +182,10 @@ impl QueueHistory {
 #[async_trait]
 impl Pages<Add> for PastAdds {
     async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
-        self.step().await
-    }
-}
-
-/// Follows new adds as they happen.
-pub struct LiveAdds {
-    discovery: Discovery,
-    queues: Vec<QueueTail>,
-    is_discovery_done: bool,
-    /// Adds that were read but not yet returned. They survive an error in another queue.
-    rows: Vec<Add>,
-    /// One monitor per server, or `None` without live capture.
-    monitors: Option<Vec<Monitor>>,
-}
-
-/// Follows the end of one queue's event stream.
-struct QueueTail {
-    conn: Connection,
-    keyspace: Keyspace,
-    last_id: (u64, u64),
-    decider: Decider,
-    /// Entries held back because their command may have written more.
-    entries: Vec<Entry>,
-    /// Adds that still have to be described.
-    decided: Vec<DecidedAdd>,
-    describer: Describer,
-}
-
-impl LiveAdds {
-    pub fn new(discovery: Discovery) -> LiveAdds {
-        LiveAdds { discovery, queues: Vec::new(), is_discovery_done: false, rows: Vec::new(), monitors: None }
+        Ok(self.step().await?.map(|rows| Page { rows, scanned: 0, total: None }))
     }
 
-    /// Creates a reader that also captures each add's request with `MONITOR`.
-    pub fn with_capture(discovery: Discovery) -> LiveAdds {
-        LiveAdds { monitors: Some(Vec::new()), ..LiveAdds::new(discovery) }
-    }
-
-    async fn step(&mut self) -> Result<Option<Page<Add>>, Error> {
-        for queue in &mut self.queues {
-            queue.conn = self.discovery.servers.reconnect_if_lost(&queue.conn, &queue.keyspace).await?;
-            let monitor = self.monitors.as_mut().map(|monitors| monitor_for(monitors, &queue.conn));
-            self.rows.extend(queue.poll(monitor).await?);
-        }
-        if !self.is_discovery_done {
-            match self.discovery.next().await? {
-                Some((conn, found)) => {
-                    for (index, keyspace) in found.iter().enumerate() {
-                        let opened = QueueTail::open(&conn, keyspace.clone()).await;
-                        self.queues.push(opened.inspect_err(|_| self.discovery.restart(&found[index..]))?);
-                    }
-                }
-                None => self.is_discovery_done = true,
-            }
-        }
-        let mut rows = std::mem::take(&mut self.rows);
-        rows.sort_by_key(|add: &Add| add.at);
-        Ok(Some(Page { rows, scanned: 0, total: None }))
-    }
-}
-
-/// Returns the monitor for a server, starting one if none is running.
-fn monitor_for<'a>(monitors: &'a mut Vec<Monitor>, conn: &Connection) -> &'a Monitor {
-    let index = monitors.iter().position(|monitor| monitor.is_active_on(conn)).unwrap_or_else(|| {
-        monitors.retain(|monitor| !monitor.is_for(conn));
-        monitors.push(Monitor::new(conn));
-        monitors.len() - 1
-    });
-    &monitors[index]
-}
-
-impl QueueTail {
-    /// Starts after the newest entry of the stream.
-    async fn open(conn: &Connection, keyspace: Keyspace) -> Result<QueueTail, Error> {
-        let EventPage { entries, counter, .. } = events::newest(conn, &keyspace).await?;
-        Ok(QueueTail {
-            conn: conn.clone(),
-            keyspace,
-            last_id: entries.last().map_or((0, 0), |entry| entry.id),
-            decider: Decider::starting_at(counter),
-            entries: Vec::new(),
-            decided: Vec::new(),
-            describer: Describer::default(),
-        })
-    }
-
-    async fn poll(&mut self, monitor: Option<&Monitor>) -> Result<Vec<Add>, Error> {
-        let started = Instant::now();
-        for _ in (0..LIVE_PAGES_MAX).take_while(|_| started.elapsed() < LIVE_TIME_MAX) {
-            let EventPage { mut entries, counter, at_end } = after(&self.conn, &self.keyspace, self.last_id).await?;
-            self.last_id = entries.last().map_or(self.last_id, |entry| entry.id);
-            self.entries.append(&mut entries);
-            let (consumed, decided) = self.decider.read(&self.entries, at_end);
-            self.entries.drain(..consumed);
-            self.decided.extend(decided);
-            if at_end {
-                self.decided.extend(self.decider.trailing_gap(self.last_id, counter));
-                break;
-            }
-        }
-        if let Some(monitor) = monitor {
-            self.decided = monitor.attach_requests(&self.keyspace, std::mem::take(&mut self.decided)).await?;
-        }
-        let rows = self.describer.describe(&self.conn, &self.keyspace, &self.decided, true).await?;
-        self.decided.clear();
-        Ok(rows)
-    }
-}
-
-#[async_trait]
-impl Pages<Add> for LiveAdds {
-    async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
-        self.step().await
+    fn omissions(&self) -> Vec<Omission> {
+        self.missed.iter().cloned().chain(self.discovery.omissions()).collect()
     }
 }

@@ -3,7 +3,7 @@
 use crate::flavor::Flavor;
 use crate::keyspace::Keyspace;
 use onceover_backend::Content;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 /// Bytes kept per server. A full cache is emptied.
@@ -20,6 +20,12 @@ pub struct Cache {
     bytes: usize,
     /// The flavor of each queue that has been detected.
     pub flavors: HashMap<Keyspace, Flavor>,
+    /// When each BullMQ queue was last detected.
+    pub detected_at: HashMap<Keyspace, Instant>,
+    /// The queues whose names contain a colon.
+    pub names_with_colon: HashSet<Keyspace>,
+    /// The queues in which live adds were seen since the queue watcher last checked.
+    pub added_to: HashSet<Keyspace>,
     /// When the server last refused a command because it was out of memory.
     pub full_at: Option<Instant>,
 }

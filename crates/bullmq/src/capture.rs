@@ -82,14 +82,13 @@ impl CapturedAdd {
         let [0x90..=0x9f, list @ ..] = &packed[..] else { return None };
         let (prefix, list) = msgpack_str(list)?;
         let (_custom_id, list) = msgpack_str(list)?;
-        let (name, _) = msgpack_str(list)?;
+        let (name, list) = msgpack_str(list)?;
         if !prefix.ends_with(':') || !keys.first()?.starts_with(prefix.as_bytes()) {
             return None;
         }
-        // The deduplication key is the last element.
+        // The position of the deduplication key differs between versions.
         let key_prefix = format!("{prefix}de:");
-        let key = packed.windows(key_prefix.len()).rposition(|window| window == key_prefix.as_bytes());
-        let key = key.and_then(|index| from_utf8(&packed[index + key_prefix.len()..]).ok());
+        let key = find_str(list, &key_prefix);
         let request = AddRequest {
             client: client.to_owned(),
             name: Some(name.to_owned()),
@@ -162,12 +161,23 @@ fn unescape(bytes: &mut Bytes<'_>) -> Option<u8> {
     })
 }
 
+/// Returns the rest of the first MessagePack string that starts with `prefix`. The other elements are not decoded, because their
+/// encoding depends on the client: a string is recognized by the length header just before it.
+fn find_str<'a>(bytes: &'a [u8], prefix: &str) -> Option<&'a str> {
+    let mut starts = (0..bytes.len()).filter(|index| bytes[*index..].starts_with(prefix.as_bytes()));
+    starts.find_map(|start| {
+        let headers = [5, 3, 2, 1].into_iter().filter_map(|length| start.checked_sub(length));
+        headers.filter_map(|header| msgpack_str(&bytes[header..])).find_map(|(text, _)| text.strip_prefix(prefix))
+    })
+}
+
 /// Decodes a MessagePack string, and returns it with the remaining bytes.
 fn msgpack_str(bytes: &[u8]) -> Option<(&str, &[u8])> {
     let (length, rest) = match bytes {
         [tag @ 0xa0..=0xbf, rest @ ..] => (usize::from(tag & 0x1f), rest),
         [0xd9, length, rest @ ..] => (usize::from(*length), rest),
         [0xda, high, low, rest @ ..] => (usize::from(u16::from_be_bytes([*high, *low])), rest),
+        [0xdb, a, b, c, d, rest @ ..] => (u32::from_be_bytes([*a, *b, *c, *d]) as usize, rest),
         _ => return None,
     };
     let (text, rest) = rest.split_at_checked(length)?;

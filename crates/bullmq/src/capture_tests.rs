@@ -2,7 +2,7 @@
 
 use super::*;
 
-const ADD: &str = r#"1700000000.250999 [0 127.0.0.1:60866] "evalsha" "5f" "2" "bull:orders:wait" "bull:orders:events" "\x99\xacbull:orders:\xa0\xa4ship\xcbBx\xbc\xfe\xc0\xc0\xc0\xc0\xb3bull:orders:de:k \"1\"" "{\"city\":\"M\xc3\xbcnchen\"}" "\x80""#;
+const ADD: &str = r#"1700000000.250999 [0 127.0.0.1:60866] "evalsha" "5f" "2" "bull:orders:wait" "bull:orders:events" "\x99\xacbull:orders:\xa0\xa4ship\xcbBx\xbc\xfe\xc0\xc0\xc0\xc0\xb4bull:orders:de:k \"1\"" "{\"city\":\"M\xc3\xbcnchen\"}" "\x80""#;
 
 fn read(lines: &[&str]) -> Vec<CapturedAdd> {
     let mut parser = Parser::new(0);
@@ -27,6 +27,18 @@ fn an_add_is_captured_with_its_client_and_payload_after_its_script() {
         read(&[ADD, &added, deduplicated, next]),
         [CapturedAdd { event: Event::Added("7".to_owned()), ..captured }]
     );
+}
+
+#[test]
+fn the_key_is_found_whatever_follows_it() {
+    let (ran, next) = (r#"1700000000.3 [0 lua] "INCR" "bull:orders:id""#, r#"1700000000.4 [0 127.0.0.1:1] "time""#);
+    let long = format!("bull:orders:de:{}", "k".repeat(175));
+    for (packed, key) in
+        [(r"\xb0bull:orders:de:k\xc2".to_owned(), "k"), (format!(r"\xd9\xcdbull:orders:de:{long}\xc0\xa1x"), &long)]
+    {
+        let add = ADD.replace(r#"\xb4bull:orders:de:k \"1\""#, &packed);
+        assert_eq!(read(&[&add, ran, next])[0].request.key.as_deref(), Some(key));
+    }
 }
 
 #[test]

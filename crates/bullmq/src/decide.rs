@@ -2,7 +2,7 @@
 //!
 //! The entries of one command are consecutive, but their timestamps can differ. BullMQ writes no event for an add that
 //! is deduplicated under `replace`. However, every add takes a number from the queue's ID counter, so a gap between two
-//! known numbers shows how many adds left no event.
+//! known numbers shows how many adds left no event. That holds only while no entry in between was trimmed.
 
 use crate::capture::{AddRequest, Event};
 use crate::events::{Entry, EventKind};
@@ -13,6 +13,10 @@ use std::collections::{HashMap, HashSet};
 const COMMAND_MAX: usize = 8;
 /// Maximum number of jobs and duplicates to track. Above it, tracking starts over.
 const REMEMBERED_MAX: usize = 20_000;
+/// Entries searched for the next number, to confirm a gap.
+const LOOKAHEAD: usize = 64;
+/// Lua cannot count higher.
+const GENERATED_MAX: u64 = 1 << 53;
 
 /// An add as reconstructed from the event stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,9 +48,9 @@ pub struct DecidedAdd {
 
 impl DecidedAdd {
     /// Returns whether the stream shows which number the add took.
-    fn has_number(&self) -> bool {
+    fn has_number(&self, counter: Option<u64>) -> bool {
         let is_new = matches!(self.decision, Decision::Created | Decision::Replaced);
-        (if is_new { &self.job } else { &self.number }).as_deref().and_then(parse_number).is_some()
+        (if is_new { &self.job } else { &self.number }).as_deref().and_then(|id| parse_number(id, counter)).is_some()
     }
 
     /// Returns the event that matches this add to its captured request.
@@ -65,6 +69,12 @@ impl DecidedAdd {
 pub struct Decider {
     /// The most recent known value of the ID counter.
     last_number: Option<u64>,
+    /// The value of the ID counter after the newest entry. No generated ID is higher.
+    counter: Option<u64>,
+    /// Whether entries after `last_number` may have been trimmed unread.
+    is_interrupted: bool,
+    /// The number of adds whose entries were trimmed unread.
+    pub missed: u64,
     /// Adds since `last_number` whose numbers the stream does not show.
     unnumbered: u64,
     /// The owners and keys that deduplicated an add, by the add's number or custom ID.
@@ -81,6 +91,39 @@ impl Decider {
     /// Creates a decider for the entries written after the ID counter had this value.
     pub fn starting_at(counter: Option<u64>) -> Decider {
         Decider { last_number: Some(counter.unwrap_or(0)), ..Decider::default() }
+    }
+
+    /// Sets the value that the ID counter had after the entries that are passed next.
+    pub fn set_counter(&mut self, counter: Option<u64>) {
+        self.counter = counter;
+        if self.last_number.is_some_and(|last| counter.unwrap_or(0) < last) {
+            // The queue was obliterated or restored from a backup.
+            (self.last_number, self.unnumbered) = (None, 0);
+        }
+    }
+
+    /// Records that entries may have been trimmed unread. The next gap then counts as [`Decider::missed`], not as duplicates.
+    pub fn interrupt(&mut self) {
+        self.is_interrupted = true;
+        self.active.clear();
+    }
+
+    /// Returns the last known number, unless entries since then are missing.
+    fn previous_number(&self) -> Option<u64> {
+        self.last_number.filter(|_| !self.is_interrupted)
+    }
+
+    /// Returns the number that a new job took, or `None` if its ID is a custom one. Some clients allow custom IDs that look like
+    /// numbers, which is apparent if the next job's number does not follow it.
+    fn number_of_job(&self, job: &str, rest: &[Entry]) -> Option<u64> {
+        let number = parse_number(job, self.counter)?;
+        let Some(last) = self.previous_number().filter(|last| number > last + 1) else { return Some(number) };
+        let next = rest.iter().take(LOOKAHEAD).find_map(|entry| match &entry.kind {
+            EventKind::Added { job, .. } => parse_number(job, self.counter),
+            _ => None,
+        });
+        // A deferred add keeps the number that it took as a duplicate, which is at most `last`.
+        next.is_none_or(|next| next <= last || next > number).then_some(number)
     }
 
     /// Returns the number of entries consumed and the adds in them. Unless `is_complete`, the last command may have
@@ -111,7 +154,7 @@ impl Decider {
             EventKind::Removed { job } => self.on_removed(job, rest),
             // The entries begin inside a replacement, so `other` is the removed job, not the number of an add.
             EventKind::Deduplicated { job, key, other: Some(old) }
-                if self.last_number.is_none() && is_added_next(job, rest) =>
+                if self.previous_number().is_none() && is_added_next(job, rest) =>
             {
                 self.on_replaced(&rest[0], key.as_ref(), old);
                 2
@@ -170,7 +213,7 @@ impl Decider {
     /// Records an add that replaced the job `old`.
     fn on_replaced(&mut self, added: &Entry, key: Option<&String>, old: &str) {
         let Entry { id, kind: EventKind::Added { job, name } } = added else { return };
-        self.count_add(*id, parse_number(job));
+        self.count_add(*id, parse_number(job, self.counter));
         self.record_key(job, key);
         let (name, removed) = (name.clone(), Some(old.to_owned()));
         self.adds.push(DecidedAdd { key: key.cloned(), removed, name, ..single_add(*id, Decision::Replaced, job) });
@@ -185,7 +228,7 @@ impl Decider {
         other: Option<&String>,
         next: Option<&Entry>,
     ) {
-        self.count_add(entry.id, other.and_then(|other| parse_number(other)));
+        self.count_add(entry.id, other.and_then(|other| parse_number(other, self.counter)));
         self.record_key(job, key);
         if let (Some(other), Some(key)) = (other, key) {
             self.duplicates.entry(other.clone()).or_default().push((job.to_owned(), key.clone()));
@@ -211,10 +254,10 @@ impl Decider {
     /// Handles an `added` entry. This is a new add, or a deferred add becoming a job in the command that finishes the
     /// owner.
     fn on_added(&mut self, entry: &Entry, job: &str, name: Option<&String>, rest: &[Entry]) {
-        let number = parse_number(job);
+        let number = self.number_of_job(job, rest);
         let finished = next_finished(rest);
         let duplicates = self.duplicates.get(job);
-        let is_old = number.zip(self.last_number).is_some_and(|(number, last)| number <= last);
+        let is_old = number.zip(self.previous_number()).is_some_and(|(number, last)| number <= last);
         let is_deferred = match (finished, number, duplicates) {
             (None, ..) => false,
             // Numbers are never reused, so one that was already taken belongs to a deferred add.
@@ -238,7 +281,7 @@ impl Decider {
         }
         // A deferred add can be older than the job that it waited for, so only an earlier number rules one out.
         let is_uncertain = match number {
-            Some(_) => finished.is_some() && self.last_number.is_none(),
+            Some(_) => finished.is_some() && self.previous_number().is_none(),
             None => duplicates.is_none() && finished.is_some_and(|finished| !self.seen.contains(finished)),
         };
         let maybe_deferred_by =
@@ -262,7 +305,8 @@ impl Decider {
 
     /// Counts an add, and records any gap between it and the previous one.
     fn count_add(&mut self, id: (u64, u64), number: Option<u64>) {
-        let Some(number) = number else {
+        // Numbers only grow, so a lower one is a custom ID.
+        let Some(number) = number.filter(|number| self.previous_number().is_none_or(|last| *number > last)) else {
             self.unnumbered += 1;
             return;
         };
@@ -276,6 +320,10 @@ impl Decider {
     fn advance_to(&mut self, number: u64, known: u64) -> Option<u64> {
         let missing = self.last_number.and_then(|last| number.checked_sub(last + self.unnumbered + known));
         (self.last_number, self.unnumbered) = (Some(number), 0);
+        if std::mem::take(&mut self.is_interrupted) {
+            self.missed += missing.unwrap_or(0);
+            return None;
+        }
         missing.filter(|missing| *missing > 0)
     }
 }
@@ -284,14 +332,14 @@ impl Decider {
 /// Calling it again with more entries only appends to the result. `counter` is the queue's ID counter, and `is_all`
 /// means that no older entry exists.
 pub fn settled(entries: &[Entry], counter: Option<u64>, is_all: bool) -> Vec<DecidedAdd> {
-    let mut decider = Decider::default();
+    let mut decider = Decider { counter, ..Decider::default() };
     let (_, mut adds) = decider.read(entries, true);
     adds.extend(entries.last().and_then(|last| decider.trailing_gap(last.id, counter)));
     // A gap is only found once the number before it has been read. Listing it right after that number keeps it from appearing
     // among adds with custom IDs that were already returned.
     for index in 0..adds.len() {
         if adds[index].decision == Decision::Unknown {
-            let start = adds[..index].iter().rposition(DecidedAdd::has_number).map_or(0, |before| before + 1);
+            let start = adds[..index].iter().rposition(|add| add.has_number(counter)).map_or(0, |before| before + 1);
             adds[index].id = adds[start].id;
             adds[start..=index].rotate_right(1);
         }
@@ -341,9 +389,10 @@ fn gap(id: (u64, u64), count: u64) -> DecidedAdd {
     DecidedAdd { count, job: None, ..single_add(id, Decision::Unknown, "") }
 }
 
-/// Parses a generated job ID. Returns `None` for a custom ID.
-fn parse_number(job: &str) -> Option<u64> {
-    job.bytes().all(|digit| digit.is_ascii_digit()).then(|| job.parse().ok())?
+/// Parses a generated job ID, which has no leading zero and does not exceed the counter. Returns `None` for a custom ID.
+fn parse_number(job: &str, counter: Option<u64>) -> Option<u64> {
+    let is_generated = !job.starts_with('0') && job.bytes().all(|digit| digit.is_ascii_digit());
+    job.parse().ok().filter(|number| is_generated && *number <= counter.unwrap_or(GENERATED_MAX))
 }
 
 #[cfg(test)]

@@ -116,7 +116,38 @@ fn gaps_between_numbers_count_as_adds_without_events() {
     assert_eq!(decider.trailing_gap((9, 0), Some(5)), None);
     assert_eq!(decider.trailing_gap((9, 0), Some(8)).map(|add| add.count), Some(3));
     // The queue was obliterated, so its counter starts over.
+    decider.set_counter(Some(1));
     assert_eq!(read(&mut decider, vec![(10, added("1"))]), [single(Decision::Created, "1")]);
+    assert_eq!(decider.trailing_gap((10, 0), Some(3)).map(|add| add.count), Some(2));
+}
+
+#[test]
+fn a_gap_across_trimmed_entries_counts_as_missed() {
+    // What remains can begin with a new job, a deferred add becoming a job, or the second half of a replacement.
+    let beginnings = [
+        (vec![added("90")], 79),
+        (vec![added("20"), waiting("20"), finished("5"), added("90")], 78),
+        (vec![deduplicated("90", "15"), added("90")], 79),
+    ];
+    for (events, missed) in beginnings {
+        let mut decider = Decider::starting_at(Some(10));
+        decider.interrupt();
+        let adds = read(&mut decider, events.into_iter().map(|kind| (1, kind)).collect());
+        assert!(adds.iter().all(|(decision, ..)| *decision != Decision::Unknown), "{adds:?}");
+        assert_eq!((decider.missed, decider.trailing_gap((2, 0), Some(92)).map(|add| add.count)), (missed, Some(2)));
+    }
+    let mut decider = Decider::starting_at(Some(10));
+    decider.interrupt();
+    assert_eq!((decider.trailing_gap((2, 0), Some(15)), decider.missed), (None, 5));
+}
+
+#[test]
+fn a_custom_id_of_digits_is_not_taken_for_a_number() {
+    for custom in ["0", "0102", "4711", "1234567890123456789", "7", "103"] {
+        let ids = ["100", custom, "102", "a", "b"];
+        let adds = settled(&entries(ids.map(|id| (1, added(id))).to_vec()), Some(104), true);
+        assert_eq!(adds.iter().map(|add| &add.decision).collect::<Vec<_>>(), [&Decision::Created; 5], "{custom}");
+    }
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub struct Describer {
 
 /// Fields of a job that an add created.
 #[derive(Default)]
-struct NewJob {
+pub struct NewJob {
     name: Option<String>,
     data: Option<Content>,
     key: Option<String>,
@@ -51,10 +51,22 @@ impl Describer {
         decided: &[DecidedAdd],
         live: bool,
     ) -> Result<Vec<Add>, Error> {
+        let new_jobs = read_new_jobs(conn, &[(keyspace, decided)]).await?.pop().unwrap_or_default();
+        self.describe_with(conn, keyspace, decided, new_jobs, live).await
+    }
+
+    /// Like [`Describer::describe`], with the result of [`read_new_jobs`].
+    pub async fn describe_with(
+        &mut self,
+        conn: &Connection,
+        keyspace: &Keyspace,
+        decided: &[DecidedAdd],
+        mut new_jobs: HashMap<String, NewJob>,
+        live: bool,
+    ) -> Result<Vec<Add>, Error> {
         if self.expiries.len().max(self.deferred_owners.len()) > KEYS_MAX {
             *self = Describer::default();
         }
-        let mut new_jobs = read_new_jobs(conn, keyspace, decided).await?;
         let duplicate_keys = decided.iter().filter(|add| add.removed.is_none()).filter_map(|add| add.key.as_ref());
         let keys: BTreeSet<&String> = duplicate_keys.collect();
         let refs: Vec<KeyRef> =
@@ -151,27 +163,30 @@ impl Describer {
     }
 }
 
-/// Reads the jobs that the adds created. The fields of a removed job are empty.
-async fn read_new_jobs(
+/// Reads the jobs that each queue's adds created, by ID. The fields of a removed job are empty.
+pub async fn read_new_jobs(
     conn: &Connection,
-    keyspace: &Keyspace,
-    decided: &[DecidedAdd],
-) -> Result<HashMap<String, NewJob>, Error> {
+    queues: &[(&Keyspace, &[DecidedAdd])],
+) -> Result<Vec<HashMap<String, NewJob>>, Error> {
     let is_new = |add: &&DecidedAdd| matches!(add.decision, Decision::Created | Decision::Replaced);
-    let ids: Vec<&String> = decided.iter().filter(is_new).filter_map(|add| add.job.as_ref()).collect();
-    let (mut found, mut loaded) = (HashMap::new(), 0);
+    let (mut ids, mut found, mut loaded) = (Vec::new(), Vec::new(), 0);
+    for (queue, (_, decided)) in queues.iter().enumerate() {
+        ids.extend(decided.iter().filter(is_new).filter_map(|add| Some((queue, add.job.as_ref()?))));
+        found.push(HashMap::new());
+    }
     for batch in ids.chunks(BATCH_SIZE) {
         let fields = ["name", "deid", "opts", "data"];
         let (values, sizes) = fields.split_at(fields.len() - usize::from(loaded > DATA_BYTES_MAX));
-        let hashes: Vec<String> = batch.iter().map(|id| keyspace.key(id)).collect();
+        let hashes: Vec<String> = batch.iter().map(|(queue, id)| queues[*queue].0.key(id)).collect();
         let records = fields::read(conn, &hashes, Selection { values, sizes, ..Selection::default() }).await?;
-        for (id, mut record) in batch.iter().zip(records) {
+        for ((queue, id), mut record) in batch.iter().zip(records) {
             let options =
                 record.text("opts").and_then(|options| serde_json::from_str::<serde_json::Value>(options).ok());
             let ttl_ms = options.and_then(|options| options["de"]["ttl"].as_f64()).map(|ttl| ttl as i64);
             let (name, data) = (record.take("name").map(label), record.take("data"));
             loaded += data.as_ref().map_or(0, |data| data.known_text().len());
-            found.insert((*id).clone(), NewJob { name, data, key: record.text("deid").map(str::to_owned), ttl_ms });
+            found[*queue]
+                .insert((*id).clone(), NewJob { name, data, key: record.text("deid").map(str::to_owned), ttl_ms });
         }
     }
     Ok(found)

@@ -1,15 +1,18 @@
 //! Reads the details of one job.
 
 use crate::connection::Connection;
+use crate::counts::is_marker;
 use crate::fields::{self, Record, Selection};
-use crate::jobs::{label, row};
+use crate::jobs::{gone, label, row};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
-use crate::value::{list, text};
+use crate::value::{is_present, list, text};
 use crate::{atomic, children, logs, owners, queues, state};
 use onceover_backend::{Content, Error, JobDetail, JobField};
-use redis::Pipeline;
+use redis::{Pipeline, Value};
 
+/// Waiting jobs that are searched for an ID without a job, starting with the next one to run. This takes about 1ms.
+const GONE_SEARCH_MAX: usize = 10_000;
 const SHORT_FIELDS: [&str; 4] = ["attemptsMade", "parentKey", "stc", "stalledCounter"];
 /// The hash field behind each job field, and its name in error messages.
 const LOADABLE: [(JobField, &str, &str); 6] = [
@@ -33,7 +36,41 @@ pub enum Scope<'a> {
 /// Resolves a queue name and reads one of its jobs.
 pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
     let (conn, keyspace) = queues::resolve(servers, queue).await?;
-    read(&conn, &keyspace, id, scope).await
+    match (read(&conn, &keyspace, id, scope).await?, scope) {
+        (None, Scope::Full(_)) => read_gone(&conn, &keyspace, id).await,
+        (found, _) => Ok(found),
+    }
+}
+
+/// Returns an empty job if the ID is in one of the queue's collections although its job does not exist.
+async fn read_gone(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<Option<JobDetail>, Error> {
+    let mut commands = Pipeline::new();
+    commands.cmd("MULTI");
+    commands.cmd("EXISTS").arg(keyspace.key(id));
+    for name in ["wait", "paused"] {
+        commands.cmd("LPOS").arg(keyspace.key(name)).arg(id).arg("RANK").arg(-1).arg("MAXLEN").arg(GONE_SEARCH_MAX);
+    }
+    state::push_commands(&mut commands, keyspace, id);
+    commands.cmd("EXEC");
+    let responses = atomic::query(conn, &commands).await?;
+    let [Value::Int(0), wait, paused, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
+    let is_listed = is_present(wait) || is_present(paused) || state::parse(status).state.is_some();
+    Ok((is_listed && !is_marker(id)).then(|| JobDetail {
+        job: gone(keyspace, id),
+        options: Content::default(),
+        result: None,
+        progress: None,
+        worker: None,
+        is_locked: false,
+        stalls: None,
+        errors: Vec::new(),
+        logs: Vec::new(),
+        logs_total: 0,
+        parent: None,
+        children: Vec::new(),
+        has_more_children: false,
+        may_fail: false,
+    }))
 }
 
 /// Reads a job; `None` if it does not exist.

@@ -4,13 +4,17 @@ use crate::connection::Connection;
 use crate::flavor::{MARKER_PATTERN, marked_base};
 use crate::keyspace::Keyspace;
 use crate::queues;
-use crate::scan::{Scanner, are_queues, key_count, sample_queues};
+use crate::scan::{Scanner, key_count, queues_among, sample_queues};
 use crate::servers::Servers;
-use onceover_backend::Error;
-use std::collections::{HashSet, VecDeque};
+use crate::unreadable::Undecodable;
+use onceover_backend::{Error, Omission};
+use std::collections::{BTreeSet, HashSet, VecDeque};
 
 /// Number of `SCAN` calls between progress reports.
 const SCANS_PER_PAGE: usize = 20;
+/// Commands that it takes to start scanning a server, and to rule out a candidate.
+const START_COMMANDS: u32 = 2;
+const CANDIDATE_COMMANDS: u32 = 4;
 
 /// Yields every queue once, or only the named queue.
 pub struct Discovery {
@@ -19,17 +23,41 @@ pub struct Discovery {
     /// Servers that remain to be scanned, or `None` before the first step.
     pending: Option<VecDeque<Connection>>,
     scanner: Option<Scanner>,
+    last_scanner: Option<Scanner>,
     reported: HashSet<Keyspace>,
+    /// Whether the scan looks only for queues that are new, which a sample would not speed up.
+    is_rescan: bool,
+    undecodable: Undecodable,
+    /// A base that looks like a queue by the name of a key, in case no queue is found because this user may not read it.
+    pub likely_queue: Option<(Connection, String)>,
     /// Approximate number of Redis keys scanned so far.
     pub scanned: u64,
     /// Total number of Redis keys, if the servers report it.
     pub total: Option<u64>,
+    /// Approximate number of commands that it would take to repeat the scan so far.
+    pub commands: u32,
 }
 
 impl Discovery {
     pub fn new(servers: Servers, queue: Option<&str>) -> Discovery {
-        let queue = queue.map(str::to_owned);
-        Discovery { servers, queue, pending: None, scanner: None, reported: HashSet::new(), scanned: 0, total: None }
+        Discovery {
+            servers,
+            queue: queue.map(str::to_owned),
+            pending: None,
+            scanner: None,
+            last_scanner: None,
+            reported: HashSet::new(),
+            is_rescan: false,
+            undecodable: Undecodable::default(),
+            likely_queue: None,
+            scanned: 0,
+            total: None,
+            commands: 0,
+        }
+    }
+
+    pub fn is_for_one_queue(&self) -> bool {
+        self.queue.is_some()
     }
 
     /// Returns newly found queues of one server, or `None` at the end. After an error, the scan restarts.
@@ -44,10 +72,33 @@ impl Discovery {
     /// Restarts the scan and yields these queues again. Call it after an error, because a failover may have replaced
     /// the server.
     pub fn restart(&mut self, queues: &[Keyspace]) {
-        for keyspace in queues {
-            self.reported.remove(keyspace);
+        queues.iter().for_each(|keyspace| self.forget(keyspace));
+        (self.pending, self.scanner, self.scanned, self.commands) = (None, None, 0, 0);
+    }
+
+    /// Starts another scan, which yields only the queues that have not been yielded yet.
+    pub fn rescan(&mut self) {
+        self.is_rescan = true;
+        self.restart(&[]);
+    }
+
+    /// Lets a later scan yield a queue again.
+    pub fn forget(&mut self, keyspace: &Keyspace) {
+        self.reported.remove(keyspace);
+    }
+
+    /// Returns the queues that were found but cannot be read.
+    pub fn omissions(&self) -> Vec<Omission> {
+        self.undecodable.omission("queue").into_iter().collect()
+    }
+
+    /// Returns the current number of Redis keys, if all servers report it.
+    pub async fn count_keys(&self) -> Result<Option<u64>, Error> {
+        let mut total = Some(0);
+        for conn in self.servers.all().await? {
+            total = total.zip(key_count(&conn).await?).map(|(total, count)| total + count);
         }
-        (self.pending, self.scanner, self.scanned) = (None, None, 0);
+        Ok(total)
     }
 
     async fn step(&mut self) -> Result<Option<(Connection, Vec<Keyspace>)>, Error> {
@@ -59,20 +110,19 @@ impl Discovery {
             return Ok(Some(self.keep_new(conn, vec![keyspace])));
         }
         if self.pending.is_none() {
-            let conns = self.servers.all().await?;
-            let mut total = Some(0);
-            for conn in &conns {
-                total = total.zip(key_count(conn).await?).map(|(total, count)| total + count);
-            }
-            (self.total, self.pending) = (total, Some(conns.into()));
+            (self.total, self.pending) = (self.count_keys().await?, Some(self.servers.all().await?.into()));
         }
         let Some(scanner) = &mut self.scanner else {
             let Some(conn) = self.pending.as_mut().and_then(VecDeque::pop_front) else { return Ok(None) };
-            let found = sample_queues(&conn).await?;
-            self.scanner = Some(Scanner::new(conn.clone(), MARKER_PATTERN.to_owned()));
+            let found = if self.is_rescan { Vec::new() } else { sample_queues(&conn).await? };
+            self.scanner = Some(match &self.last_scanner {
+                Some(last) => last.repeat(conn.clone()),
+                None => Scanner::new(conn.clone(), MARKER_PATTERN.to_owned()),
+            });
+            self.commands = self.commands.saturating_add(START_COMMANDS);
             return Ok(Some(self.keep_new(conn, found)));
         };
-        let (conn, mut found) = (scanner.conn.clone(), Vec::new());
+        let (conn, mut bases) = (scanner.conn.clone(), BTreeSet::new());
         let mut at_end = false;
         for _ in 0..SCANS_PER_PAGE {
             let before = scanner.scanned;
@@ -81,14 +131,22 @@ impl Discovery {
                 break;
             };
             self.scanned += scanner.scanned - before;
-            let candidates: Vec<&str> = redis_keys.iter().filter_map(|key| marked_base(key)).collect();
-            let is_queue = are_queues(&conn, &candidates).await?;
-            found.extend(
-                candidates.iter().zip(is_queue).filter(|(_, is_queue)| *is_queue).map(|(base, _)| Keyspace::new(base)),
-            );
+            self.commands = self.commands.saturating_add(1);
+            bases.extend(redis_keys.iter().filter_map(|key| marked_base(key)).map(str::to_owned));
+            if self.likely_queue.is_none() {
+                let is_likely = |key: &&String| key.ends_with(":meta") || key.starts_with("bull:");
+                let base = redis_keys.iter().filter(is_likely).find_map(|key| marked_base(key));
+                self.likely_queue = base.map(|base| (conn.clone(), base.to_owned()));
+            }
+            let is_queue = |key: &&Vec<u8>| key.starts_with(b"bull:") && key.ends_with(b":meta");
+            scanner.undecodable.iter().filter(is_queue).for_each(|key| self.undecodable.insert(key));
         }
+        bases.retain(|base| !self.reported.contains(&Keyspace::new(base)));
+        let found = queues_among(&conn, &bases.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+        let others = u32::try_from(bases.len() - found.len()).unwrap_or(u32::MAX);
+        self.commands = self.commands.saturating_add(others.saturating_mul(CANDIDATE_COMMANDS));
         if at_end {
-            self.scanner = None;
+            self.last_scanner = self.scanner.take();
         }
         Ok(Some(self.keep_new(conn, found)))
     }

@@ -3,7 +3,7 @@
 //! A queue can retain millions of jobs, and any of them blocks its ID. The stream is how the few that matter are found.
 
 use crate::connection::Connection;
-use crate::events::{self, Entry, EventKind};
+use crate::events::{self, Entry, EventKind, EventPage};
 use crate::keyspace::Keyspace;
 use crate::ranges::safe_count;
 use crate::value::list;
@@ -50,9 +50,14 @@ pub struct History {
 impl History {
     /// Reads the newest page of events.
     pub async fn start(conn: &Connection, keyspace: &Keyspace) -> Result<History, Error> {
-        let (mut history, page) = (History::default(), events::before(conn, keyspace, None).await?);
+        Ok(History::from_newest(events::before(conn, keyspace, None).await?))
+    }
+
+    /// Starts with a queue's newest page of events.
+    pub fn from_newest(page: EventPage) -> History {
+        let mut history = History::default();
         history.record(page.entries.into_iter().rev(), page.at_end);
-        Ok(history)
+        history
     }
 
     /// Reads older events until there are no more, or `limit` have been read in all.

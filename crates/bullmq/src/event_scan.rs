@@ -2,6 +2,7 @@
 
 use crate::connection::Connection;
 use crate::duplicates::{EVENTS_MAX, History};
+use crate::events::EventPage;
 use crate::keyspace::Keyspace;
 use crate::waiting::WaitingJobs;
 use crate::{blockers, owners, renewals};
@@ -29,9 +30,17 @@ pub struct EventScan {
 }
 
 impl EventScan {
-    /// Reads a queue's newest events, and returns the keys that they mention.
-    pub async fn add_queue(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<Vec<String>, Error> {
-        let result = History::start(conn, keyspace).await;
+    /// Reads a queue's newest events, and returns the keys that they mention. `page` has those events if they were already read.
+    pub async fn add_queue(
+        &mut self,
+        conn: &Connection,
+        keyspace: &Keyspace,
+        page: Option<EventPage>,
+    ) -> Result<Vec<String>, Error> {
+        let result = match page {
+            Some(page) => Ok(History::from_newest(page)),
+            None => History::start(conn, keyspace).await,
+        };
         let Some(history) = self.tolerate(keyspace, result)? else { return Ok(Vec::new()) };
         let is_long = !history.is_finished(EVENTS_MAX);
         self.long_histories += usize::from(is_long);

@@ -3,7 +3,7 @@
 use crate::atomic;
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
-use crate::ranges::{run_script, safe_count};
+use crate::ranges::{run_script, run_scripts, safe_count};
 use crate::value::{list, number, size, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{Error, ErrorKind, LARGE_BYTES};
@@ -15,6 +15,9 @@ const READ_EVENTS: &str = include_str!("scripts/read_events.lua");
 const PAGE_ENTRIES: usize = 200;
 /// Entries read per script call, which takes less than a millisecond.
 const SCRIPT_ENTRIES: usize = 100;
+/// Streams that share a round trip, and the entries read from each.
+pub const STREAMS_PER_BATCH: usize = 25;
+const SHORT_STREAM_ENTRIES: usize = 25;
 /// A page that takes many round trips ends after this time.
 const PAGE_TIME_MAX: Duration = Duration::from_millis(250);
 
@@ -110,9 +113,30 @@ pub async fn after(conn: &Connection, keyspace: &Keyspace, id: (u64, u64)) -> Re
     read(conn, keyspace, Start::After(id), PAGE_ENTRIES).await
 }
 
-/// Reads only the newest entry.
-pub async fn newest(conn: &Connection, keyspace: &Keyspace) -> Result<EventPage, Error> {
-    read(conn, keyspace, Start::Newest, 1).await
+/// Returns the ID of the newest entry that is not newer than `id`.
+pub async fn last_up_to(conn: &Connection, keyspace: &Keyspace, id: (u64, u64)) -> Result<Option<(u64, u64)>, Error> {
+    Ok(read(conn, keyspace, Start::Before((id.0, id.1 + 1)), 1).await?.entries.first().map(|entry| entry.id))
+}
+
+/// Reads several streams in one round trip. Returns `None` for those that are too long for that, and for all of a few, which
+/// are no slower to read one by one.
+pub async fn whole_streams(conn: &Connection, queues: &[&Keyspace]) -> Result<Vec<Option<EventPage>>, Error> {
+    if queues.len() < STREAMS_PER_BATCH / 2 {
+        return Ok(queues.iter().map(|_| None).collect());
+    }
+    let limits = [SHORT_STREAM_ENTRIES, conn.headroom().await?.budget() / queues.len(), LARGE_BYTES];
+    let args = Start::Newest.range().into_iter().chain(limits.map(|limit| limit.to_string()));
+    let args: Vec<String> = args.chain(["strict".to_owned()]).collect();
+    let calls: Vec<_> = queues.iter().map(|queue| (vec![queue.key("events"), queue.key("id")], args.clone())).collect();
+    let page = |response: Option<Value>| match list(response.as_ref()?) {
+        [entries, counter, Value::Int(1)] => Some(EventPage {
+            entries: list(entries).iter().rev().filter_map(parse_entry).collect(),
+            counter: number(counter).and_then(|counter| u64::try_from(counter).ok()),
+            at_end: true,
+        }),
+        _ => None,
+    };
+    Ok(run_scripts(conn, READ_EVENTS, &calls).await?.into_iter().map(page).collect())
 }
 
 /// Reads up to `limit` entries in as many round trips as the byte budget requires. Entries carry results, progress and

@@ -9,6 +9,7 @@ use crate::value::{list, text};
 use onceover_backend::Error;
 use onceover_backend::budget::batches;
 use redis::{Pipeline, Value};
+use std::time::Instant;
 
 /// Matches the Redis keys that [`marked_base`] accepts, and a few others.
 pub const MARKER_PATTERN: &str = "*[:e][it][da]";
@@ -42,6 +43,18 @@ pub async fn current(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, E
     Ok(detect(conn, &[keyspace.base()]).await?.pop().flatten().unwrap_or(Flavor::BullMq))
 }
 
+/// Returns the bases that are queues.
+pub async fn queues(conn: &Connection, bases: &[&str]) -> Result<Vec<Keyspace>, Error> {
+    let flavors = detect(conn, bases).await?;
+    Ok(bases.iter().zip(flavors).filter(|(_, flavor)| flavor.is_some()).map(|(base, _)| keyspace(conn, base)).collect())
+}
+
+/// Returns the keyspace of a queue that [`detect`] has found.
+pub fn keyspace(conn: &Connection, base: &str) -> Keyspace {
+    let keyspace = Keyspace::new(base);
+    conn.cache().names_with_colon.get(&keyspace).cloned().unwrap_or(keyspace)
+}
+
 /// Returns the flavor of each base, or `None` if it is not a queue.
 pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flavor>>, Error> {
     let mut found = Vec::with_capacity(bases.len());
@@ -57,11 +70,16 @@ pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flav
             commands.cmd("TYPE").arg(keyspace.key("events"));
         }
         let responses = probe(conn, &commands).await?;
-        let (mut flavors, mut candidates) = (Vec::new(), Vec::new());
+        let (mut flavors, mut candidates, mut with_colon) = (Vec::new(), Vec::new(), Vec::new());
         for (index, (keyspace, responses)) in keyspaces.iter().zip(responses.chunks(2)).enumerate() {
             let has_settings = list(&responses[0]).iter().any(|value| *value != Value::Nil);
             let has_events = text(&responses[1]).as_deref() == Some("stream");
             flavors.push((has_settings || has_events).then_some(Flavor::BullMq));
+            // The versions of BullMQ 5 and later that record their number also reject a colon in a name.
+            let version = list(&responses[0]).get(1).and_then(text);
+            if version.is_none_or(|version| version.starts_with("bullmq:4.")) {
+                with_colon.extend(keyspace.with_colon_in_name().map(|keyspace| (index, keyspace)));
+            }
             // Settings alone are not proof: BullMQ writes them when it merely opens a Bull queue.
             if !has_events {
                 candidates.push(bull::Candidate { index, keyspace, has_settings });
@@ -69,6 +87,15 @@ pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flav
         }
         for index in bull::recognize(conn, candidates).await? {
             flavors[index] = Some(Flavor::Bull);
+        }
+        with_colon.retain(|(index, _)| flavors[*index].is_some());
+        conn.cache().names_with_colon.extend(with_colon.into_iter().map(|(_, keyspace)| keyspace));
+        for (keyspace, flavor) in keyspaces.iter().zip(&flavors) {
+            let detected_at = &mut conn.cache().detected_at;
+            match flavor {
+                Some(Flavor::BullMq) => detected_at.insert(keyspace.clone(), Instant::now()),
+                _ => detected_at.remove(keyspace),
+            };
         }
         let queues = keyspaces.into_iter().zip(&flavors).filter_map(|(keyspace, flavor)| Some((keyspace, (*flavor)?)));
         conn.cache().flavors.extend(queues);
@@ -78,14 +105,19 @@ pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flav
 }
 
 /// Reads keys that may belong to another application. A key of the wrong type, or one that this user may not read, gives
-/// an error response. A denied command fails the call.
+/// an error response. Any other error fails the call, because it says nothing about the key.
 pub async fn probe(conn: &Connection, commands: &Pipeline) -> Result<Vec<Value>, Error> {
     if commands.is_empty() {
         return Ok(Vec::new());
     }
     let responses = conn.try_query(commands).await?;
-    if let Some(denied) = responses.iter().find(|response| error::is_command_denied(response)) {
-        conn.check(denied.clone())?;
+    let is_failure = |response: &&Value| match response {
+        Value::ServerError(error) if error.code() == "NOPERM" => error::is_command_denied(response),
+        Value::ServerError(error) => error.code() != "WRONGTYPE",
+        _ => false,
+    };
+    if let Some(failure) = responses.iter().find(is_failure) {
+        conn.check(failure.clone())?;
     }
     Ok(responses)
 }

@@ -1,18 +1,20 @@
 //! Lists and searches jobs.
 
 use crate::connection::Connection;
+use crate::counts::is_marker;
 use crate::detail::{self, Scope};
 use crate::discovery::Discovery;
 use crate::fields::{self, Record, Selection};
 use crate::keyspace::Keyspace;
 use crate::owners::{BATCH_SIZE, job_version};
 use crate::state;
-use crate::value::{list, text};
+use crate::unreadable::Undecodable;
+use crate::value::{list, text, undecodable};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{
     Content, Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait, format_bytes,
 };
-use redis::Pipeline;
+use redis::{Pipeline, Value};
 use std::collections::{HashSet, VecDeque};
 
 /// The lists and sorted sets that hold jobs, with their read order and job state. Workers take from the right end of a
@@ -52,6 +54,7 @@ pub struct Jobs {
     reported: HashSet<String>,
     scanned: u64,
     unsearched: u64,
+    undecodable: Undecodable,
 }
 
 impl Jobs {
@@ -64,6 +67,7 @@ impl Jobs {
             reported: HashSet::new(),
             scanned: 0,
             unsearched: 0,
+            undecodable: Undecodable::default(),
         }
     }
 
@@ -121,10 +125,20 @@ impl Jobs {
             self.position = Some((collection + 1, 0));
             return Ok(Vec::new());
         }
-        let ids = read_ids(conn, keyspace, name, *order, offset).await?;
+        let entries = read_entries(conn, keyspace, name, *order, offset).await?;
+        entries.iter().filter_map(|(id, _)| undecodable(id)).for_each(|id| self.undecodable.insert(id));
+        let ids = entries.iter().filter_map(|(id, score)| Some((text(id)?, score.clone())));
+        let ids: Vec<_> = ids.filter(|(id, _)| *state != JobState::Waiting || !is_marker(id)).collect();
         let (mut jobs, mut unsearched) = (Vec::new(), 0);
         let skip_data = self.query.skip_data && self.query.words.trim().is_empty();
-        for job in read(conn, keyspace, &ids, *state, skip_data).await? {
+        let mut rows = read(conn, keyspace, &ids, *state, skip_data).await?;
+        if rows.iter().any(|job| job.state == JobState::Gone) {
+            // A job that was removed in the meantime is no longer in the collection either.
+            let remaining = read_entries(conn, keyspace, name, *order, offset).await?;
+            let remaining: HashSet<String> = remaining.iter().filter_map(|(id, _)| text(id)).collect();
+            rows.retain(|job| job.state != JobState::Gone || remaining.contains(&job.id));
+        }
+        for job in rows {
             if self.reported.contains(&job.id) {
                 continue;
             }
@@ -136,8 +150,11 @@ impl Jobs {
         }
         self.scanned += ids.len() as u64;
         self.unsearched += unsearched;
-        self.position =
-            Some(if ids.len() < BATCH_SIZE { (collection + 1, 0) } else { (collection, offset + BATCH_SIZE as isize) });
+        self.position = Some(if entries.len() < BATCH_SIZE {
+            (collection + 1, 0)
+        } else {
+            (collection, offset + BATCH_SIZE as isize)
+        });
         jobs.retain(|job| self.reported.insert(job.id.clone()));
         Ok(jobs)
     }
@@ -150,18 +167,19 @@ impl Pages<Job> for Jobs {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        (self.unsearched > 0).then_some(Omission::Unsearched(self.unsearched)).into_iter().collect()
+        let unsearched = (self.unsearched > 0).then_some(Omission::Unsearched(self.unsearched));
+        unsearched.into_iter().chain(self.undecodable.omission("job")).chain(self.discovery.omissions()).collect()
     }
 }
 
 /// Reads one batch of job IDs from a list, or IDs and scores from a sorted set.
-async fn read_ids(
+async fn read_entries(
     conn: &Connection,
     keyspace: &Keyspace,
     collection: &str,
     order: Order,
     offset: isize,
-) -> Result<Vec<(String, Option<String>)>, Error> {
+) -> Result<Vec<(Value, Option<String>)>, Error> {
     let (last, mut command) = (offset + BATCH_SIZE as isize - 1, Pipeline::new());
     match order {
         Order::ListFromRight => command.cmd("LRANGE").arg(keyspace.key(collection)).arg(-1 - last).arg(-1 - offset),
@@ -173,14 +191,14 @@ async fn read_ids(
         }
     };
     let responses = conn.query(&command).await?;
-    let texts: Vec<Option<String>> = responses.first().map_or(&[][..], list).iter().map(text).collect();
+    let values = responses.first().map_or(&[][..], list);
     Ok(match order {
-        Order::ListFromRight => texts.into_iter().rev().flatten().map(|id| (id, None)).collect(),
-        _ => texts.chunks(2).filter_map(|pair| Some((pair[0].clone()?, pair.get(1)?.clone()))).collect(),
+        Order::ListFromRight => values.iter().rev().map(|id| (id.clone(), None)).collect(),
+        _ => values.chunks(2).map(|pair| (pair[0].clone(), pair.get(1).and_then(text))).collect(),
     })
 }
 
-/// Reads jobs that are in the given state, skipping those that no longer exist.
+/// Reads jobs that are in the given state. An ID without a job gets the state [`JobState::Gone`].
 async fn read(
     conn: &Connection,
     keyspace: &Keyspace,
@@ -193,7 +211,10 @@ async fn read(
     let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true };
     let hashes: Vec<String> = ids.iter().map(|(id, _)| keyspace.key(id)).collect();
     let records = fields::read(conn, &hashes, selection).await?;
-    let jobs = ids.iter().zip(records).filter(|(_, record)| !record.is_empty()).map(|((id, score), mut record)| {
+    let jobs = ids.iter().zip(records).map(|((id, score), mut record)| {
+        if record.is_empty() {
+            return gone(keyspace, id);
+        }
         let runs_at = score.as_deref().filter(|_| state == JobState::Delayed).and_then(state::delayed_until);
         row(keyspace, id, state, runs_at, &mut record)
     });
@@ -241,6 +262,11 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
         error,
         data: data.unwrap_or_default(),
     }
+}
+
+/// Returns the row for an ID that is still in one of the queue's collections although its job does not exist.
+pub fn gone(keyspace: &Keyspace, id: &str) -> Job {
+    Job { attempts: None, ..row(keyspace, id, JobState::Gone, None, &mut Record::default()) }
 }
 
 /// Returns the name of a job or worker, or a placeholder for one that is too long to load.

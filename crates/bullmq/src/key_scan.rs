@@ -3,12 +3,14 @@
 
 use crate::connection::Connection;
 use crate::event_scan::EventScan;
-use crate::flavor::marked_base;
+use crate::events::{STREAMS_PER_BATCH, whole_streams};
+use crate::flavor::{self, marked_base};
 use crate::keyspace::{Keyspace, escape_glob, parse_dedup_key};
 use crate::owners::{BATCH_SIZE, KeyRef, read};
 use crate::queues;
 use crate::scan::{Scanner, are_queues, key_count, sample_queues};
 use crate::servers::Servers;
+use crate::unreadable::SkippedKeys;
 use crate::waiting::WaitingJobs;
 use onceover_backend::{Error, Key, Omission, Page, Pages, async_trait};
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -37,6 +39,7 @@ pub struct KeyScan {
     events: EventScan,
     /// Whether the next page is one of job IDs, if there are any.
     is_job_ids_turn: bool,
+    skipped: SkippedKeys,
     scanned: u64,
     total: Option<u64>,
 }
@@ -55,6 +58,7 @@ impl KeyScan {
             found: Vec::new(),
             events: EventScan::default(),
             is_job_ids_turn: false,
+            skipped: SkippedKeys::default(),
             scanned: 0,
             total: None,
         }
@@ -108,6 +112,11 @@ impl KeyScan {
     }
 
     async fn start(&mut self) -> Result<(), Error> {
+        if let Some(queue) = self.queue.as_mut().filter(|queue| queue.contains(':'))
+            && let Some((_, keyspace)) = queues::find_exact(&self.servers, queue).await?
+        {
+            *queue = keyspace.base().to_owned();
+        }
         let conns = match &self.queue {
             Some(queue) if queue.contains(':') => vec![self.servers.for_queue(&Keyspace::new(queue)).await?],
             _ => self.servers.all().await?,
@@ -122,8 +131,8 @@ impl KeyScan {
 
     fn pattern(&self) -> String {
         match &self.queue {
-            Some(queue) if queue.contains(':') => format!("{}:d[en]:*", escape_glob(queue)),
-            Some(queue) => format!("*:{}:[dmi][end]*", escape_glob(queue)),
+            // Other prefixes are included to detect a misconfigured `keyPrefix`.
+            Some(queue) => format!("*:{}:[dmi][end]*", escape_glob(queue.rsplit(':').next().unwrap_or(queue))),
             None => KEYS_AND_QUEUES.to_owned(),
         }
     }
@@ -131,7 +140,10 @@ impl KeyScan {
     /// Returns the bases of the queues that can be found without a full scan.
     async fn initial_queues(&self, conn: &Connection) -> Result<Vec<String>, Error> {
         let found = match &self.queue {
-            Some(queue) => queues::find_exact(conn, queue).await?.into_iter().collect(),
+            Some(queue) => {
+                let found = queues::find_exact(&self.servers, queue).await?;
+                found.filter(|(server, _)| server.is_same(conn)).map(|(_, keyspace)| keyspace).into_iter().collect()
+            }
             None => sample_queues(conn).await?,
         };
         Ok(found.iter().map(|keyspace| keyspace.base().to_owned()).collect())
@@ -149,12 +161,15 @@ impl KeyScan {
     /// Registers new queues, and collects the keys that deduplicated their most recent adds.
     async fn add_queues(&mut self, queues: Vec<String>) -> Result<(), Error> {
         let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
-        for base in queues {
-            let keyspace = Keyspace::new(&base);
-            for key in self.events.add_queue(&conn, &keyspace).await? {
-                self.add_key(&keyspace, &key);
+        let queues: Vec<Keyspace> = queues.iter().map(|base| flavor::keyspace(&conn, base)).collect();
+        for batch in queues.chunks(STREAMS_PER_BATCH) {
+            let pages = whole_streams(&conn, &batch.iter().collect::<Vec<_>>()).await?;
+            for (keyspace, page) in batch.iter().zip(pages) {
+                for key in self.events.add_queue(&conn, keyspace, page).await? {
+                    self.add_key(keyspace, &key);
+                }
+                self.queues.insert(keyspace.base().to_owned(), true);
             }
-            self.queues.insert(base, true);
         }
         Ok(())
     }
@@ -162,8 +177,12 @@ impl KeyScan {
     /// Collects the new deduplication keys from one `SCAN` response.
     async fn collect_keys(&mut self, redis_keys: Vec<String>) -> Result<(), Error> {
         let Some(conn) = self.scanner.as_ref().map(|scanner| scanner.conn.clone()) else { return Ok(()) };
+        let undecodable =
+            self.scanner.as_mut().map(|scanner| std::mem::take(&mut scanner.undecodable)).unwrap_or_default();
+        let lossy: Vec<String> = undecodable.iter().map(|key| String::from_utf8_lossy(key).into_owned()).collect();
         let unknown: HashSet<&str> = redis_keys
             .iter()
+            .chain(&lossy)
             .flat_map(|redis_key| parse_dedup_key(redis_key).map(|(base, _)| base).chain(marked_base(redis_key)))
             .filter(|base| self.matches_filter(base) && !self.queues.contains_key(*base))
             .collect();
@@ -174,9 +193,13 @@ impl KeyScan {
         self.add_queues(queues.into_iter().map(|(base, _)| base.to_owned()).collect()).await?;
         for redis_key in &redis_keys {
             let is_queue = |(base, _): &(&str, &str)| self.queues.get(*base) == Some(&true);
-            let Some((base, key)) = parse_dedup_key(redis_key).find(is_queue) else { continue };
-            self.add_key(&Keyspace::new(base), key);
+            let Some((base, key)) = parse_dedup_key(redis_key).find(is_queue) else {
+                self.skipped.record_foreign(redis_key);
+                continue;
+            };
+            self.add_key(&flavor::keyspace(&conn, base), key);
         }
+        self.skipped.record_undecodable(&undecodable, |base| self.queues.get(base) == Some(&true));
         Ok(())
     }
 
@@ -188,6 +211,7 @@ impl KeyScan {
         }
         self.queues.clear();
         self.events.restart();
+        self.skipped.restart();
         (self.pending, self.scanner, self.scanned) = (None, None, 0);
     }
 
@@ -209,6 +233,6 @@ impl Pages<Key> for KeyScan {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        self.events.omissions().collect()
+        self.events.omissions().chain(self.skipped.omissions(&self.queues)).collect()
     }
 }

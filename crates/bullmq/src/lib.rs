@@ -18,6 +18,7 @@ mod children;
 mod cluster;
 mod connection;
 mod control;
+mod counts;
 mod decide;
 mod describe;
 mod detail;
@@ -30,17 +31,21 @@ mod fields;
 mod flavor;
 mod identify;
 mod jobs;
+mod key_changes;
 mod key_scan;
 mod keyspace;
 mod links;
+mod live_adds;
 mod logs;
 mod lookup;
 mod metrics;
 mod monitor;
 mod owners;
+mod probe;
 mod queues;
 mod ranges;
 mod redirect;
+mod rediscovery;
 mod release;
 mod renewals;
 mod replay;
@@ -53,9 +58,12 @@ mod snapshot;
 mod socket;
 mod state;
 mod topology;
+mod unreadable;
 mod value;
 mod version;
 mod waiting;
+mod watch;
+mod workers;
 
 pub use address::{Endpoint, Login, Settings};
 
@@ -66,7 +74,7 @@ use crate::servers::Servers;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job,
     JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob, Outcome, Pages,
-    Queue, QueueName, QueuePolicy, Schedule, System, async_trait,
+    Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, async_trait,
 };
 use redis::Pipeline;
 use std::sync::{Arc, Mutex};
@@ -170,6 +178,14 @@ impl Backend for BullMq {
         Ok(QueuePolicy { queue: keyspace.queue(), system, rule: None })
     }
 
+    fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        Box::new(watch::QueueWatcher::new(self.discover(None)))
+    }
+
+    async fn probe_keys(&self, keys: &[Key]) -> Result<Vec<bool>, Error> {
+        key_changes::find(&self.servers, keys).await
+    }
+
     fn keys(&self, queue: Option<&str>) -> Box<dyn Pages<Key>> {
         let keys = Box::new(key_scan::KeyScan::new(self.servers.clone(), queue));
         Box::new(bull::KeysWithJobIds::new(self.clone(), queue, keys))
@@ -211,8 +227,8 @@ impl Backend for BullMq {
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         let adds: Box<dyn Pages<Add>> = match mode {
             AddsMode::Past => Box::new(adds::PastAdds::new(self.discover(queue))),
-            AddsMode::Live => Box::new(adds::LiveAdds::new(self.discover(queue))),
-            AddsMode::Capture => Box::new(adds::LiveAdds::with_capture(self.discover(queue))),
+            AddsMode::Live => Box::new(live_adds::LiveAdds::new(self.discover(queue))),
+            AddsMode::Capture => Box::new(live_adds::LiveAdds::with_capture(self.discover(queue))),
         };
         // A capture repeats the live adds with more details, of which Bull has none.
         if mode == AddsMode::Capture {

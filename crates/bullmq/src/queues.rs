@@ -1,41 +1,46 @@
-//! Resolves queue names, and reads each queue's job counts and workers.
+//! Resolves queue names, and lists queues.
 
-use crate::bull;
 use crate::connection::Connection;
+use crate::counts;
 use crate::discovery::Discovery;
-use crate::flavor::marked_base;
+use crate::flavor::{self, marked_base};
 use crate::keyspace::{DEFAULT_PREFIX, Keyspace, escape_glob};
-use crate::owners::BATCH_SIZE;
-use crate::scan::{Scanner, are_queues};
+use crate::scan::Scanner;
 use crate::servers::Servers;
-use crate::value::{list, number, text};
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use onceover_backend::{Error, ErrorKind, JobState, Page, Pages, Queue, async_trait};
-use redis::{Pipeline, Value};
-
-/// The command and key that count the jobs in each state. A paused queue can keep its waiting jobs in `paused`.
-const COUNTS: [(&str, &str, JobState); 8] = [
-    ("LLEN", "active", JobState::Active),
-    ("ZCARD", "prioritized", JobState::Prioritized),
-    ("LLEN", "wait", JobState::Waiting),
-    ("LLEN", "paused", JobState::Waiting),
-    ("ZCARD", "delayed", JobState::Delayed),
-    ("ZCARD", "waiting-children", JobState::WaitingChildren),
-    ("ZCARD", "failed", JobState::Failed),
-    ("ZCARD", "completed", JobState::Completed),
-];
-/// Maximum number of clients for which `CLIENT LIST` is sent, which then takes about 1ms.
-const CLIENTS_MAX: usize = 500;
-/// Bytes that `CLIENT LIST` returns per client, roughly.
-const CLIENT_BYTES: usize = 400;
+use crate::value::text;
+use crate::workers::Workers;
+use onceover_backend::{Error, ErrorKind, Omission, Page, Pages, Queue, async_trait};
+use redis::Pipeline;
 
 /// Looks up a queue by its full name, or under the default prefix, without scanning.
-pub async fn find_exact(conn: &Connection, queue: &str) -> Result<Option<Keyspace>, Error> {
-    let prefixed = format!("{DEFAULT_PREFIX}:{queue}");
-    let exact = if queue.contains(':') { queue } else { &prefixed };
-    let exists = are_queues(conn, &[exact]).await? == [true];
-    Ok(exists.then(|| Keyspace::new(exact)))
+pub async fn find_exact(servers: &Servers, queue: &str) -> Result<Option<(Connection, Keyspace)>, Error> {
+    for base in exact_bases(queue) {
+        let conn = servers.for_queue(&Keyspace::new(&base)).await?;
+        if let Some(keyspace) = flavor::queues(&conn, &[&base]).await?.pop() {
+            return Ok(Some((conn, keyspace)));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the bases that a name can stand for without a scan. A colon can follow a prefix or be part of the name.
+fn exact_bases(queue: &str) -> Vec<String> {
+    queue.contains(':').then(|| queue.to_owned()).into_iter().chain([format!("{DEFAULT_PREFIX}:{queue}")]).collect()
+}
+
+/// Fails if this user may not read a queue's keys, which makes the queue look as if it did not exist.
+async fn check_access(conn: &Connection, base: &str) -> Result<(), Error> {
+    let mut command = Pipeline::new();
+    command.cmd("HMGET").arg(Keyspace::new(base).key("meta")).arg("version");
+    match conn.query(&command).await {
+        Err(error) if error.kind == ErrorKind::Forbidden => Err(Error::new(
+            ErrorKind::Forbidden,
+            format!(
+                "This Redis user does not have permission to read `{base}:*`. Add these keys to the user's key patterns."
+            ),
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// Resolves the name of a queue that must exist.
@@ -47,28 +52,29 @@ pub async fn resolve(servers: &Servers, queue: &str) -> Result<(Connection, Keys
 /// Resolves `PREFIX:QUEUE` or a bare queue name to its server and keyspace. A bare name is tried under the default
 /// prefix first, because other prefixes require a scan.
 pub async fn find(servers: &Servers, queue: &str) -> Result<Option<(Connection, Keyspace)>, Error> {
-    let has_prefix = queue.contains(':');
-    let exact = if has_prefix { Keyspace::new(queue) } else { Keyspace::new(&format!("{DEFAULT_PREFIX}:{queue}")) };
-    let conn = servers.for_queue(&exact).await?;
-    if let Some(keyspace) = find_exact(&conn, queue).await? {
-        return Ok(Some((conn, keyspace)));
+    if let Some(found) = find_exact(servers, queue).await? {
+        return Ok(Some(found));
     }
-    let mut found = Vec::new();
-    if !has_prefix {
+    let exact = exact_bases(queue).swap_remove(0);
+    let conn = servers.for_queue(&Keyspace::new(&exact)).await?;
+    let (mut found, mut others) = (Vec::new(), Vec::new());
+    if queue.contains(':') {
+        others.push((conn.clone(), exact));
+    } else {
         for conn in servers.all().await? {
             let mut scanner = Scanner::new(conn.clone(), format!("*:{}:[mi][ed]*", escape_glob(queue)));
             while let Some(redis_keys) = scanner.next().await? {
                 let bases = redis_keys.iter().filter_map(|key| marked_base(key));
                 let candidates: Vec<&str> = bases.filter(|base| base.rsplit(':').next() == Some(queue)).collect();
-                let is_queue = are_queues(&conn, &candidates).await?;
-                let queues = candidates
-                    .iter()
-                    .zip(is_queue)
-                    .filter(|(_, is_queue)| *is_queue)
-                    .map(|(base, _)| Keyspace::new(base));
-                found.extend(queues.map(|keyspace| (conn.clone(), keyspace)));
+                found.extend(
+                    flavor::queues(&conn, &candidates).await?.into_iter().map(|keyspace| (conn.clone(), keyspace)),
+                );
+                others.extend(candidates.first().map(|base| (conn.clone(), (*base).to_owned())));
             }
         }
+    }
+    for (conn, base) in others.iter().filter(|_| found.is_empty()) {
+        check_access(conn, base).await?;
     }
     found.sort_by(|(_, a), (_, b)| a.cmp(b));
     found.dedup_by(|(_, a), (_, b)| a == b);
@@ -84,78 +90,13 @@ pub async fn find(servers: &Servers, queue: &str) -> Result<Option<(Connection, 
     }
 }
 
-/// Reads the counts and settings of queues on one server.
+/// Reads queues of one server.
 pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, Error> {
     if queues.is_empty() {
         return Ok(Vec::new());
     }
-    let mut responses = Vec::new();
-    for batch in queues.chunks(BATCH_SIZE) {
-        let mut commands = Pipeline::new();
-        for keyspace in batch {
-            commands.cmd("HMGET").arg(keyspace.key("meta")).arg(&["paused", "version", "library"]);
-            for (command, name, _) in COUNTS {
-                commands.cmd(command).arg(keyspace.key(name));
-            }
-        }
-        responses.extend(conn.query(&commands).await?);
-    }
-    let clients = client_names(conn).await?;
-    let mut found: Vec<Queue> = queues
-        .iter()
-        .zip(responses.chunks(COUNTS.len() + 1))
-        .map(|(keyspace, responses)| {
-            let settings: Vec<Option<String>> = list(&responses[0]).iter().map(text).collect();
-            let mut queue = Queue {
-                name: keyspace.queue(),
-                counts: Default::default(),
-                limits: Default::default(),
-                is_paused: settings.first().map(Option::is_some),
-                workers: clients.as_ref().map(|clients| count_workers(clients, keyspace)),
-                written_by: settings
-                    .iter()
-                    .skip(1)
-                    .flatten()
-                    .next()
-                    .map(|version| version.replacen("bullmq:", "BullMQ ", 1)),
-            };
-            for ((_, _, state), response) in COUNTS.iter().zip(&responses[1..]) {
-                *queue.counts.entry(*state).or_insert(0) += number(response).unwrap_or(0).unsigned_abs();
-            }
-            queue
-        })
-        .collect();
-    bull::complete_queues(conn, &mut found).await?;
-    Ok(found)
-}
-
-/// Returns the names of all client connections, or `None` if the server does not report them or has too many.
-async fn client_names(conn: &Connection) -> Result<Option<Vec<String>>, Error> {
-    let info = text(&try_command(conn, &["INFO", "clients"]).await?).unwrap_or_default();
-    let clients = info.lines().find_map(|line| line.strip_prefix("connected_clients:")?.trim().parse().ok());
-    let clients_max = CLIENTS_MAX.min(conn.headroom().await?.budget() / CLIENT_BYTES);
-    if clients.is_none_or(|clients: usize| clients > clients_max) {
-        return Ok(None);
-    }
-    let clients = text(&try_command(conn, &["CLIENT", "LIST"]).await?);
-    let name = |line: &str| line.split(' ').find_map(|field| field.strip_prefix("name=")).map(str::to_owned);
-    Ok(clients.map(|clients| clients.lines().filter_map(name).collect()))
-}
-
-/// Sends one command. The response can be an error.
-async fn try_command(conn: &Connection, args: &[&str]) -> Result<Value, Error> {
-    let mut command = Pipeline::new();
-    command.cmd(args[0]).arg(&args[1..]);
-    Ok(conn.try_query(&command).await?.pop().unwrap_or_default())
-}
-
-/// Counts the connection names that belong to a queue's workers.
-fn count_workers(clients: &[String], keyspace: &Keyspace) -> u64 {
-    let queue = keyspace.queue();
-    let worker = format!("{}:{}", queue.prefix.unwrap_or_default(), STANDARD.encode(queue.name));
-    let is_worker =
-        |name: &&String| name.strip_prefix(&worker).is_some_and(|rest| rest.is_empty() || rest.starts_with(":w:"));
-    clients.iter().filter(is_worker).count() as u64
+    let readings = counts::read(conn, queues, &Workers::read(conn).await?).await?;
+    Ok(readings.into_iter().map(|reading| reading.queue).collect())
 }
 
 /// Pages through all queues.
@@ -167,6 +108,10 @@ impl Pages<Queue> for Queues {
         let Some((conn, found)) = self.0.next().await? else { return Ok(None) };
         let rows = read(&conn, &found).await.inspect_err(|_| self.0.restart(&found))?;
         Ok(Some(Page { rows, scanned: self.0.scanned, total: self.0.total }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        self.0.omissions()
     }
 }
 
@@ -186,6 +131,9 @@ pub async fn explain_empty(servers: &Servers, queue: Option<&str>) -> Result<Str
         0 => {}
         1 => return Ok(format!("No keys are held. {address} has 1 BullMQ queue.")),
         _ => return Ok(format!("No keys are held. {address} has {queues} BullMQ queues.")),
+    }
+    if let Some((conn, base)) = &discovery.likely_queue {
+        check_access(conn, base).await?;
     }
     let mut command = Pipeline::new();
     command.cmd("INFO").arg("keyspace");

@@ -2,10 +2,11 @@
 //! use at most a fifth of a core on the server.
 
 use crate::connection::Connection;
+use crate::error;
 use crate::flavor;
 use crate::keyspace::{Keyspace, candidate_bases};
 use crate::value::{self, list, number, text};
-use onceover_backend::Error;
+use onceover_backend::{Error, ErrorKind};
 use redis::Pipeline;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -19,6 +20,8 @@ const PAUSE: Duration = Duration::from_millis(2);
 /// Number of Redis keys in a sample. `SCAN` order is effectively random, so a queue with many keys appears in any
 /// sample.
 const SAMPLE_SIZE: u64 = 1_000;
+/// How long scans rely on a queue having been detected.
+const DETECTION_MAX_AGE: Duration = Duration::from_secs(10);
 
 /// Iterates over the Redis keys that match a pattern.
 pub struct Scanner {
@@ -33,6 +36,8 @@ pub struct Scanner {
     /// Length of the longest key so far, in bytes.
     longest: usize,
     last_response_at: Option<Instant>,
+    /// The keys of the last response that are not valid UTF-8, and were therefore not returned.
+    pub undecodable: Vec<Vec<u8>>,
 }
 
 impl Scanner {
@@ -45,7 +50,13 @@ impl Scanner {
             count: 1,
             longest: 1,
             last_response_at: None,
+            undecodable: Vec::new(),
         }
+    }
+
+    /// Returns a scanner that starts over on a server, with the `COUNT` that this one has found to be safe.
+    pub fn repeat(&self, conn: Connection) -> Scanner {
+        Scanner { count: self.count, longest: self.longest, ..Scanner::new(conn, self.pattern.clone()) }
     }
 
     /// Returns the next keys, or `None` at the end. A key can be returned more than once.
@@ -61,15 +72,17 @@ impl Scanner {
         let responses = self.conn.query(&scan).await?;
         self.last_response_at = Some(Instant::now());
         let [cursor, keys] = responses.first().map_or(&[][..], list) else {
-            self.cursor = None;
-            return Ok(None);
+            return Err(Error::new(
+                ErrorKind::Other,
+                format!("{} returned an unreadable key list.", self.conn.address),
+            ));
         };
         self.cursor = text(cursor).filter(|cursor| cursor != "0");
         self.scanned += self.count;
         self.longest = list(keys).iter().map(value::size).fold(self.longest, usize::max);
         let fitting = (budget / self.longest) as u64;
         self.count = (self.count * GROWTH).min(fitting).clamp(1, COUNT_MAX);
-        // BullMQ's keys are always UTF-8, so others can be skipped.
+        self.undecodable = list(keys).iter().filter_map(value::undecodable).map(<[u8]>::to_vec).collect();
         Ok(Some(list(keys).iter().filter_map(text).collect()))
     }
 }
@@ -82,20 +95,43 @@ pub async fn sample_queues(conn: &Connection) -> Result<Vec<Keyspace>, Error> {
         candidates.extend(keys.iter().flat_map(|key| candidate_bases(key)).map(str::to_owned));
     }
     let candidates: Vec<&str> = candidates.iter().map(String::as_str).collect();
-    let is_queue = are_queues(conn, &candidates).await?;
-    Ok(candidates.iter().zip(is_queue).filter(|(_, is_queue)| *is_queue).map(|(base, _)| Keyspace::new(base)).collect())
+    queues_among(conn, &candidates).await
+}
+
+/// Returns the bases from a scan that are queues.
+pub async fn queues_among(conn: &Connection, bases: &[&str]) -> Result<Vec<Keyspace>, Error> {
+    let is_queue = are_queues(conn, bases).await?;
+    Ok(bases
+        .iter()
+        .zip(is_queue)
+        .filter(|(_, is_queue)| *is_queue)
+        .map(|(base, _)| flavor::keyspace(conn, base))
+        .collect())
 }
 
 /// Returns for each base whether it is a BullMQ or Bull queue. Other applications also use `:de:` in keys, for example
-/// for translations.
+/// for translations. Several scans run at once, so a queue that has just been detected is not checked again.
 pub async fn are_queues(conn: &Connection, bases: &[&str]) -> Result<Vec<bool>, Error> {
-    Ok(flavor::detect(conn, bases).await?.iter().map(Option::is_some).collect())
+    let is_known = |base: &&str| {
+        conn.cache().detected_at.get(&Keyspace::new(base)).is_some_and(|at| at.elapsed() < DETECTION_MAX_AGE)
+    };
+    let known: Vec<bool> = bases.iter().map(is_known).collect();
+    let unknown: Vec<&str> =
+        bases.iter().zip(&known).filter(|(_, is_known)| !**is_known).map(|(base, _)| *base).collect();
+    let mut flavors = flavor::detect(conn, &unknown).await?.into_iter();
+    Ok(known.into_iter().map(|is_known| is_known || flavors.next().flatten().is_some()).collect())
 }
 
 /// Returns the number of keys in the database, if the server reports it.
 pub async fn key_count(conn: &Connection) -> Result<Option<u64>, Error> {
+    if conn.is_denied("DBSIZE") {
+        return Ok(None);
+    }
     let mut command = Pipeline::new();
     command.cmd("DBSIZE");
     let responses = conn.try_query(&command).await?;
+    if responses.iter().any(error::is_unavailable) {
+        conn.deny("DBSIZE");
+    }
     Ok(responses.first().and_then(number).and_then(|size| u64::try_from(size).ok()))
 }

@@ -12,6 +12,14 @@ pub fn text(value: &Value) -> Option<String> {
     }
 }
 
+/// Returns the bytes of a string that is not valid UTF-8.
+pub fn undecodable(value: &Value) -> Option<&[u8]> {
+    match value {
+        Value::BulkString(bytes) if std::str::from_utf8(bytes).is_err() => Some(bytes),
+        _ => None,
+    }
+}
+
 /// Returns an integer, parsing it from a string if necessary.
 pub fn number(value: &Value) -> Option<i64> {
     match value {

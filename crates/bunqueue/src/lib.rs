@@ -12,7 +12,7 @@ use crate::live::LiveAdds;
 use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction,
     JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy,
-    Schedule, System, async_trait,
+    QueueUpdate, Schedule, System, async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, protocol_capabilities, single_page};
 
@@ -127,6 +127,10 @@ impl Backend for Bunqueue {
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
         self.client.queues()
+    }
+
+    fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        self.client.watch_queues()
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {

@@ -2,14 +2,16 @@
 //! or matched.
 
 use crate::keys;
-use onceover_backend::{Add, Decision, Error, ErrorKind, Omission, Page, Pages, QueueName, async_trait};
+use onceover_backend::{Add, Decision, Error, ErrorKind, JobsQuery, Omission, Page, Pages, QueueName, async_trait};
 use onceover_client::{Client, Subscription};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::time::{Duration, Instant};
 
 /// Each queue needs its own connection.
 const QUEUES_MAX: usize = 50;
-const QUEUE_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+const QUEUE_REFRESH_INTERVAL: Duration = Duration::from_millis(900);
+/// Jobs of a new queue that are reported as adds, because they were added before the subscription.
+const FIRST_JOBS_MAX: usize = 1_000;
 /// Jobs read per page for their name, key and payload. These requests count toward the server's rate limit.
 const JOB_LOOKUPS_MAX: usize = 50;
 /// No more jobs are read for a page once this much has been downloaded.
@@ -21,6 +23,12 @@ pub struct LiveAdds {
     queue: Option<String>,
     subscriptions: BTreeMap<QueueName, Subscription>,
     queues_read_at: Option<Instant>,
+    /// The server's time when the queues were first listed.
+    started_at: Option<i64>,
+    /// New queues whose first jobs have yet to be read.
+    new_queues: Vec<QueueName>,
+    /// The first jobs of new queues. The subscription may report them again.
+    first_jobs: HashSet<String>,
     received: u64,
     /// Adds that were received but not yet returned, because a request failed.
     pending: Vec<Add>,
@@ -38,6 +46,9 @@ impl LiveAdds {
             queue,
             subscriptions: BTreeMap::new(),
             queues_read_at: None,
+            started_at: None,
+            new_queues: Vec::new(),
+            first_jobs: HashSet::new(),
             received: 0,
             pending: Vec::new(),
             unfollowed: Vec::new(),
@@ -58,12 +69,49 @@ impl LiveAdds {
             }
             if self.subscriptions.len() < QUEUES_MAX {
                 let subscription = self.client.connection().subscribe(&queue.name).await?;
+                if self.started_at.is_some() && !self.interrupted.contains(&queue) {
+                    self.new_queues.push(queue.clone());
+                }
                 self.subscriptions.insert(queue, subscription);
             } else {
                 self.unfollowed.push(queue);
             }
         }
+        if self.started_at.is_none() {
+            self.started_at = Some(self.client.now().await?);
+        }
         self.queues_read_at = Some(Instant::now());
+        Ok(())
+    }
+
+    /// Reports the jobs of new queues as adds. A queue is listed only after its first add, which no subscription can receive.
+    async fn read_first_jobs(&mut self) -> Result<(), Error> {
+        while let Some(queue) = self.new_queues.last().cloned() {
+            let mut pages = self.client.jobs(JobsQuery { queue: Some(queue.name.clone()), ..JobsQuery::default() });
+            let mut jobs = Vec::new();
+            while jobs.len() < FIRST_JOBS_MAX
+                && let Some(page) = pages.next().await?
+            {
+                jobs.extend(page.rows);
+            }
+            if jobs.len() >= FIRST_JOBS_MAX {
+                self.interrupted.insert(queue.clone());
+            }
+            for job in jobs {
+                let Some(at) = job.added_at.filter(|at| Some(*at) >= self.started_at) else { continue };
+                self.received += 1;
+                self.first_jobs.insert(job.id.clone());
+                let add = Add::new(queue.clone(), at, self.received.to_string(), Decision::Created);
+                self.pending.push(Add {
+                    job: Some(job.id),
+                    key: job.key,
+                    name: Some(job.name),
+                    data: Some(job.data),
+                    ..add
+                });
+            }
+            self.new_queues.pop();
+        }
         Ok(())
     }
 
@@ -99,10 +147,17 @@ impl LiveAdds {
 impl Pages<Add> for LiveAdds {
     async fn next(&mut self) -> Result<Option<Page<Add>>, Error> {
         self.subscribe().await?;
+        let has_new_queues = !self.new_queues.is_empty();
+        self.read_first_jobs().await?;
         let mut rows = std::mem::take(&mut self.pending);
         self.subscriptions.retain(|queue, subscription| {
             let (events, is_open) = subscription.take();
             for event in events {
+                if event.decision == Decision::Created
+                    && event.job.as_ref().is_some_and(|job| self.first_jobs.remove(job))
+                {
+                    continue;
+                }
                 self.received += 1;
                 let add = Add::new(queue.clone(), event.at, self.received.to_string(), event.decision);
                 rows.push(Add { job: event.job, ..add });
@@ -113,6 +168,10 @@ impl Pages<Add> for LiveAdds {
             }
             is_open
         });
+        if !has_new_queues {
+            // Any repeated events have arrived by now, and a custom ID can be used again.
+            self.first_jobs.clear();
+        }
         if let Err(error) = self.describe_first(&mut rows).await {
             self.pending = rows;
             return Err(error);

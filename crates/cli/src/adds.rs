@@ -74,7 +74,7 @@ pub async fn list(backend: &dyn Backend, queue: Option<&str>, follow: bool, json
     Ok(pages.finish())
 }
 
-/// Prints new adds until stdout is closed, and keeps retrying while the server is unreachable.
+/// Prints new adds until stdout is closed, and keeps retrying while the server is unreachable or refuses a read.
 async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> Result<u8, Error> {
     // A queue can be followed before its first add, so an unknown name is only a warning where the server accepts it.
     if let Some(queue) = queue
@@ -84,14 +84,14 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
         note(&warning);
     }
     let mut pages = Listing::new(backend, queue, "add", backend.adds(queue, AddsMode::Live));
-    let (mut was_disconnected, mut reported) = (false, None);
+    let (mut has_started, mut was_disconnected, mut reported) = (false, false, None);
     loop {
         match pages.next().await {
             Ok(page) => {
                 if was_disconnected {
                     note("Reconnected.");
                 }
-                was_disconnected = false;
+                (has_started, was_disconnected) = (true, false);
                 print(&page.map(|page| page.rows).unwrap_or_default(), json);
                 if let Some(reasons) = pages.incomplete_note().filter(|reasons| reported.as_ref() != Some(reasons)) {
                     terminal::warn(&reasons);
@@ -101,7 +101,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, json: bool) -> R
                     return Ok(if reported.is_some() { FAILURE } else { 0 });
                 }
             }
-            Err(error) if error.kind == ErrorKind::Unreachable => {
+            Err(error) if has_started || error.kind == ErrorKind::Unreachable => {
                 if !was_disconnected {
                     note(&error.message);
                 }

@@ -6,6 +6,7 @@ use crate::{CHANGED, note};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::content::text_or_size;
+use onceover_inspect::text::queue::GONE_JOB;
 use onceover_inspect::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
@@ -61,6 +62,7 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
     let queue = query.queue.clone();
     let mut pages = Listing::new(backend, queue.as_deref(), "job", backend.jobs(query));
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
+    let mut has_gone = false;
     while found <= limit
         && let Some(page) = pages.next().await?
     {
@@ -68,6 +70,7 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
         let remaining = limit - found;
         found += page.rows.len();
         for mut job in page.rows.into_iter().take(remaining) {
+            has_gone |= job.state == JobState::Gone;
             if !json {
                 rows.push(cells(&job));
                 continue;
@@ -82,6 +85,9 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
     too_large.iter().for_each(|reason| note(reason));
     if !rows.is_empty() {
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"], rows);
+    }
+    if has_gone {
+        note(GONE_JOB);
     }
     if found == 0 {
         note(&pages.empty_note("No jobs found."));

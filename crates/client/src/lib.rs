@@ -27,6 +27,7 @@ mod response;
 mod subscription;
 mod transport;
 mod tunnel;
+mod watch;
 
 pub use crate::address::{Address, Security};
 pub use crate::cache::Row;

@@ -32,9 +32,13 @@ impl Client {
     }
 
     pub async fn queue(&self, name: &str) -> Result<Queue, Error> {
+        self.read_queue(name, &self.connection.query(json!({ "cmd": "ListWorkers" })).await?).await
+    }
+
+    /// Reads a queue. `workers` is the response to `ListWorkers`.
+    async fn read_queue(&self, name: &str, workers: &Value) -> Result<Queue, Error> {
         let reported = self.job_counts(name).await?;
         let paused = self.connection.query(json!({ "cmd": "IsPaused", "queue": name })).await?;
-        let workers = self.connection.query(json!({ "cmd": "ListWorkers" })).await?;
         let workers = workers["data"]["workers"].as_array().into_iter().flatten();
         let serves_queue =
             |worker: &&Value| worker["queues"].as_array().is_some_and(|queues| queues.contains(&json!(name)));
@@ -57,8 +61,9 @@ impl Client {
         let rate = rate.map(|(max, duration_ms)| RateLimit { max, duration_ms });
         let mut limits = Limits { concurrency: amount(&reported["concurrencyLimit"]), rate, window: None };
         if let Some(wait) = amount(&reported["rateLimitTtl"]).filter(|wait| *wait > 0) {
-            // For a temporary limit, bunqueue reports when the limit expires instead of when the next job can start.
-            let is_exhausted = self.kind() == ServerKind::Onceover;
+            // bunqueue reports a longer time than it takes to allow one more job only for the expiry of a temporary limit.
+            let is_exhausted = self.kind() == ServerKind::Onceover
+                || rate.is_some_and(|rate| wait <= rate.duration_ms.div_ceil(rate.max.max(1)));
             limits.window = Some(RateWindow { ends_at: self.now().await?.saturating_add_unsigned(wait), is_exhausted });
         }
         Ok(limits)
@@ -66,13 +71,21 @@ impl Client {
 
     pub fn queues(&self) -> Box<dyn Pages<Queue>> {
         let client = self.clone();
-        single_page(move || client.clone().read_queues())
+        single_page(move || client.clone().read_all_queues())
     }
 
-    async fn read_queues(self) -> Result<Vec<Queue>, Error> {
+    async fn read_all_queues(self) -> Result<Vec<Queue>, Error> {
+        self.read_queues(&self.queue_names(None).await?).await
+    }
+
+    pub(crate) async fn read_queues(&self, names: &[QueueName]) -> Result<Vec<Queue>, Error> {
         let mut queues = Vec::new();
-        for name in self.queue_names(None).await? {
-            queues.push(self.queue(&name.name).await?);
+        if names.is_empty() {
+            return Ok(queues);
+        }
+        let workers = self.connection.query(json!({ "cmd": "ListWorkers" })).await?;
+        for name in names {
+            queues.push(self.read_queue(&name.name, &workers).await?);
         }
         Ok(queues)
     }

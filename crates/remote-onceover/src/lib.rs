@@ -11,8 +11,8 @@ use crate::adds::AddPages;
 use crate::keys::KeyPages;
 use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Cleaned, Cleanup, Decision, Error, Job, JobAction, JobChange,
-    JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, Schedule,
-    System, async_trait,
+    JobDetail, JobField, JobLinks, JobsQuery, Key, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate,
+    Schedule, System, async_trait,
 };
 use onceover_client::{Client, DEPENDENCIES_MAX, Push, protocol_capabilities};
 
@@ -113,6 +113,10 @@ impl Backend for RemoteOnceover {
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
         self.client.queues()
+    }
+
+    fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        self.client.watch_queues()
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {

@@ -55,4 +55,8 @@ stuck: StuckKeys | null, pass: KeyScan,
 /**
  * The lists of keys, adds and queues that lack rows. Pages of jobs and schedules have their own note.
  */
-incomplete?: Array<IncompleteList>, };
+incomplete?: Array<IncompleteList>, 
+/**
+ * Present while screens need no refresh, because any change on the server will change the revision.
+ */
+idle?: boolean, };

@@ -55,4 +55,8 @@ raw: Text,
 /**
  * Fields on a remote server that are too large to load until they are requested with `JobData`.
  */
-notLoaded: Array<NotLoaded>, can: Array<ActionStatus>, };
+notLoaded: Array<NotLoaded>, can: Array<ActionStatus>, 
+/**
+ * Explains why a remote job is gone, or which limit keeps it from starting.
+ */
+note?: string, };

@@ -32,7 +32,11 @@ workers: number | null, paused: boolean, limits: QueueLimits,
 /**
  * A short warning, such as `no workers`.
  */
-note: string | null, rule: ActiveRule | null, config: QueueConfig, can: Array<ActionStatus>, 
+note: string | null, 
+/**
+ * Explains which limit holds the waiting jobs back, on a remote server.
+ */
+throttle?: string, rule: ActiveRule | null, config: QueueConfig, can: Array<ActionStatus>, 
 /**
  * The fields, such as `failed` or `paused`, that the server did not report. Their values are placeholders.
  */

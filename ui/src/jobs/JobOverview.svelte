@@ -36,6 +36,8 @@
   {/if}
 {/snippet}
 
+{#if job.note}<p class="warn reason" data-testid="jobs.job.note"><Sentence text={job.note} /></p>{/if}
+
 {#if row.holder}
   {@const holder = row.holder}
   <h3>Processing</h3>
@@ -148,6 +150,9 @@
   /* Keeps links in neighbouring lines 24 px apart, so that each is easy to hit. */
   .line + .line {
     margin-top: 6px;
+  }
+  .reason {
+    margin-top: 10px;
   }
   .note {
     margin-bottom: 3px;

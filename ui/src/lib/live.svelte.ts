@@ -22,6 +22,8 @@ const SETTLED_AFTER_MS = 1_000;
 const LOOK_AGAIN_MS = 1_000;
 /** Longest time that is waited for a moment that the broker named, in ms; timers have a bound. */
 const WAIT_MAX_MS = 3_600_000;
+/** How often the screen of an idle connection is refreshed, in ms. Each refresh can send commands to the server. */
+const IDLE_REFRESH_MS = 60_000;
 
 const clamp = (ms: number, least: number, most: number) => Math.max(least, Math.min(ms, most));
 
@@ -46,6 +48,8 @@ class Live {
   private timer: ReturnType<typeof setTimeout> | undefined;
   private dueAt = Infinity;
   private steppedAt = 0;
+  /** The time of the last pulse, and the newest revision that was known then. */
+  private pulsed = { at: 0, revision: 0 };
   private busy = false;
   /** Where the window looked last. */
   private at: string | undefined;
@@ -176,6 +180,7 @@ class Live {
   /** Asks again for everything on the screen, unless it is paused. */
   refreshAll(): void {
     this.forgetStep();
+    this.pulsed.at = 0;
     this.step();
   }
 
@@ -204,7 +209,11 @@ class Live {
   private step(): void {
     this.steppedAt = Date.now();
     together = [];
-    if (!this.paused && !document.hidden) flushSync(() => (this.pulse += 1));
+    const isRecent = this.pulsed.revision === this.newest && Date.now() - this.pulsed.at < IDLE_REFRESH_MS;
+    if (!this.paused && !document.hidden && !(this.overview?.place?.idle && isRecent)) {
+      this.pulsed = { at: Date.now(), revision: this.newest };
+      flushSync(() => (this.pulse += 1));
+    }
     void this.loadOverview();
     together = null;
   }

@@ -26,7 +26,7 @@
     <b class="cut" title={row.name}>{row.name}</b>
     <div class="facts chips">
       {#if row.paused}<span><Icon name="pause" size={12} /> paused</span>
-      {:else if row.note}<span class="warn"><Icon name="warn" size={13} /> {row.note}</span>{/if}
+      {:else if row.note}<span class="warn" title={row.throttle}><Icon name="warn" size={13} /> {row.note}</span>{/if}
       {#if row.limits.concurrency !== null}<span class="t2"
           >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}

@@ -168,7 +168,9 @@
         {:else if column === 'workers'}<span class:t3={row.workers === 0}>{row.workers}</span>
         {:else if column === 'note'}
           {#if row.paused}<span class="t2"><Icon name="pause" size={12} /> paused</span>
-          {:else if row.note}<span class="warn" title="Jobs are waiting, but no worker is pulling them"
+          {:else if row.note}<span
+              class="warn"
+              title={row.throttle ?? 'Jobs are waiting, but no worker is pulling them'}
               ><Icon name="warn" size={13} /> {row.note}</span
             >{/if}
           {#if row.unknown?.includes('paused')}<span class="t3">paused state unknown</span>{/if}

@@ -117,6 +117,7 @@
 
   function nextRun(row: ScheduleRow): string {
     if (row.finished) return 'finished';
+    if (row.last === 'stopped') return 'stopped';
     if (!live.connected) return '?';
     const left = row.nextRun - timeUntil(row.nextRun);
     return left > 0 ? `in ${timeLeft(left)}` : 'due now';
@@ -186,9 +187,12 @@
         {:else if column === 'next'}<span
             class="num"
             class:t3={row.finished}
+            class:warn={row.last === 'stopped'}
             title={row.finished
               ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
-              : momentTitle(row.nextRun)}>{nextRun(row)}</span
+              : row.last === 'stopped'
+                ? 'The next job no longer exists, so the schedule will not run again until your application recreates it.'
+                : momentTitle(row.nextRun)}>{nextRun(row)}</span
           >
         {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}
             >{count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}</span

@@ -35,7 +35,7 @@ beforeEach(() => {
   location.hash = '#/keys';
   there = placeView({ stuck: { keys: 1, releasable: 1, title: '1 key is stuck.', text: '' } });
   host = new FakeHost({
-    overview: (request) => overview(isThere(request) ? { place: there } : {}),
+    overview: (request) => overview(isThere(request) ? { place: there, staleAt: there.idle ? 0 : null } : {}),
     places: () => ({ asked: null, allowed: true }),
     parseAddress: ({ address }) => ({ address: ADDRESS, hasSecret: address.includes('s3cret'), link: null }),
     openPlace: () => ({ address: ADDRESS, title: there.title }),
@@ -148,6 +148,19 @@ async function connectTo(address: string) {
   await user.paste(address);
   await user.click(screen.getByTestId('connect.look'));
 }
+
+it('does not refresh the screen of an idle connection until asked to', async () => {
+  there = { ...there, idle: true };
+  await connect();
+  const count = (type: string) => host.requests.filter((request) => request.type === type && isThere(request)).length;
+  await screen.findByTestId('keys.row');
+  live.refreshAll();
+  const [pulse, overviews] = [live.pulse, count('overview')];
+  await waitFor(() => expect(count('overview')).toBeGreaterThan(overviews), { timeout: 30_000 });
+  expect(live.pulse).toBe(pulse);
+  live.refreshAll();
+  expect(live.pulse).toBe(pulse + 1);
+});
 
 it('treats a place as production until somebody says No', async () => {
   const user = await connect();

@@ -74,8 +74,11 @@ impl AddsWithBull {
         }
         let inbox = self.subscription.as_ref().map(Subscription::take).unwrap_or_default();
         self.subscription.take_if(|_| inbox.is_closed);
-        for message in inbox.messages.into_iter().filter(|message| self.queues.contains(&message.keyspace)) {
-            self.messages.entry(message.keyspace.clone()).or_default().push(message);
+        for message in inbox.messages {
+            // Only the detected queue knows whether a colon is part of its name.
+            if let Some(keyspace) = self.queues.get(&message.keyspace) {
+                self.messages.entry(keyspace.clone()).or_default().push(message);
+            }
         }
         for (keyspace, count) in inbox.dropped.into_iter().filter(|(keyspace, _)| self.queues.contains(keyspace)) {
             *self.missed.entry(keyspace).or_default() += count;

@@ -1,6 +1,7 @@
 -- Reads stream entries one at a time, and returns only the short fields that describe adds. Read-only.
 -- KEYS: events, id
--- ARGV: XRANGE or XREVRANGE, first ID, last ID, maximum entries, maximum bytes to examine, maximum value size
+-- ARGV: XRANGE or XREVRANGE, first ID, last ID, maximum entries, maximum bytes to examine, maximum value size,
+--   and optionally "strict" to leave out the entry that exceeds the maximum bytes
 -- Returns the entries, the queue's ID counter, and 1 if there are no more entries.
 local included = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true}
 local from, budget, value_max = ARGV[2], tonumber(ARGV[5]), tonumber(ARGV[6])
@@ -20,6 +21,7 @@ for index = 1, tonumber(ARGV[4]) do
       selected[#selected + 1] = value
     end
   end
+  if budget < 0 and ARGV[7] then break end
   entries[index] = {entry[1], selected}
   if budget <= 0 then break end
   -- Exclusive ranges need Redis 6.2.

@@ -5,8 +5,9 @@ use crate::mcp::McpServer;
 use crate::mcp::response::{self, Range, Response, error_message, list};
 use crate::why;
 use onceover_args::choice::parse_state;
-use onceover_backend::{Add, AddsMode, Backend, Job, JobsQuery, Key, Queue};
+use onceover_backend::{Add, AddsMode, Backend, Job, JobState, JobsQuery, Key, Queue};
 use onceover_inspect::actions::jobs;
+use onceover_inspect::text::queue::job_note;
 use onceover_inspect::why::ask;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
@@ -108,12 +109,19 @@ impl McpServer {
 
     #[tool(
         title = "Show job counts and workers by queue",
-        description = "Lists queues with their job counts by state and their worker counts.",
+        description = "Lists queues with their job counts by state, their worker counts, and the limits that hold jobs back.",
         annotations(read_only_hint = true)
     )]
     async fn list_queues(&self, Parameters(args): Parameters<QueuesArgs>) -> Response {
+        let now = self.backend.now().await.map_err(error_message)?;
         let queues = Listing::new(&*self.backend, None, "queue", self.backend.queues());
-        list(queues, Range { limit: Some(usize::MAX), offset: args.offset }, |_: &Queue| true, response::queue).await
+        list(
+            queues,
+            Range { limit: Some(usize::MAX), offset: args.offset },
+            |_: &Queue| true,
+            |queue| response::queue(queue, now),
+        )
+        .await
     }
 
     #[tool(
@@ -139,7 +147,14 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
-        response::job_detail(jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?)
+        let detail = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?;
+        let (mut queue, mut now) = (None, 0);
+        if matches!(detail.job.state, JobState::Waiting | JobState::Prioritized) {
+            queue = Some(self.backend.queue(&detail.job.queue.to_string()).await.map_err(error_message)?);
+            now = self.backend.now().await.map_err(error_message)?;
+        }
+        let note = job_note(&detail.job, queue.as_ref(), now).map(|note| format!("\n{note}")).unwrap_or_default();
+        Ok(response::job_detail(detail)? + &note)
     }
 }
 

@@ -10,6 +10,7 @@ use onceover_backend::{
 };
 use onceover_inspect::text::decision::remote_sentence;
 use onceover_inspect::text::key::{holder, time_left};
+use onceover_inspect::text::queue::{limits, throttle_sentence};
 use onceover_inspect::text::visible;
 use rmcp::schemars;
 use serde::Deserialize;
@@ -146,6 +147,9 @@ pub fn add(add: &Add) -> String {
 }
 
 pub fn job(job: &Job) -> String {
+    if job.state == JobState::Gone {
+        return format!("{} (gone) in {}: only its ID is left", visible(&job.id), visible(&job.queue.to_string()));
+    }
     let error = job.error.as_ref().map(|error| excerpt(error, ROW_VALUE_BYTES_MAX)).filter(|error| !error.is_empty());
     let error = error.map(|error| format!(", error: {error}")).unwrap_or_default();
     let large = job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64);
@@ -159,7 +163,7 @@ pub fn job(job: &Job) -> String {
     )
 }
 
-pub fn queue(queue: &Queue) -> String {
+pub fn queue(queue: &Queue, now: i64) -> String {
     let describe = |state: JobState| match queue.counts.get(&state) {
         Some(0) => None,
         Some(count) => Some(format!("{count} {}", state.as_str())),
@@ -177,5 +181,7 @@ pub fn queue(queue: &Queue) -> String {
         Some(workers) => format!(", workers: {workers}"),
         None => ", workers: unknown".to_owned(),
     };
-    format!("{}: {counts}{paused}{workers}", visible(&queue.name.to_string()))
+    let limits: String = limits(&queue.limits).into_iter().map(|limit| format!(", {limit}")).collect();
+    let throttle = throttle_sentence(queue, now).map(|sentence| format!(". {sentence}")).unwrap_or_default();
+    format!("{}: {counts}{paused}{workers}{limits}{throttle}", visible(&queue.name.to_string()))
 }

@@ -48,6 +48,7 @@ fn row(core: &CoreView<'_>, queue: &QueueView) -> QueueRow {
         paused: queue.paused,
         limits: queue_limits::limits(&queue.limits),
         note: note.map(str::to_owned),
+        throttle: None,
         rule: None,
         config: QueueConfig {
             stall_detection: queue.stall.enabled,

@@ -42,6 +42,7 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
     let data = job_data(core, job.key);
     let result = result(core, job);
     Some(JobDetail {
+        note: None,
         revision: core.revision,
         now: core.now.0,
         row: row(core, &KeyInspector::new(core), job),

@@ -3,6 +3,7 @@
 use crate::alerts::monitor::AlertMonitor;
 use crate::api::request::KeyRef;
 use crate::query::limits::BULK_KEYS_MAX;
+use crate::remote::activity::Activity;
 use crate::remote::key_limits::{KeyLimits, Tally};
 use crate::remote::log::Log;
 use crate::remote::names::Names;
@@ -116,6 +117,7 @@ pub struct Cache {
     /// The size of `stats` after it was last pruned.
     pruned_stats: usize,
     pub names: Names,
+    pub activity: Activity,
     pub queues: BTreeMap<QueueName, Queue>,
     freed: VecDeque<FreedKey>,
     /// Released keys in their state before the release, newest last.
@@ -151,6 +153,11 @@ impl Cache {
         let since = self.outage.as_ref().map_or_else(|| self.now(), |before| before.since);
         self.outage = Some(Outage { since, error });
         self.revision += 1;
+    }
+
+    /// Returns whether a request has failed since the last response.
+    pub fn has_failed(&self) -> bool {
+        self.outage.is_some()
     }
 
     /// Returns the current outage, which is either a failed request or one that has been pending too long.

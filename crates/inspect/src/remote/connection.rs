@@ -86,6 +86,7 @@ impl Connection {
     /// Prepares the connection for reuse: makes it read-only again and schedules a key scan.
     pub fn reopen(&self) {
         self.revoke_write_access();
+        self.cache().activity.invalidate();
         if let Some(poller) = locked(&self.poller).as_mut() {
             poller.schedule_scan();
         }
@@ -95,7 +96,11 @@ impl Connection {
     pub async fn handle(&self, request: Request) -> Result<Reply, ApiError> {
         let mut result = match request {
             Request::QueueQuery(query) => return self.query_queues(query).await,
-            Request::QueueAction(action) => self.change_queues(action).await?,
+            Request::QueueAction(action) => {
+                let result = self.change_queues(action).await;
+                self.cache().activity.record_own_change();
+                result?
+            }
             Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
             Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
             Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
@@ -273,6 +278,7 @@ impl Connection {
             stuck: stuck(cache),
             pass: scan_status(cache),
             incomplete: cache.incomplete_lists(),
+            idle: cache.is_idle().then_some(true),
         }
     }
 

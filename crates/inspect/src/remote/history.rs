@@ -5,6 +5,7 @@ use crate::api::view::{ApiError, HistoryView, HotspotsView};
 use crate::history::charts::{build_view, period};
 use crate::history::hotspots::{FinishedJob, Hotspots};
 use crate::query::limits::{REMOTE_HISTORY_JOBS_MAX, REMOTE_HISTORY_QUEUES_MAX, REMOTE_ROW_BYTES_MAX};
+use crate::remote::activity::MinuteCounts;
 use crate::remote::adds::code;
 use crate::remote::cache::{Cache, name_of_add};
 use crate::remote::connection::{Connection, locked};
@@ -31,7 +32,7 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
     let (now, sample) = (Timestamp(connection.backend.now().await?), sample(connection, query.queue.as_deref()).await?);
     let (mut curve, mut uncounted) = (Curve::new(period(query.period), now), 0);
     for queue in &sample.queues {
-        let counted = connection.backend.counts_per_minute(&queue.to_string(), curve.from.0).await?;
+        let counted = counts_per_minute(connection, queue, curve.from.0).await?;
         uncounted += u64::from(counted.is_none());
         let retained = sample.jobs.iter().filter(|job| job.queue == *queue);
         let retained = retained.filter_map(|job| {
@@ -57,6 +58,30 @@ pub async fn charts(connection: &Connection, query: HistoryQuery) -> Result<Hist
     }
     let queues = cache.queues.keys().map(|queue| cache.names.display(queue).to_owned()).collect();
     Ok(build_view(&curve, now, queues, notes(&cache, &sample, uncounted)))
+}
+
+/// Reads a queue's metrics, unless it has not changed since they were last read.
+async fn counts_per_minute(
+    connection: &Connection,
+    queue: &QueueName,
+    since: i64,
+) -> Result<Option<Vec<MinuteCount>>, ApiError> {
+    {
+        let activity = &connection.cache().activity;
+        let is_current =
+            |known: &&MinuteCounts| known.since <= since && activity.is_unchanged(Some(queue), known.read_at);
+        if let Some(known) = activity.minute_counts.get(queue).filter(is_current) {
+            return Ok(known.counts.clone());
+        }
+    }
+    let read_at = Instant::now();
+    let counts = connection.backend.counts_per_minute(&queue.to_string(), since).await?;
+    connection
+        .cache()
+        .activity
+        .minute_counts
+        .insert(queue.clone(), MinuteCounts { read_at, since, counts: counts.clone() });
+    Ok(counts)
 }
 
 pub async fn hotspots(connection: &Connection, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {
@@ -104,7 +129,11 @@ fn notes(cache: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
 async fn sample(connection: &Connection, queue: Option<&str>) -> Result<Arc<Sample>, ApiError> {
     let queues = select_queues(&connection.cache(), queue);
     let before = locked(&connection.sample).clone();
-    if let Some(sample) = before.filter(|sample| sample.queues == queues && sample.read_at.elapsed() < SAMPLE_MAX_AGE) {
+    let is_current = |sample: &Sample| {
+        let is_unchanged = |queue| connection.cache().activity.is_unchanged(Some(queue), sample.read_at);
+        sample.read_at.elapsed() < SAMPLE_MAX_AGE || queues.iter().all(is_unchanged)
+    };
+    if let Some(sample) = before.filter(|sample| sample.queues == queues && is_current(sample)) {
         return Ok(sample);
     }
     let mut jobs = Vec::new();

@@ -16,6 +16,7 @@ use crate::remote::keys::state;
 use crate::remote::names::split_qualified_id;
 use crate::text::content::text_or_size;
 use crate::text::decision::remote_sentence;
+use crate::text::queue::job_note;
 use crate::text::words::{chip_label, count};
 use onceover_backend::{Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState};
 use serde_json::{Value, json};
@@ -60,6 +61,7 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
             .into_iter()
             .map(|(field, bytes)| NotLoaded { part: part_of(field), bytes })
             .collect(),
+        note: job_note(job, cache.queues.get(&job.queue), cache.now()),
         can,
         row,
     })

@@ -99,8 +99,13 @@ fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) ->
     let is_slow = |search: &Search| !filter.is_empty() || (search.rows.is_empty() && search.rest.is_some());
     let is_recent =
         |search: &Search| search.started.elapsed() < if is_slow(search) { SEARCH_MAX_AGE } else { LIST_MAX_AGE };
+    let is_current = |search: &Search| {
+        let cache = connection.cache();
+        let queue = query.queue.as_ref().and_then(|queue| cache.names.find(queue));
+        is_recent(search) || cache.activity.is_unchanged(queue, search.started)
+    };
     let mut searches = locked(&connection.searches);
-    if let Some(found) = searches.iter().position(|search| search.base_query == base_query && is_recent(search)) {
+    if let Some(found) = searches.iter().position(|search| search.base_query == base_query && is_current(search)) {
         return searches.remove(found);
     }
     let rest = connection.backend.jobs(backend_query(connection, query, filter));

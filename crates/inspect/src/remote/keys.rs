@@ -44,10 +44,13 @@ pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage
     let parsed = parse_query(query)?;
     key_limits::look_up(connection, &query.filter).await?;
     let outdated: Vec<Key> = {
-        let cache = connection.cache();
-        let (rows, _, _) = cache.sorted_page(&parsed);
-        let mut outdated: Vec<&CachedKey> =
-            rows.iter().map(|item| item.held).filter(|held| held.read_at.elapsed() > ROW_MAX_AGE).collect();
+        let mut cache = connection.cache();
+        cache.activity.visible_keys =
+            cache.sorted_page(&parsed).0.iter().map(|item| key_name(&item.held.key)).collect();
+        let is_outdated =
+            |held: &&CachedKey| held.read_at.elapsed() > ROW_MAX_AGE && !cache.activity.is_key_unchanged(held);
+        let visible = cache.activity.visible_keys.iter().filter_map(|name| cache.keys.get(name));
+        let mut outdated: Vec<&CachedKey> = visible.filter(is_outdated).collect();
         outdated.sort_unstable_by_key(|held| held.read_at);
         let limit = if cache.outage().is_some() { 0 } else { REFRESH_ROWS_MAX };
         outdated.into_iter().take(limit).map(|held| held.key.clone()).collect()

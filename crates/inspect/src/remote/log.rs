@@ -14,6 +14,8 @@ pub struct Log {
     adds: BTreeMap<u64, Box<Add>>,
     /// Sequence numbers by fingerprint, because an add can arrive both live and through backfill.
     seqs: HashMap<u64, u64>,
+    /// The millisecond and direction of the last insertion, and its sequence number. A bulk add continues its search from there.
+    last: Option<((u64, bool), u64)>,
 }
 
 impl Log {
@@ -28,8 +30,10 @@ impl Log {
         let first = u64::try_from(add.at).unwrap_or_default() * SEQS_PER_MS;
         let middle = first + SEQS_PER_MS / 2;
         let is_free = |seq: &u64| !self.adds.contains_key(seq);
-        let before = if is_backfill { (first..middle).rev().find(is_free) } else { None };
-        let seq = before.or_else(|| (middle..).find(is_free)).unwrap_or(middle);
+        let from = self.last.filter(|(last, _)| *last == (first, is_backfill)).map_or(middle, |(_, seq)| seq);
+        let before = if is_backfill && from <= middle { (first..from).rev().find(is_free) } else { None };
+        let seq = before.or_else(|| (from.max(middle)..).find(is_free)).unwrap_or(middle);
+        self.last = Some(((first, is_backfill), seq));
         self.adds.insert(seq, Box::new(add));
         self.seqs.insert(fingerprint, seq);
         while self.adds.len() > REMOTE_ADDS_MAX {

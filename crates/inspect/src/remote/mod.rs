@@ -3,6 +3,7 @@
 //! A connection responds to the UI with the same view types as the local broker, mostly from its cache. It has no background
 //! task: the UI drives the polling, so a server that is not being viewed receives no requests.
 
+mod activity;
 mod adds;
 mod alerts;
 mod cache;

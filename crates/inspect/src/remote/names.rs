@@ -1,34 +1,39 @@
 //! Display names of queues and jobs. A queue's prefix is shown only if another queue has the same name.
 
 use onceover_backend::QueueName;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// The display name of every queue seen so far.
 #[derive(Debug, Default)]
-pub struct Names(BTreeMap<QueueName, String>);
+pub struct Names {
+    display: BTreeMap<QueueName, String>,
+    /// The first queue with each name.
+    first: HashMap<String, QueueName>,
+}
 
 impl Names {
     /// Adds a queue, and updates the display names of queues with the same name.
     pub fn register(&mut self, queue: &QueueName) {
-        if self.0.contains_key(queue) {
+        if self.display.contains_key(queue) {
             return;
         }
-        self.0.insert(queue.clone(), String::new());
-        let namesakes: Vec<QueueName> = self.0.keys().filter(|other| other.name == queue.name).cloned().collect();
-        for namesake in &namesakes {
-            let display_name = if namesakes.len() == 1 { namesake.name.clone() } else { namesake.to_string() };
-            self.0.insert(namesake.clone(), display_name);
+        let first = self.first.entry(queue.name.clone()).or_insert_with(|| queue.clone());
+        if first == queue {
+            self.display.insert(queue.clone(), queue.name.clone());
+        } else {
+            self.display.extend([&*first, queue].map(|namesake| (namesake.clone(), namesake.to_string())));
         }
     }
 
     /// Returns an empty string for an unregistered queue.
     pub fn display(&self, queue: &QueueName) -> &str {
-        self.0.get(queue).map_or("", String::as_str)
+        self.display.get(queue).map_or("", String::as_str)
     }
 
     /// Finds a queue by its display name or its qualified name.
     pub fn find(&self, text: &str) -> Option<&QueueName> {
-        let found = self.0.iter().find(|(queue, display_name)| **display_name == text || queue.to_string() == text);
+        let found =
+            self.display.iter().find(|(queue, display_name)| **display_name == text || queue.to_string() == text);
         found.map(|(queue, _)| queue)
     }
 
@@ -38,7 +43,7 @@ impl Names {
     }
 
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.display.len()
     }
 }
 

@@ -2,17 +2,19 @@
 
 use crate::api::request::{SchedulesQuery, SchedulesSort};
 use crate::api::view::{
-    ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, ScheduleRow, SchedulesView,
+    ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, RateLimit, ScheduleRow, SchedulesView,
 };
 use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
+use crate::text::queue::{throttle_label, throttle_sentence};
 use crate::text::words::exact_duration;
 use onceover_backend::{Backend, JobState, Omission, Queue, Schedule};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 /// Schedules that are read per request.
 const SCHEDULES_MAX: usize = 10_000;
@@ -34,7 +36,12 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
     let is_idle = waiting > 0 && queue.workers == Some(0) && queue.counts.get(&JobState::Active) == Some(&0);
-    let note = if queue.is_paused == Some(true) { Some("paused") } else { is_idle.then_some("no workers") };
+    let note = match queue.throttle() {
+        _ if queue.is_paused == Some(true) => Some("paused"),
+        _ if is_idle => Some("no workers"),
+        throttle => throttle.map(throttle_label),
+    };
+    let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
     QueueRow {
         name: cache.names.display(&queue.name).to_owned(),
         waiting,
@@ -50,8 +57,9 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         oldest_waiting_at: None,
         workers: queue.workers.and_then(|workers| u32::try_from(workers).ok()),
         paused: queue.is_paused == Some(true),
-        limits: QueueLimits::default(),
+        limits: QueueLimits { concurrency: queue.limits.concurrency, rate, ..QueueLimits::default() },
         note: note.map(str::to_owned),
+        throttle: throttle_sentence(queue, cache.now()),
         config: QueueConfig::default(),
         can: Vec::new(),
         rule: None,
@@ -80,17 +88,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
         |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let from = query.after.as_deref().map_or(Ok(0), str::parse::<usize>).map_err(bad)?;
     let word = Needle::new(&query.filter)?;
-    let mut schedules: Vec<Schedule> = Vec::new();
-    let (mut pages, mut omissions) = (connection.backend.schedules(None), Vec::new());
-    while let Some(batch) = pages.next().await? {
-        schedules.extend(batch.rows);
-        if schedules.len() > SCHEDULES_MAX {
-            schedules.truncate(SCHEDULES_MAX);
-            omissions.push(Omission::RowLimit(SCHEDULES_MAX as u64));
-            break;
-        }
-    }
-    omissions.extend(pages.omissions());
+    let (schedules, omissions) = read_schedules(connection).await?;
     let mut cache = connection.cache();
     // A server need not list a queue that has a schedule but no jobs yet.
     schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
@@ -121,6 +119,32 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     })
 }
 
+/// Reads all schedules, unless no queue has changed since the last time.
+async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, Vec<Omission>), ApiError> {
+    {
+        let activity = &connection.cache().activity;
+        if let Some((_, schedules, omissions)) =
+            activity.schedules.as_ref().filter(|(at, ..)| activity.is_unchanged(None, *at))
+        {
+            return Ok((schedules.clone(), omissions.clone()));
+        }
+    }
+    let read_at = Instant::now();
+    let mut schedules: Vec<Schedule> = Vec::new();
+    let (mut pages, mut omissions) = (connection.backend.schedules(None), Vec::new());
+    while let Some(batch) = pages.next().await? {
+        schedules.extend(batch.rows);
+        if schedules.len() > SCHEDULES_MAX {
+            schedules.truncate(SCHEDULES_MAX);
+            omissions.push(Omission::RowLimit(SCHEDULES_MAX as u64));
+            break;
+        }
+    }
+    omissions.extend(pages.omissions());
+    connection.cache().activity.schedules = Some((read_at, schedules.clone(), omissions.clone()));
+    Ok((schedules, omissions))
+}
+
 fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
     let every = schedule.every_ms.and_then(|every| i64::try_from(every).ok());
     ScheduleRow {
@@ -136,7 +160,7 @@ fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
         limit: None,
         finished: schedule.next_at.is_none(),
         last_at: None,
-        last: String::new(),
+        last: if schedule.is_stopped { "stopped".to_owned() } else { String::new() },
         last_job: None,
     }
 }

@@ -165,6 +165,10 @@ pub struct JobDetail {
     /// Fields on a remote server that are too large to load until they are requested with `JobData`.
     pub not_loaded: Vec<NotLoaded>,
     pub can: Vec<ActionStatus>,
+    /// Explains why a remote job is gone, or which limit keeps it from starting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub note: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

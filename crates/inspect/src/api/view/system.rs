@@ -151,6 +151,10 @@ pub struct QueueRow {
     pub limits: super::QueueLimits,
     /// A short warning, such as `no workers`.
     pub note: Option<String>,
+    /// Explains which limit holds the waiting jobs back, on a remote server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub throttle: Option<String>,
     pub rule: Option<super::ActiveRule>,
     pub config: QueueConfig,
     pub can: Vec<ActionStatus>,

@@ -1,0 +1,22 @@
+//! Tests with the connection names of BullMQ for Node.js and Python.
+
+use super::*;
+
+#[test]
+fn workers_are_recognized_in_every_spelling() {
+    let names = [
+        "bull:ZW1iZWQ=",
+        "bull:ZW1iZWQ=:w:gpu",
+        "bull:embed",
+        "bull:embed",
+        "bull:ZW1iZWQ=:qe",
+        "bull:YTpi",
+        "bull:w:w:1",
+        "",
+    ];
+    let clients = names.map(|name| format!("id=3 name={name} age=1\n")).concat();
+    let workers = Workers(Some(count_names(&clients)));
+    let count = |base| workers.count(&Keyspace::new(base));
+    assert_eq!(["bull:embed", "bull:a:b", "bull:w", "other:embed"].map(count), [3, 1, 1, 0].map(Some));
+    assert_eq!(Workers(None).count(&Keyspace::new("bull:embed")), None);
+}

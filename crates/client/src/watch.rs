@@ -1,0 +1,44 @@
+//! Follows the queues of a broker. The protocol does not signal changes, so the queues are read in turns, new ones first.
+
+use crate::Client;
+use onceover_backend::{Error, Page, Pages, QueueName, QueueUpdate, async_trait};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+/// Queues read per page that have not been reported yet, and that have.
+const NEW_PER_PAGE: usize = 50;
+const KNOWN_PER_PAGE: usize = 10;
+/// Minimum time between two reads of a queue.
+const READ_INTERVAL: Duration = Duration::from_millis(900);
+
+impl Client {
+    pub fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
+        Box::new(QueueWatcher { client: self.clone(), read_at: BTreeMap::new() })
+    }
+}
+
+struct QueueWatcher {
+    client: Client,
+    read_at: BTreeMap<QueueName, Instant>,
+}
+
+#[async_trait]
+impl Pages<QueueUpdate> for QueueWatcher {
+    async fn next(&mut self) -> Result<Option<Page<QueueUpdate>>, Error> {
+        let names: BTreeSet<QueueName> = self.client.queue_names(None).await?.into_iter().collect();
+        let new: Vec<&QueueName> = names.iter().filter(|name| !self.read_at.contains_key(*name)).collect();
+        let mut known: Vec<_> =
+            self.read_at.iter().filter(|(name, at)| names.contains(*name) && at.elapsed() >= READ_INTERVAL).collect();
+        known.sort_by_key(|(_, at)| **at);
+        let known =
+            known.into_iter().map(|(name, _)| name).take(if new.len() > NEW_PER_PAGE { 0 } else { KNOWN_PER_PAGE });
+        let due: Vec<QueueName> = new.into_iter().take(NEW_PER_PAGE).chain(known).cloned().collect();
+        let mut rows: Vec<QueueUpdate> =
+            self.client.read_queues(&due).await?.into_iter().map(QueueUpdate::Polled).collect();
+        rows.extend(self.read_at.keys().filter(|name| !names.contains(*name)).cloned().map(QueueUpdate::Removed));
+        self.read_at.retain(|name, _| names.contains(name));
+        self.read_at.extend(due.into_iter().map(|name| (name, Instant::now())));
+        let scanned = self.read_at.len() as u64;
+        Ok(Some(Page { rows, scanned, total: (self.read_at.len() == names.len()).then_some(scanned) }))
+    }
+}

@@ -1,0 +1,60 @@
+//! Explains what keeps a remote queue's jobs from running.
+
+use crate::text::words::{count, duration, exact_duration, plural};
+use onceover_backend::{Job, JobState, Limits, Queue, Throttle};
+use onceover_engine::time::Millis;
+
+/// Explains a job in the state [`JobState::Gone`].
+pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the queue still counts and which you can remove. Its data \
+     was deleted or evicted from Redis, or was stored under another name because of the ioredis option `keyPrefix`, which BullMQ \
+     does not support.";
+
+/// Returns a few words for a list of queues.
+pub fn throttle_label(throttle: Throttle) -> &'static str {
+    match throttle {
+        Throttle::Rate(window) if window.is_exhausted => "rate-limited",
+        Throttle::Rate(_) => "may be rate-limited",
+        Throttle::Concurrency(_) => "at concurrency limit",
+    }
+}
+
+/// Explains in a sentence which limit holds a queue's waiting jobs back, if any does. `now` is the server's time.
+pub fn throttle_sentence(queue: &Queue, now: i64) -> Option<String> {
+    Some(match queue.throttle()? {
+        Throttle::Rate(window) => {
+            let left = duration(Millis(window.ends_at.saturating_sub(now).max(0)));
+            match window.is_exhausted {
+                true => format!("The queue is rate-limited. No waiting job starts for another {left}."),
+                false => format!(
+                    "The queue may be rate-limited for another {left}. The server does not report whether the limit has been reached."
+                ),
+            }
+        }
+        Throttle::Concurrency(0) => "The queue's concurrency limit is 0, so no job starts.".to_owned(),
+        Throttle::Concurrency(limit) => {
+            format!(
+                "The queue has reached its concurrency limit of {}. The next job starts when an active one finishes.",
+                count(limit)
+            )
+        }
+    })
+}
+
+/// Explains why a job is gone, or why it is not starting. `queue` is the job's queue, if it is known.
+pub fn job_note(job: &Job, queue: Option<&Queue>, now: i64) -> Option<String> {
+    match job.state {
+        JobState::Gone => Some(GONE_JOB.to_owned()),
+        JobState::Waiting | JobState::Prioritized => throttle_sentence(queue?, now),
+        _ => None,
+    }
+}
+
+/// Lists a queue's limits, such as `concurrency limit: 1`.
+pub fn limits(limits: &Limits) -> Vec<String> {
+    let concurrency = limits.concurrency.map(|limit| format!("concurrency limit: {}", count(limit)));
+    let rate = limits.rate.map(|rate| {
+        let period = exact_duration(Millis(i64::try_from(rate.duration_ms).unwrap_or(i64::MAX)));
+        format!("rate limit: {} per {period}", plural(rate.max, "job"))
+    });
+    concurrency.into_iter().chain(rate).collect()
+}

@@ -1,0 +1,179 @@
+#!/usr/bin/env python3
+"""Reading BullMQ queues in unusual states: a full Redis, refused reads, old versions, misplaced data, and the cost of idle queues."""
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+from servers import Program, Redis, onceoverd, rows  # isort: skip
+from idle import Ui, idle_cost, make_queues
+
+from kit.broker import Broker
+from kit.checks import Checks, contains, same
+
+checks = Checks("reads")
+# Enough polls to include every periodic check at least once.
+IDLE_POLLS = 10
+
+
+class Setup:
+    """The servers that all checks share."""
+
+    def __init__(self, redis, broker, program):
+        self.redis, self.broker, self.program, self.costs = redis, broker, program, None
+
+    def reset(self):
+        self.redis("FLUSHALL")
+        return self.redis
+
+    def bullmq(self, action, queue, **fields):
+        return self.program.ask(action, "bullmq5", "bull", queue, **fields)
+
+    def open(self, user):
+        """Connects as a user of its own, so that no cache is shared between checks."""
+        self.redis("ACL", "SETUSER", user, "on", ">secret", "~*", "+@all")
+        ui = Ui(self.broker, f"redis://{user}:secret@127.0.0.1:{self.redis.port}")
+        ui.read_everything()
+        return ui
+
+
+def measure_idle(queues):
+    with Redis() as redis, Broker() as broker:
+        make_queues(redis, queues)
+        for number in range(1, 11):
+            redis("SET", f"bull:org-{number}:de:stuck", "lost")
+        return idle_cost(Ui(broker, redis.url), redis, IDLE_POLLS)
+
+
+@checks
+def full_redis(t):
+    """a Redis at maxmemory can be read with and without scripts, and says that it is full"""
+    redis = t.reset()
+    job = t.bullmq("add", "full", key="held")["id"]
+    redis("SET", "bull:full:de:stuck", "lost")
+    redis("ACL", "SETUSER", "plain", "on", ">secret", "~*", "+@all", "-@scripting", "-info")
+    redis("CONFIG", "SET", "maxmemory", 1)
+    try:
+        for url in (redis.url, f"redis://plain:secret@127.0.0.1:{redis.port}"):
+            same({row["key"]: row["verdict"] for row in rows("keys", url)}, {"held": "rightful", "stuck": "stray"})
+            same([add["job"] for add in rows("adds", url)], [job])
+            same(rows("jobs", url, "--queue", "full", "--id", job)[0]["state"], "waiting")
+        contains(onceoverd("keys", redis.url)[2], "is full", "--state completed --all")
+    finally:
+        redis("CONFIG", "SET", "maxmemory", 0)
+    assert "is full" not in onceoverd("keys", redis.url)[2]
+
+
+@checks
+def refused_reads_recover(t):
+    """lists that the server refuses say so, and are read once it allows them"""
+    redis = t.reset()
+    t.bullmq("add", "refused", key="held")
+    redis("ACL", "SETUSER", "refused", "on", ">secret", "~*", "+@all", "-scan")
+    ui = Ui(t.broker, f"redis://refused:secret@127.0.0.1:{redis.port}")
+    ui.read_everything()
+    same({note["list"] for note in ui.ask("overview")["place"]["incomplete"]}, {"keys", "adds", "queues"})
+    redis("ACL", "SETUSER", "refused", "+scan")
+    ui.wait("all lists are complete", lambda: "incomplete" not in ui.ask("overview")["place"])
+    ui.wait("all lists have a row", lambda: all(ui.ask(name, **query)["rows"] for name, query in (
+        ("keys", {"limit": 5}), ("adds", {"limit": 5}), ("queues", {}))))
+
+
+@checks
+def forbidden_queue(t):
+    """a queue that the user may not read is not reported as missing"""
+    redis = t.reset()
+    make_queues(redis, 1)
+    redis("ACL", "SETUSER", "other", "on", ">secret", "~other:*", "+@all")
+    for args in (["keys"], ["jobs", "--queue", "org-1"]):
+        code, _, message = onceoverd(*args, f"redis://other:secret@127.0.0.1:{redis.port}")
+        same(code, 1)
+        contains(message, "permission", "bull:org-1:*")
+
+
+@checks
+def changes_without_events(t):
+    """a release, a drain and a deleted queue reach the UI although they write no event"""
+    redis = t.reset()
+    make_queues(redis, 3)
+    redis("SET", "bull:org-1:de:stuck", "lost")
+    ui = t.open("silent")
+    same(ui.ask("overview")["place"]["stuck"]["keys"], 1)
+    redis("DEL", "bull:org-1:de:stuck", "bull:org-2:wait", *redis("KEYS", "bull:org-3:*"))
+    ui.wait("the queues are current", lambda: [(row["name"], row["waiting"]) for row in ui.ask("queues")["rows"]] == [("org-1", 1), ("org-2", 0)])
+    ui.wait("no key is stuck", lambda: not ui.ask("overview")["place"]["stuck"])
+
+
+@checks
+def empty_stream(t):
+    """adds whose events are all gone are reported as missed"""
+    redis = t.reset()
+    make_queues(redis, 30)
+    redis("XTRIM", "bull:org-7:events", "MAXLEN", 0)
+    redis("HSET", "bull:org-7:meta", "opts.maxLenEvents", 0)
+    code, out, message = onceoverd("adds", redis.url, "--json")
+    same((code, len(out.splitlines())), (1, 29))
+    contains(message, "Missed 1 add in bull:org-7", "maxLenEvents")
+
+
+@checks
+def misplaced_keys(t):
+    """keys under an empty prefix are listed, and those under a keyPrefix or with invalid names are reported"""
+    redis = t.reset()
+    for base, queue in ((":empty", ":empty"), ("bull:prefixed", "abcbull:prefixed"), ("bull:binary", "bull:binary")):
+        redis("HSET", f"{queue}:meta", "opts.maxLenEvents", 10_000)
+        redis("SET", f"{base}:de:order".encode() + (b"\xff" if "binary" in base else b""), 1)
+    same([(key["prefix"], key["key"]) for key in rows("keys", redis.url, "--queue", "empty")], [("", "order")])
+    for queue, reason in (("prefixed", "keyPrefix: 'abc'"), ("binary", "not valid UTF-8")):
+        for args in ([], ["--queue", queue]):
+            code, _, message = onceoverd("keys", redis.url, *args)
+            same(code, 1)
+            contains(message, "Skipped 1 key", reason)
+
+
+@checks
+def older_versions(t):
+    """BullMQ 4's names with a colon, markers and repeatable jobs are understood"""
+    redis = t.reset()
+    redis("HSET", "bull:jobs:daily:meta", "opts.maxLenEvents", 10_000)
+    redis("LPUSH", "bull:jobs:daily:wait", "0:1700000000000")
+    redis("ZADD", "bull:jobs:daily:repeat", 1, "report:::Europe/Berlin:25 * * * *", 2, "ping::::5000")
+    redis("SET", "bull:jobs:daily:de:order", 1)
+    same([(key["prefix"], key["queue"]) for key in rows("keys", redis.url, "--queue", "jobs:daily")], [("bull", "jobs:daily")])
+    same(rows("jobs", redis.url, "--queue", "jobs:daily"), [])
+    ui = t.open("older")
+    same([(row["name"], row["waiting"]) for row in ui.ask("queues")["rows"]], [("jobs:daily", 0)])
+    schedules = [(row["jobName"], row["pattern"], row["zone"], row["words"]) for row in ui.ask("schedules", limit=5)["rows"]]
+    same(schedules, [("ping", None, "", "Every 5s"), ("report", "25 * * * *", "Europe/Berlin", "")])
+
+
+@checks
+def stopped_schedule_and_stalls(t):
+    """a schedule whose next job is lost is shown as stopped, and a job shows its stalls"""
+    redis = t.reset()
+    jobs = [t.bullmq("schedule", "nightly", id=name, repeat={"pattern": "0 3 * * *"}) for name in ("lost", "working")]
+    redis("DEL", f"bull:nightly:{jobs[0]}")
+    redis("HSET", f"bull:nightly:{jobs[1]}", "stc", 2)
+    ui = t.open("schedules")
+    same([row["last"] for row in ui.ask("schedules", limit=5)["rows"]], ["stopped", ""])
+    same(ui.ask("job", id=f"nightly/{jobs[1]}")["row"]["stalls"], 2)
+
+
+@checks
+def idle_queues(t):
+    """an open UI sends at most 5 commands per second for 11 idle queues, and 20 for 500"""
+    for cost, (commands_max, bytes_max) in zip(t.costs, ((5, 10_000), (20, 100_000)), strict=True):
+        commands, transferred = cost.result()
+        assert commands <= commands_max and transferred <= bytes_max, f"{commands:.1f} commands and {transferred:.0f} bytes per second"
+
+
+def main():
+    with Redis() as redis, Broker() as broker, ThreadPoolExecutor() as pool:
+        setup = Setup(redis, broker, Program(redis))
+        # Measuring is mostly waiting, so it runs beside the other checks.
+        setup.costs = [pool.submit(measure_idle, queues) for queues in (11, 500)]
+        code = checks.run(setup)
+        setup.program.end()
+        return max(code, broker.judge(0))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
