@@ -55,9 +55,7 @@
   // Release, window and removal have buttons with popovers. The others are plain buttons or entries of the menu.
   const others = $derived(
     actionsFor(isJobId).filter(
-      (a) =>
-        !['release', 'window', 'removeJob', 'removeOwner'].includes(a.id) &&
-        !(a.id === 'retryOwner' && hasFix('retry')),
+      (a) => !['release', 'window', 'removeJob', 'removeOwner'].includes(a.id) && !(a.id === 'retryOwner' && isJobId),
     ),
   );
   const shown = $derived(others.filter((a) => ['return', 'retryOwner', 'replay'].includes(a.id)));

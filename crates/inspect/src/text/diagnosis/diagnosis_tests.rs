@@ -66,7 +66,9 @@ fn a_retained_job_is_removed_or_retried() {
     );
     assert_eq!((failed.stuck, code(&failed)), (true, vec!["removeOnFail: true", "deduplication: { id }"]));
     let completed = on(System::Bull, &job_id(JobState::Completed));
-    assert_eq!(commands(&completed)[1], "onceoverd retry db:1 --queue orders --state completed order-42");
+    assert_eq!(commands(&completed), ["onceoverd remove db:1 --queue orders order-42"]);
+    let retry = "onceoverd retry db:1 --queue orders --state completed order-42";
+    assert_eq!(commands(&on(System::BullMq, &job_id(JobState::Completed)))[1], retry);
     assert_eq!((completed.stuck, code(&completed)), (false, vec!["removeOnComplete: true", "debounce: { id }"]));
 }
 

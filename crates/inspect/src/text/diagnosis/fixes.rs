@@ -4,7 +4,7 @@ use crate::api::view::{Fix, FixAction};
 use crate::text::diagnosis::Context;
 use crate::text::words::code;
 use crate::text::{key as key_text, shell};
-use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName};
+use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName, System};
 
 /// Returns the fixes, starting with the one that lets the next add create a job.
 pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
@@ -16,7 +16,9 @@ pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
             if context.cannot_remove.is_none() {
                 fixes.push(remove(key, owner, context));
             }
-            if matches!(owner.state, JobState::Failed | JobState::Completed) {
+            // Bull retries only failed jobs.
+            if owner.state == JobState::Failed || (owner.state == JobState::Completed && context.system != System::Bull)
+            {
                 let effect = "The job runs again with its original payload. Its ID stays in use while the job exists.";
                 fixes.push(job_fix(FixAction::Retry, &key.queue, (&owner.id, owner.state), effect.to_owned(), context));
             }
