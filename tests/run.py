@@ -120,6 +120,7 @@ STAGES = [
     Stage("attach", "Inspecting and repairing BullMQ queues while real BullMQ programs run", [
         python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_commands.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
         python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
+        python("tests/attach/test_bull.py"), python("tests/attach/test_bull_changes.py"),
         python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"), python("tests/attach/test_stuck.py"),
         python("tests/attach/test_tls.py"), python("tests/attach/test_topology.py"),
         python("tests/attach/test_reads.py"),

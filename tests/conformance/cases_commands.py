@@ -22,6 +22,7 @@ def add(t, *args):
 @case
 def add_decisions(t):
     """add creates the queue, and prints each decision"""
+    t.require_of_server("newQueues")
     declined = run(t, "add", "--data", "{}")
     contains(declined.stderr, "does not exist yet", "Nothing was changed")
     same((declined.returncode, declined.stdout), (1, ""))

@@ -59,6 +59,7 @@ def refusals(t):
 @case
 def retry_completed(t):
     """a completed job is retried only when it is selected explicitly"""
+    t.require_of_server("retryCompleted")
     jobs = cli, ui, _ = [t.server.add_in_state(t.queue, "completed") for _ in range(3)]
     t.connect(allow_changes=True)
     t.cli("retry", cli, "--yes", code=3)

@@ -7,10 +7,12 @@ from session import Skipped
 
 class Bull(BullMq):
     has_prioritized = False
-    # tests/attach/test_bull.py checks how the product reports these.
+    # tests/attach/test_bull.py and test_bull_changes.py check how the product reports these.
     lacks = MappingProxyType({
         "pastAdds": "Bull does not record adds.",
         "liveAdds": "Bull announces only duplicates.",
+        "retryCompleted": "Bull retries only failed jobs.",
+        "newQueues": "An add creates a new queue for BullMQ.",
         "liveCapture": "Live capture reads only BullMQ's adds.",
     })
 

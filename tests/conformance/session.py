@@ -89,11 +89,15 @@ class Session:
 
     def require(self, name, verify_refusal):
         """Skips the case if the backend lacks a capability, once `verify_refusal` has checked that the product does not offer it."""
-        if name in self.server.lacks:
-            raise Skipped(self.server.lacks[name])
+        self.require_of_server(name)
         if reason := self.lacks(name):
             verify_refusal()
             raise Skipped(reason)
+
+    def require_of_server(self, name):
+        """Skips the case if the driver says that the server's queues lack a feature."""
+        if name in self.server.lacks:
+            raise Skipped(self.server.lacks[name])
 
     def require_list(self, capability, name):
         def verify():

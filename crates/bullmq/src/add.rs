@@ -62,7 +62,7 @@ pub async fn target(servers: &Servers, queue: &str) -> Result<AddTarget, Error> 
 pub async fn add(servers: &Servers, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
     let keyspace = Keyspace::from(queue);
     let conn = servers.for_queue(&keyspace).await?;
-    if flavor::current(&conn, &keyspace).await? == flavor::Flavor::Bull {
+    if flavor::for_add(&conn, &keyspace).await? == flavor::Flavor::Bull {
         return bull::add(&conn, &keyspace, job).await;
     }
     if let Some(problem) = job.id.as_deref().and_then(job_id_problem) {

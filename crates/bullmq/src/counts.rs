@@ -2,6 +2,7 @@
 
 use crate::bull;
 use crate::connection::Connection;
+use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
 use crate::probe;
@@ -140,7 +141,9 @@ async fn subtract_markers(conn: &Connection, queues: &[Keyspace], readings: &mut
         return Ok(());
     }
     for (index, next_job) in owners.into_iter().zip(conn.query(&commands).await?) {
-        if list(&next_job).iter().filter_map(text).any(|id| is_marker(&id)) {
+        if list(&next_job).iter().filter_map(text).any(|id| is_marker(&id))
+            && flavor::of(conn, &queues[index]).await? == Flavor::BullMq
+        {
             readings[index].queue.counts.entry(JobState::Waiting).and_modify(|count| *count = count.saturating_sub(1));
         }
     }

@@ -7,7 +7,7 @@ use crate::jobs::{gone, label, row};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{is_present, list, text};
-use crate::{atomic, children, logs, owners, queues, state};
+use crate::{atomic, children, flavor, logs, owners, queues, state};
 use onceover_backend::{Content, Error, JobDetail, JobField};
 use redis::{Pipeline, Value};
 
@@ -113,7 +113,7 @@ pub async fn read(
     let (children, has_more_children) = children::read(conn, keyspace, id).await?;
     let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
     Ok(Some(JobDetail {
-        job: row(keyspace, id, state, status.runs_at, &mut record),
+        job: flavor::of(conn, keyspace).await?.complete_job(row(keyspace, id, state, status.runs_at, &mut record)),
         options: record.take("opts").unwrap_or_default(),
         result: record.take("returnvalue"),
         progress: record.take("progress"),

@@ -6,8 +6,8 @@ use crate::error;
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
 use crate::value::{list, text};
-use onceover_backend::Error;
 use onceover_backend::budget::batches;
+use onceover_backend::{Error, ErrorKind, Job, JobState};
 use redis::{Pipeline, Value};
 use std::time::Instant;
 
@@ -21,6 +21,14 @@ pub enum Flavor {
     BullMq,
     /// Bull 3 or 4.
     Bull,
+}
+
+impl Flavor {
+    /// Corrects a row that was read from a job's hash. Bull counts only the attempts that failed.
+    pub fn complete_job(self, job: Job) -> Job {
+        let uncounted = u64::from(self == Flavor::Bull && job.state == JobState::Completed);
+        Job { attempts: job.attempts.map(|attempts| attempts.saturating_add(uncounted)), ..job }
+    }
 }
 
 /// Returns the base of a Redis key that can mark a queue: BullMQ's `meta` hash, or the `id` counter, which is the only
@@ -53,6 +61,24 @@ pub async fn queues(conn: &Connection, bases: &[&str]) -> Result<Vec<Keyspace>, 
 pub fn keyspace(conn: &Connection, base: &str) -> Keyspace {
     let keyspace = Keyspace::new(base);
     conn.cache().names_with_colon.get(&keyspace).cloned().unwrap_or(keyspace)
+}
+
+/// Detects the flavor for an add, which can create the queue. Fails if the queue's counter exists but its library is unknown.
+pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
+    if let Some(flavor) = detect(conn, &[keyspace.base()]).await?.pop().flatten() {
+        return Ok(flavor);
+    }
+    if bull::has_workers(conn, keyspace).await? {
+        return Ok(Flavor::Bull);
+    }
+    if conn.check(conn.command(&["EXISTS", &keyspace.key("id")]).await?)? == Value::Int(0) {
+        return Ok(Flavor::BullMq);
+    }
+    let message = format!(
+        "`{}` exists, but nothing shows whether it belongs to Bull, BullMQ or another application. Add a job from your program first.",
+        keyspace.key("id")
+    );
+    Err(Error::new(ErrorKind::InvalidInput, message))
 }
 
 /// Returns the flavor of each base, or `None` if it is not a queue.

@@ -1,10 +1,12 @@
 //! Lists and searches jobs.
 
+use crate::bull;
 use crate::connection::Connection;
 use crate::counts::is_marker;
 use crate::detail::{self, Scope};
 use crate::discovery::Discovery;
 use crate::fields::{self, Record, Selection};
+use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::owners::{BATCH_SIZE, job_version};
 use crate::state;
@@ -99,7 +101,10 @@ impl Jobs {
     async fn by_id(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Job>, Error> {
         let id = self.query.words.trim();
         let is_plain = !id.is_empty() && !id.contains(char::is_whitespace) && !id.contains(':');
-        let is_id = is_plain || id.starts_with("repeat:");
+        // Bull allows any ID, but some of its other hashes have a colon in their name too.
+        let is_bull_id =
+            id.contains(':') && !bull::is_reserved_id(id) && flavor::of(conn, keyspace).await? == Flavor::Bull;
+        let is_id = is_plain || is_bull_id || id.starts_with("repeat:");
         let found =
             if is_id { detail::read(conn, keyspace, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };
         self.position = Some((0, 0));
@@ -128,7 +133,8 @@ impl Jobs {
         let entries = read_entries(conn, keyspace, name, *order, offset).await?;
         entries.iter().filter_map(|(id, _)| undecodable(id)).for_each(|id| self.undecodable.insert(id));
         let ids = entries.iter().filter_map(|(id, score)| Some((text(id)?, score.clone())));
-        let ids: Vec<_> = ids.filter(|(id, _)| *state != JobState::Waiting || !is_marker(id)).collect();
+        let has_markers = *state == JobState::Waiting && flavor::of(conn, keyspace).await? == Flavor::BullMq;
+        let ids: Vec<_> = ids.filter(|(id, _)| !has_markers || !is_marker(id)).collect();
         let (mut jobs, mut unsearched) = (Vec::new(), 0);
         let skip_data = self.query.skip_data && self.query.words.trim().is_empty();
         let mut rows = read(conn, keyspace, &ids, *state, skip_data).await?;
@@ -218,7 +224,8 @@ async fn read(
         let runs_at = score.as_deref().filter(|_| state == JobState::Delayed).and_then(state::delayed_until);
         row(keyspace, id, state, runs_at, &mut record)
     });
-    Ok(jobs.collect())
+    let flavor = flavor::of(conn, keyspace).await?;
+    Ok(jobs.map(|job| flavor.complete_job(job)).collect())
 }
 
 /// Returns whether a job matches the search text, fetching its large values if that is necessary and safe. `None` means

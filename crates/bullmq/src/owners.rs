@@ -251,7 +251,8 @@ pub fn job_version(added: Option<&str>, finished: Option<&str>) -> String {
 /// Extracts the deduplication options from a job's options.
 fn parse_dedup(options: &str) -> Option<Dedup> {
     let options: serde_json::Value = serde_json::from_str(options).ok()?;
-    let dedup = options.get("de")?;
+    // `debounce` is Bull's name for them.
+    let dedup = options.get("de").or_else(|| options.get("debounce"))?;
     let flag = |name: &str| dedup[name] == true;
     let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
     Some(Dedup { ttl_ms, extend: flag("extend"), replace: flag("replace"), keep_last: flag("keepLastIfActive") })

@@ -129,8 +129,8 @@ pub async fn explain_empty(servers: &Servers, queue: Option<&str>) -> Result<Str
     let address = &conn.address;
     match queues {
         0 => {}
-        1 => return Ok(format!("No keys are held. {address} has 1 BullMQ queue.")),
-        _ => return Ok(format!("No keys are held. {address} has {queues} BullMQ queues.")),
+        1 => return Ok(format!("No keys are held. {address} has 1 queue.")),
+        _ => return Ok(format!("No keys are held. {address} has {queues} queues.")),
     }
     if let Some((conn, base)) = &discovery.likely_queue {
         check_access(conn, base).await?;

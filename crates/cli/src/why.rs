@@ -39,6 +39,9 @@ pub fn lines(why: &Why, adds: Vec<String>) -> Vec<(Style, String)> {
     }
     lines.push((Style::Plain, String::new()));
     match &why.recent_adds {
+        Some(found) if found.is_empty() && why.recent_adds_note.is_some() => {
+            lines.push((Style::Plain, "No add with this key or job ID is known.".to_owned()))
+        }
         Some(found) if found.is_empty() => {
             lines.push((Style::Plain, "No recent add had this key or job ID.".to_owned()))
         }

@@ -18,7 +18,7 @@ pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &NewJob) -> Result
     if job.extend || job.replace {
         return invalid("Bull's debounce option supports neither `extend` nor `replace`.");
     }
-    if job.id.as_deref().is_some_and(is_reserved) {
+    if job.id.as_deref().is_some_and(is_reserved_id) {
         return invalid("The job ID is the name of one of Bull's own Redis keys.");
     }
     let now = crate::now(conn).await?;
@@ -43,7 +43,8 @@ pub async fn replay(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>)
     send(conn, keyspace, &StoredJob { options: &options, ..*job }, now).await
 }
 
-fn is_reserved(id: &str) -> bool {
+/// Returns whether a job with this ID would be stored under one of Bull's own Redis keys.
+pub fn is_reserved_id(id: &str) -> bool {
     let is_queue_key = |name| RESERVED_IDS.split(' ').any(|reserved| reserved == name);
     let is_below_queue_key = ["de:", "limiter:", "metrics:"].iter().any(|start| id.starts_with(start));
     is_queue_key(id) || is_below_queue_key || id.ends_with(":lock") || id.ends_with(":logs")

@@ -4,11 +4,12 @@ use super::memory::known_queues;
 use super::subscription::{Message, Subscription};
 use crate::BullMq;
 use crate::connection::{Connection, locked};
+use crate::duplicates::is_scheduled;
 use crate::fields::{self, Selection};
 use crate::keyspace::Keyspace;
 use crate::value::text;
 use onceover_backend::{
-    Add, AddsMode, Backend, Decision, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages,
+    Add, AddsMode, Backend, Decision, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, Verdict,
     async_trait,
 };
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -74,7 +75,8 @@ impl AddsWithBull {
         }
         let inbox = self.subscription.as_ref().map(Subscription::take).unwrap_or_default();
         self.subscription.take_if(|_| inbox.is_closed);
-        for message in inbox.messages {
+        // Bull adds the next job of a repeatable job again whenever a program starts.
+        for message in inbox.messages.into_iter().filter(|message| !is_scheduled(&message.job)) {
             // Only the detected queue knows whether a colon is part of its name.
             if let Some(keyspace) = self.queues.get(&message.keyspace) {
                 self.messages.entry(keyspace.clone()).or_default().push(message);
@@ -120,6 +122,7 @@ impl AddsWithBull {
             let held_key = key_of(message).cloned();
             let key = held_key.as_ref().filter(|key| key.kind == KeyKind::Key).map(|key| key.key.clone());
             let add = Add::new(keyspace.queue(), at, format!("{at}-{}", self.count), decision);
+            let held_key = held_key.filter(|held| held.kind == KeyKind::Key || held.verdict() == Verdict::Retained);
             self.rows.push(Add { job: Some(message.job.clone()), key, held_key, ..add });
         }
         let mut memory = locked(&self.backend.bull);

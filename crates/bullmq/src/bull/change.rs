@@ -3,6 +3,7 @@
 use super::script;
 use crate::change::{SEARCH_DEPTH, outcome};
 use crate::connection::Connection;
+use crate::duplicates::is_scheduled;
 use crate::keyspace::Keyspace;
 use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState, Outcome, Refusal};
 
@@ -33,5 +34,5 @@ pub fn complete_links(job: &Job, links: JobLinks) -> JobLinks {
 
 /// Bull adds a repeatable job's following run when a worker first takes this one.
 fn is_next_run(job: &Job) -> bool {
-    job.id.starts_with("repeat:") && job.state.is_unfinished() && job.started_at.is_none()
+    is_scheduled(&job.id) && job.state.is_unfinished() && job.started_at.is_none()
 }

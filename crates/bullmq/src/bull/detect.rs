@@ -65,6 +65,12 @@ pub async fn recognize(conn: &Connection, candidates: Vec<Candidate<'_>>) -> Res
     Ok(found)
 }
 
+/// Returns whether a Bull worker is known to wait on a queue. Only Bull's workers subscribe to its `delayed` channel.
+pub async fn has_workers(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    let response = conn.command(&["PUBSUB", "NUMSUB", &keyspace.key("delayed")]).await?;
+    Ok(list(&response).get(1).and_then(number) > Some(0))
+}
+
 /// Returns whether `id` is a counter under Bull's default prefix, which is all that remains of an empty queue.
 async fn is_default_counter(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
     let parts: Vec<&str> = keyspace.base().split(':').collect();

@@ -4,6 +4,7 @@
 use super::memory::known_queues;
 use crate::BullMq;
 use crate::connection::{Connection, locked};
+use crate::duplicates::is_scheduled;
 use crate::fields::{self, Selection};
 use crate::keyspace::Keyspace;
 use crate::value::{list, number, size, text};
@@ -121,7 +122,7 @@ async fn custom_failed_ids(conn: &Connection, keyspace: &Keyspace) -> Result<Vec
         commands.cmd("GET").arg(keyspace.key("id"));
         let [ids, counter] = &conn.query(&commands).await?[..] else { break };
         // A repeatable job has a new ID for each run.
-        for id in list(ids).iter().filter_map(text).filter(|id| !id.starts_with("repeat:")) {
+        for id in list(ids).iter().filter_map(text).filter(|id| !is_scheduled(id)) {
             let is_number = id.parse::<i64>().is_ok_and(|id| Some(id) <= number(counter));
             if is_number { numbers.push(id) } else { custom.push(id) }
         }

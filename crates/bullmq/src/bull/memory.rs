@@ -51,7 +51,8 @@ pub fn known_queues(servers: &Servers, filter: Option<&str>) -> BTreeSet<Keyspac
     for conn in servers.known() {
         let cache = conn.cache();
         let bull_queues = cache.flavors.iter().filter(|(_, flavor)| **flavor == Flavor::Bull);
-        queues.extend(bull_queues.map(|(keyspace, _)| keyspace.clone()));
+        queues
+            .extend(bull_queues.map(|(keyspace, _)| cache.names_with_colon.get(keyspace).unwrap_or(keyspace).clone()));
     }
     queues.retain(|queue| filter.is_none_or(|name| queue.base() == name || queue.queue().name == name));
     queues

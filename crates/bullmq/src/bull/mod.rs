@@ -16,11 +16,11 @@ mod schedules;
 mod script;
 mod subscription;
 
-pub use add::{add, replay};
+pub use add::{add, is_reserved_id, replay};
 pub use adds::AddsWithBull;
 pub use change::{change_job, complete_links};
 pub use control::{clean, set_paused};
-pub use detect::{Candidate, recognize};
+pub use detect::{Candidate, has_workers, recognize};
 pub use job_ids::KeysWithJobIds;
 pub use memory::Memory;
 pub use queues::complete_queues;

@@ -1,0 +1,199 @@
+#!/usr/bin/env python3
+"""Reading the queues of the real Bull 3 and 4: detection, job IDs, duplicates and clusters. tests/conformance has the shared cases."""
+import contextlib
+import json
+import subprocess
+import sys
+import threading
+
+from bull_queues import HOUR, VERSIONS, BullQueue
+from deployments import Cluster
+from servers import Program, Redis, keys, onceoverd, rows
+
+from kit.broker import program as executable
+from kit.checks import Checks, contains, same, until
+from kit.mcp import Mcp
+
+checks = Checks("Bull")
+
+
+def listed_queues(redis):
+    return {row["queue"]: row for row in rows("queues", redis.url)}
+
+
+@checks
+def detection(redis, program):
+    """Bull queues are found beside BullMQ's under any prefix, and other applications' `NAME:id` keys are not queues"""
+    redis("FLUSHALL")
+    BullQueue(redis, program, "bull3", "three").add()
+    BullQueue(redis, program, "bull4", "mail:de", "shop").add_finished("fail")
+    BullQueue(redis, program, "bull4", "paused", "shop").do("pause")
+    BullQueue(redis, program, "bull4", "empty").add_finished("complete", removeOnComplete=True)
+    BullQueue(redis, program, "bull4", "opened").add(debounce={"id": "user:id"})
+    program.ask("open", "bullmq6", "bull", "opened")
+    for queue in ("modern", "trimmed"):
+        program.ask("add", "bullmq5", "bull", queue, key="user:id")
+    redis("DEL", "bull:trimmed:events")
+    for command in (("SET", "app:users:id", 7), ("SET", "app:users:de:hello", "Hallo"), ("HSET", "app:users:7", "name", "Ada"),
+                    ("SET", "bq:bee:id", 1), ("LPUSH", "bq:bee:active", 1), ("SADD", "bq:bee:failed", 1), ("SET", "bull:text:id", "Halo"),
+                    ("HSET", "bull:hash:id", "a", 1), ("SET", "id", 1), ("SET", "users:id", 1)):
+        redis(*command)
+    queues = listed_queues(redis)
+    same(sorted(queues), ["de", "empty", "modern", "opened", "paused", "three", "trimmed"])
+    is_bull = {name: "Bull does not" in onceoverd("adds", redis.url, "--queue", f"{row['prefix']}:{name}")[2] for name, row in queues.items()}
+    same([name for name in sorted(queues) if not is_bull[name]], ["modern", "trimmed"])
+    same(sorted((key["queue"], key["key"], key["verdict"]) for key in keys(redis.url)),
+         [(queue, "user:id", "rightful") for queue in ("modern", "opened", "trimmed")])
+
+
+@checks
+def jobs_and_workers(redis, program):
+    """counts, workers and job details match Bull's, also in a paused queue and with colons in names"""
+    for version in VERSIONS:
+        redis("FLUSHALL")
+        queue = BullQueue(redis, program, version, "email:send")
+        job = queue.add_active(jobId="order:7", attempts=2)
+        queue.do("progress", id=job, value=40)
+        queue.do("log", id=job, line="checking the warehouse")
+        queue.do("fail", id=job)
+        queue.do("complete", id=queue.do("take"))
+        queue.add(priority=2)
+        queue.do("pause")
+        queue.add(jobId="0:not-a-marker")
+        queue.do("work")
+        row = until("the worker is counted", lambda: next((row for row in listed_queues(redis).values() if row["workers"]), None))
+        queue.do("stop")
+        same((row["paused"], row["workers"], row["counts"]["waiting"], row["counts"]["completed"]), (True, 1, 2, 1))
+        (detail,) = rows("jobs", redis.url, "--queue", "email:send", "--id", job)
+        same((detail["state"], detail["attempts"], detail["data"], detail["result"]), ("completed", 2, {"order": 42}, "done"))
+        contains(json.dumps(detail), "checking the warehouse", "no stock", '"progress": 40', '"jobId": "order:7"')
+        same([found["id"] for found in queue.rows("jobs", "--find", job)], [job])
+        same(queue.rows("jobs", "--state", "waiting")[1]["id"], "0:not-a-marker")
+
+
+@checks
+def stuck_keys_and_ids(redis, program):
+    """keys that `empty` leaves behind and the IDs of failed jobs are stuck, and after the fix an add creates a job"""
+    redis("FLUSHALL")
+    queue = BullQueue(redis, program, "bull4", "mail")
+    for job_id in ("account-8", 2):
+        queue.add_finished("fail", jobId=job_id)
+    queue.add_finished("fail")
+    queue.add_finished("complete", jobId="done-once", debounce={"id": "timed", "ttl": HOUR})
+    queue.add(debounce={"id": "waited"})
+    queue.add(debounce={"id": "delayed"}, delay=HOUR)
+    queue.do("empty")
+    # Opening the queue with a BullMQ that frees such keys by itself does not make Bull do so.
+    program.ask("open", "bullmq6", "bull", "mail")
+    expected = {"account-8": ("job-id", "failed", True), "2": ("job-id", "failed", True), "timed": ("key", "completed", False),
+                "waited": ("key", "gone", True), "delayed": ("key", "in-no-list", True)}
+    for found in (keys(redis.url), queue.rows("keys")):
+        same({key["key"]: (key["kind"], key["ownerState"], key["stuck"]) for key in found}, expected)
+    with Mcp("mcp", redis.url, env={}) as mcp:
+        contains(mcp.call("list_keys", queue="mail")[1], "account-8", "waited", "stuck")
+    for key in ("waited", "delayed"):
+        same(queue.do("add", key=key)["created"], False)
+        queue.rows("release", key, "--yes")
+        same(queue.do("add", key=key)["created"], True)
+    queue.rows("remove", "account-8", "--yes")
+    same(queue.do("state", id=queue.add(jobId="account-8")), "waiting")
+
+
+@checks
+def many_failed_jobs(redis, program):
+    """a custom ID is found among thousands of failed jobs without reading them, and a list that reaches its limit says so"""
+    redis("FLUSHALL")
+    queue = BullQueue(redis, program, "bull3", "many", "shop")
+    queue.add_finished("fail", jobId="account-8")
+    clone = """local job = redis.call('DUMP', KEYS[1] .. ARGV[1])
+               for n = 1, ARGV[3] do
+                 redis.call('RESTORE', KEYS[1] .. ARGV[2] .. redis.call('INCR', KEYS[1] .. 'id'), 0, job)
+                 redis.call('ZADD', KEYS[1] .. 'failed', 2e12 + n, ARGV[2] .. redis.call('GET', KEYS[1] .. 'id'))
+               end"""
+    plain = queue.add_finished("fail")
+    redis("EVAL", clone, 1, f"{queue.base}:", plain, "", 3_000)
+    redis("CONFIG", "RESETSTAT")
+    same([key["key"] for key in keys(redis.url, "--queue", "many")], ["account-8"])
+    reads = int(redis("INFO", "commandstats").split("cmdstat_hmget:calls=")[1].split(",")[0])
+    assert reads < 1_500, reads
+    redis("EVAL", clone, 1, f"{queue.base}:", plain, "custom-", 1_000)
+    code, out, err = onceoverd("keys", redis.url, "--json")
+    same((code, len(out.splitlines())), (1, 1_000))
+    contains(err, "incomplete", "newest 1000")
+
+
+@checks
+def past_adds(redis, program):
+    """past adds of Bull queues are reported once as unknown, and those of a BullMQ queue beside them are listed"""
+    redis("FLUSHALL")
+    for version in VERSIONS:
+        for _ in range(2):
+            BullQueue(redis, program, version, version).add(jobId="same")
+    job = program.ask("send", "bullmq6", "bull", "modern")
+    code, out, err = onceoverd("adds", redis.url, "--json")
+    same((code, [json.loads(line)["job"] for line in out.splitlines()], err.count("Bull does not record adds")), (1, [job], 1))
+    same(onceoverd("adds", redis.url, "--queue", "modern")[0], 0)
+    code, out, err = onceoverd("adds", redis.url, "--queue", "bull3")
+    assert code == 1 and "No adds found" not in out + err and "Bull does not record adds" in err, err
+    with Mcp("mcp", redis.url, env={}) as mcp:
+        contains(mcp.call("list_adds", queue="bull4")[1], "Bull does not record adds")
+
+
+@checks
+def live_duplicates(redis, program):
+    """duplicates are followed with their key or job ID, also after the subscription is cut, but not those of another database"""
+    redis("FLUSHALL")
+    queue = BullQueue(redis, program, "bull4", "live")
+    queue.add_finished("complete", jobId="done-once")
+    owner, adds = queue.add(debounce={"id": "order"}), []
+    redis("SELECT", 1)
+    redis("SET", "bull:live:id", 1)
+    redis("SELECT", 0)
+    command = [executable(), "adds", redis.url, "--follow", "--json"]
+    with subprocess.Popen(command, env={}, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as follower:
+        reader = threading.Thread(target=lambda: adds.extend(map(json.loads, follower.stdout)))
+        reader.start()
+        try:
+            for count in (2, 4):
+                until("Onceover subscribes", lambda: "psub=2" in redis("CLIENT", "LIST"))
+                redis("PUBLISH", "bull:live:duplicated@token", "only-in-database-1")
+                queue.add(debounce={"id": "order"})
+                queue.add()
+                queue.add(jobId="done-once")
+                until("the duplicates are printed", lambda count=count: len(adds) >= count)
+                redis("CLIENT", "KILL", "TYPE", "pubsub")
+        finally:
+            follower.terminate()
+            reader.join()
+    same([(add["decision"], add["job"], add["key"]) for add in adds], [("existing.key", owner, "order"), ("existing.job_id", "done-once", None)] * 2)
+
+
+@checks
+def cluster(_redis, _program):
+    """a queue with a hash tag is read and changed through another node of a cluster"""
+    with contextlib.ExitStack() as stack:
+        nodes = Cluster(stack, shards=2).nodes
+        home = 2 * nodes[0]("CLUSTER", "KEYSLOT", "{bull}") // 16384
+        program, seed = Program(nodes[home]), nodes[1 - home]
+        stack.callback(program.end)
+        seed("SET", next(f"app:{n}:id" for n in range(99) if 2 * seed("CLUSTER", "KEYSLOT", f"app:{n}:id") // 16384 != home), 1)
+        queue = BullQueue(seed, program, "bull4", "mail", "{bull}")
+        queue.add_finished("fail", jobId="account-8")
+        delayed = queue.add(delay=HOUR, priority=1, debounce={"id": "order"})
+        same({key["key"]: key["stuck"] for key in keys(seed.url)}, {"account-8": True, "order": False})
+        for command in (("release", "order"), ("pause",), ("retry", "account-8"), ("promote", delayed), ("resume",)):
+            queue.rows(*command, "--yes")
+        same(queue.work_until(["account-8", delayed]), [delayed, "account-8"])
+
+
+def main():
+    with Redis() as redis:
+        program = Program(redis)
+        try:
+            return checks.run(redis, program)
+        finally:
+            program.end()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
