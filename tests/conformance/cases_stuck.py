@@ -22,6 +22,18 @@ def assert_stuck(t, expected):
     t.wait("the UI agrees", lambda: shown() == (expected, len(expected), len(expected), [t.queue] if expected else []))
 
 
+def await_live_adds(t):
+    """Waits until the connection follows the queue's adds, which can start after the key scan has ended."""
+    jobs = []
+
+    def is_followed():
+        jobs.append(t.id(t.server.add(t.queue, delay=HOUR)))
+        t.rpc("look")
+        return any(row["jobId"] in jobs[-2:] for row in t.rows("adds"))
+
+    t.wait("adds are reported", is_followed)
+
+
 @case
 def retained_job_ids(t):
     """a job ID is listed if a retained job makes the server ignore adds with it, and is stuck unless that job completed"""
@@ -30,6 +42,8 @@ def retained_job_ids(t):
         t.server.add_in_state(t.queue, state, jobId=f"{t.queue}-{state}")
     t.server.add_in_state(t.queue, "failed")
     t.connect()
+    if "liveAdds" not in t.server.lacks:
+        await_live_adds(t)
     for state in states * 3:
         t.server.add(t.queue, jobId=f"{t.queue}-{state}")
     if t.server.state(t.queue, f"{t.queue}-failed") != "failed":
@@ -130,6 +144,7 @@ def key_of_replaced_job(t):
     t.server.add(t.queue, key="first")
     t.connect()
     t.require("liveAdds", lambda: t.cli("adds", "--follow", code=1))
+    await_live_adds(t)
     jobs = {t.id(t.server.add(t.queue, key="search", delay=HOUR, ttl=HOUR, replace=True)) for _ in range(2)}
     rows = t.wait("both adds are listed", lambda: len(found := [row for row in t.rows("adds") if row["jobId"] in jobs]) == 2 and found)
     assert {row["idKind"] for row in rows} <= {"key", "unknown"}, rows
