@@ -49,6 +49,8 @@ const ACTIONS = {
     const state = await (await queue.getJob(id))?.getState();
     return { paused: 'waiting', stuck: 'unknown' }[state] ?? state;
   },
+  /** Deletes a job's hash, as an eviction does. */
+  lose: async (queue, { id }) => void (await queue.client.del(queue.toKey(id))),
   pause: queue => queue.pause(),
   resume: queue => queue.resume(),
   clean: (queue, { grace = 0, state }) => queue.clean(grace, state),

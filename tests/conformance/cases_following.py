@@ -29,6 +29,7 @@ def following(t, queue):
 @case
 def new_queue(t):
     """a queue that is created after connecting appears in Queues, Adds, Keys and `adds --follow`, with its first add"""
+    t.require_of_server("liveAdds")
     older = f"{t.queue}-older"
     t.server.add(older)
     t.connect()
@@ -44,6 +45,7 @@ def new_queue(t):
 @case
 def limits_that_hold_jobs_back(t):
     """a queue's limits are shown, and the one that keeps its jobs waiting is named in the queue, the job and MCP"""
+    t.require_of_server("limits")
     t.server.set_limits(t.queue, concurrency=1, rate=5, duration=HOUR)
     t.server.add_in_state(t.queue, "active")
     job = t.server.add(t.queue)
@@ -61,6 +63,7 @@ def limits_that_hold_jobs_back(t):
 @case
 def adds_are_listed_or_reported_as_missed(t):
     """adds without a key are never reported as deduplicated, even if the server discards its record of them"""
+    t.require_of_server("liveAdds")
     t.server.add(t.queue)
     t.connect()
     t.wait("adds are reported", lambda: t.server.add(t.queue) and t.rows("adds"))
@@ -81,9 +84,9 @@ def rows_match_counts(t):
     lost = [job for job in jobs[:3] if t.server.lose_job(t.queue, job)]
     t.connect(allow_changes=True)
     t.queue_row()
-    page = t.rpc("jobs", queue=t.queue, limit=50)
-    same((len(page["rows"]), page["total"]), (4, 4))
-    same({row["id"] for row in page["rows"] if row["state"] == "gone"}, {t.id(job) for job in lost})
+    rows = t.rows("jobs")
+    same((len(rows), t.rpc("jobs", queue=t.queue, limit=0)["total"]), (4, 4))
+    same({row["id"] for row in rows if row["state"] == "gone"}, {t.id(job) for job in lost})
     t.change("removeJob", id=t.id(jobs[1]))
     t.cli("remove", jobs[2], "--yes")
     t.cli("remove", jobs[0], "--yes")

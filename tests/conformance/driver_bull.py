@@ -12,6 +12,7 @@ class Bull(BullMq):
         "pastAdds": "Bull does not record adds.",
         "liveAdds": "Bull announces only duplicates.",
         "retryCompleted": "Bull retries only failed jobs.",
+        "limits": "Bull has no global limits.",
         "newQueues": "An add creates a new queue for BullMQ.",
         "liveCapture": "Live capture reads only BullMQ's adds.",
     })
