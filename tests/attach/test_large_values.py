@@ -215,6 +215,7 @@ def follow(redis, broker):
                 redis("MULTI")
                 for value in ["1"] * 30 + ["x" * MB] * 5:
                     redis("XADD", "bull:live:events", "*", "event", "progress", "jobId", "other", "data", value)
+                redis("INCR", "bull:live:id")
                 redis("XADD", "bull:live:events", "*", "event", "added", "jobId", "last", "name", "after")
                 redis("EXEC")
                 same(json.loads(process.stdout.readline())["name"], "after")
