@@ -51,7 +51,7 @@ def jobs_and_workers(redis, program):
     """counts, workers and job details match Bull's, also in a paused queue and with colons in names"""
     for version in VERSIONS:
         redis("FLUSHALL")
-        queue = BullQueue(redis, program, version, "email:send")
+        queue = BullQueue(redis, program, version, f"email:{version}")
         job = queue.add_active(jobId="order:7", attempts=2)
         queue.do("progress", id=job, value=40)
         queue.do("log", id=job, line="checking the warehouse")
@@ -64,7 +64,7 @@ def jobs_and_workers(redis, program):
         row = until("the worker is counted", lambda: next((row for row in listed_queues(redis).values() if row["workers"]), None))
         queue.do("stop")
         same((row["paused"], row["workers"], row["counts"]["waiting"], row["counts"]["completed"]), (True, 1, 2, 1))
-        (detail,) = rows("jobs", redis.url, "--queue", "email:send", "--id", job)
+        (detail,) = rows("jobs", redis.url, "--queue", queue.name, "--id", job)
         same((detail["state"], detail["attempts"], detail["data"], detail["result"]), ("completed", 2, {"order": 42}, "done"))
         contains(json.dumps(detail), "checking the warehouse", "no stock", '"progress": 40', '"jobId": "order:7"')
         same([found["id"] for found in queue.rows("jobs", "--find", job)], [job])
