@@ -161,7 +161,7 @@ impl World {
         self.engine.check(self.now);
         let ctx = EncodeCtx { protocol2: self.protocol2 };
         let mut out = BytesMut::new();
-        let is_sent = |output: &&Output| !matches!(output, Output::RulesChanged);
+        let is_sent = |output: &&Output| !matches!(output, Output::RuleChanged(_));
         let sent = effects.outputs.iter().filter(is_sent).count();
         for output in effects.outputs {
             match output {
@@ -170,7 +170,7 @@ impl World {
                     self.learn(reply);
                 }
                 Output::Event(event) => encode_event(&mut out, &event),
-                Output::RulesChanged => {}
+                Output::RuleChanged(_) => {}
             }
         }
         assert_eq!(well_formed(&out), sent, "every answer and every event is one frame");

@@ -100,5 +100,6 @@ def other_application(_, __, folder):
 
 
 if __name__ == "__main__":
-    with Broker(args=["--behind-proxy"], env={"AUTH_TOKENS": TOKEN}) as running, tempfile.TemporaryDirectory() as name, nginx(running, Path(name)) as at:
+    broker = Broker(args=["--behind-proxy"], env={"AUTH_TOKENS": TOKEN})
+    with broker as running, tempfile.TemporaryDirectory() as name, nginx(running, Path(name)) as at:
         sys.exit(running.judge(checks.run(running, at, Path(name))))

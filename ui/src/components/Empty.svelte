@@ -21,8 +21,8 @@
 
 {#if filtered && hidden > 0}
   <p>
-    No {what} match{incomplete ? ' in the part that was read' : ''}. {count(hidden)}
-    {hidden === 1 ? 'is' : 'are'} hidden by the filter.
+    No {what} match{incomplete ? ' in the part that was read' : ''}.
+    {`${count(hidden)} ${hidden === 1 ? 'is' : 'are'}`} hidden by the filter.
   </p>
   <p class="next">
     <button class="btn" type="button" data-testid="filter.clear" onclick={onclear}>Clear filter</button>

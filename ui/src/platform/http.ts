@@ -9,14 +9,14 @@ import { HostError, type Host, type Link } from './types';
 const RETRY_MS = [500, 1000, 2000, 3000, 5000];
 
 /** The path under which a proxy serves the page; empty at the site's root. Every request stays below it. */
-const BASE = location.pathname.replace(/\/[^/]*$/, '');
+const base = (): string => location.pathname.replace(/\/[^/]*$/, '');
 
-const SESSION = `onceover.session${BASE}`;
-const session = () => localStorage.getItem(SESSION) ?? '';
+const sessionKey = (): string => `onceover.session${base()}`;
+const session = () => localStorage.getItem(sessionKey()) ?? '';
 
 const WINDOW = 'onceover.window';
 /** Identifies this tab to the broker, which keeps passwords and write permission for each tab separately. */
-const windowId = claimWindowId();
+let windowId = '';
 
 /** Keeps the ID across a reload. It is not in `sessionStorage` while the page is open, because a duplicated tab copies that. */
 function claimWindowId(): string {
@@ -28,6 +28,7 @@ function claimWindowId(): string {
 }
 
 export function httpHost(): Host {
+  windowId ||= claimWindowId();
   const ready = openSession();
   // The printed link pasted into a page that is open already only changes the fragment.
   addEventListener('hashchange', () => {
@@ -76,13 +77,13 @@ async function openSession(): Promise<void> {
   const response = await post('/session', { token: decodeURIComponent(token) }).catch(() => null);
   if (!response?.ok) return;
   const given = (await response.json()) as { session: string };
-  localStorage.setItem(SESSION, given.session);
+  localStorage.setItem(sessionKey(), given.session);
 }
 
 /** With `keepalive`, the request is also sent while the tab is closing. */
 async function post(path: string, body: unknown, keepalive = false): Promise<Response> {
   try {
-    return await fetch(BASE + path, {
+    return await fetch(base() + path, {
       method: 'POST',
       credentials: 'omit',
       cache: 'no-store',
@@ -136,7 +137,7 @@ class Feed {
   private async read(): Promise<number> {
     const headers = { authorization: `Bearer ${session()}` };
     const { signal } = this.ending;
-    const response = await fetch(`${BASE}/changes`, { credentials: 'omit', cache: 'no-store', headers, signal });
+    const response = await fetch(`${base()}/changes`, { credentials: 'omit', cache: 'no-store', headers, signal });
     if (!response.ok || !response.body) return response.status;
     this.since = 0;
     this.attempts = 0;

@@ -163,7 +163,12 @@ impl Stage {
             tree_steps::options_of(self, spec, &mut options);
             (options != RareOptions::default()).then(|| Box::new(options))
         };
-        let backoff = Backoff { delay: Millis(if step.slow { 100_000 } else { 0 }), fixed: true, as_object: false };
+        let backoff = Backoff {
+            delay: Millis(if step.slow { 100_000 } else { 0 }),
+            fixed: true,
+            as_object: false,
+            max_delay: None,
+        };
         let new = JobSpec {
             queue: queue_text(step.queue),
             name: Arc::from(step.label.to_string()),

@@ -183,6 +183,7 @@ impl Call {
         let renames = |add: Map<'_>| add.get(name).is_some() && add.get(field).is_none();
         let is_renamed = |add: Raw<'_>| matches!(add.value(), Value::Map(add) if renames(add));
         let Some(jobs) = body.jobs().filter(|jobs| jobs.iter().any(is_renamed)) else { return self };
+        self.fields.retain(|(key, _)| key != "jobs");
         self.with("jobs", |out| {
             write::array(out, jobs.len());
             for add in jobs.iter() {
