@@ -89,8 +89,11 @@ fn look_into(payload: &[u8]) {
 /// # Panics
 /// When it takes more.
 pub fn decode(payload: &[u8]) -> Decoded {
-    let (decoded, peak) = peak_bytes(|| onceover_wire::decode(payload));
+    let measure = || peak_bytes(|| onceover_wire::decode(payload));
     let most = payload.len() * DECODE_BYTES_PER_BYTE_MAX + DECODE_BYTES_MIN;
+    // The tables of command fields are built once, on first use. Only what a second run allocates is due to the request.
+    let first = measure();
+    let (decoded, peak) = if first.1 > most { measure() } else { first };
     assert!(peak <= most, "decoding {} bytes took {peak}", payload.len());
     decoded
 }

@@ -93,7 +93,7 @@ def idempotency_key(broker):
     first = send("a", data=1)[1]["id"]
     same([send(*request, data=2)[1]["id"] for request in (("a",), ('"a"',), ("a", "ingest"))], [first] * 3)
     same(key("a")["ttl"], DAY_MS)
-    send("b", data=1, deduplication={"ttl": 600_000})
+    same(send("b", data=1, deduplication={"ttl": 600_000})[1].get("ignored"), None)
     send("c", data=1, deduplication={"id": "own"})
     same((key("b")["ttl"], key("c")["ok"], key("own")["ttl"]), (600_000, False, None))
     replaced = [send("d", data=n, dedup={"replace": True})[1]["decision"]["code"] for n in (1, 2)]

@@ -2,7 +2,7 @@
 
 use crate::choice::parse_state;
 use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions};
-use crate::server::ServerArgs;
+use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
 use onceover_backend::{JobChange, JobState, JobsQuery, NewJob};
@@ -131,7 +131,7 @@ pub(crate) enum ClientCommand {
     #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]
     Keys {
         /// List only this queue's keys. For a custom BullMQ prefix, use PREFIX:QUEUE
-        #[arg(long)]
+        #[arg(long, value_parser = parse_queue)]
         queue: Option<String>,
         /// List only stuck keys and job IDs, which block new jobs until you intervene
         #[arg(long)]
@@ -152,7 +152,7 @@ pub(crate) enum ClientCommand {
     ))]
     Why {
         /// Name of the queue. For a custom BullMQ prefix, use PREFIX:QUEUE
-        #[arg(long)]
+        #[arg(long, value_parser = parse_queue)]
         queue: String,
         #[command(flatten)]
         server: ServerArgs,
@@ -163,7 +163,7 @@ pub(crate) enum ClientCommand {
     #[command(after_help = footer(&["adds --queue emails", "adds redis://localhost:6379 --follow"], None))]
     Adds {
         /// List only this queue's adds. For a custom BullMQ prefix, use PREFIX:QUEUE
-        #[arg(long)]
+        #[arg(long, value_parser = parse_queue)]
         queue: Option<String>,
         /// Print new adds as they arrive, until interrupted
         #[arg(long)]
@@ -287,7 +287,7 @@ pub(crate) enum ClientCommand {
 #[derive(Args)]
 pub(crate) struct JobsArgs {
     /// List only this queue's jobs. For a custom BullMQ prefix, use PREFIX:QUEUE
-    #[arg(long)]
+    #[arg(long, value_parser = parse_queue)]
     queue: Option<String>,
     /// List only jobs in this state: waiting, prioritized, delayed, active,
     /// waiting-children, failed or completed. Can be repeated
@@ -310,7 +310,7 @@ pub(crate) struct JobsArgs {
 #[derive(Args)]
 pub(crate) struct ChangeArgs {
     /// Name of the queue. For a custom BullMQ prefix, use PREFIX:QUEUE
-    #[arg(long)]
+    #[arg(long, value_parser = parse_queue)]
     queue: String,
     /// Do not prompt for confirmation
     #[arg(long)]

@@ -7,6 +7,24 @@ use onceover_broker::common::config::{PORT_DEFAULT, parse_host, parse_port};
 use onceover_connect::{AddressError, ServerUrl, TlsOptions, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+/// Returns whether a word is a server address that contains a password or token.
+fn has_secret(word: &str) -> bool {
+    match ServerUrl::parse(word) {
+        _ if !word.contains("://") => false,
+        Ok(url) => url.has_secret(),
+        Err(error) => error != AddressError::Scheme && ["@", "pass", "token="].iter().any(|part| word.contains(part)),
+    }
+}
+
+/// Parses `--queue`. Without its value, the flag takes the address that follows it, and a later error would repeat the password.
+pub(crate) fn parse_queue(text: &str) -> Result<String, &'static str> {
+    if has_secret(text) {
+        Err("--queue takes the name of a queue, but an address was given.")
+    } else {
+        Ok(text.to_owned())
+    }
+}
+
 /// The arguments that every client command has.
 #[derive(Args)]
 pub(crate) struct ServerArgs {
@@ -29,13 +47,6 @@ impl ServerArgs {
     /// Returns the operand of `[ADDRESS] OPERAND`. A single positional argument is the operand, unless it is a URL with a password,
     /// because messages repeat keys, IDs and queue names.
     pub fn take_operand(&mut self, second: Option<String>) -> Option<String> {
-        let has_secret = |word: &str| match ServerUrl::parse(word) {
-            _ if !word.contains("://") => false,
-            Ok(url) => url.has_secret(),
-            Err(error) => {
-                error != AddressError::Scheme && ["@", "pass", "token="].iter().any(|part| word.contains(part))
-            }
-        };
         second.or_else(|| self.address.take_if(|word| !has_secret(word)))
     }
 

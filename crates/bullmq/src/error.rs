@@ -31,7 +31,12 @@ pub fn from_redis(error: &RedisError, address: &Address) -> Error {
         return unreachable(format!("The connection to {address} timed out."));
     }
     if matches!(error.kind(), RedisKind::Parse | RedisKind::UnexpectedReturnType) {
-        return Error::new(ErrorKind::Other, format!("{address} is not a Redis server."));
+        return Error::new(
+            ErrorKind::Other,
+            format!(
+                "{address} is not a Redis server. For a bunqueue or Onceover broker, put bunqueue:// before the address."
+            ),
+        );
     }
     unreachable(format!("The connection to {address} was closed."))
 }

@@ -94,10 +94,10 @@ fn question(plan: &Plan) -> String {
     match (plan.change, plan.allowed.len()) {
         (JobChange::Retry, 1) => "Retry?".to_owned(),
         (JobChange::Promote, 1) => "Promote?".to_owned(),
-        (JobChange::Remove, 1) => "Remove the job and release its key?".to_owned(),
+        (JobChange::Remove, 1) => "Remove the job and release any key that it holds?".to_owned(),
         (JobChange::Retry, count) => format!("Retry {count} jobs?"),
         (JobChange::Promote, count) => format!("Promote {count} jobs?"),
-        (JobChange::Remove, count) => format!("Remove {count} jobs and release their keys?"),
+        (JobChange::Remove, count) => format!("Remove {count} jobs and release any keys that they hold?"),
     }
 }
 

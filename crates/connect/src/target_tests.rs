@@ -47,7 +47,7 @@ fn broker_addresses_carry_their_token() {
 fn links_need_a_token_and_a_complete_certificate() {
     let url = parse(&format!(" https://ada:pw@queue.example:6790/jobs?a=b#token=t0,cert={}\n", "ab".repeat(32)));
     let Ok(Some(onceover_client::Address::Http(link))) = broker_address(&url) else { panic!("{url} is not a link") };
-    assert_eq!((link.endpoint().as_str(), link.token.as_str()), ("https://queue.example:6790", "t0"));
+    assert_eq!((link.endpoint().as_str(), link.token.as_str()), ("https://queue.example:6790/jobs", "t0"));
     assert_eq!(link.host(), "queue.example:6790");
     for (text, expected) in [
         ("https://queue.example:6790", "it has no token"),

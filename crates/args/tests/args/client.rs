@@ -43,6 +43,14 @@ fn the_redis_password_from_the_environment_is_not_printed() {
 }
 
 #[test]
+fn an_address_in_place_of_the_queue_is_rejected_without_its_password() {
+    for command in ["keys", "adds", "jobs", "why key", "release key", "retry 1"] {
+        let error = usage_error(parse(split(&format!("{command} --queue redis://:s3cret@db")), &env(&[])));
+        assert!(error.contains("--queue takes the name of a queue") && !error.contains("s3cret"), "{command}: {error}");
+    }
+}
+
+#[test]
 fn port_and_host_flags_complete_an_address_or_agree_with_it() {
     assert_eq!(server("keys redis.example --port 6380"), "redis.example:6380");
     assert_eq!(server("keys localhost:6380/2 --port 6380 --host 127.0.0.1"), "localhost:6380/2");

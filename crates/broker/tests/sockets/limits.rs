@@ -74,7 +74,7 @@ fn every_kind_of_problem_is_kept_and_only_so_many() {
     let expected = ["not authenticated", "invalid token", "bad frame", "unknown command", "bad field", "HTTP"];
     assert_eq!(labels, expected);
     for entry in &told {
-        let is_unreadable = ["bad frame", "HTTP"].contains(&entry.problem.label);
+        let is_unreadable = entry.problem.label == "bad frame";
         assert_eq!(!entry.problem.bytes.is_empty(), is_unreadable, "bytes may hold secrets: {entry:?}");
         assert!(entry.client.conn.0 == 1 && entry.at >= entry.client.connected_at, "{entry:?}");
     }

@@ -16,6 +16,7 @@ use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Array, Map, Raw, Value};
 use onceover_wire::request::Request;
 use serde_json::Value as Json;
+use std::collections::HashMap;
 
 /// The field that wraps a WebSocket command's `reqId` together with the remarks for its response. The broker echoes `reqId`, so
 /// they reach the right response whatever the order of responses.
@@ -183,7 +184,6 @@ impl Call {
         let renames = |add: Map<'_>| add.get(name).is_some() && add.get(field).is_none();
         let is_renamed = |add: Raw<'_>| matches!(add.value(), Value::Map(add) if renames(add));
         let Some(jobs) = body.jobs().filter(|jobs| jobs.iter().any(is_renamed)) else { return self };
-        self.fields.retain(|(key, _)| key != "jobs");
         self.with("jobs", |out| {
             write::array(out, jobs.len());
             for add in jobs.iter() {
@@ -228,7 +228,12 @@ impl Call {
     pub fn frame(&self) -> BytesMut {
         let mut out = BytesMut::new();
         let mut map = MapWriter::begin(&mut out);
-        self.fields.iter().for_each(|(name, value)| map.raw(name, value));
+        // Only the last value of a field counts. An overridden one must not be reported as ignored.
+        let last: HashMap<&str, usize> =
+            self.fields.iter().enumerate().map(|(at, (name, _))| (name.as_str(), at)).collect();
+        for (_, (name, value)) in self.fields.iter().enumerate().filter(|(at, (name, _))| last[name.as_str()] == *at) {
+            map.raw(name, value);
+        }
         drop(map);
         out
     }

@@ -88,6 +88,8 @@ fn random_add(rng: &mut Rng, data: &[u8]) -> Add {
     let hash = || onceover_wire::canonical::canonical_hash(data).unwrap();
     let dedup_key =
         dedup.as_ref().map(|dedup| if dedup.from_hash { Arc::from(hash()) } else { Arc::from("a key, \"quoted\"") });
+    let series = rare.as_ref().and_then(|rare| rare.repeat.as_ref()?.job_id.as_deref());
+    let dedup_key = dedup_key.or_else(|| series.map(|name| onceover_engine::model::job_spec::series_key(name).into()));
     let custom_id = rng.maybe(|_| JobId::parse("order-1")).filter(|_| !repeats);
     let spec = JobSpec {
         queue: Arc::from("a-queue.1"),
