@@ -254,6 +254,11 @@ class Bunqueue(Protocol):
         self.server = stack.enter_context(Server())
         super().__init__(self.server.wire, self.server.port)
 
+    def take(self, queue):
+        # The driver sends no heartbeats, and bunqueue fails such a job after 30s, however long its lock is.
+        self._call("SetStallConfig", queue=queue, config={"enabled": False})
+        return super().take(queue)
+
 
 class Onceover(Protocol):
     """An Onceover broker, addressed by its TCP port."""

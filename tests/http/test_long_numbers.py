@@ -164,7 +164,7 @@ def terminal_replay(broker):
     rounded = Client(broker).good("POST", "/queues/terminal/jobs", {"name": "n", "data": {"id": ID + 1}})["id"]
     same([replay(exact), replay(rounded), replay(exact, ID + 1)], [exact, rounded, rounded])
     same(replay(rounded, float(ID)) in (exact, rounded), False)
-    contains(replay(exact, 10**30 + 1), "Use a string instead")
+    contains(replay(exact, 10**30 + 1), "Send it as a string instead")
 
 
 def main():

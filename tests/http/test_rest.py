@@ -118,7 +118,7 @@ def described(broker):
     document = Client(broker).ask("GET", "/openapi.json")[1]
     same(document["openapi"], "3.1.0")
     add = document["paths"]["/queues/{queue}/jobs"]["post"]
-    same([one["name"] for one in add["parameters"]], ["queue"])
+    same([one["name"] for one in add["parameters"]], ["queue", "Idempotency-Key"])
     same(add["requestBody"]["content"]["application/json"]["schema"]["$ref"], "#/components/schemas/Add")
     same(document["components"]["schemas"]["Add"]["properties"]["delay"]["type"], "number")
     assert "get" in document["paths"]["/prometheus"]

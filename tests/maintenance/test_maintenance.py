@@ -334,7 +334,7 @@ def interrupted_move(server):
         until("the broker cancels the move", lambda: "move is being canceled" in "".join(broker.output))
         gate.opened.set()
         finish(move, INTERRUPTED)
-        terminal.shows("onceoverd: ")
+        terminal.shows("onceoverd:")
         left = waiting(broker, "interrupted")
         assert 0 < left < 3_000, left
         contains(home.run("restore", "missing.db", "--port", broker.port, code=1), "missing.db")

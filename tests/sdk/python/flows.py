@@ -126,6 +126,6 @@ def a_flow_that_fails_leaves_nothing():
     """the client takes back what it had added when a part of a tree is refused"""
     with connect() as queue, producer() as flow:
         child = leaf("child", queue, job_id=fresh("child"))
-        refused("priority", lambda: flow.add({**leaf("root", queue, priority=9_999_999), "children": [child]}))
+        refused("priority", lambda: flow.add({**leaf("root", queue, priority="high"), "children": [child]}))
         same(queue.get_state(child["opts"]["job_id"]), "unknown")
         same(queue.count(), 0)

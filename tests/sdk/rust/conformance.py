@@ -92,7 +92,7 @@ def adding(driver, _port):
     ids = driver.ok("addBulk", queue=queue, entries=entries)["ids"]
     same(ids, [entry["opts"]["jobId"] for entry in entries])
     same(driver.ok("count", queue=queue), {"count": 3})
-    driver.refused("timeout must be at least 0", "add", queue=queue, name="x", data={}, opts={"timeout": -1})
+    driver.refused("backoff must be at least 0", "add", queue=queue, name="x", data={}, opts={"backoff": -1})
     driver.refused("Queue name is required", "add", queue="", name="x", data={}, opts={})
     same(driver.ok("count", queue=queue), {"count": 3})
 

@@ -94,7 +94,7 @@ pub const KEEP_LOGS: Number = Number::any("keepLogs").or_text();
 pub const SIZE_LIMIT: Number = Number::any("sizeLimit").or_text();
 pub const DEBOUNCE_TTL: Number = Number::any("debounceTtl").or_text();
 pub const GROUP_MAX_SIZE: Number = Number::positive_integer("groupMaxSize").or_text();
-pub const DEDUP_TTL: Number = Number::natural("ttl").or_text().lowered();
+pub const DEDUP_TTL: Number = Number::natural("ttl").lowered();
 
 // The `repeat` option.
 pub const REPEAT_EVERY: Number = Number::duration("every");

@@ -31,7 +31,7 @@ fn option_values_are_stored_as_bunqueue_stores_them() {
             "backoffConfig",
             json!({"type": "exponential", "delay": 5}),
         ),
-        (json!({"uniqueKey": "k", "dedup": {"ttl": "100"}}), "deduplicationTtl", json!(100)),
+        (json!({"uniqueKey": "k", "dedup": {"ttl": 100}}), "deduplicationTtl", json!(100)),
     ] {
         let mut bench = Bench::new();
         let id = bench.push(options.clone());
