@@ -5,6 +5,7 @@
 """
 import json
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -94,8 +95,9 @@ def live(redis, bullmq):
 
 
 def _is_watched(redis):
-    """Following starts at the time that the follower reads from the server."""
-    return "cmdstat_time" in redis("INFO", "commandstats")
+    """The follower reads the counters a few times before its start time, and then with every poll."""
+    calls = re.findall(r"cmdstat_m?get:calls=(\d+)", redis("INFO", "commandstats"))
+    return sum(map(int, calls)) >= 8
 
 
 @checks

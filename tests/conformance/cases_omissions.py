@@ -22,7 +22,8 @@ def misspelled_queue(t):
             contains(text, "Did you mean", "orders")
         same(mcp.call("list_jobs", queue="")[0], False)
         assert "None found" not in mcp.call("list_jobs", queue="unrelated")[1], "an unknown queue looks like an empty one"
-        same(mcp.call("list_jobs", queue=right, state="failed"), (True, "None found."))
+        is_ok, text = mcp.call("list_jobs", queue=right, state="failed")
+        same((is_ok, text.splitlines()[0]), (True, "None found."))
 
 
 @case

@@ -85,7 +85,7 @@ def notification(display, data):
         for _ in range(60):
             app.add("search", "box", delay=3_600_000, dedup={"replace": True})
         until("the call's last argument has come", lambda: "int32 -1" in log.read_text())
-    contains(log.read_text(), 'string "Onceover"', 'string "search has 1 stuck key')
+    contains(log.read_text(), 'string "Onceover"', 'string "New adds keep postponing 1 job in search')
 
 
 def main():
