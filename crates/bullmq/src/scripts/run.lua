@@ -17,7 +17,8 @@ local head = from == 'delayed' and redis.call('LRANGE', list, 0, 0)[1]
 local has_marker = head and string.sub(head, 1, 2) == '0:'
 local is_available = not meta[1] and not (meta[2] and redis.call('LLEN', KEYS[10]) >= tonumber(meta[2]))
 -- BullMQ ignored the priority of a retried job up to 6.3.13.
-if from ~= 'delayed' and (is_v5 or version_number(meta[4]) <= 6003013) then priority = 0 end
+local version = version_number(meta[4])
+if from ~= 'delayed' and (is_v5 or (version >= 6000000 and version <= 6003013)) then priority = 0 end
 -- A parent that has recorded the job's outcome waits for the job again.
 local parent, recorded_in, unrecord = from ~= 'delayed' and job[3], nil, 'HDEL'
 if parent and redis.call('EXISTS', parent) == 1 then
