@@ -152,6 +152,7 @@ fn bad_options_are_named_with_the_known_texts() {
         (json!({"name": 5}), "Job name must be a non-empty string of at most 256 characters"),
         (json!({"name": long}), "Job name must be a non-empty string of at most 256 characters"),
         (json!({"priority": 2_147_483_648_i64}), "priority must be at most 2147483647"),
+        (json!({"maxAttempts": 0}), "maxAttempts must be at least 1"),
         (json!({"delay": true}), "delay must be a number"),
         (json!({"ttl": -1}), "ttl must be at least 0"),
         (json!({"backoff": "x"}), "backoff must be a number"),

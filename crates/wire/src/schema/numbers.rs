@@ -83,7 +83,7 @@ pub const DELAY: Number = Number::duration("delay").raised();
 pub const TIMEOUT: Number = Number::duration("timeout");
 pub const JOB_TTL: Number = Number::duration("ttl");
 pub const MAX_ATTEMPTS: Number =
-    Number { accepts_infinity: true, ..Number::between("maxAttempts", 1, ATTEMPTS_MAX).or_text().raised().lowered() };
+    Number { accepts_infinity: true, ..Number::between("maxAttempts", 1, ATTEMPTS_MAX).or_text().lowered() };
 pub const BACKOFF: Number = Number::duration("backoff");
 pub const BACKOFF_DELAY: Number = Number::duration("delay");
 pub const BACKOFF_MAX_DELAY: Number = Number::duration("maxDelay");

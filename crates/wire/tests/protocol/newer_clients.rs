@@ -10,7 +10,6 @@ use serde_json::{Value as Json, json};
 fn option_values_are_stored_as_bunqueue_stores_them() {
     let year = 365 * 86_400_000_i64;
     for (options, field, stored) in [
-        (json!({"maxAttempts": 0}), "maxAttempts", json!(1)),
         (json!({"maxAttempts": 2.5}), "maxAttempts", json!(3)),
         (json!({"maxAttempts": 5_000}), "maxAttempts", json!(5_000)),
         (json!({"maxAttempts": 1e300}), "maxAttempts", json!(i32::MAX)),
