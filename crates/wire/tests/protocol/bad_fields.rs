@@ -40,6 +40,8 @@ pub enum Must {
     Loose(&'static str),
     /// The same, from 0.
     Duration(&'static str),
+    /// A number from 0 that must not be written as text.
+    Strict(&'static str),
     /// A boolean job option, which may also be 0 or 1.
     Switch(&'static str),
     /// A map.
@@ -60,7 +62,7 @@ const DEDUP: &[Must] = &[
     MaybeId("key"),
     MaybeId("id"),
     Switch("hash"),
-    Duration("ttl"),
+    Strict("ttl"),
     Switch("extend"),
     Switch("replace"),
     Switch("keepLastIfActive"),
@@ -401,6 +403,7 @@ fn wrong(must: Must) -> Vec<(&'static str, Json, String)> {
         Flag(name) => of_types(name, &[json!(1), json!("true"), json!([]), json!({})], "a boolean"),
         Loose(name) => of_types(name, &[json!("5s"), json!(""), json!(true), json!([])], "a number"),
         Duration(name) => [wrong(Loose(name)), of_types(name, &[json!(-1), json!("-1")], "at least 0")].concat(),
+        Strict(name) => [number(name), of_types(name, &[json!(-1)], "at least 0")].concat(),
         Switch(name) => of_types(name, &[json!(2), json!("true"), json!([]), json!({})], "a boolean"),
         Members(name, members) => members
             .iter()
