@@ -26,6 +26,16 @@ def following(t, queue):
             reader.join()
 
 
+def finish_first_scan(t, adds):
+    """The first scan follows each queue from the moment it finds it, so only later scans report a new queue's first add."""
+    for attempt in range(5):
+        probe = f"{t.queue}-probe{attempt}"
+        first = t.server.add(probe)
+        t.wait("the probe is followed", lambda probe=probe: any(add["queue"] == probe for add in adds) or not t.server.add(probe))
+        if any((add["queue"], add["job"]) == (probe, first) for add in adds):
+            return
+
+
 @case
 def new_queue(t):
     """a queue that is created after connecting appears in Queues, Adds, Keys and `adds --follow`, with its first add"""
@@ -34,6 +44,7 @@ def new_queue(t):
     t.server.add(older)
     t.connect()
     with following(t, older) as adds:
+        finish_first_scan(t, adds)
         job = t.server.add(t.queue, key="order")
         same(t.queue_row()["waiting"], 1)
         same([(row["jobId"], row["decision"]) for row in t.wait("the add is listed", lambda: t.rows("adds"))], [(t.id(job), "created")])
