@@ -110,7 +110,7 @@
     if (!view?.asked) return;
     const isWebUi = !theHost().shell;
     if (isWebUi) places.home = view.asked;
-    // The web UI is told its server on every load, but a reload must stay where it is.
+    // The web UI receives its startup server on every load, but a reload must keep the current view.
     if (!isWebUi || !hasRoute || route.place.at === view.asked) await visit(view.asked);
   }
 

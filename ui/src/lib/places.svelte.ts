@@ -1,4 +1,4 @@
-// Places elsewhere that were looked at from this window: what they are called and whether they are production.
+// The remote connections that this window has opened, with their names and whether they are production.
 // Addresses are kept without passwords; these never leave the program's memory.
 import type { ParsedAddress } from '../bindings/ParsedAddress';
 import { HostError, theHost, visitLink } from '../platform';

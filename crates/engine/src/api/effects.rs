@@ -19,7 +19,7 @@ pub enum Output {
     Reply { to: Origin, reply: Reply },
     /// To every subscriber of its queue.
     Event(Event),
-    /// To whoever gives keys to adds: this queue's rule has changed or is gone.
+    /// This queue's deduplication rule was changed or removed.
     RuleChanged(Arc<str>),
 }
 
