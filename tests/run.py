@@ -130,6 +130,7 @@ STAGES = [
     ], ("build",)),
     Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
           [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
+    Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", [python("tests/rule_sets/test_differential.py")], ("build",)),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
         python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
         python("tests/attach/test_import_values.py"), python("tests/attach/test_import_flows.py"), python("tests/attach/test_import_repeat.py"),

@@ -5,7 +5,7 @@ use crate::pages::Failing;
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Content, Error,
     ErrorKind, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob,
-    Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, async_trait,
+    Omission, Outcome, Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, async_trait,
 };
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -136,6 +136,10 @@ impl Guarded {
 impl Backend for Guarded {
     fn title(&self) -> &str {
         self.backend.title()
+    }
+
+    fn system(&self) -> System {
+        self.backend.system()
     }
 
     fn warnings(&self) -> Vec<String> {

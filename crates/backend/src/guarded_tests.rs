@@ -40,6 +40,10 @@ impl Backend for Careless {
         "Careless"
     }
 
+    fn system(&self) -> System {
+        System::Onceover
+    }
+
     fn capabilities(&self) -> Capabilities {
         Capabilities::all().without(Capability::Release, "No release.").without(Capability::Keys, "No keys.")
     }

@@ -62,6 +62,9 @@ pub trait Backend: Send + Sync {
     /// Returns the server's kind and address without credentials, such as `Redis 7.0.15 at localhost:6379`.
     fn title(&self) -> &str;
 
+    /// Returns the software that the server's queues are assumed to use. [`Backend::policy`] reports it for a specific queue.
+    fn system(&self) -> System;
+
     /// Returns problems with the server itself, such as an unsafe eviction policy.
     fn warnings(&self) -> Vec<String> {
         Vec::new()

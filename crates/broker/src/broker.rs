@@ -24,6 +24,7 @@ use crate::scheduler::turn_runner::{ThreadEnd, TurnRunner};
 use crate::webhook::delivery::Courier;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
+use onceover_engine::model::rule_set::RuleSet;
 use onceover_store::{SqliteStore, Storage};
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
@@ -229,6 +230,7 @@ pub(crate) fn open_core(storage: Box<dyn Storage>, engine: EngineConfig) -> Resu
 
 pub(crate) fn engine_config(config: &BrokerConfig) -> EngineConfig {
     EngineConfig {
+        rule_set: RuleSet::Onceover,
         dedup_window: config.dedup_window,
         completed_max: config.completed_max,
         failed_max: config.failed_max,

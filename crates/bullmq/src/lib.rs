@@ -118,6 +118,10 @@ impl Backend for BullMq {
         &self.servers.info.title
     }
 
+    fn system(&self) -> System {
+        System::BullMq
+    }
+
     fn warnings(&self) -> Vec<String> {
         let policy = self.servers.info.eviction_policy.iter();
         let text = |policy| {

@@ -45,6 +45,10 @@ impl Backend for Bunqueue {
         self.client.title()
     }
 
+    fn system(&self) -> System {
+        System::Bunqueue
+    }
+
     fn warnings(&self) -> Vec<String> {
         vec!["bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.".to_owned()]
     }

@@ -161,7 +161,7 @@ impl Inspector {
             AppRequest::OpenConnection(request) => {
                 self.connections.open(request, self.settings.read_only()).await?.into()
             }
-            AppRequest::Scenarios => Reply::Scenarios(playground::scenarios()),
+            AppRequest::Scenarios { rules } => Reply::Scenarios(playground::scenarios(rules.unwrap_or_default())),
             AppRequest::Playground { session, act } => Reply::Playground(self.playgrounds.act(&session, act, now)?),
         })
     }

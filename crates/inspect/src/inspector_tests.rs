@@ -293,7 +293,7 @@ fn the_playground_needs_no_broker() {
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let call = |request| runtime.block_on(inspector.call(request)).unwrap();
     let scenarios = call(json!({ "type": "scenarios" }));
-    assert_eq!(scenarios["scenarios"].as_array().unwrap().len(), 8);
+    assert_eq!(scenarios["scenarios"].as_array().unwrap().len(), 11);
     call(
         json!({ "type": "playground", "session": "w", "act": { "do": "load", "scenario": scenarios["scenarios"][3] } }),
     );
@@ -304,7 +304,7 @@ fn the_playground_needs_no_broker() {
     assert_eq!(view["clock"], "done");
     assert_eq!(
         view["run"]["lanes"][1]["figures"]["ran"],
-        "The last job ran with the newest payload (v4). v2 and v3 did not run."
+        "The last job ran with the newest payload (`auto`). `dark` and `sepia` did not run."
     );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();

@@ -46,6 +46,10 @@ impl Backend for RemoteOnceover {
         self.client.title()
     }
 
+    fn system(&self) -> System {
+        System::Onceover
+    }
+
     fn capabilities(&self) -> Capabilities {
         protocol_capabilities()
     }

@@ -6,6 +6,7 @@ import type { ConnectionList } from "./ConnectionList";
 import type { ConnectionProblem } from "./ConnectionProblem";
 import type { IncompleteList } from "./IncompleteList";
 import type { KeyScan } from "./KeyScan";
+import type { RuleSet } from "./RuleSet";
 import type { StuckKeys } from "./StuckKeys";
 
 /**
@@ -19,7 +20,11 @@ address: string,
 /**
  * The server's type and location.
  */
-title: string, mayChange: boolean, 
+title: string, 
+/**
+ * The playground rules that match this server.
+ */
+ruleSet: RuleSet, mayChange: boolean, 
 /**
  * The time until write permission expires, if it does.
  */

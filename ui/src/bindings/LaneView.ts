@@ -11,6 +11,10 @@ export type LaneView = { spec: LaneSpec,
  */
 title: string, 
 /**
+ * The label of the lane's rule set.
+ */
+system: string, 
+/**
  * Oldest first, like `adds` and `keys`.
  */
 jobs: Array<LaneJob>, adds: Array<LaneAdd>, keys: Array<LaneKey>, figures: LaneTotals, 

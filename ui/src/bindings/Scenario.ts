@@ -16,9 +16,17 @@ id: string,
  */
 title: string, 
 /**
- * The description: at most 5 lines of 400 characters.
+ * The introduction, shown before the run: at most 5 lines of 400 characters.
  */
 text: Array<string>, 
+/**
+ * Explains the result of the script. It has the same limits as `text`.
+ */
+explanation: Array<string>, 
+/**
+ * The labels of payload versions 1, 2 and so on: distinct texts of 1 to 24 characters. Other versions are called `v7`.
+ */
+payloads: Array<string>, 
 /**
  * The default queue of adds.
  */

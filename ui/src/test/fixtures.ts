@@ -62,6 +62,7 @@ export function placeView(over: Partial<ConnectionView> = {}): ConnectionView {
   return {
     address: 'redis://shop:6380',
     title: 'Redis 7.0.15 at shop:6380',
+    ruleSet: 'bullmq',
     mayChange: false,
     changeMsLeft: null,
     capabilities: {

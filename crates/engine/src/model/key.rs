@@ -426,6 +426,8 @@ pub enum FreedBy {
     ReleasedByHand,
     /// The rule that had given it was stopped or changed.
     RuleStopped,
+    /// An attempt of its owner failed, under a rule set that releases the key before a retry.
+    AttemptFailed,
 }
 
 /// A key that became free, remembered for the sentence of the next add.

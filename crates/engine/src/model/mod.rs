@@ -14,6 +14,7 @@ pub mod key;
 pub mod limits;
 pub mod links;
 pub mod rows;
+pub mod rule_set;
 pub mod schedule;
 pub mod settings;
 pub mod webhook;

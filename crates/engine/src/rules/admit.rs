@@ -167,7 +167,11 @@ impl Engine {
         decision: &mut Decision,
         effects: &mut Effects,
     ) -> Added {
-        let replaced_id = replaced.map(|owner| self.remove_replaced(now, owner, effects));
+        let (mut replaced_id, mut inherited) = (None, None);
+        if let Some(owner) = replaced {
+            inherited = self.inherited_window(owner, &add.spec.dedup);
+            replaced_id = Some(self.remove_replaced(now, owner, effects));
+        }
         if let Some(before) = retired {
             self.remove_job(before, None, now);
         }
@@ -176,6 +180,11 @@ impl Engine {
         }
         let key = self.insert_job(now, queue, add, None);
         self.register_key(key, now);
+        if let Some(window) = inherited
+            && let Some(entry) = self.owned_key(self.job(key))
+        {
+            self.set_key_window(entry.entry, window.ttl(), window.end());
+        }
         let id = self.announce(now, key, decision, effects);
         notify_of_waiting(now, self.job(key), effects);
         self.take_place(key, now);

@@ -24,6 +24,7 @@ impl Engine {
         let Some(id) = id else { return Ok(IdDecision::Free) };
         match self.jobs.by_id(id) {
             Some(job) if job.is_live() => Ok(IdDecision::Live(job.key)),
+            Some(job) if self.config.rule_set.rules().retains_job_ids => Ok(IdDecision::Live(job.key)),
             Some(job) => Ok(IdDecision::Retire(job.key)),
             None if self.completed_ids.contains(id) && self.consumers.contains_key(id) => {
                 Err(Rejection::UnresolvedConsumers(id.clone()))

@@ -1,7 +1,9 @@
 //! Every combination of `decide` against the table of docs/dedup.md, "Strategies", written out by hand below.
 
 use crate::model::job_spec::DedupRequest;
+use crate::model::job_state::JobState;
 use crate::model::key::DedupPolicy;
+use crate::model::rule_set::RuleSet;
 use crate::rules::dedup::{DedupDecision, OwnerStanding, decide};
 use crate::time::{Millis, Timestamp};
 
@@ -81,4 +83,21 @@ fn decides_every_combination_as_the_table_says() {
         }
     }
     assert_eq!(seen, 4 * 2 * 4 * 8);
+}
+
+#[test]
+fn onceover_rule_set_agrees_with_the_broker() {
+    let states = [
+        (Some(JobState::Delayed), OwnerStanding::Pending),
+        (Some(JobState::Waiting), OwnerStanding::Pending),
+        (Some(JobState::Active), OwnerStanding::Active),
+        (Some(JobState::Completed), OwnerStanding::Ended),
+        (None, OwnerStanding::Ended),
+    ];
+    for (state, standing) in states {
+        for policy in [DedupPolicy::Extend { ttl: Millis(500) }, DedupPolicy::Replace] {
+            let expected = decide(Some(standing), policy, false, NOW);
+            assert_eq!(RuleSet::Onceover.rules().decide(state, policy, NOW), Some(expected), "{state:?}, {policy:?}");
+        }
+    }
 }

@@ -32,6 +32,9 @@ impl Engine {
             None => return Ok(Some(Engine::empty_pull(&pull))),
         };
         self.queues.get_mut(queue).learn_wants(pull.group.as_deref(), now)?;
+        if matches!(self.imitated_rules(), Some(rules) if rules.promotes_on_pull) {
+            self.promote_on_pull(queue, now);
+        }
         let has_work = self.queues.get(queue).offer(pull.group.as_deref(), now).is_some();
         if !has_work {
             self.queues.get(queue).notify_of_refusal(now, effects);

@@ -192,6 +192,7 @@ impl Engine {
         }
         self.note_attempt(key, now, reason, error.clone());
         self.note(key, JobState::Failed, now, error, Some(attempts));
+        self.release_key_on_retry(key, FreedBy::AttemptFailed, now);
         self.retry_later(key, now);
         self.emit(effects, queue, Some(&id), now, EventKind::Retried);
     }

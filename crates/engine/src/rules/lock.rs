@@ -158,6 +158,7 @@ impl Engine {
         }
         self.emit(effects, queue, Some(&id), now, EventKind::Stalled { detail: None });
         self.note_attempt(key, now, FailureReason::Stalled, Some("Lock expired".to_owned()));
+        self.release_key_on_retry(key, FreedBy::Stalled, now);
         self.release(key, now);
         self.job_mut(key).rare_mut().late_token = lock.map(|lock| lock.token);
     }
@@ -200,6 +201,7 @@ impl Engine {
         if !is_dead {
             self.note_attempt(key, now, FailureReason::Stalled, Some("stalled".to_owned()));
             self.note(key, JobState::Failed, now, Some("stalled".to_owned()), Some(attempts));
+            self.release_key_on_retry(key, FreedBy::Stalled, now);
             self.retry_later(key, now);
             self.job_mut(key).rare_mut().late_token = token;
             return;

@@ -36,6 +36,7 @@ mod query;
 mod queue_control;
 pub(crate) mod restore;
 mod rows;
+mod rule_sets;
 mod schedule;
 mod series;
 mod transition;

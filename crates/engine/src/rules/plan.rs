@@ -163,7 +163,11 @@ impl Engine {
         let tied = Engine::is_tied_to(add, &entry.owner_id) || self.consumers.contains_key(&entry.owner_id);
         let redefines = add.spec.rare.is_some() && self.redefines_series(add, entry);
         let policy = if redefines { DedupPolicy::Replace } else { DedupPolicy::of(&add.spec.dedup) };
-        let verdict = decide(Some(standing), policy, tied, now);
+        let mut verdict = decide(Some(standing), policy, tied, now);
+        if let Some(rules) = self.imitated_rules() {
+            let state = self.jobs.get(entry.owner).map(|job| self.reported_state(job, now));
+            verdict = rules.decide(state, policy, now).unwrap_or(verdict);
+        }
         let plan = self.plan_held_key(now, add, entry, verdict, retired);
         if let Action::Create { replaced, .. } = plan.action {
             self.check_group(add, replaced)?;
@@ -289,7 +293,7 @@ impl Engine {
 
     pub(crate) fn seen(&self, now: Timestamp, key: Generation, id: &JobId) -> OwnerSeen {
         let job = self.jobs.get(key);
-        let state: Option<JobState> = job.map(|job| job.state_name(now));
+        let state: Option<JobState> = job.map(|job| self.reported_state(job, now));
         let ended_at = job.filter(|job| !job.is_live()).map(ended_at);
         OwnerSeen { key, id: id.clone(), state, attempts: job.map_or(0, |job| job.attempts), ended_at }
     }

@@ -28,6 +28,7 @@ use crate::collections::ranked_set::RankedSet;
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::ids::{ConnId, Generation, JobId, QueueId};
 use crate::model::key::DedupWindow;
+use crate::model::rule_set::RuleSet;
 use crate::state::changed_rows::Dirty;
 use crate::state::chunked::ChunkedRuns;
 use crate::state::completed_ids::CompletedIds;
@@ -53,6 +54,8 @@ use std::hash::Hasher;
 /// Settings of an engine.
 #[derive(Clone, Debug)]
 pub struct EngineConfig {
+    /// The system whose deduplication rules apply. Set it with [`RuleSet::engine_config`].
+    pub rule_set: RuleSet,
     /// Whether a key's window outlives its owner.
     pub dedup_window: DedupWindow,
     /// Completed jobs kept across all queues; the oldest are removed first.
@@ -74,6 +77,7 @@ pub struct EngineConfig {
 impl Default for EngineConfig {
     fn default() -> EngineConfig {
         EngineConfig {
+            rule_set: RuleSet::Onceover,
             dedup_window: DedupWindow::Ttl,
             completed_max: 100_000,
             failed_max: 10_000,

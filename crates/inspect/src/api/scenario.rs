@@ -11,9 +11,15 @@ pub struct Scenario {
     pub id: String,
     /// 1 to 80 characters.
     pub title: String,
-    /// The description: at most 5 lines of 400 characters.
+    /// The introduction, shown before the run: at most 5 lines of 400 characters.
     #[serde(default)]
     pub text: Vec<String>,
+    /// Explains the result of the script. It has the same limits as `text`.
+    #[serde(default)]
+    pub explanation: Vec<String>,
+    /// The labels of payload versions 1, 2 and so on: distinct texts of 1 to 24 characters. Other versions are called `v7`.
+    #[serde(default)]
+    pub payloads: Vec<String>,
     /// The default queue of adds.
     pub queue: String,
     /// The default key or job ID of adds, 1 to 256 characters.
@@ -42,6 +48,24 @@ pub struct LaneSpec {
     /// Up to 3,600,000.
     #[serde(default)]
     pub delay_ms: u32,
+    /// The system whose rules the lane follows. It must have the strategy.
+    #[serde(default)]
+    pub rules: RuleSet,
+    /// Sets `removeOnComplete` and `removeOnFail`.
+    #[serde(default)]
+    pub remove_when_finished: bool,
+}
+
+/// A system whose deduplication rules a lane can follow.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "lowercase")]
+pub enum RuleSet {
+    #[default]
+    Onceover,
+    BullMq,
+    Bunqueue,
+    Conveyor,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,7 +120,7 @@ pub struct ScriptStep {
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum ScriptAction {
-    /// Adds a job with the payload `{"v": n}`.
+    /// Adds a job with the payload `{"text": label}`, or `{"v": n}` if the version has no label.
     Add {
         /// The payload version, starting at 1.
         v: u32,

@@ -1,5 +1,6 @@
 //! Descriptions of a lane's strategy and of which payloads ran.
 
+use super::payloads::Payloads;
 use crate::api::scenario::{LaneSpec, LaneStrategy};
 use crate::text::words::exact_duration;
 use onceover_engine::time::Millis;
@@ -25,20 +26,24 @@ pub fn title(lane: &LaneSpec) -> String {
     if lane.delay_ms > 0 {
         title.push_str(&format!(", delay {}", exact_duration(Millis(i64::from(lane.delay_ms)))));
     }
+    if lane.remove_when_finished {
+        title.push_str(", removed when finished");
+    }
     title
 }
 
 /// Describes which payloads ran. `added` and `runs` hold payload versions in chronological order.
-pub fn run_summary(added: &[u32], runs: &[u32]) -> String {
+pub fn run_summary(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
     let (Some(oldest), Some(newest)) = (added.iter().min(), added.iter().max()) else {
         return "No adds yet.".to_owned();
     };
     let Some(last) = runs.last() else { return "No job has run yet.".to_owned() };
+    let name = payloads.name(*last);
     if oldest == newest {
         return match runs.len() {
-            1 => format!("v{last} ran once."),
-            2 => format!("v{last} ran twice."),
-            times => format!("v{last} ran {times} times."),
+            1 => format!("{name} ran once."),
+            2 => format!("{name} ran twice."),
+            times => format!("{name} ran {times} times."),
         };
     }
     let payload = match (last == newest, last == oldest) {
@@ -48,15 +53,15 @@ pub fn run_summary(added: &[u32], runs: &[u32]) -> String {
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
     let missed_note =
-        if missed.is_empty() { String::new() } else { format!(" {} did not run.", format_versions(&missed)) };
+        if missed.is_empty() { String::new() } else { format!(" {} did not run.", format_versions(&missed, payloads)) };
     match runs.iter().all(|run| run == last) {
-        true => format!("Only {payload} (v{last}) ran."),
-        false => format!("The last job ran with {payload} (v{last}).{missed_note}"),
+        true => format!("Only {payload} ({name}) ran."),
+        false => format!("The last job ran with {payload} ({name}).{missed_note}"),
     }
 }
 
 /// Formats versions as ranges: `v2`, `v2 and v3`, `v2 to v5`, `v2 and v4 to v6`.
-fn format_versions(versions: &BTreeSet<u32>) -> String {
+fn format_versions(versions: &BTreeSet<u32>, payloads: &Payloads) -> String {
     let mut ranges: Vec<(u32, u32)> = Vec::new();
     for v in versions {
         match ranges.last_mut() {
@@ -67,9 +72,9 @@ fn format_versions(versions: &BTreeSet<u32>) -> String {
     let mut names: Vec<String> = Vec::new();
     for (from, to) in ranges {
         match to - from {
-            0 => names.push(format!("v{from}")),
-            1 => names.extend([format!("v{from}"), format!("v{to}")]),
-            _ => names.push(format!("v{from} to v{to}")),
+            0 => names.push(payloads.name(from)),
+            1 => names.extend([payloads.name(from), payloads.name(to)]),
+            _ => names.push(format!("{} to {}", payloads.name(from), payloads.name(to))),
         }
     }
     match names.split_last() {

@@ -3,30 +3,24 @@
 //! A lane changes only through engine commands, and runs due work in a deterministic order. It is never persisted and
 //! does not use a broker. The session decides when time advances.
 
-use super::describe;
+use super::payloads::Payloads;
 use super::timeline::{Snapshot, Timeline};
-use crate::api::scenario::{LaneSpec, LaneStrategy, WorkerAction, WorkerSpec};
+use super::{describe, differences, producer};
+use crate::api::scenario::{LaneSpec, WorkerAction, WorkerSpec};
 use crate::api::view::{LaneView, PlayLine};
-use crate::payload;
 use crate::text::words;
+use onceover_engine::Engine;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::{Effects, Output};
 use onceover_engine::api::reply::{Delivered, Reply};
 use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, Renewal};
-use onceover_engine::model::ids::{ConnId, Generation, JobId, Origin};
+use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job::Job;
-use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, JobSpec, Payload};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_engine::{Engine, EngineConfig};
-use onceover_wire::canonical::canonical_hash;
 use std::sync::Arc;
 
 /// Upper limit on the heartbeat interval, which is otherwise half the lock duration.
 const MAX_HEARTBEAT_INTERVAL_MS: i64 = 10_000;
-const BACKOFF_MS: i64 = 1_000;
-const MAX_ATTEMPTS: u32 = 3;
-/// The connection ID used for every command.
-const CONN: ConnId = ConnId(1);
 
 pub struct Lane {
     spec: LaneSpec,
@@ -66,12 +60,12 @@ impl Assignment {
 
 impl Lane {
     /// Creates an empty lane with the given zero-based index.
-    pub fn new(index: u8, spec: LaneSpec, worker: WorkerSpec) -> Lane {
+    pub fn new(index: u8, spec: LaneSpec, worker: WorkerSpec, payloads: Payloads) -> Lane {
         // A different seed per lane keeps job IDs unique in the shared log.
-        let mut engine = Engine::new(EngineConfig::default(), u64::from(index) + 1);
+        let mut engine = Engine::new(spec.rules.engine_rules().engine_config(), u64::from(index) + 1);
         // Start the timer of the sweep that detects expired locks.
         engine.tick(Timestamp(0), &mut Effects::default());
-        let timeline = Timeline::new(index);
+        let timeline = Timeline::new(index, spec.rules, payloads);
         Lane { spec, worker, engine, assignments: Vec::new(), queues: Vec::new(), requests: 0, attempts: 0, timeline }
     }
 
@@ -115,9 +109,10 @@ impl Lane {
 
     /// Adds a job with payload version `v`, using this lane's deduplication strategy.
     pub fn add(&mut self, now: Timestamp, v: u32, queue: &str, key: &str) {
-        let data = versioned_payload(v);
-        self.timeline.register_version(&data, v);
-        let add = build_add(&self.spec, queue, key, data);
+        let add = producer::build_add(&self.spec, queue, key, self.timeline.register_version(v));
+        if let Some(record) = producer::rejection(self.spec.rules, &self.engine, now, &add) {
+            return self.timeline.record_add(&record);
+        }
         if !self.queues.iter().any(|existing| **existing == *queue) {
             self.queues.push(add.spec.queue.clone());
         }
@@ -159,6 +154,7 @@ impl Lane {
         LaneView {
             spec: self.spec.clone(),
             title: describe::title(&self.spec),
+            system: self.spec.rules.label().to_owned(),
             jobs: self.timeline.jobs(),
             adds: self.timeline.adds.clone(),
             keys: self.timeline.keys(),
@@ -166,6 +162,16 @@ impl Lane {
             ready: u32::try_from(counts.waiting + counts.prioritized).unwrap_or(u32::MAX),
             held: u32::try_from(self.assignments.iter().filter(|assignment| assignment.is_alive()).count())
                 .unwrap_or(u32::MAX),
+        }
+    }
+
+    /// Returns what has happened in this lane, for comparison with other lanes.
+    pub fn history(&self) -> differences::History<'_> {
+        differences::History {
+            spec: &self.spec,
+            adds: &self.timeline.outcomes,
+            runs: &self.timeline.runs,
+            unfinished: self.timeline.unfinished(),
         }
     }
 
@@ -265,7 +271,7 @@ impl Lane {
     fn handle(&mut self, now: Timestamp, command: Command) -> Option<Reply> {
         self.requests += 1;
         let mut effects = Effects::default();
-        let origin = Origin::Client { conn: CONN, request: self.requests };
+        let origin = Origin::Client { conn: producer::CONN, request: self.requests };
         self.engine.handle(now, origin, command, &mut effects);
         self.apply_effects(now, effects)
     }
@@ -288,35 +294,5 @@ impl Lane {
             self.timeline.record_add(&add);
         }
         response
-    }
-}
-
-fn versioned_payload(v: u32) -> Payload {
-    Payload::from(payload::parse(&format!("{{\"v\": {v}}}"), None).expect("the literal is valid JSON"))
-}
-
-fn build_add(lane: &LaneSpec, queue: &str, key: &str, data: Payload) -> Add {
-    let strategy = lane.strategy;
-    let custom_id = (strategy == LaneStrategy::JobId).then(|| JobId::parse(key));
-    let hash = if strategy == LaneStrategy::Hash { canonical_hash(&data).ok() } else { None };
-    let dedup_key = strategy.has_key().then(|| Arc::from(hash.as_deref().unwrap_or(key)));
-    let spec = JobSpec {
-        dedup: if strategy.has_key() { dedup_request(lane) } else { DedupRequest::default() },
-        delay: Millis(i64::from(lane.delay_ms)),
-        max_attempts: MAX_ATTEMPTS,
-        backoff: Backoff { delay: Millis(BACKOFF_MS), fixed: true, as_object: true, max_delay: None },
-        ..JobSpec::new(queue, "job")
-    };
-    Add { spec: spec.into(), custom_id, dedup_key, data: Some(data), notes: None }
-}
-
-fn dedup_request(lane: &LaneSpec) -> DedupRequest {
-    let strategy = lane.strategy;
-    DedupRequest {
-        from_hash: strategy == LaneStrategy::Hash,
-        ttl: lane.ttl_ms.map(|ttl| Millis(i64::from(ttl))),
-        extend: matches!(strategy, LaneStrategy::Extend | LaneStrategy::ExtendReplace),
-        replace: matches!(strategy, LaneStrategy::Replace | LaneStrategy::ExtendReplace),
-        keep_last: strategy == LaneStrategy::KeepLast,
     }
 }

@@ -22,6 +22,7 @@ pub const TITLE_CHARS_MAX: usize = 80;
 /// Lines in a scenario's description.
 pub const TEXT_LINES_MAX: usize = 5;
 pub const TEXT_CHARS_MAX: usize = 400;
+pub const PAYLOAD_CHARS_MAX: usize = 24;
 /// Size limit of a scenario file, large enough for any valid scenario.
 pub const FILE_BYTES_MAX: usize = 256 * 1024;
 /// Allowed multiples of real time.

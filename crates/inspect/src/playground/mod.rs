@@ -1,17 +1,23 @@
-//! The playground, which sends the same adds to several lanes, each with its own engine and deduplication strategy.
+//! The playground, which sends the same adds to several lanes, each with its own engine, rule set and strategy.
 //!
 //! It needs no broker or database. Each UI instance has its own session, bounded by [`limits`]. Nothing runs in the
 //! background: each request first advances its session by the time elapsed since the previous one.
 
+mod builtin;
 mod describe;
+mod differences;
+mod explain;
 mod lane;
 mod limits;
+mod payloads;
+mod producer;
+mod rule_set;
 mod scenario;
 mod session;
 mod timeline;
 
 use crate::api::request::PlaygroundAction;
-use crate::api::scenario::Scenario;
+use crate::api::scenario::{RuleSet, Scenario};
 use crate::api::view::{ApiError, ApiErrorCode, PlaygroundView, ScenariosView};
 use limits::{FILE_BYTES_MAX, SESSION_IDLE_MAX, SESSION_NAME_MAX, SESSIONS_MAX};
 use session::Session;
@@ -48,14 +54,14 @@ impl Playgrounds {
     }
 }
 
-/// Returns the built-in scenarios.
+/// Returns the built-in scenarios for one system, and all rule sets.
 #[must_use]
-pub fn scenarios() -> ScenariosView {
-    ScenariosView { scenarios: scenario::builtin() }
+pub fn scenarios(rules: RuleSet) -> ScenariosView {
+    ScenariosView { scenarios: builtin::scenarios(rules), rule_sets: RuleSet::ALL.map(RuleSet::view).into() }
 }
 
 fn default_scenario() -> Scenario {
-    scenario::builtin().swap_remove(0)
+    builtin::scenarios(RuleSet::Onceover).swap_remove(0)
 }
 
 fn apply(session: &mut Session, act: PlaygroundAction, now: Instant) -> Result<(), String> {
@@ -63,7 +69,7 @@ fn apply(session: &mut Session, act: PlaygroundAction, now: Instant) -> Result<(
         PlaygroundAction::Look { .. } => Ok(()),
         PlaygroundAction::Load { scenario } => {
             scenario.validate().map_err(|error| format!("scenario.{error}"))?;
-            load(session, scenario, now);
+            load(session, *scenario, now);
             Ok(())
         }
         PlaygroundAction::Open { text } if text.len() > FILE_BYTES_MAX => {
@@ -116,6 +122,12 @@ fn bad_request(message: String) -> ApiError {
     ApiError { code: ApiErrorCode::BadRequest, message }
 }
 
+#[cfg(test)]
+#[path = "comparison_tests.rs"]
+mod comparison_tests;
+#[cfg(test)]
+#[path = "rule_set_tests.rs"]
+mod rule_set_tests;
 #[cfg(test)]
 #[path = "scenario_tests.rs"]
 mod scenario_tests;

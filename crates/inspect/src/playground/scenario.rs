@@ -3,10 +3,10 @@
 //! Validation stops at the first invalid field, and the error starts with that field's path.
 
 use super::limits::{
-    ADDS_MAX, DELAY_OR_TTL_MS, KEY_CHARS_MAX, LANES_MAX, LEASE_MS, LENGTH_MS_MAX, TEXT_CHARS_MAX, TEXT_LINES_MAX,
-    TITLE_CHARS_MAX, WORK_MS,
+    ADDS_MAX, DELAY_OR_TTL_MS, KEY_CHARS_MAX, LANES_MAX, LEASE_MS, LENGTH_MS_MAX, PAYLOAD_CHARS_MAX, TEXT_CHARS_MAX,
+    TEXT_LINES_MAX, TITLE_CHARS_MAX, WORK_MS,
 };
-use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
+use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, ScriptAction, ScriptStep, WorkerSpec};
 use crate::compose::send::check_queue;
 use std::ops::RangeInclusive;
 
@@ -40,11 +40,9 @@ impl Scenario {
 
     pub fn validate(&self) -> Result<(), String> {
         validate_length("title", &self.title, TITLE_CHARS_MAX)?;
-        if self.text.len() > TEXT_LINES_MAX || self.text.iter().any(|line| line.chars().count() > TEXT_CHARS_MAX) {
-            return Err(format!(
-                "text: must have at most {TEXT_LINES_MAX} lines of up to {TEXT_CHARS_MAX} characters each"
-            ));
-        }
+        validate_lines("text", &self.text)?;
+        validate_lines("explanation", &self.explanation)?;
+        self.validate_payloads()?;
         check_queue(&self.queue).map_err(|error| format!("queue: {error}"))?;
         validate_length("key", &self.key, KEY_CHARS_MAX)?;
         if !(1..=LANES_MAX).contains(&self.lanes.len()) {
@@ -56,6 +54,19 @@ impl Scenario {
         self.worker.validate().map_err(|error| format!("worker.{error}"))?;
         validate_range("lengthMs", self.length_ms, 0..=LENGTH_MS_MAX)?;
         self.validate_script()
+    }
+
+    fn validate_payloads(&self) -> Result<(), String> {
+        if self.payloads.len() > ADDS_MAX {
+            return Err(format!("payloads: must have at most {ADDS_MAX} entries"));
+        }
+        for (index, label) in self.payloads.iter().enumerate() {
+            validate_length(&format!("payloads[{index}]"), label, PAYLOAD_CHARS_MAX)?;
+            if let Some(first) = self.payloads[..index].iter().position(|earlier| earlier == label) {
+                return Err(format!("payloads[{index}]: must differ from payloads[{first}]"));
+            }
+        }
+        Ok(())
     }
 
     fn validate_script(&self) -> Result<(), String> {
@@ -78,7 +89,17 @@ impl Scenario {
 }
 
 impl LaneSpec {
+    /// Returns a lane with Onceover's rules and no delay.
+    #[must_use]
+    pub fn new(strategy: LaneStrategy, ttl_ms: Option<u32>) -> LaneSpec {
+        LaneSpec { strategy, ttl_ms, delay_ms: 0, rules: RuleSet::Onceover, remove_when_finished: false }
+    }
+
     fn validate(&self) -> Result<(), String> {
+        if let Some(option) = self.rules.missing_option(self.strategy) {
+            let system = self.rules.label();
+            return Err(format!("strategy: {system} has no {option} option. Choose another strategy or rule set"));
+        }
         validate_range("delayMs", self.delay_ms, DELAY_OR_TTL_MS)?;
         match self.ttl_ms {
             Some(_) if !self.strategy.has_key() => Err("ttlMs: not allowed for a strategy without a key".to_owned()),
@@ -122,6 +143,15 @@ pub fn validate_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<()
     queue.map_or(Ok(()), check_queue).map_err(|error| format!("queue: {error}"))
 }
 
+fn validate_lines(name: &str, lines: &[String]) -> Result<(), String> {
+    if lines.len() > TEXT_LINES_MAX || lines.iter().any(|line| line.chars().count() > TEXT_CHARS_MAX) {
+        return Err(format!(
+            "{name}: must have at most {TEXT_LINES_MAX} lines of up to {TEXT_CHARS_MAX} characters each"
+        ));
+    }
+    Ok(())
+}
+
 fn validate_length(name: &str, text: &str, max: usize) -> Result<(), String> {
     match text.chars().count() {
         0 => Err(format!("{name}: must not be empty")),
@@ -156,20 +186,4 @@ fn strip_wrapping(text: &str) -> &str {
     let text = text.trim_start_matches('\u{feff}').trim();
     let fenced = text.strip_prefix("```").and_then(|text| text.strip_suffix("```"));
     fenced.map_or(text, |inside| inside.trim_start_matches("json"))
-}
-
-/// Returns the built-in scenarios. The last one has no script and is for manual use.
-#[must_use]
-pub fn builtin() -> Vec<Scenario> {
-    let files = [
-        include_str!("scenarios/double-click.json"),
-        include_str!("scenarios/webhook-storm.json"),
-        include_str!("scenarios/search-as-you-type.json"),
-        include_str!("scenarios/latest-settings-win.json"),
-        include_str!("scenarios/worker-dies.json"),
-        include_str!("scenarios/two-queues.json"),
-        include_str!("scenarios/lost-reply.json"),
-        include_str!("scenarios/custom.json"),
-    ];
-    files.into_iter().map(|text| parse(text).expect("built-in scenarios are valid")).collect()
 }

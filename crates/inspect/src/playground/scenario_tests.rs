@@ -1,24 +1,35 @@
 //! Tests the results of the built-in scenarios and the parsing of scenario files.
-use super::scenario::{builtin, parse};
+use super::payloads::Payloads;
+use super::scenario::parse;
 use super::session::Session;
-use crate::api::scenario::Scenario;
+use crate::api::scenario::{RuleSet, Scenario};
 use crate::api::view::{JobState, LaneEnding, LaneView, PlayClock, PlayRun};
 use onceover_engine::model::key::DecisionCode;
 use std::time::Instant;
+
+fn builtin() -> Vec<Scenario> {
+    super::builtin::scenarios(RuleSet::Onceover)
+}
 
 fn builtin_by_id(id: &str) -> Scenario {
     builtin().into_iter().find(|scenario| scenario.id == id).unwrap()
 }
 
 fn run_to_end(id: &str) -> PlayRun {
-    let mut session = Session::new(builtin_by_id(id), 1, Instant::now());
+    play(builtin_by_id(id))
+}
+
+/// Validates a scripted scenario and runs it to its end.
+pub fn play(scenario: Scenario) -> PlayRun {
+    scenario.validate().unwrap();
+    let mut session = Session::new(scenario, 1, Instant::now());
     for _ in 0..1_000 {
         session.step();
-        if session.view(None).clock == PlayClock::Done {
+        if session.view(Some(session.revision())).clock == PlayClock::Done {
             return *session.view(None).run.unwrap();
         }
     }
-    panic!("{id} did not finish");
+    panic!("the scenario did not finish");
 }
 
 /// Returns each lane's title, its counts (jobs, runs, deduplicated, removed, rejected) and the last version that ran.
@@ -39,7 +50,7 @@ fn double_click_runs_once_with_a_job_id() {
     let run = run_to_end("double-click");
     let expected = [("no deduplication", [2, 2, 0, 0, 0], Some(1)), ("job ID", [1, 1, 1, 0, 0], Some(1))];
     assert_eq!(outcome(&run), expected);
-    assert_eq!(run_summaries(&run), ["v1 ran twice.", "v1 ran once."]);
+    assert_eq!(run_summaries(&run), ["`$49` ran twice.", "`$49` ran once."]);
     assert_eq!(run.lanes[1].adds[1].decision, DecisionCode::ExistingJobId);
 }
 
@@ -65,8 +76,8 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
         ("replace, TTL 1.5s, delay 1s", [6, 1, 0, 5, 0], Some(6)),
     ];
     assert_eq!(outcome(&run), expected);
-    assert_eq!(run_summaries(&run)[1], "Only the first payload (v1) ran.");
-    assert_eq!(run_summaries(&run)[2], "Only the newest payload (v6) ran.");
+    assert_eq!(run_summaries(&run)[1], "Only the first payload (`c`) ran.");
+    assert_eq!(run_summaries(&run)[2], "Only the newest payload (`coffee`) ran.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
 }
@@ -81,9 +92,9 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     ];
     assert_eq!(outcome(&run), expected);
     let summaries = [
-        "Only the first payload (v1) ran.",
-        "The last job ran with the newest payload (v4). v2 and v3 did not run.",
-        "The last job ran with the newest payload (v4). v2 and v3 did not run.",
+        "Only the first payload (`light`) ran.",
+        "The last job ran with the newest payload (`auto`). `dark` and `sepia` did not run.",
+        "The last job ran with the newest payload (`auto`). `dark` and `sepia` did not run.",
     ];
     assert_eq!(run_summaries(&run), summaries);
     let deferred = run.lanes[2].adds.last().unwrap();
@@ -126,7 +137,7 @@ fn retry_after_a_lost_reply_runs_once_with_a_ttl() {
         ("key, TTL 10s", [1, 1, 2, 0, 0], Some(1)),
     ];
     assert_eq!(outcome(&run), expected);
-    assert_eq!(run_summaries(&run), ["v1 ran 3 times.", "v1 ran twice.", "v1 ran once."]);
+    assert_eq!(run_summaries(&run), ["`order` ran 3 times.", "`order` ran twice.", "`order` ran once."]);
     assert!(run.lines.iter().any(|line| line.lane.is_none() && line.text.contains("the response is lost")));
 }
 
@@ -142,13 +153,13 @@ fn job_spans_are_contiguous_and_end_with_the_job() {
 }
 
 #[test]
-fn builtin_scenarios_have_unique_ids_and_three_description_lines() {
+fn builtin_scenarios_have_unique_ids_an_introduction_and_an_explanation() {
     let all = builtin();
     let mut ids: Vec<_> = all.iter().map(|scenario| &scenario.id).collect();
     ids.dedup();
-    assert_eq!(ids.len(), 8);
+    assert_eq!(ids.len(), 11);
     let (custom, scripted) = all.split_last().unwrap();
-    assert!(scripted.iter().all(|scenario| scenario.text.len() == 3 && scenario.is_scripted()));
+    assert!(scripted.iter().all(|scenario| (scenario.text.len(), scenario.explanation.len()) == (1, 2)));
     assert!(custom.id == "custom" && !custom.is_scripted());
 }
 
@@ -175,6 +186,10 @@ fn parse_errors_name_the_field() {
         ("/lanes/1", r#"{"strategy": "ttl", "ttlMs": 3600001}"#, "lanes[1].ttlMs: must be between 0 and 3600000"),
         ("/lanes/0", r#"{"strategy": "magic"}"#, "unknown variant `magic`"),
         ("/lanes/0", r#"{"strategy": "plain", "tll": 5}"#, "unknown field `tll`"),
+        ("/lanes/0/rules", r#""sidekiq""#, "lanes[0].rules: unknown variant `sidekiq`"),
+        ("/payloads", r#"["a", ""]"#, "payloads[1]: must not be empty"),
+        ("/payloads", r#"["a", "b", "a"]"#, "payloads[2]: must differ from payloads[0]"),
+        ("/explanation", r#"["", "", "", "", "", ""]"#, "explanation: must have at most 5 lines"),
         ("/worker/durationMs", "1", "worker.durationMs: must be between 10 and 600000"),
         ("/worker/leaseMs", "-4", "invalid value: integer `-4`"),
         ("/script/1/atMs", "1", "script[1].atMs: must not be earlier than the previous step"),
@@ -234,6 +249,18 @@ fn run_summary_names_the_payloads_that_ran() {
         ),
     ];
     for (added, runs, expected) in cases {
-        assert_eq!(super::describe::run_summary(added, runs), expected);
+        assert_eq!(super::describe::run_summary(added, runs, &Payloads::new(&[])), expected);
     }
+}
+
+#[test]
+fn file_without_rule_sets_or_labels_plays_with_onceover_rules() {
+    let text = r#"{"id": "my-custom", "title": "Saved run", "text": [], "queue": "q", "key": "k",
+        "lanes": [{"strategy": "replace", "ttlMs": null, "delayMs": 0}, {"strategy": "jobId", "ttlMs": null, "delayMs": 0}],
+        "worker": {"auto": true, "durationMs": 500, "failEvery": 0, "leaseMs": 5000},
+        "script": [{"atMs": 0, "act": {"do": "add", "v": 1}}, {"atMs": 100, "act": {"do": "add", "v": 2}},
+            {"atMs": 200, "act": {"do": "add", "v": 3}}, {"atMs": 900, "act": {"do": "add", "v": 4}}], "lengthMs": 3000}"#;
+    let run = play(parse(text).unwrap());
+    assert_eq!(outcome(&run), [("replace", [4, 3, 0, 1, 0], Some(4)), ("job ID", [2, 2, 2, 0, 0], Some(4))]);
+    assert_eq!(run_summaries(&run)[0], "The last job ran with the newest payload (v4). v2 did not run.");
 }

@@ -4,8 +4,10 @@
 //! often the UI polls, so runs are reproducible. The clock advances only while the UI polls, and pauses when no events
 //! are pending. The caller supplies the real time.
 
+use super::differences;
 use super::lane::Lane;
 use super::limits::{ADDS_MAX, AUTO_PAUSE_MS, LENGTH_MS_MAX, LINES_MAX, POLL_GAP_MAX, SPEEDS, STEP_MS_MAX};
+use super::payloads::Payloads;
 use super::scenario::validate_add;
 use crate::api::scenario::{Scenario, ScriptAction, ScriptStep, WorkerAction, WorkerSpec};
 use crate::api::view::{PlayClock, PlayLine, PlayRun, PlaygroundView};
@@ -16,6 +18,7 @@ use std::time::{Duration, Instant};
 
 pub struct Session {
     scenario: Scenario,
+    payloads: Payloads,
     lanes: Vec<Lane>,
     now: i64,
     clock: PlayClock,
@@ -40,12 +43,19 @@ pub struct Session {
 impl Session {
     /// Creates a session at time zero. The scenario must already be validated.
     pub fn new(scenario: Scenario, base_revision: u64, at: Instant) -> Session {
+        let payloads = Payloads::new(&scenario.payloads);
         let lane = |(index, spec): (usize, &_)| {
-            Lane::new(u8::try_from(index).unwrap_or(u8::MAX), Clone::clone(spec), scenario.worker.clone())
+            Lane::new(
+                u8::try_from(index).unwrap_or(u8::MAX),
+                Clone::clone(spec),
+                scenario.worker.clone(),
+                payloads.clone(),
+            )
         };
         let lanes = scenario.lanes.iter().enumerate().map(lane).collect();
         Session {
             scenario,
+            payloads,
             lanes,
             now: 0,
             clock: PlayClock::Ready,
@@ -172,6 +182,10 @@ impl Session {
     pub fn set_worker(&mut self, worker: WorkerSpec) -> Result<(), String> {
         worker.validate().map_err(|error| format!("worker.{error}"))?;
         let now = Timestamp(self.now);
+        if self.scenario.worker != worker {
+            // The explanation describes a run with the previous settings.
+            self.scenario.explanation.clear();
+        }
         self.scenario.worker = worker.clone();
         self.lanes.iter_mut().for_each(|lane| lane.set_worker(now, worker.clone()));
         self.base_revision += 1;
@@ -183,6 +197,8 @@ impl Session {
     pub fn view(&self, since: Option<u64>) -> PlaygroundView {
         let revision = self.revision();
         let run = (since != Some(revision)).then(|| {
+            let is_explained = self.clock == PlayClock::Done && !self.has_manual_actions;
+            let histories: Vec<_> = self.lanes.iter().map(Lane::history).collect();
             Box::new(PlayRun {
                 scenario: self.scenario.clone(),
                 played: if self.has_manual_actions { self.played.clone() } else { Vec::new() },
@@ -190,6 +206,8 @@ impl Session {
                 lanes: self.lanes.iter().map(Lane::view).collect(),
                 lines: self.lines.iter().cloned().collect(),
                 lines_dropped: self.total_lines - self.lines.len() as u64,
+                explanation: if is_explained { self.scenario.explanation.clone() } else { Vec::new() },
+                differences: differences::find(&histories, &self.played, &self.payloads),
             })
         });
         PlaygroundView { revision, clock: self.clock, t_ms: self.now, speed: self.speed, note: self.note.clone(), run }
@@ -274,6 +292,8 @@ impl Session {
 
     fn finish(&mut self, end: i64) {
         self.now = end;
+        // The run now includes its explanation.
+        self.base_revision += 1;
         self.set_clock(PlayClock::Done, None);
     }
 

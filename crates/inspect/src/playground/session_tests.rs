@@ -1,10 +1,9 @@
 //! Tests manual actions, the simulated clock and session limits.
 use super::limits::{ADDS_MAX, LINES_MAX, SESSION_IDLE_MAX, SESSIONS_MAX};
-use super::scenario::builtin;
 use super::session::Session;
 use super::{Playgrounds, scenarios};
 use crate::api::request::PlaygroundAction;
-use crate::api::scenario::{LaneSpec, LaneStrategy, Scenario, WorkerAction, WorkerSpec};
+use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, WorkerAction, WorkerSpec};
 use crate::api::view::{ApiErrorCode, JobState, LaneEnding, PlayClock, PlayRun, PlaygroundView};
 use onceover_engine::model::key::DecisionCode;
 use std::time::{Duration, Instant};
@@ -20,7 +19,7 @@ struct Client {
 impl Client {
     fn new(scenario: Scenario) -> Client {
         let mut client = Client { playgrounds: Playgrounds::default(), at: Instant::now() };
-        client.act(PlaygroundAction::Load { scenario });
+        client.act(PlaygroundAction::Load { scenario: Box::new(scenario) });
         client
     }
 
@@ -57,12 +56,16 @@ fn run(view: &PlaygroundView) -> &PlayRun {
 }
 
 fn lane(strategy: LaneStrategy, ttl_ms: Option<u32>) -> LaneSpec {
-    LaneSpec { strategy, ttl_ms, delay_ms: 0 }
+    LaneSpec::new(strategy, ttl_ms)
+}
+
+fn builtin() -> Vec<Scenario> {
+    scenarios(RuleSet::Onceover).scenarios
 }
 
 /// Returns an unscripted scenario with manual workers.
 fn manual_scenario(lanes: &[LaneSpec]) -> Scenario {
-    let custom = scenarios().scenarios.pop().unwrap();
+    let custom = builtin().pop().unwrap();
     Scenario { lanes: lanes.to_vec(), worker: WorkerSpec { auto: false, ..custom.worker.clone() }, ..custom }
 }
 
@@ -293,7 +296,7 @@ fn bad_requests_name_the_field() {
     let mut invalid = builtin().remove(0);
     invalid.lanes.clear();
     assert_eq!(
-        client.expect_error(PlaygroundAction::Load { scenario: invalid }),
+        client.expect_error(PlaygroundAction::Load { scenario: Box::new(invalid) }),
         "scenario.lanes: must have 1 to 3 entries"
     );
     let add = |v, key: &str, queue: &str| PlaygroundAction::Add { v, key: Some(key.into()), queue: Some(queue.into()) };
@@ -319,4 +322,23 @@ fn bad_requests_name_the_field() {
                 .starts_with("session: ")
         );
     }
+}
+
+#[test]
+fn explanation_appears_only_after_an_unchanged_script_has_finished() {
+    let scenario = builtin().remove(0);
+    let mut client = Client::new(scenario.clone());
+    client.act(PlaygroundAction::Run);
+    let last_event = client.wait(3_400);
+    assert!(run(&last_event).explanation.is_empty());
+    client.at += 200 * MS;
+    let done = client.act(PlaygroundAction::Look { since: Some(last_event.revision) });
+    assert_eq!(run(&done).explanation, scenario.explanation);
+    assert!(run(&client.add()).explanation.is_empty(), "a manual action changes the result");
+
+    client.act(PlaygroundAction::Reset);
+    client.act(PlaygroundAction::SetWorker { worker: WorkerSpec { duration_ms: 100, ..scenario.worker } });
+    client.act(PlaygroundAction::Run);
+    let done = client.wait(4_000);
+    assert!(done.clock == PlayClock::Done && run(&done).explanation.is_empty());
 }

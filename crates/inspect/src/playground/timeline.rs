@@ -1,9 +1,12 @@
 //! The timeline of one lane: its jobs, adds, keys and log lines.
 //!
 //! Job states and keys are read from the engine after every step, so the timeline shows the engine's actual state. Adds
-//! are explained in the same words as in the add log.
+//! are explained in the words of the add log, adjusted to the lane's rule set.
 
-use super::describe;
+use super::differences::{AddOutcome, Run};
+use super::payloads::Payloads;
+use super::{describe, explain, producer};
+use crate::api::scenario::RuleSet;
 use crate::api::view::{
     Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, PlayLine,
 };
@@ -22,6 +25,8 @@ use std::sync::Arc;
 
 pub struct Timeline {
     lane: u8,
+    rules: RuleSet,
+    payloads: Payloads,
     revision: u64,
     /// Maps each payload to its version number (`v1`, `v2` and so on).
     versions: HashMap<Payload, u32>,
@@ -32,8 +37,10 @@ pub struct Timeline {
     pub adds: Vec<LaneAdd>,
     deduplicated: u32,
     rejected: u32,
-    /// The payload version of each attempt, in order.
-    runs: Vec<u32>,
+    /// The outcome of each add that the producer sent, in order.
+    pub outcomes: Vec<AddOutcome>,
+    /// The attempts, in order.
+    pub runs: Vec<Run>,
     lines: Vec<PlayLine>,
 }
 
@@ -47,6 +54,10 @@ pub struct Snapshot<'a> {
 
 struct TrackedJob {
     key: Generation,
+    /// The ID in the engine, which can differ from the displayed ID.
+    id: JobId,
+    /// How the job finished. Events report this even if the job is removed at the same time.
+    finished: Option<LaneEnding>,
     /// The delivery shown by the last span. Two consecutive deliveries get separate spans.
     delivery: Option<u64>,
     view: LaneJob,
@@ -75,9 +86,11 @@ struct Ownership {
 }
 
 impl Timeline {
-    pub fn new(lane: u8) -> Timeline {
+    pub fn new(lane: u8, rules: RuleSet, payloads: Payloads) -> Timeline {
         Timeline {
             lane,
+            rules,
+            payloads,
             revision: 0,
             versions: HashMap::new(),
             jobs: Vec::new(),
@@ -86,6 +99,7 @@ impl Timeline {
             adds: Vec::new(),
             deduplicated: 0,
             rejected: 0,
+            outcomes: Vec::new(),
             runs: Vec::new(),
             lines: Vec::new(),
         }
@@ -95,8 +109,11 @@ impl Timeline {
         self.revision
     }
 
-    pub fn register_version(&mut self, data: &Payload, v: u32) {
+    /// Returns the payload of version `v`, and remembers its version.
+    pub fn register_version(&mut self, v: u32) -> Payload {
+        let data = self.payloads.data(v);
         self.versions.insert(data.clone(), v);
+        data
     }
 
     pub fn jobs(&self) -> Vec<LaneJob> {
@@ -122,10 +139,16 @@ impl Timeline {
         self.jobs.iter().any(|job| job.view.end.is_none())
     }
 
+    /// Returns the payload versions of the unfinished jobs.
+    pub fn unfinished(&self) -> Vec<u32> {
+        self.jobs.iter().filter(|job| job.view.end.is_none()).map(|job| job.view.v).collect()
+    }
+
     pub fn metrics(&self) -> LaneTotals {
         let finished =
             |how| count(self.jobs.iter().filter(|job| job.view.end.as_ref().is_some_and(|end| end.how == how)));
         let added: Vec<u32> = self.adds.iter().map(|add| add.v).collect();
+        let runs: Vec<u32> = self.runs.iter().map(|run| run.v).collect();
         LaneTotals {
             jobs: count(self.jobs.iter()),
             runs: count(self.runs.iter()),
@@ -133,17 +156,20 @@ impl Timeline {
             removed: finished(LaneEnding::Removed),
             rejected: self.rejected,
             failed: finished(LaneEnding::Failed),
-            first_run: self.runs.first().copied(),
-            last_run: self.runs.last().copied(),
-            ran: describe::run_summary(&added, &self.runs),
+            first_run: runs.first().copied(),
+            last_run: runs.last().copied(),
+            ran: describe::run_summary(&added, &runs, &self.payloads),
         }
     }
 
-    /// Formats a job as its payload version and short ID.
+    /// Formats a job as its payload and short ID.
     pub fn job_label(&self, id: &JobId) -> String {
-        let text = id.to_string();
-        let job = self.jobs.iter().rev().find(|job| job.view.id == text);
-        job.map_or_else(|| words::short_id(id), |job| format!("v{} ({})", job.view.v, words::short_id(id)))
+        let short_id = words::short_id(&producer::displayed_id(self.rules, id));
+        self.version_of(id).map_or_else(|| short_id.clone(), |v| format!("{} ({short_id})", self.payloads.name(v)))
+    }
+
+    fn version_of(&self, id: &JobId) -> Option<u32> {
+        self.jobs.iter().rev().find(|job| job.id == *id).map(|job| job.view.v)
     }
 
     pub fn log(&mut self, now: Timestamp, text: String) {
@@ -155,7 +181,9 @@ impl Timeline {
         let v = record.add.data.as_ref().and_then(|data| self.versions.get(data)).copied().unwrap_or(0);
         let decision = record.decision.code;
         let follows = record.origin == Origin::Internal;
-        let sentence = decision::sentence(record);
+        let displayed = producer::displayed_record(self.rules, record);
+        let displayed_id = displayed.decision.job.as_ref().map(ToString::to_string);
+        let sentence = explain::sentence(self.rules, &displayed);
         let result = if decision.outcome() == Outcome::Created { "became a job" } else { "did not become a job" };
         let why = match decision {
             _ if !follows => sentence,
@@ -164,18 +192,23 @@ impl Timeline {
         };
         self.deduplicated += u32::from(words::is_deduplicated(record.decision.code));
         self.rejected += u32::from(record.decision.code.outcome() == Outcome::Rejected);
-        self.register_identifier(record);
+        if decision != DecisionCode::RejectedInvalid {
+            self.register_identifier(record);
+        }
+        if !follows {
+            self.outcomes.push(AddOutcome::new(self.rules, &displayed, v));
+        }
         if let (Some(key), Some(id)) = (record.decision.job_key, &record.decision.job)
             && !words::is_deduplicated(record.decision.code)
         {
             let view = LaneJob {
-                id: id.to_string(),
+                id: displayed_id.clone().unwrap_or_default(),
                 v,
                 queue: record.add.spec.queue.to_string(),
                 spans: Vec::new(),
                 end: None,
             };
-            self.jobs.push(TrackedJob { key, delivery: None, view });
+            self.jobs.push(TrackedJob { key, id: id.clone(), finished: None, delivery: None, view });
         }
         self.push_line(record.at, Some(words::chip(decision)), why.clone());
         self.adds.push(LaneAdd {
@@ -185,7 +218,7 @@ impl Timeline {
             chip: words::chip(decision),
             warn: decision::warns(record),
             why,
-            job: record.decision.job.as_ref().map(ToString::to_string),
+            job: displayed_id,
             follows,
         });
     }
@@ -207,14 +240,18 @@ impl Timeline {
         let name = self.job_label(id);
         let text = match &event.kind {
             EventKind::Pulled => {
-                let text = id.to_string();
-                let run = self.jobs.iter().rev().find(|job| job.view.id == text).map(|job| job.view.v);
-                self.runs.extend(run);
+                self.runs.extend(self.version_of(id).map(|v| Run { t: now.0, v }));
                 format!("A worker pulled {name}.")
             }
-            EventKind::Completed { .. } => format!("{name} completed."),
+            EventKind::Completed { .. } => {
+                self.record_finish(id, LaneEnding::Completed);
+                format!("{name} completed.")
+            }
             EventKind::Failed { terminal: Some(false), .. } => retry_text(&name, engine.job_by_id(id), now),
-            EventKind::Failed { .. } => format!("{name} failed permanently."),
+            EventKind::Failed { .. } => {
+                self.record_finish(id, LaneEnding::Failed);
+                format!("{name} failed permanently.")
+            }
             EventKind::Stalled { detail: Some((_, true)) } => {
                 format!("The lock on {name} expired, and the job has stalled too many times.")
             }
@@ -231,6 +268,12 @@ impl Timeline {
             | EventKind::Resumed => return,
         };
         self.push_line(now, None, text);
+    }
+
+    fn record_finish(&mut self, id: &JobId, how: LaneEnding) {
+        if let Some(job) = self.jobs.iter_mut().rev().find(|job| job.id == *id) {
+            job.finished = Some(how);
+        }
     }
 
     pub fn update(&mut self, snapshot: &Snapshot<'_>) {
@@ -272,7 +315,10 @@ impl Timeline {
         let owner = self.jobs.iter().find(|job| job.key == ownership.owner);
         let (key, queue) = match &self.identifiers[index] {
             Identifier::Key { queue, key } => (key.to_string(), queue.to_string()),
-            Identifier::Id(id) => (id.to_string(), owner.map_or_else(String::new, |job| job.view.queue.clone())),
+            Identifier::Id(id) => (
+                producer::displayed_id(self.rules, id).to_string(),
+                owner.map_or_else(String::new, |job| job.view.queue.clone()),
+            ),
         };
         LaneKey {
             key,
@@ -285,7 +331,7 @@ impl Timeline {
         }
     }
 
-    /// Logs why a key was released. A custom ID is released when its job finishes, which is already logged.
+    /// Logs why a key was released. A custom ID is released only when its job finishes, which is already logged.
     fn log_release(&mut self, index: usize, snapshot: &Snapshot<'_>) {
         let Identifier::Key { queue, key } = &self.identifiers[index] else { return };
         let Some(freed) = snapshot.engine.freed(queue, key) else { return };
@@ -304,8 +350,10 @@ impl TrackedJob {
     /// Updates the job's spans and returns whether they changed.
     fn update(&mut self, snapshot: &Snapshot<'_>) -> bool {
         let t = snapshot.now.0;
-        let Some(job) = snapshot.engine.job_by_key(self.key) else { return self.finish(t, LaneEnding::Removed) };
-        let state = job.state_name(snapshot.now);
+        let Some(job) = snapshot.engine.job_by_key(self.key) else {
+            return self.finish(t, self.finished.unwrap_or(LaneEnding::Removed));
+        };
+        let state = snapshot.engine.reported_state(job, snapshot.now);
         match state {
             EngineJobState::Completed => return self.finish(t, LaneEnding::Completed),
             EngineJobState::Failed => return self.finish(t, LaneEnding::Failed),
@@ -347,11 +395,11 @@ fn find_ownership(identifier: &Identifier, snapshot: &Snapshot<'_>) -> Option<Ow
             from: entry.registered_at,
             until: entry.expires_at().map(|end| end.0),
         }),
-        Identifier::Id(id) => snapshot.engine.job_by_id(id).filter(|job| job.is_live()).map(|job| Ownership {
-            owner: job.key,
-            from: job.created_at,
-            until: None,
-        }),
+        Identifier::Id(id) => {
+            let is_retained = snapshot.engine.config().rule_set.rules().retains_job_ids;
+            let job = snapshot.engine.job_by_id(id).filter(|job| job.is_live() || is_retained);
+            job.map(|job| Ownership { owner: job.key, from: job.created_at, until: None })
+        }
     }
 }
 

@@ -258,6 +258,7 @@ impl Connection {
         ConnectionView {
             address: self.address.clone(),
             title: self.backend.title().to_owned(),
+            rule_set: self.backend.system().into(),
             may_change: self.backend.write_access() != WriteAccess::Denied,
             change_ms_left,
             capabilities: self.backend.capabilities().into(),

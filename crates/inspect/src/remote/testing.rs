@@ -3,7 +3,7 @@
 use crate::remote::connection::Connection;
 use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, Job, JobChange, JobDetail,
-    JobState, JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, async_trait,
+    JobState, JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, System, async_trait,
 };
 use std::sync::{Arc, Mutex};
 
@@ -93,6 +93,10 @@ impl<T: Send + 'static> Pages<T> for Rows<T> {
 impl Backend for Fake {
     fn title(&self) -> &str {
         "Somewhere"
+    }
+
+    fn system(&self) -> System {
+        System::Onceover
     }
 
     fn warnings(&self) -> Vec<String> {

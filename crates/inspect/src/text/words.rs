@@ -177,6 +177,7 @@ pub fn freed(by: FreedBy) -> &'static str {
         FreedBy::ReleasedByClient => "had its key released by a client",
         FreedBy::ReleasedByHand => "had its key released manually",
         FreedBy::RuleStopped => "lost the key when its rule was removed",
+        FreedBy::AttemptFailed => "failed an attempt",
     }
 }
 

@@ -50,9 +50,11 @@ pub fn build(analysis: &Analysis) -> Option<Scenario> {
         id: "from-the-log".to_owned(),
         title: "From the add log".to_owned(),
         text: description(analysis, adds.len(), reference_ms > target_ms),
+        explanation: Vec::new(),
+        payloads: Vec::new(),
         queue: queue.to_owned(),
         key: analysis.keys[first].clone()?,
-        lanes: vec![LaneSpec { strategy: LaneStrategy::None, ttl_ms: None, delay_ms: 0 }, rule_lane(analysis, scale)],
+        lanes: vec![LaneSpec::new(LaneStrategy::None, None), rule_lane(analysis, scale)],
         worker,
         script,
         length_ms: at_ms + work_ms + TRAILING_MS,
@@ -77,7 +79,7 @@ fn rule_lane(analysis: &Analysis, scale: impl Fn(i64) -> i64) -> LaneSpec {
         (false, false, Some(_)) => LaneStrategy::Ttl,
         (false, false, None) => LaneStrategy::Plain,
     };
-    LaneSpec { strategy, ttl_ms: rule.ttl.map(|ttl| milliseconds(scale(ttl.0))), delay_ms: 0 }
+    LaneSpec::new(strategy, rule.ttl.map(|ttl| milliseconds(scale(ttl.0))))
 }
 
 fn description(analysis: &Analysis, adds: usize, is_scaled: bool) -> Vec<String> {

@@ -7,6 +7,7 @@ use super::{
     KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook, OpenConnection, PlaygroundAction, QueueRef,
     ReplayJob, ScheduleAct, SchedulesQuery, SetRule, StartRun, WebhookAct, WhatIfQuery,
 };
+use crate::api::scenario::RuleSet;
 use crate::api::view::{Action, AlertCause, ConfigureQueue, JobState, SettingChange};
 use serde::{Deserialize, Serialize};
 
@@ -227,7 +228,12 @@ pub enum AppRequest {
     /// Returns a `ParsedAddress` without connecting.
     ParseAddress(OpenConnection),
     /// Returns the built-in scenarios as a `ScenariosView`.
-    Scenarios,
+    Scenarios {
+        /// The system that the scenarios are written for. Defaults to Onceover.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        rules: Option<RuleSet>,
+    },
     /// Acts on a playground session and returns its `PlaygroundView`. An unknown `session` (1 to 64 characters) is created.
     Playground { session: String, act: PlaygroundAction },
 }

@@ -83,7 +83,7 @@ pub enum PlaygroundAction {
     },
     /// Loads a scenario and resets the run.
     Load {
-        scenario: Scenario,
+        scenario: Box<Scenario>,
     },
     /// Loads a scenario from the contents of a file.
     Open {

@@ -1,6 +1,7 @@
 //! Views of connections to remote servers.
 
 use super::{ActionStatus, CapabilitiesView};
+use crate::api::scenario::RuleSet;
 use serde::{Deserialize, Serialize};
 
 /// The state of a remote connection, as part of its `Overview`.
@@ -12,6 +13,8 @@ pub struct ConnectionView {
     pub address: String,
     /// The server's type and location.
     pub title: String,
+    /// The playground rules that match this server.
+    pub rule_set: RuleSet,
     pub may_change: bool,
     /// The time until write permission expires, if it does.
     pub change_ms_left: Option<u64>,

@@ -46,8 +46,8 @@ pub use keys::{
 };
 pub use limits::{GroupRow, GroupsView, QueueLimits, RateLimit};
 pub use playground::{
-    LaneAdd, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, LaneView, PlayClock, PlayLine, PlayRun,
-    PlaygroundView, ScenariosView,
+    LaneAdd, LaneDifference, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, LaneView, PlayClock,
+    PlayLine, PlayRun, PlaygroundView, RuleSetView, ScenariosView, StrategyOption,
 };
 pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};

@@ -3,7 +3,7 @@
 //! Times are milliseconds since the start of the run.
 
 use super::{Chip, JobState};
-use crate::api::scenario::{LaneSpec, Scenario, ScriptStep};
+use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, ScriptStep};
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +13,30 @@ use serde::{Deserialize, Serialize};
 pub struct ScenariosView {
     /// The built-in scenarios in display order. The last one is interactive.
     pub scenarios: Vec<Scenario>,
+    /// All rule sets, in display order.
+    pub rule_sets: Vec<RuleSetView>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct RuleSetView {
+    pub id: RuleSet,
+    pub label: String,
+    /// Says where the rules come from and how they are tested.
+    pub source: String,
+    /// The strategies that the system has, in display order.
+    pub strategies: Vec<StrategyOption>,
+    /// Whether a finished job keeps its ID in use until it is removed.
+    pub retains_job_ids: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct StrategyOption {
+    pub strategy: LaneStrategy,
+    pub label: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -56,6 +80,22 @@ pub struct PlayRun {
     pub lines: Vec<PlayLine>,
     /// The number of older lines that were dropped.
     pub lines_dropped: u64,
+    /// The scenario's explanation, once its script has finished without manual actions.
+    pub explanation: Vec<String>,
+    pub differences: Vec<LaneDifference>,
+}
+
+/// Two lanes that have the same options and different rule sets, and whose results differ so far.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct LaneDifference {
+    /// Zero-based.
+    pub lanes: [u8; 2],
+    /// When the lanes diverged.
+    pub t: i64,
+    /// One sentence that says where and why.
+    pub text: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -65,6 +105,8 @@ pub struct LaneView {
     pub spec: LaneSpec,
     /// Describes `spec`, such as `extend, TTL 3s`.
     pub title: String,
+    /// The label of the lane's rule set.
+    pub system: String,
     /// Oldest first, like `adds` and `keys`.
     pub jobs: Vec<LaneJob>,
     pub adds: Vec<LaneAdd>,

@@ -1,0 +1,34 @@
+//! The payloads of a run. Each has a version number, and the scenario can give it a label.
+
+use crate::payload;
+use crate::text::words::code;
+use onceover_engine::model::job_spec::Payload;
+use serde_json::json;
+use std::sync::Arc;
+
+#[derive(Clone)]
+pub struct Payloads {
+    labels: Arc<[String]>,
+}
+
+impl Payloads {
+    /// `labels` starts with the label of version 1.
+    pub fn new(labels: &[String]) -> Payloads {
+        Payloads { labels: labels.into() }
+    }
+
+    /// Names a version in a sentence: its label as code, or `v7` if it has none.
+    pub fn name(&self, v: u32) -> String {
+        self.label(v).map_or_else(|| format!("v{v}"), code)
+    }
+
+    /// Returns the job data of a version.
+    pub fn data(&self, v: u32) -> Payload {
+        let value = self.label(v).map_or_else(|| json!({ "v": v }), |label| json!({ "text": label }));
+        Payload::from(payload::parse(&value.to_string(), None).expect("serialized JSON is valid"))
+    }
+
+    fn label(&self, v: u32) -> Option<&str> {
+        self.labels.get(usize::try_from(v).ok()?.checked_sub(1)?).map(String::as_str)
+    }
+}

@@ -1,0 +1,155 @@
+#!/usr/bin/env python3
+"""Checks the playground's rule sets against real BullMQ 5, BullMQ 6 and bunqueue: `test_differential.py [SYSTEM [SEED [ROUNDS]]]`.
+
+Each round plays a random script of adds, pulls, completions and failures with every strategy that the system has, once in a
+playground lane and once on the real system. Both must return the same job for each add, deliver the same payload for each pull,
+and leave the same unfinished jobs. All clocks are simulated, so delays and TTLs expire at exact times on any machine.
+"""
+import collections
+import contextlib
+import json
+import random
+import sys
+
+from systems import BullMq, Bunqueue
+
+from kit.broker import Broker
+
+SEED, ROUNDS, STEPS = 1, 2, 45
+LANES_MAX = 3
+QUEUES = ["first", "second"]
+UNFINISHED = ["delayed", "waiting", "active"]
+SYSTEMS = {"bullmq5": lambda stack: BullMq(stack, "bullmq5"), "bullmq6": lambda stack: BullMq(stack, "bullmq6"), "bunqueue": Bunqueue}
+# The decisions that the default rounds must include, so that the test cannot pass on trivial scripts.
+COVERED = {"created", "created.freed", "created.twin", "existing.key", "existing.job_id", "extended", "replaced"}
+COVERED_BY_RULES = {"bullmq": {"next.held", "rejected.invalid"}, "bunqueue": {"moved", "rejected.extend", "existing.elsewhere", "created.again"}}
+
+
+def random_script(chance):
+    """Returns steps at distinct multiples of 10ms. Every add has its own payload version, which identifies its job."""
+    script, at_ms = [], 0
+    failures = chance.choice([1, 3, 8])
+    for v in range(1, STEPS + 1):
+        at_ms += chance.choice([10, 50, 100, 200, 400, 1_100])
+        what = chance.choices(["add", "pickUp", "complete", "fail"], [9, 7, 3, failures])[0]
+        # BullMQ rejects the last two keys as job IDs.
+        key, queue = chance.choices(["a", "b", "42", "a:b"], [30, 5, 1, 1])[0], chance.choices(QUEUES, [6, 1])[0]
+        script.append({"atMs": at_ms, "act": {"do": "add", "v": v, "key": key, "queue": queue} if what == "add" else {"do": "work", "what": what}})
+    return script
+
+
+def random_lane(chance, rules, strategy):
+    """Returns a lane whose delay never ends at the same time as a backoff, because the order of such jobs is unspecified."""
+    ttls = [chance.choice([505, 1_505, 3_005])] * 7 + [0]
+    choices = {"none": [None], "jobId": [None], "plain": [None], "replace": [*ttls, *[None] * 4], "keepLast": [*ttls, *[None] * 8]}
+    return {
+        "rules": rules, "strategy": strategy, "ttlMs": chance.choice(choices.get(strategy, ttls)),
+        "delayMs": chance.choice([0, 0, 253, 903]), "removeWhenFinished": chance.random() < 0.3,
+    }
+
+
+def simulate(broker, lanes, script):
+    """Plays the script in the playground and returns its lanes."""
+    def act(**fields):
+        return broker.rpc({"type": "playground", "session": "differential", "act": fields})
+
+    worker = {"auto": False, "durationMs": 100, "leaseMs": 600_000}
+    scenario = {"id": "random", "title": "Random", "queue": QUEUES[0], "key": "a", "lanes": lanes, "worker": worker}
+    view = act(do="load", scenario=scenario | {"script": script, "lengthMs": script[-1]["atMs"]})
+    while view["clock"] != "done":
+        view = act(do="step")
+    return view["run"]["lanes"]
+
+
+def predicted(lane, script):
+    """Returns a lane's events by time, and the states of its unfinished jobs by payload version."""
+    events, steps = {}, {step["atMs"]: step["act"] for step in script}
+    for add in (add for add in lane["adds"] if not add["follows"]):
+        # Job IDs can be reused, and can exist in several queues.
+        jobs = [job for job in lane["jobs"] if job["id"] == add["job"] and job["spans"][0]["from"] <= add["t"]]
+        if lane["spec"]["rules"] == "bullmq":
+            jobs = [job for job in jobs if job["queue"] == steps[add["t"]]["queue"]]
+        events[add["t"]] = "rejected" if add["chip"] == "rejected" else f"returned v{jobs[-1]['v']}"
+    for job in lane["jobs"]:
+        events |= {span["from"]: f"pulled v{job['v']}" for span in job["spans"] if span["state"] == "active"}
+    return events, {job["v"]: job["spans"][-1]["state"] for job in lane["jobs"] if not job["end"]}
+
+
+def observed(system, spec, script):
+    """Plays the script on a real system, and returns the same facts as `predicted`."""
+    system.reset(QUEUES)
+    events, versions, queues, active, now = {}, {}, {}, [], 0
+    for step in script:
+        system.advance(step["atMs"] - now)
+        now, act = step["atMs"], step["act"]
+        if act["do"] == "add":
+            queue, job = act["queue"], system.add(spec, act["queue"], act["key"], {"v": act["v"]})
+            if "error" in job:
+                events[now] = "rejected"
+                continue
+            queues[queue] = True
+            # A key with a TTL can return the ID of a job that was removed.
+            if job.get("data"):
+                versions[queue, job["id"]] = job["data"]["v"]
+            events[now] = f"returned v{versions[queue, job['id']]}"
+        elif act["what"] == "pickUp":
+            # Like a lane's worker, try the queues in the order of their first accepted add.
+            for queue in queues:
+                if job := system.pull(queue):
+                    active.append((queue, job))
+                    events[now] = f"pulled v{job['data']['v']}"
+                    break
+        elif active:
+            system.finish(*active.pop(0), fails=act["what"] == "fail")
+    unfinished = {data["v"]: state for queue in QUEUES for state in UNFINISHED for data in system.jobs(queue, state)}
+    for queue, job in active:
+        system.finish(queue, job, fails=False)
+    return events, unfinished
+
+
+def find_mismatch(system, lane, script):
+    """Describes the first difference between a lane and the real system, or returns None."""
+    (expected, expected_jobs), (actual, actual_jobs) = predicted(lane, script), observed(system, lane["spec"], script)
+    for index, step in enumerate(script):
+        if (prediction := expected.get(step["atMs"])) != (result := actual.get(step["atMs"])):
+            return f"the lane predicted {prediction!r}, but the result was {result!r} at the end of {json.dumps(script[:index + 1])}"
+    return None if expected_jobs == actual_jobs else f"the lane has the unfinished jobs {expected_jobs}, but the system has {actual_jobs}"
+
+
+def check_rules(broker, rules, systems, seeds):
+    """Compares one rule set with its systems. Returns the first mismatch of each system, and the counts of the lanes' decisions."""
+    offered = next(view for view in broker.rpc({"type": "scenarios"})["ruleSets"] if view["id"] == rules)["strategies"]
+    mismatches, decisions = {}, collections.Counter()
+    for seed in seeds:
+        chance = random.Random(seed)
+        specs = [random_lane(chance, rules, option["strategy"]) for option in offered]
+        for start in range(0, len(specs), LANES_MAX):
+            script = random_script(chance)
+            for lane in simulate(broker, specs[start:start + LANES_MAX], script):
+                decisions.update(add["decision"] for add in lane["adds"])
+                for name, system in systems.items():
+                    if name not in mismatches and (mismatch := find_mismatch(system, lane, script)):
+                        mismatches[name] = f"seed {seed}, {lane['title']}: {mismatch}"
+    return mismatches, decisions
+
+
+def main():
+    wanted, seed, rounds = [*sys.argv[1:], *["", SEED, ROUNDS][len(sys.argv) - 1:]]
+    seeds, results = range(int(seed), int(seed) + int(rounds)), []
+    with contextlib.ExitStack() as stack:
+        broker = stack.enter_context(Broker())
+        started = {name: start(stack) for name, start in SYSTEMS.items() if wanted in name}
+        for rules in sorted({system.rules for system in started.values()}):
+            systems = {name: system for name, system in started.items() if system.rules == rules}
+            mismatches, decisions = check_rules(broker, rules, systems, seeds)
+            missing = sorted((COVERED | COVERED_BY_RULES[rules]) - set(decisions)) if len(sys.argv) <= 2 else []
+            for name in systems:
+                problem = mismatches.get(name) or (missing and f"no script led to {missing}")
+                results.append(not problem)
+                print(f"FAIL {name}: {problem}" if problem else f"ok   {name}: the lanes predicted {decisions.total()} adds", flush=True)
+    print(f"{sum(results)} passed, {results.count(False)} failed")
+    return 0 if results and all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
