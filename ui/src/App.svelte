@@ -1,6 +1,7 @@
 <!-- @component The frame: header, navigation, one screen, footer, and the keyboard shortcuts that work everywhere. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
+  import RemoteCodeDialog from './code/RemoteCodeDialog.svelte';
   import AllowDialog from './components/AllowDialog.svelte';
   import Announcer from './components/Announcer.svelte';
   import AttentionPanel from './components/AttentionPanel.svelte';
@@ -225,6 +226,7 @@
 {#key route.place.at}
   <Palette bind:open={palette} onshortcuts={() => (shortcuts = true)} />
   <Composer />
+  <RemoteCodeDialog />
   <LeftAloneDialog />
   <AllowDialog />
   <AttentionPanel />

@@ -41,7 +41,7 @@ export function codeFor(language: Language, add: NewAdd, place: Place): string {
   }
 }
 
-type Options = Record<string, unknown>;
+export type Options = Record<string, unknown>;
 
 /** Leaves out what is not given, so that a program names only what differs. */
 const some = <T>(value: T | null | undefined | false | ''): T | undefined => value || undefined;
@@ -117,12 +117,13 @@ function repeat(add: NewAdd): Options | undefined {
 }
 
 /** The raw command. The payload stands in it as it was written, so that nothing is rounded. */
-export function commandText(add: NewAdd): string {
+export function commandText(add: NewAdd, extraFields: Options = {}): string {
   const command = {
     cmd: 'PUSH',
     queue: add.queue,
     name: some(add.name),
     data: undefined as unknown,
+    ...extraFields,
     ...wireOptions(add),
   };
   const members = Object.entries(command)
@@ -135,7 +136,7 @@ export function commandText(add: NewAdd): string {
 }
 
 /** The same options under the names that client libraries have for them. */
-function clientOptions(add: NewAdd): Options {
+export function clientOptions(add: NewAdd): Options {
   const { dedup, maxAttempts, debounceId, debounceTtl, ...rest } = wireOptions(add);
   const { key, ...window } = (dedup ?? {}) as Options;
   return {
@@ -174,7 +175,7 @@ function dataOf(add: NewAdd): Literal | null {
 }
 
 /** The comment lines about what the program leaves out. */
-function remarks(comment: string, said: string[], data: Literal | null, more: string[] = []): string {
+export function remarks(comment: string, said: string[], data: Literal | null, more: string[] = []): string {
   const lines = said.map((option) => `This client does not support the option ${option}`);
   if (data)
     lines.push(
@@ -183,7 +184,7 @@ function remarks(comment: string, said: string[], data: Literal | null, more: st
   return [...lines, ...more].map((line) => `${comment} ${remark(line)}\n`).join('');
 }
 
-const nameOf = (add: NewAdd) => add.name || 'default';
+export const nameOf = (add: NewAdd) => add.name || 'default';
 const snake = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 
 /** Remarks for clients of protocol 2: they put the job's name into the data, and send large integers as floats. */
@@ -200,7 +201,7 @@ function protocol2(data: Literal | null): string[] {
 }
 
 /** Integers that a float cannot hold exactly. */
-function greatIntegers(value: Literal): string[] {
+export function greatIntegers(value: Literal): string[] {
   if (value.kind === 'number') return /^-?\d+$/.test(value.text) && !isExact(value.text) ? [value.text] : [];
   if (value.kind === 'list') return value.items.flatMap(greatIntegers);
   return value.kind === 'object' ? value.members.flatMap(([, member]) => greatIntegers(member)) : [];

@@ -16,9 +16,9 @@ const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const STRING = /"(?:[^"\\\u0000-\u001f]|\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4}))*"/y;
 const SPACE = /[ \t\n\r]*/y;
 
-/** Reads a JSON text. Throws a `SyntaxError` when it is none. */
-export function parseLiteral(text: string): Literal {
-  const reader = new Reader(text);
+/** Parses JSON, or throws a `SyntaxError`. Without `tags`, objects such as `{"$bytes": …}` stay ordinary objects. */
+export function parseLiteral(text: string, { tags = true } = {}): Literal {
+  const reader = new Reader(text, tags);
   const value = reader.value();
   reader.end();
   return value;
@@ -26,13 +26,17 @@ export function parseLiteral(text: string): Literal {
 
 class Reader {
   private at = 0;
-  constructor(private readonly text: string) {}
+  constructor(
+    private readonly text: string,
+    private readonly tags: boolean,
+  ) {}
 
   value(): Literal {
     this.match(SPACE);
     const start = this.at;
     switch (this.text[this.at]) {
       case '{':
+        if (!this.tags) return { kind: 'object', members: this.object() };
         return tagged(this.object(), () => this.text.slice(start, this.at));
       case '[':
         return { kind: 'list', items: this.several('[', ']', () => this.value()) };

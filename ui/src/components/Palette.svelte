@@ -5,7 +5,7 @@
   import { rowsOf } from '../keys/why';
   import { copyText } from '../lib/actions';
   import { supports } from '../lib/capabilities';
-  import { openComposer } from '../lib/composer.svelte';
+  import { composer, openComposer } from '../lib/composer.svelte';
   import { attention } from '../lib/attention.svelte';
   import { count, visible, type TimesMode } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
@@ -13,6 +13,7 @@
   import { go, goAt, quoted, route } from '../lib/route.svelte';
   import { focused } from '../lib/rowActions.svelte';
   import { setSetting, settings, TIMES_LABEL, type Density, type Theme } from '../lib/settings.svelte';
+  import { connectedSystem } from '../lib/system';
   import { STATES } from '../lib/words';
   import { toasts } from '../lib/toasts.svelte';
   import { address } from '../lib/broker';
@@ -48,6 +49,13 @@
     { id: 'attention', label: 'Key alerts', hint: '!', run: () => (attention.open = true) },
     { id: 'failed', label: 'Failed jobs', hint: '', run: () => go('jobs', { state: 'failed' }) },
     { id: 'add', label: 'Add job', hint: 'N', run: () => openComposer() },
+    // A replay's draft refers to the local add log, so it cannot be continued on another connection.
+    {
+      id: 'code',
+      label: 'Write an add as code',
+      hint: '',
+      run: () => openComposer(composer.draft.origin === null ? undefined : {}),
+    },
     { id: 'copy', label: 'Copy address', hint: '', run: () => void copyText(address(live.overview), 'the address') },
     { id: 'pause', label: 'Pause or resume live updates', hint: 'L', run: () => live.setPaused(!live.paused) },
     ...themes.map((theme) => ({
@@ -84,6 +92,7 @@
     entries.filter(({ id }) => {
       if (id === 'elsewhere') return places.allowed;
       if (id === 'add') return supports('addJobs');
+      if (id === 'code') return !supports('addJobs') && connectedSystem() !== null;
       if (id === 'attention') return supports('keyAlerts');
       return id === 'home' ? route.place.at !== undefined : !route.place.at || !AT_HOME.includes(id);
     }),

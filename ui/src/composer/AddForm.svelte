@@ -2,6 +2,7 @@
 <script lang="ts">
   import { composer } from '../lib/composer.svelte';
   import { bytes } from '../lib/format';
+  import { connectedSystem } from '../lib/system';
   import CheckField from './CheckField.svelte';
   import DurationField from './DurationField.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
@@ -65,7 +66,7 @@
         <span class="t3 num" class:bad={composer.wrong === 'data'} data-testid="composer.dataState">
           {#if composer.wrong === 'data'}invalid{:else if dataBytes !== null}valid, {bytes(
               dataBytes,
-            )}{:else}(empty){/if}
+            )}{:else if !add.dataText.trim()}(empty){/if}
         </span>
         <button class="btn bare" type="button" data-testid="composer.format" onclick={format}>Format</button>
       {/if}
@@ -125,7 +126,7 @@
         <CheckField
           label="replace"
           name="replace"
-          hint="A duplicate replaces the job if it has not started"
+          hint="A duplicate replaces the job if it {connectedSystem() === 'bullmq' ? 'is delayed' : 'has not started'}"
           checked={add.replace}
           onchange={(on) => (add.replace = on)}
         />

@@ -1,21 +1,24 @@
 <!-- @component The add as a program of each client. The last language is remembered. -->
 <script lang="ts">
   import { Tabs } from 'bits-ui';
-  import { codeFor, LANGUAGES, type Language } from '../code/code';
+  import type { Language } from '../code/code';
+  import { languagesOf, programFor } from '../code/program';
   import CopyButton from '../components/CopyButton.svelte';
   import { composer } from '../lib/composer.svelte';
   import { bytes } from '../lib/format';
-  import { live } from '../lib/live.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
+  import { codeTarget, connectedSystem } from '../lib/system';
 
   let loading = $state(false);
-  const known = LANGUAGES.find((one) => one.id === settings.language)?.id ?? 'typescript';
-  let language = $state<Language>(known);
+  const system = $derived(connectedSystem() ?? 'onceover');
+  const languages = $derived(languagesOf(system));
+  const language = $derived<Language>(languages.find((one) => one.id === settings.language)?.id ?? 'typescript');
   const code = $derived.by(() => {
     try {
-      return { text: codeFor(language, $state.snapshot(composer.draft), live.address), error: '' };
-    } catch {
-      return { text: '', error: 'Cannot generate code: the payload is not valid JSON.' };
+      return { text: programFor(codeTarget(system), language, $state.snapshot(composer.draft)), error: '' };
+    } catch (reason) {
+      const cause = reason instanceof SyntaxError ? 'the payload is not valid JSON.' : (reason as Error).message;
+      return { text: '', error: `Cannot generate code: ${cause}` };
     }
   });
 
@@ -29,15 +32,9 @@
   }
 </script>
 
-<Tabs.Root
-  value={language}
-  onValueChange={(chosen) => {
-    language = chosen as Language;
-    setSetting('language', chosen);
-  }}
->
+<Tabs.Root value={language} onValueChange={(chosen) => setSetting('language', chosen)}>
   <Tabs.List class="tabs plain" aria-label="Language">
-    {#each LANGUAGES as one (one.id)}
+    {#each languages as one (one.id)}
       <Tabs.Trigger value={one.id} class="tab" data-testid="composer.code.{one.id}">{one.label}</Tabs.Trigger>
     {/each}
   </Tabs.List>

@@ -3,6 +3,7 @@
 <script lang="ts">
   import { Dialog, Tabs } from 'bits-ui';
   import Icon from '../components/Icon.svelte';
+  import { supports } from '../lib/capabilities';
   import { composer, type ComposerTab } from '../lib/composer.svelte';
   import { ask } from '../lib/live.svelte';
   import AddForm from './AddForm.svelte';
@@ -20,7 +21,12 @@
 
   let bar = $state<SendBar>();
   let queues = $state.raw<string[]>([]);
-  const title = $derived(composer.draft.origin === null ? 'Add job' : `Replay #${composer.draft.origin}`);
+  /** On a connection that takes no new adds, the composer only generates code. */
+  const sends = $derived(supports('addJobs'));
+  const tabs = $derived(TABS.filter((tab) => sends || tab.id !== 'json'));
+  const title = $derived(
+    !sends ? 'Write an add as code' : composer.draft.origin === null ? 'Add job' : `Replay #${composer.draft.origin}`,
+  );
 
   $effect(() => {
     if (!composer.open) return;
@@ -50,10 +56,14 @@
     <Dialog.Content class="composer-sheet" data-testid="composer" onkeydown={keydown} onOpenAutoFocus={begin}>
       <header>
         <Dialog.Title level={2} class="dialog-title">{title}</Dialog.Title>
-        <Dialog.Description class="sr">Add a job to a queue, as any client would.</Dialog.Description>
+        <Dialog.Description class="sr"
+          >{sends
+            ? 'Add a job to a queue, as any client would.'
+            : 'Generate a program that adds a job.'}</Dialog.Description
+        >
         <Tabs.Root value={composer.tab} onValueChange={(tab) => (composer.tab = tab as ComposerTab)}>
           <Tabs.List class="tabs plain" aria-label="Editor view">
-            {#each TABS as tab (tab.id)}
+            {#each tabs as tab (tab.id)}
               <Tabs.Trigger value={tab.id} class="tab" data-testid="composer.tab.{tab.id}">{tab.label}</Tabs.Trigger>
             {/each}
           </Tabs.List>
@@ -75,9 +85,22 @@
           {:else}<CodeTab />{/if}
         </div>
       {/key}
-      <IfSent />
-      <RunPill />
-      {#key composer.edition}<SendBar bind:this={bar} />{/key}
+      {#if sends}
+        <IfSent />
+        <RunPill />
+        {#key composer.edition}<SendBar bind:this={bar} />{/key}
+      {:else}
+        {@const problem = composer.draft.queue ? Object.values(composer.problems)[0] : 'Enter a queue name.'}
+        <footer>
+          <span class={problem ? 'warn' : 't2'} role="status">{problem ?? 'Nothing is sent to the server.'}</span>
+          <button
+            class="btn primary"
+            type="button"
+            onclick={() => (composer.tab = composer.tab === 'form' ? 'code' : 'form')}
+            >{composer.tab === 'form' ? 'Show code' : 'Edit add'}</button
+          >
+        </footer>
+      {/if}
     </Dialog.Content>
   </Dialog.Portal>
 </Dialog.Root>
@@ -137,6 +160,14 @@
   }
   header :global(.btn) {
     margin-left: auto;
+  }
+  footer {
+    display: flex;
+    align-items: center;
+    justify-content: space-between;
+    min-height: 44px;
+    padding: 0 16px;
+    border-top: 1px solid var(--line);
   }
   .body {
     flex: 1;

@@ -3,6 +3,7 @@
   import { untrack } from 'svelte';
   import type { NewAdd } from '../bindings/NewAdd';
   import { composer } from '../lib/composer.svelte';
+  import { connectedSystem } from '../lib/system';
   import CheckField from './CheckField.svelte';
   import DurationField from './DurationField.svelte';
   import NumberField from './NumberField.svelte';
@@ -73,7 +74,9 @@
         min={-1_000_000}
         max={2_097_151}
         placeholder="0"
-        hint="Higher values run first. Within a group, lower values run first"
+        hint={connectedSystem() === 'bullmq'
+          ? 'Lower values run first'
+          : 'Higher values run first. Within a group, lower values run first'}
         onchange={(n) => (add.priority = n)}
       />
       <NumberField

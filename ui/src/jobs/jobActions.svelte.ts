@@ -3,11 +3,13 @@ import type { Action } from '../bindings/Action';
 import type { JobRow } from '../bindings/JobRow';
 import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
+import { showJobAsCode } from '../code/remoteAdd.svelte';
 import { perform, replay } from '../lib/actions';
 import { ask, live } from '../lib/live.svelte';
 import { connectionState, exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
+import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
 
@@ -113,6 +115,13 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'replay',
     run: (row) => void replayOf(row),
+  },
+  {
+    id: 'code',
+    label: 'Copy as code…',
+    icon: 'copy',
+    hidden: () => connectedSystem() !== 'bullmq',
+    run: (row) => void showJobAsCode(row.id),
   },
   {
     id: 'key',

@@ -6,6 +6,7 @@
   import type { AddsQuery } from '../bindings/AddsQuery';
   import ElsewhereNote from '../adds/ElsewhereNote.svelte';
   import WhatHappened from '../adds/WhatHappened.svelte';
+  import { showAddAsCode } from '../code/remoteAdd.svelte';
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -27,6 +28,7 @@
   import type { Column } from '../lib/table';
   import { CHIPS } from '../lib/words';
   import { settings } from '../lib/settings.svelte';
+  import { connectedSystem } from '../lib/system';
   import AddDrawer from './AddDrawer.svelte';
   import GroupDrawer from './GroupDrawer.svelte';
 
@@ -79,6 +81,14 @@
       key: 'C',
       can: 'replay',
       run: (row) => void copyAsCode(row.seq),
+    },
+    {
+      id: 'bullmqCode',
+      label: 'Copy as code…',
+      icon: 'copy',
+      key: 'C',
+      hidden: () => connectedSystem() !== 'bullmq',
+      run: (row) => void showAddAsCode(row),
     },
     {
       id: 'whatif',

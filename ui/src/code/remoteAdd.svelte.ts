@@ -1,0 +1,55 @@
+// Reconstructs the add of a BullMQ job as a program, from the job's stored name, options and payload.
+import type { AddRow } from '../bindings/AddRow';
+import { ask } from '../lib/live.svelte';
+import { connectionState, currentTarget } from '../lib/route.svelte';
+import { toasts } from '../lib/toasts.svelte';
+import { bullmqProgram, fromStoredOptions, type BullmqAdd } from './bullmq';
+import type { Options } from './code';
+
+/** The program in the "Copy as code" dialog, or null while the dialog is closed. */
+export const remoteCode = connectionState<{ text: string | null }>({ text: null });
+
+export function showJobAsCode(id: string): Promise<void> {
+  return show(() => readJob(id));
+}
+
+export function showAddAsCode(row: AddRow): Promise<void> {
+  return show(async () => {
+    if (row.jobId === null) throw new Error('Redis did not record the job of this add.');
+    const add = await readJob(row.jobId);
+    if (row.chip === 'created' || row.chip === 'replaced') return add;
+    const { data } = await ask({ type: 'add', seq: row.seq });
+    const borrowed = data?.complete ? 'options' : 'options and payload';
+    return {
+      ...add,
+      name: row.name || add.name,
+      dataText: data?.complete ? data.text : add.dataText,
+      notes: [`BullMQ does not store duplicates. This program uses the ${borrowed} of the existing job.`, ...add.notes],
+    };
+  });
+}
+
+async function show(read: () => Promise<BullmqAdd>): Promise<void> {
+  const target = currentTarget();
+  try {
+    const text = bullmqProgram(await read(), target);
+    if (target === currentTarget()) remoteCode.text = text;
+  } catch (reason) {
+    toasts.error(`Cannot generate code. ${reason instanceof Error ? reason.message : String(reason)}`);
+  }
+}
+
+async function readJob(id: string): Promise<BullmqAdd> {
+  // The payload in the record has been parsed, which rounds large numbers, so it is read separately.
+  const [record, data] = await Promise.all([
+    ask({ type: 'jobData', id, part: 'record', plain: true }),
+    ask({ type: 'jobData', id, part: 'data', plain: true }),
+  ]);
+  const { queue, name, options } = JSON.parse(record.text) as { queue: string; name: string; options: Options | null };
+  if (!options) throw new Error('The job has no valid options.');
+  // Bull stores these three defaults with every job. BullMQ stores only `attempts`.
+  if (['attempts', 'delay', 'timestamp'].every((option) => option in options)) {
+    throw new Error('This job was added by Bull 3 or 4. Code generation supports only BullMQ.');
+  }
+  return { queue, name, dataText: data.text, ...fromStoredOptions(options) };
+}
