@@ -103,7 +103,7 @@ STAGES = [
     ], ("build",)),
     Stage("crossing", "Clients in different languages share a queue, including over TLS and across restarts",
           [python("tests/fleet/test_crossing.py"), python("tests/fleet/test_values.py"), python("tests/fleet/test_secure.py"), python("tests/fleet/test_restart.py")], ("build", "clients")),
-    Stage("codegen", "Code copied from the UI reproduces the original add", [python("tests/codegen/test_code.py")], ("build", "clients")),
+    Stage("codegen", "Code copied from the UI reproduces the original add", [python("tests/codegen/test_code.py"), python("tests/codegen/test_systems.py")], ("build", "clients")),
     Stage("readme", "Example programs in the manual run as written", [python("tests/readme.py")], ("build", "clients")),
     Stage("docs", "Shell commands in the manual run as written", [python("tests/docs/test_commands.py")], ("build",)),
     Stage("bad-input", "Invalid requests are rejected with specific errors", [python("tests/badinput/test_wire.py")], ("build",)),

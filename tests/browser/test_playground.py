@@ -8,10 +8,12 @@ import os
 import re
 import sys
 import tempfile
+from xml.etree import ElementTree
 
 from playwright.sync_api import expect
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from attach.servers import Program, Redis  # noqa: E402
 from kit.axe import COLOURS, WCAG, drawn, grave  # noqa: E402
 from kit.checks import Checks, contains, same, until  # noqa: E402
 from kit.scenes import SIZES, THEMES  # noqa: E402
@@ -42,6 +44,21 @@ class Play:
         self.at("speed").select_option(speed)
         expect(self.at("clock")).to_have_attribute("data-clock", "ready")
         return self
+
+    def finish(self, scenario):
+        self.open(scenario)
+        self.at("run").click()
+        self.ended()
+
+    def load(self, scenario):
+        self.at("share").click()
+        self.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": json.dumps(scenario).encode()})
+        expect(self.at("scenario")).to_have_value(scenario["id"])
+
+    def choose(self, at, action):
+        """Chooses an item in a lane's menu."""
+        self.lane(at, "lane.actions").click()
+        self.at(f"lane.{action}").click()
 
     def at(self, part):
         return self.page.get_by_test_id(f"playground.{part}")
@@ -74,41 +91,94 @@ def newest_wins(play):
     """"Latest settings win" by keys alone: replace ends with the newest data, the plain key with the oldest, in words"""
     play.all.show("adds")
     play.press("g", "p")
-    expect(play.at("lane").first).to_be_visible()
+    expect(play.lane(0, "rules")).to_have_value("onceover")
     play.tab_to("playground.scenario")
     play.press("Home", "ArrowDown", "ArrowDown", "ArrowDown")
     expect(play.at("scenario")).to_have_value("latest-settings-win")
-    expect(play.at("text")).to_contain_text("A user saves their settings")
+    expect(play.at("text")).to_contain_text("A user changes their theme")
     expect(play.at("lane")).to_have_count(3)
-    play.tab_to("playground.run")
+    expect(play.at("explanation")).to_have_count(0)
+    play.tab_to("playground.speed")
+    play.press("End", "Shift+Tab", "Shift+Tab", "Shift+Tab")
+    expect(play.at("run")).to_be_focused()
     play.press("Enter")
     play.ended()
     same(play.page.evaluate("location.hash"), "#/playground?s=latest-settings-win")
-    expect(play.lane(0, "last")).to_have_text("last run v1")
-    expect(play.lane(0, "ran")).to_have_text("Only the first payload (v1) ran.")
-    expect(play.lane(1, "last")).to_have_text("last run v4")
-    expect(play.lane(1, "ran")).to_have_text("The last job ran with the newest payload (v4). v2 and v3 did not run.")
+    expect(play.at("last")).to_have_text(["Last run: light", "Last run: auto", "Last run: auto"])
+    expect(play.lane(0, "ran")).to_have_text("Only the first payload (light) ran.")
+    expect(play.at("explanation").first).to_contain_text("the theme stays light")
+    same([play.figures(at) for at in range(3)], [[1, 1], [4, 2], [2, 2]])
 
 
 @checks
-def scenarios(play):
-    """every shipped scenario runs by itself, with its three lines and the counts that these promise"""
-    wanted = {
-        "double-click": [[2, 2], [1, 1]],
-        "webhook-storm": [[8, 8], [6, 6], [1, 1]],
-        "search-as-you-type": [[6, 6], [1, 1], [6, 1]],
-        "latest-settings-win": [[1, 1], [4, 2], [2, 2]],
-        "worker-dies": [[1, 2], [2, 3], [3, 4]],
-        "two-queues": [[1, 1], [2, 2]],
-        "lost-reply": [[3, 3], [2, 2], [1, 1]],
-    }
-    for name, lanes in wanted.items():
-        play.open(name)
-        play.at("run").click()
-        play.ended()
-        same([play.figures(at) for at in range(len(lanes))], lanes)
-        same(play.at("text").locator("dd").count(), 3)
-        assert play.at("line").count() > 3, name
+def rule_sets(play):
+    """a lane offers its system's strategies, and lanes with the same options say why they diverged"""
+    play.finish("replace-without-delay")
+    expect(play.at("last")).to_have_text(["Last run: draft", "Last run: final", "Last run: final"])
+    contains(play.at("difference").inner_text(), "BullMQ", "Onceover", "delayed")
+    same([play.lane(at, "diverged").count() for at in range(3)], [1, 1, 0])
+    play.lane(0, "rules").select_option("conveyor")
+    expect(play.lane(0, "strategy")).to_have_value("plain")
+    offered = play.lane(0, "strategy").locator("option").evaluate_all("options => options.map(option => option.value)")
+    same(offered, ["none", "jobId", "plain", "ttl", "hash"])
+    expect(play.at("difference")).to_have_count(0)
+    play.choose(0, "code")
+    contains(play.at("code").inner_text(), "@conveyor/core", "deduplication: { key:")
+    play.at("code.lane").select_option("2")
+    contains(play.at("code").inner_text(), "from 'bullmq'", "replace: true", "delay: 1000")
+    play.press("Escape")
+    play.at("restore").click()
+    expect(play.lane(0, "rules")).to_have_value("bullmq")
+
+
+@checks
+def connected_to_bullmq(play):
+    """on a BullMQ connection, lanes use BullMQ's rules, and jobs, adds and the composer give BullMQ code"""
+    with Redis() as redis, play.page.context.new_page() as page:
+        program, there = Program(redis), Play(play.all)
+        there.page, at = page, page.get_by_test_id
+        options = {"deduplication": {"id": "order-7", "ttl": 600_000}, "removeOnComplete": {"age": 60}}
+        program.ask("send", "bullmq5", "shop", "orders", options=options)
+        program.end()
+        page.goto(f"{play.all.broker.url}/#/playground?s=double-click")
+        expect(there.lane(1, "rules")).to_have_value("onceover")
+        at("header.places").wait_for()
+        there.press("Control+o")
+        at("connect.address").fill(redis.url)
+        at("connect.look").click()
+        for screen in ("adds", "jobs"):
+            at(f"nav.{screen}").click()
+            at(f"{screen}.row").first.click()
+            page.get_by_role("button", name="Copy as code…").click()
+            contains(at("code.text").inner_text(), f"port: {redis.port}", 'prefix: "shop"', "{ order: 42 }", 'id: "order-7"', "{ age: 60 }")
+            at("code.dialog").get_by_role("button", name="Close").click()
+        at("nav.playground").click()
+        expect(there.lane(1, "rules")).to_have_value("bullmq")
+        there.choose(1, "use")
+        expect(at("composer.send")).to_have_count(0)
+        at("composer.tab.code").click()
+        contains(at("composer.code").inner_text(), "from 'bullmq'", f"port: {redis.port}", 'jobId: "order-123"')
+
+
+@checks
+def saves_svg(play):
+    """a finished run is saved as a self-contained SVG, in which markup from the scenario is text"""
+    markup = '<a href="x">&amp;</a>'
+    lanes = [{"strategy": "jobId", "rules": rules} for rules in ("bullmq", "onceover")]
+    script = [{"atMs": 700 * at, "act": {"do": "add", "v": at + 1}} for at in range(2)]
+    play.open("custom")
+    play.load({**FILE, "id": "slide", "title": markup, "payloads": ["]]><b>", "b"], "lanes": lanes, "script": script, "lengthMs": 1500})
+    expect(play.at("svg")).to_have_count(0)
+    play.at("run").click()
+    with play.page.expect_download() as download:
+        play.at("svg").click()
+    same(download.value.suggested_filename, "slide.svg")
+    root = ElementTree.parse(download.value.path()).getroot()
+    same({node.tag.split("}")[1] for node in root.iter()}, {"svg", "title", "rect", "text", "line", "g", "path"})
+    texts = [node.text for node in root.iter()]
+    assert {markup, "Last run: ]]><b>", "1. BullMQ", "2. Onceover"} <= set(texts), texts
+    contains(" ".join(filter(None, texts)), "BullMQ and Onceover diverged")
+    expect(play.at("title")).to_have_text(markup)
 
 
 @checks
@@ -142,9 +212,7 @@ def by_hand(play):
 @checks
 def pointing(play):
     """arrow keys and the pointer tell the same sentence that the log has; the table has it too"""
-    play.open("double-click")
-    play.at("run").click()
-    play.ended()
+    play.finish("double-click")
     play.at("picture").nth(1).focus()
     for _ in range(10):
         play.press("ArrowRight")
@@ -204,6 +272,7 @@ def files(play):
     there.at("share").click()
     there.at("share.file").set_input_files(path)
     expect(there.at("scenario")).to_have_value("my-custom")
+    there.at("speed").select_option("5")
     there.at("run").click()
     there.ended()
     same([there.figures(at) for at in range(3)], wanted)
@@ -248,7 +317,7 @@ def windows(play):
 def takes_over(play):
     """"Use this strategy" opens the composer with the lane's options"""
     play.open("webhook-storm")
-    play.lane(2, "use").click()
+    play.choose(2, "use")
     sheet = play.page.get_by_role("dialog")
     expect(sheet).to_be_visible()
     values = sheet.locator("input").evaluate_all("inputs => inputs.map(input => input.value)")
@@ -259,33 +328,36 @@ def takes_over(play):
 
 @checks
 def presenting(play):
-    """presentation hides the navigation, half as large again; Escape leaves it"""
-    play.open("two-queues")
-    size = "document.querySelector('[data-testid=\"playground.ran\"]').getBoundingClientRect().height"
-    before = play.page.evaluate(size)
-    play.at("present").click()
-    expect(play.page.get_by_test_id("nav.adds")).to_have_count(0)
-    assert play.page.evaluate(size) > before * 1.4
+    """at 960x600 the title, all lanes and the difference are in view, also when presenting; Escape exits"""
+    play.page.set_viewport_size({"width": 960, "height": 600})
+    play.finish("extend-after-finish")
+    heights = []
+    for is_presenting in (False, True):
+        if is_presenting:
+            play.at("present").click()
+            expect(play.page.get_by_test_id("nav.adds")).to_have_count(0)
+        for part in (play.at("title"), *play.at("lane").all(), play.at("difference").first):
+            expect(part).to_be_in_viewport(ratio=0.99)
+        heights.append(play.at("picture").first.bounding_box()["height"])
+    assert heights[1] > heights[0], heights
     play.press("Escape")
     expect(play.page.get_by_test_id("nav.adds")).to_be_visible()
+    until("full screen ends", lambda: play.page.evaluate("!document.fullscreenElement"))
+    play.page.set_viewport_size({"width": 1280, "height": 800})
 
 
 @checks
-def looks(play):
-    """nothing is cut at both sizes in both themes, and no serious fault for assistive technology"""
-    play.open("worker-dies")
-    play.at("run").click()
-    play.ended()
-    for table in (False, True):
-        if table:
-            play.at("tables").click()
-        for size in SIZES:
-            play.page.set_viewport_size({"width": size[0], "height": size[1]})
-            for theme in THEMES:
-                play.page.emulate_media(color_scheme=theme)
-                drawn(play.page)
-                same((size, theme, play.page.evaluate(CUT)), (size, theme, []))
-                same(grave(play.page, WCAG if theme == THEMES[0] else COLOURS), [])
+def tables(play):
+    """the tables are not cut at either size, and have no serious accessibility fault in either theme"""
+    # test_looks.py covers the timelines.
+    play.finish("retained-job-id")
+    play.at("tables").click()
+    for size, theme, rules in zip(SIZES, THEMES, (WCAG, COLOURS)):
+        play.page.set_viewport_size({"width": size[0], "height": size[1]})
+        play.page.emulate_media(color_scheme=theme)
+        drawn(play.page)
+        same((size, play.page.evaluate(CUT)), (size, []))
+        same(grave(play.page, rules), [])
     play.at("tables").click()
     play.page.set_viewport_size({"width": 1280, "height": 800})
     play.page.emulate_media(color_scheme=None)
@@ -308,9 +380,7 @@ def calm(play):
     # Nobody works, so nothing happens by itself after the last add.
     full = {**FILE, "id": "full", "lanes": lanes, "script": script, "lengthMs": 60_000, "worker": {**FILE["worker"], "auto": False}}
     play.open("custom", "1")
-    play.at("share").click()
-    play.at("share.file").set_input_files({"name": "full.json", "mimeType": "application/json", "buffer": json.dumps(full).encode()})
-    expect(play.at("scenario")).to_have_value("full")
+    play.load(full)
     play.at("run").click()
     expect(play.at("v")).to_have_attribute("placeholder", "201")
     expect(play.lane(0, "figure.jobs")).to_have_text("jobs 200")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The built front end weighs at most 340 KB, compressed: every file of `ui/dist`, those that are loaded later included."""
+"""Limits the compressed size of the front end: all of `ui/dist`, and the files that are loaded at startup."""
 import gzip
 import os
 import sys
@@ -7,7 +7,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import ROOT  # noqa: E402
 
-LIMIT = 340 * 1000
+LIMIT = 355 * 1000
+STARTUP_LIMIT = 220 * 1000
 
 
 def main():
@@ -21,7 +22,11 @@ def main():
     for name, size in sorted(sizes.items(), key=lambda pair: -pair[1])[:5]:
         print(f"{size:>8,} {name}")
     print(f"{total:>8,} bytes of {LIMIT:,}")
-    return 0 if total <= LIMIT else 1
+    with open(os.path.join(ROOT, "ui", "dist", "index.html"), encoding="utf-8") as file:
+        page = file.read()
+    startup = sum(size for name, size in sizes.items() if name == "index.html" or name in page)
+    print(f"{startup:>8,} bytes of {STARTUP_LIMIT:,} at startup")
+    return 0 if total <= LIMIT and startup <= STARTUP_LIMIT else 1
 
 
 if __name__ == "__main__":

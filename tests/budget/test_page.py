@@ -53,6 +53,9 @@ class Counted(Chromium):
     def go(self, screen):
         self.run(f"location.hash = '#/{screen}'")
         self.page.locator(f'[data-testid="screen"][data-screen="{screen.partition("?")[0]}"]').wait_for()
+        if screen == "playground":
+            # This screen loads lazily.
+            self.page.get_by_test_id("playground.lane").first.wait_for()
         self.pass_time(2_000, 500)
 
     def pass_time(self, ms, step):

@@ -353,7 +353,8 @@ def paused(stage):
 
 def played(stage):
     """A scenario that has run to its end."""
-    stage.go("playground?s=latest-settings-win")
+    stage.go("playground?s=replace-without-delay")
+    stage.at("playground.title").filter(has_text="replace without a delay").wait_for()
     stage.at("playground.speed").select_option("5")
     stage.click("playground.run")
     stage.page.get_by_text("Run again").wait_for()

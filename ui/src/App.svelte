@@ -34,7 +34,7 @@
   import History from './screens/History.svelte';
   import Jobs from './screens/Jobs.svelte';
   import Keys from './screens/Keys.svelte';
-  import Playground from './screens/Playground.svelte';
+  import PlaygroundLoader from './screens/PlaygroundLoader.svelte';
   import Queues from './screens/Queues.svelte';
   import Schedules from './screens/Schedules.svelte';
   import Settings from './screens/Settings.svelte';
@@ -51,7 +51,7 @@
     clients: Clients,
     history: History,
     whatif: WhatIf,
-    playground: Playground,
+    playground: PlaygroundLoader,
     settings: Settings,
     connect: Connect,
   };

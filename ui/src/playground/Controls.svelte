@@ -3,6 +3,7 @@
   import type { WorkerAction } from '../bindings/WorkerAction';
   import type { WorkerSpec } from '../bindings/WorkerSpec';
   import Icon from '../components/Icon.svelte';
+  import { visible } from '../lib/format';
   import { play } from './play.svelte';
   import { durations } from './strategies';
 
@@ -30,6 +31,7 @@
   const FAILS = [0, 1, 2, 3, 5];
 
   const worker = $derived(play.run?.scenario.worker);
+  const payloads = $derived(play.run?.scenario.payloads ?? []);
   const lanes = $derived(play.run?.lanes ?? []);
   const reached = $derived(play.lane === null ? lanes : lanes.slice(play.lane, play.lane + 1));
   const held = $derived(reached.reduce((sum, lane) => sum + lane.held, 0));
@@ -47,16 +49,26 @@
     <button class="btn primary" type="button" data-testid="playground.add" onclick={onadd}>
       <Icon name="plus" size={12} /> Add job <kbd>(Space)</kbd>
     </button>
-    <label title="Payload version. Reuse a number to send an identical payload.">
-      payload version
-      <input
-        class="v"
-        inputmode="numeric"
-        placeholder={String((play.run?.newestV ?? 0) + 1)}
-        data-testid="playground.v"
-        bind:value={next.v}
-      />
-    </label>
+    {#if payloads.length > 0}
+      <label title="Choose an earlier payload to send an identical one.">
+        payload
+        <select data-testid="playground.payload" bind:value={next.v}>
+          <option value="">next</option>
+          {#each payloads as label, i (i)}<option value={String(i + 1)}>{visible(label)}</option>{/each}
+        </select>
+      </label>
+    {:else}
+      <label title="Payload version. Reuse a number to send an identical payload.">
+        payload version
+        <input
+          class="v"
+          inputmode="numeric"
+          placeholder={String((play.run?.newestV ?? 0) + 1)}
+          data-testid="playground.v"
+          bind:value={next.v}
+        />
+      </label>
+    {/if}
     <label>key <input placeholder={play.run?.scenario.key} data-testid="playground.key" bind:value={next.key} /></label>
     <label>
       queue <input placeholder={play.run?.scenario.queue} data-testid="playground.queue" bind:value={next.queue} />
@@ -102,21 +114,23 @@
           {#each durations(LEASES, worker.leaseMs) as { value, label } (value)}<option {value}>{label}</option>{/each}
         </select>
       </label>
-      <span class="t2 where" data-testid="playground.where"
-        >{play.lane === null ? 'all lanes' : `lane ${play.lane + 1}`}:</span
-      >
-      {#each MOVES as move (move.what)}
-        <button
-          class="btn"
-          class:danger={move.what === 'kill'}
-          type="button"
-          title={move.title}
-          disabled={!can(move.what)}
-          data-testid="playground.{move.what}"
-          onclick={() => play.work(move.what)}
-          >{move.label}{#if move.keys}<kbd>({move.keys})</kbd>{/if}</button
+      <div class="group">
+        <span class="t2 where" data-testid="playground.where"
+          >{play.lane === null ? 'all lanes' : `lane ${play.lane + 1}`}:</span
         >
-      {/each}
+        {#each MOVES as move (move.what)}
+          <button
+            class="btn"
+            class:danger={move.what === 'kill'}
+            type="button"
+            title={move.title}
+            disabled={!can(move.what)}
+            data-testid="playground.{move.what}"
+            onclick={() => play.work(move.what)}
+            >{move.label}{#if move.keys}<kbd>({move.keys})</kbd>{/if}</button
+          >
+        {/each}
+      </div>
     </div>
   {/if}
 </div>

@@ -1,20 +1,21 @@
-<!-- @component A lane's add as a program of each client. The last language is remembered, as in the composer. -->
+<!-- @component A lane's add as a program for that lane's system. The last language is remembered, as in the composer. -->
 <script lang="ts">
   import type { PlayRun } from '../bindings/PlayRun';
-  import { codeFor, LANGUAGES, type Language } from '../code/code';
+  import { languagesOf, programFor } from '../code/program';
   import CopyButton from '../components/CopyButton.svelte';
   import { blankAdd } from '../lib/composer.svelte';
-  import { live } from '../lib/live.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
+  import { codeTarget } from '../lib/system';
   import { draftOf } from './strategies';
 
-  let { run }: { run: PlayRun } = $props();
+  let { run, at = $bindable() }: { run: PlayRun; at: number } = $props();
 
-  let at = $state(0);
-  let language = $state<Language>(LANGUAGES.find((one) => one.id === settings.language)?.id ?? 'typescript');
   const lane = $derived(run.lanes[at] ?? run.lanes[0]);
+  const system = $derived(lane?.spec.rules ?? 'onceover');
+  const languages = $derived(languagesOf(system));
+  const language = $derived(languages.find((one) => one.id === settings.language)?.id ?? 'typescript');
   const code = $derived(
-    lane ? codeFor(language, { ...blankAdd(), ...draftOf(lane.spec, run.scenario) }, live.address) : '',
+    lane ? programFor(codeTarget(system), language, { ...blankAdd(), ...draftOf(lane.spec, run.scenario) }) : '',
   );
 </script>
 
@@ -23,10 +24,10 @@
     lane
     <select
       data-testid="playground.code.lane"
-      value={String(at)}
+      value={String(at < run.lanes.length ? at : 0)}
       onchange={(event) => (at = Number(event.currentTarget.value))}
     >
-      {#each run.lanes as one, i (i)}<option value={String(i)}>{i + 1} {one.title}</option>{/each}
+      {#each run.lanes as one, i (i)}<option value={String(i)}>{i + 1}. {one.system}, {one.title}</option>{/each}
     </select>
   </label>
   <label>
@@ -34,12 +35,9 @@
     <select
       data-testid="playground.code.language"
       value={language}
-      onchange={(event) => {
-        language = event.currentTarget.value as Language;
-        setSetting('language', language);
-      }}
+      onchange={(event) => setSetting('language', event.currentTarget.value)}
     >
-      {#each LANGUAGES as one (one.id)}<option value={one.id}>{one.label}</option>{/each}
+      {#each languages as one (one.id)}<option value={one.id}>{one.label}</option>{/each}
     </select>
   </label>
   <CopyButton text={code} what="the code" testid="playground.code.copy" />
@@ -61,7 +59,7 @@
   }
   select {
     height: 26px;
-    max-width: 220px;
+    max-width: 380px;
     border: 1px solid var(--ctl);
     border-radius: 6px;
     background: var(--bg0);

@@ -1,33 +1,26 @@
-<!-- @component What came of a lane: its counts, and which data ran, the point that most people miss. -->
+<!-- @component A lane's result: the payload that ran last, and the lane's counts. -->
 <script lang="ts">
   import type { LaneTotals } from '../bindings/LaneTotals';
+  import Sentence from '../components/Sentence.svelte';
+  import { visible } from '../lib/format';
+  import { countsOf, payloadLabel, quoted } from './labels';
 
-  let { figures }: { figures: LaneTotals } = $props();
-
-  const counts = $derived(
-    [
-      ['jobs', figures.jobs, true],
-      ['runs', figures.runs, true],
-      ['absorbed', figures.absorbed, figures.absorbed > 0],
-      ['removed', figures.removed, figures.removed > 0],
-      ['rejected', figures.rejected, figures.rejected > 0],
-      ['failed', figures.failed, figures.failed > 0],
-    ].filter(([, , shown]) => shown) as [string, number, boolean][],
-  );
+  let { figures, payloads }: { figures: LaneTotals; payloads: string[] } = $props();
 </script>
 
 <div class="figures">
+  {#if figures.lastRun !== null}
+    {@const label = visible(payloadLabel(payloads, figures.lastRun))}
+    <div class="last cut" title={label} data-testid="playground.last">Last run: <b>{label}</b></div>
+  {/if}
   <div class="counts num">
-    {#each counts as [name, n] (name)}
-      <span data-testid="playground.figure.{name}" class:bad={name === 'rejected' || name === 'failed'}
-        ><span class="t2">{name === 'absorbed' ? 'deduplicated' : name}</span> <b>{n}</b></span
+    {#each countsOf(figures) as { id, name, count } (id)}
+      <span data-testid="playground.figure.{id}" class:bad={id === 'rejected' || id === 'failed'}
+        ><span class="t2">{name}</span> <b>{count}</b></span
       >
     {/each}
   </div>
-  {#if figures.lastRun !== null}
-    <div class="last" data-testid="playground.last">last run <b>v{figures.lastRun}</b></div>
-  {/if}
-  <p class="t2" data-testid="playground.ran">{figures.ran}</p>
+  <p class="t2" title={quoted(figures.ran)} data-testid="playground.ran"><Sentence text={figures.ran} /></p>
 </div>
 
 <style>
@@ -35,21 +28,33 @@
     display: flex;
     flex-direction: column;
     justify-content: center;
-    gap: 2px;
+    gap: 1px;
     min-width: 0;
-    overflow: hidden;
+    font-size: 12px;
+    line-height: 15px;
   }
   .counts {
     display: flex;
     flex-wrap: wrap;
     gap: 0 9px;
   }
+  .last {
+    font-size: 15px;
+    line-height: 20px;
+  }
   .last b {
     color: var(--accent);
-    font-size: 15px;
   }
+  /* At most three lines, so that a lane keeps its height. */
   p {
-    font-size: 12px;
-    line-height: 15px;
+    display: -webkit-box;
+    overflow: hidden;
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 3;
+    line-clamp: 3;
+  }
+  p :global(code) {
+    line-height: 1;
   }
 </style>

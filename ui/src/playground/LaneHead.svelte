@@ -1,25 +1,33 @@
-<!-- @component What a lane does with every add: its number, strategy, window and delay. A change starts the run anew. -->
+<!-- @component A lane's rule set, strategy, TTL and delay. A change resets the run. -->
 <script lang="ts">
   import type { LaneSpec } from '../bindings/LaneSpec';
   import type { LaneStrategy } from '../bindings/LaneStrategy';
-  import Icon from '../components/Icon.svelte';
-  import { durations, hasKey, LANE_STRATEGIES, needsTtl, withStrategy } from './strategies';
+  import type { RuleSet } from '../bindings/RuleSet';
+  import MoreMenu from '../components/MoreMenu.svelte';
+  import type { RowAction } from '../lib/rowActions.svelte';
+  import { play } from './play.svelte';
+  import { durations, hasKey, needsTtl, withRules, withStrategy } from './strategies';
 
   interface Props {
     at: number;
     spec: LaneSpec;
     chosen: boolean;
-    removable: boolean;
+    /** The items of the lane's menu. Each receives the lane's index. */
+    actions: RowAction<number>[];
     onchoose: () => void;
     onchange: (spec: LaneSpec) => void;
-    onremove: () => void;
-    /** Absent where nothing can be sent. */
-    onuse?: (() => void) | undefined;
   }
-  let { at, spec, chosen, removable, onchoose, onchange, onremove, onuse }: Props = $props();
+  let { at, spec, chosen, actions, onchoose, onchange }: Props = $props();
 
   const TTLS = [500, 1_000, 1_500, 2_000, 3_000, 5_000, 8_000, 10_000, 30_000, 60_000];
   const DELAYS = [500, 1_000, 2_000, 3_000, 5_000];
+
+  const ruleSet = $derived(play.ruleSet(spec.rules));
+
+  function chooseRules(id: RuleSet) {
+    const next = play.ruleSet(id);
+    if (next) onchange(withRules(spec, next));
+  }
 </script>
 
 <div class="head">
@@ -35,24 +43,27 @@
       onclick={onchoose}>{at + 1}</button
     >
     <select
+      class="rules"
+      aria-label="Lane {at + 1} rule set"
+      title={ruleSet?.source}
+      data-testid="playground.rules"
+      value={spec.rules}
+      onchange={(event) => chooseRules(event.currentTarget.value as RuleSet)}
+    >
+      {#each play.ruleSets as { id, label } (id)}<option value={id}>{label}</option>{/each}
+    </select>
+    <MoreMenu testid="playground.lane" label="Actions for lane {at + 1}" {actions} row={at} />
+  </div>
+  <div class="line">
+    <select
       aria-label="Lane {at + 1} strategy"
       data-testid="playground.strategy"
       value={spec.strategy}
       onchange={(event) => onchange(withStrategy(spec, event.currentTarget.value as LaneStrategy))}
     >
-      {#each Object.entries(LANE_STRATEGIES) as [value, label] (value)}<option {value}>{label}</option>{/each}
+      {#each ruleSet?.strategies ?? [] as { strategy, label } (strategy)}<option value={strategy}>{label}</option
+        >{/each}
     </select>
-    {#if removable}
-      <button
-        class="btn bare"
-        type="button"
-        aria-label="Remove lane {at + 1}"
-        title="Remove this lane"
-        onclick={onremove}
-      >
-        <Icon name="close" size={12} />
-      </button>
-    {/if}
   </div>
   <div class="line">
     {#if hasKey(spec.strategy)}
@@ -66,6 +77,17 @@
         {#if !needsTtl(spec.strategy)}<option value="">no TTL</option>{/if}
         {#each durations(TTLS, spec.ttlMs) as { value, label } (value)}<option {value}>TTL {label}</option>{/each}
       </select>
+    {:else if spec.strategy === 'jobId' && ruleSet?.retainsJobIds}
+      <select
+        aria-label="Lane {at + 1} finished jobs"
+        title="Whether finished jobs are kept, or removed with removeOnComplete and removeOnFail"
+        data-testid="playground.retention"
+        value={spec.removeWhenFinished ? 'remove' : 'keep'}
+        onchange={(event) => onchange({ ...spec, removeWhenFinished: event.currentTarget.value === 'remove' })}
+      >
+        <option value="keep">keep jobs</option>
+        <option value="remove">remove jobs</option>
+      </select>
     {/if}
     <select
       aria-label="Lane {at + 1} delay"
@@ -78,9 +100,6 @@
         >{/each}
     </select>
   </div>
-  {#if onuse}
-    <button class="link" type="button" data-testid="playground.use" onclick={onuse}>Use this strategy…</button>
-  {/if}
 </div>
 
 <style>
@@ -113,7 +132,7 @@
     font-weight: 600;
   }
   select {
-    flex: 1 1 0;
+    flex: 1 1 auto;
     min-width: 0;
     height: 24px;
     padding: 0 2px;
@@ -124,9 +143,7 @@
     font-size: 12px;
     text-overflow: ellipsis;
   }
-  .link {
-    align-self: flex-start;
-    min-height: 24px;
-    font-size: 12px;
+  .rules {
+    font-weight: 600;
   }
 </style>

@@ -4,9 +4,11 @@
   import type { LaneView } from '../bindings/LaneView';
   import { ICONS } from '../lib/icons';
   import { CHIPS } from '../lib/words';
+  import { quoted } from './labels';
   import {
     ADDS_PX,
     labelled,
+    labelWidth,
     LANE_PX,
     pictureOf,
     reachOf,
@@ -26,15 +28,18 @@
     to: number;
     width: number;
     t: number;
+    payloads: string[];
+    /** The time at which this lane diverged from another. */
+    divergedAt: number | undefined;
     pointed: Thing | null;
     onpoint: (thing: Thing | null) => void;
     /** Up or down was pressed. */
     onleave: (step: -1 | 1) => void;
   }
-  let { lane, at, from, to, width, t, pointed, onpoint, onleave }: Props = $props();
+  let { lane, at, from, to, width, t, payloads, divergedAt, pointed, onpoint, onleave }: Props = $props();
 
   let before: Picture | undefined;
-  const picture = $derived.by(() => (before = steady(before, pictureOf(lane, { from, to }, width))));
+  const picture = $derived.by(() => (before = steady(before, pictureOf(lane, { from, to }, width, payloads))));
   const now = $derived(scale({ from, to }, width)(t));
   // What is still open is drawn to the end of the picture and cut off at the moment: so a tick of the clock moves a few edges,
   // however many jobs there are.
@@ -74,7 +79,9 @@
   tabindex="0"
   role="group"
   aria-roledescription="timeline"
-  aria-label="Lane {at + 1}, {lane.title}. {lane.figures.ran} Use the arrow keys to move between adds, jobs and keys."
+  aria-label="Lane {at + 1}, {lane.system}, {lane.title}. {quoted(
+    lane.figures.ran,
+  )} Use the arrow keys to move between adds, jobs and keys."
   data-testid="playground.picture"
   data-lane={at}
   onkeydown={keydown}
@@ -88,6 +95,16 @@
       <clipPath id="past-{at}"><rect width={edge} height={LANE_PX} /></clipPath>
       <clipPath id="coming-{at}"><rect x={edge} width={Math.max(0, width - edge)} height={LANE_PX} /></clipPath>
     </defs>
+    {#if divergedAt !== undefined && divergedAt >= from}
+      <rect
+        class="diverged"
+        data-testid="playground.diverged"
+        x={scale({ from, to }, width)(divergedAt) - 8}
+        width="16"
+        height={LANE_PX}
+        rx="4"
+      />
+    {/if}
     {#each picture.marks as mark (mark.add)}
       <line
         class="moment"
@@ -95,7 +112,7 @@
         style:color="var(--{CHIPS[mark.chip].color})"
         x1={mark.x}
         x2={mark.x}
-        y1={mark.level === null ? ADDS_PX - 6 : ADDS_PX - 1 - mark.level * 13}
+        y1={mark.level === null ? ADDS_PX - 6 : ADDS_PX - 1}
         y2={LANE_PX}
       />
     {/each}
@@ -146,7 +163,7 @@
           {#if bar.end === 'removed'}
             <line
               class="strike"
-              x1={label ? label.x + 10 + 7 * bar.label.length : bar.x - 2}
+              x1={label ? Math.min(label.x + 7 + labelWidth(bar.label), bar.x + widthOf(bar) - 3) : bar.x - 2}
               x2={bar.x + widthOf(bar) + 2}
               y1={bar.y + bar.h / 2}
               y2={bar.y + bar.h / 2}
@@ -174,6 +191,7 @@
             <rect class="back" x="-1" y="-1" width="18" height="18" rx="4" />
             <path d={ICONS[CHIPS[mark.chip].icon]} stroke-width={mark.chip === 'held' ? 3 : 2} />
           </g>
+          {#if mark.label}<text x={mark.x + 8} y={ADDS_PX - 3 - mark.level * 13}>{mark.label}</text>{/if}
         {/if}
       </g>
     {/each}
@@ -208,12 +226,12 @@
   .job rect.lost {
     stroke: var(--accent);
   }
-  .job.completed,
-  .job.failed,
-  .job.removed {
-    opacity: 0.62;
+  .job.completed rect,
+  .job.failed rect,
+  .job.removed rect {
+    opacity: 0.85;
   }
-  .job.on {
+  .job.on rect {
     opacity: 1;
   }
   .on rect {
@@ -225,9 +243,7 @@
     pointer-events: none;
   }
   .removed text {
-    paint-order: stroke;
-    stroke: var(--bg0);
-    stroke-width: 4px;
+    fill: var(--text2);
   }
   text.active {
     fill: var(--on-accent);
@@ -251,6 +267,13 @@
     stroke: currentColor;
     stroke-linecap: round;
     stroke-linejoin: round;
+  }
+  .mark text {
+    fill: currentColor;
+  }
+  .diverged {
+    fill: var(--warn);
+    fill-opacity: 0.18;
   }
   .back {
     fill: var(--bg0);

@@ -3,10 +3,18 @@
   import type { LaneView } from '../bindings/LaneView';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
+  import { visible } from '../lib/format';
   import { CHIPS } from '../lib/words';
+  import { payloadLabel } from './labels';
   import { jobText, keyText, seconds } from './layout';
 
-  let { lane, at, t }: { lane: LaneView; at: number; t: number } = $props();
+  let {
+    lane,
+    at,
+    t,
+    payloads,
+    retained,
+  }: { lane: LaneView; at: number; t: number; payloads: string[]; retained: boolean } = $props();
 </script>
 
 <div class="tables" data-testid="playground.table">
@@ -22,7 +30,7 @@
       {#each lane.adds as add, i (i)}
         <tr>
           <td class="num">{seconds(add.t)}</td>
-          <td>v{add.v}</td>
+          <td>{visible(payloadLabel(payloads, add.v))}</td>
           <td><WordMark word={CHIPS[add.chip]} warn={add.warn} /></td>
           <td><Sentence text={add.why} /></td>
         </tr>
@@ -32,8 +40,8 @@
     </tbody>
   </table>
   <ul aria-label="Jobs and keys in lane {at + 1}">
-    {#each lane.jobs as job, i (i)}<li>{jobText(job, t)}</li>{/each}
-    {#each lane.keys as key, i (i)}<li class="t2"><Sentence text={keyText(key)} /></li>{/each}
+    {#each lane.jobs as job, i (i)}<li><Sentence text={jobText(job, t, payloads)} /></li>{/each}
+    {#each lane.keys as key, i (i)}<li class="t2"><Sentence text={keyText(key, payloads, retained)} /></li>{/each}
   </ul>
 </div>
 

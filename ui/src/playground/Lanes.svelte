@@ -9,6 +9,7 @@
   import WordMark from '../components/WordMark.svelte';
   import { openComposer } from '../lib/composer.svelte';
   import { live } from '../lib/live.svelte';
+  import type { RowAction } from '../lib/rowActions.svelte';
   import { CHIPS } from '../lib/words';
   import LaneFigures from './LaneFigures.svelte';
   import LaneHead from './LaneHead.svelte';
@@ -16,19 +17,44 @@
   import LaneTable from './LaneTable.svelte';
   import { axisOf, domainOf, jobText, keyText, seconds, type Thing } from './layout';
   import { play } from './play.svelte';
-  import { draftOf } from './strategies';
+  import { draftOf, retainsJobId } from './strategies';
 
   interface Props {
     run: PlayRun;
     t: number;
     note: string | null;
-    table: boolean;
+    /** Shows a lane's add as code. */
+    oncode: (lane: number) => void;
   }
-  let { run, t, note, table }: Props = $props();
+  let { run, t, note, oncode }: Props = $props();
 
+  const LANES_MAX = 3;
+  const ACTIONS: RowAction<number>[] = [
+    { id: 'code', label: 'Copy as code…', icon: 'copy', run: (at) => oncode(at) },
+    {
+      id: 'use',
+      label: 'Use this strategy…',
+      icon: 'plus',
+      // The composer follows the rules of the connected system.
+      hidden: (at) => live.readOnly || specs()[at]?.rules !== play.system,
+      run: (at) => openComposer(draftOf(specs()[at]!, run.scenario)),
+    },
+    {
+      id: 'remove',
+      label: 'Remove lane',
+      icon: 'close',
+      hidden: () => run.lanes.length === 1,
+      run: (at) => play.setLanes(specs().filter((_, i) => i !== at)),
+    },
+  ];
+
+  let table = $state(false);
   let width = $state(0);
   let root = $state<HTMLElement>();
   let pointed = $state.raw<{ lane: number; thing: Thing } | null>(null);
+  const payloads = $derived(run.scenario.payloads);
+  const retained = ({ spec }: LaneView) => retainsJobId(spec, play.ruleSet(spec.rules));
+  const divergedAt = (at: number) => run.differences.find(({ lanes }) => lanes.includes(at))?.t;
   const domain = $derived(domainOf(run, t));
   // Numbers, because a new object would draw everything anew with each tick.
   const from = $derived(domain.from);
@@ -40,8 +66,9 @@
 
   function sentenceOf(lane: LaneView, thing: Thing): string | null {
     if (thing.kind === 'add') return lane.adds[thing.index]?.why ?? null;
-    if (thing.kind === 'key') return lane.keys[thing.index] ? keyText(lane.keys[thing.index]!) : null;
-    return lane.jobs[thing.index] ? jobText(lane.jobs[thing.index]!, t) : null;
+    if (thing.kind === 'key')
+      return lane.keys[thing.index] ? keyText(lane.keys[thing.index]!, payloads, retained(lane)) : null;
+    return lane.jobs[thing.index] ? jobText(lane.jobs[thing.index]!, t, payloads) : null;
   }
 
   async function leave(at: number, step: -1 | 1) {
@@ -51,27 +78,49 @@
 
   const specs = () => run.lanes.map((lane) => lane.spec);
   const changed = (at: number, spec: LaneSpec) => play.setLanes(specs().map((old, i) => (i === at ? spec : old)));
+
+  function addLane() {
+    play.setLanes([
+      ...specs(),
+      { rules: play.system, strategy: 'replace', ttlMs: null, delayMs: 0, removeWhenFinished: false },
+    ]);
+  }
 </script>
 
 <div class="lanes" bind:this={root}>
-  {#if !table}
-    <div class="lane axis" aria-hidden="true">
-      <span></span>
-      <svg height="18">
-        {#each axis as place (place.label)}
-          <text x={place.x} y="13" text-anchor={place.x < 10 ? 'start' : place.x > width - 14 ? 'end' : 'middle'}
-            >{place.label}</text
-          >
-        {/each}
-      </svg>
-      <span></span>
+  <div class="lane axis">
+    <div class="tools">
+      <span class="num t2" data-testid="playground.clock" data-clock={play.view?.clock}>t={(t / 1000).toFixed(1)}s</span
+      >
+      {#if run.lanes.length < LANES_MAX}
+        <button class="btn bare" type="button" data-testid="playground.more" onclick={addLane}>
+          <Icon name="plus" size={12} /> Add lane
+        </button>
+      {/if}
     </div>
-  {/if}
+    <svg height="18" aria-hidden="true">
+      {#each table ? [] : axis as place (place.label)}
+        <text x={place.x} y="13" text-anchor={place.x < 10 ? 'start' : place.x > width - 14 ? 'end' : 'middle'}
+          >{place.label}</text
+        >
+      {/each}
+    </svg>
+    <div class="tools">
+      <span class="t2">Result</span>
+      <button
+        class="btn bare"
+        type="button"
+        title="Switch between timelines and tables"
+        data-testid="playground.tables"
+        onclick={() => (table = !table)}>{table ? 'Show timelines' : 'Show tables'}</button
+      >
+    </div>
+  </div>
   {#each run.lanes as view, at (at)}
     <section
       class="lane"
       class:tabular={table}
-      aria-label="Lane {at + 1}, {view.title}"
+      aria-label="Lane {at + 1}, {view.system}, {view.title}"
       data-testid="playground.lane"
       data-strategy={view.spec.strategy}
     >
@@ -79,14 +128,12 @@
         {at}
         spec={view.spec}
         chosen={play.lane === at}
-        removable={run.lanes.length > 1}
+        actions={ACTIONS}
         onchoose={() => play.chooseLane(at)}
         onchange={(spec) => changed(at, spec)}
-        onuse={live.readOnly ? undefined : () => openComposer(draftOf(view.spec, run.scenario))}
-        onremove={() => play.setLanes(specs().filter((_, i) => i !== at))}
       />
       {#if table}
-        <LaneTable lane={view} {at} {t} />
+        <LaneTable lane={view} {at} {t} {payloads} retained={retained(view)} />
       {:else}
         <div class="paper" bind:clientWidth={width}>
           <LanePicture
@@ -96,30 +143,22 @@
             {to}
             {width}
             {t}
+            {payloads}
+            divergedAt={divergedAt(at)}
             pointed={pointed?.lane === at ? pointed.thing : null}
             onpoint={(thing) => (pointed = thing && { lane: at, thing })}
             onleave={(step) => leave(at, step)}
           />
         </div>
       {/if}
-      <LaneFigures figures={view.figures} />
+      <LaneFigures figures={view.figures} {payloads} />
     </section>
   {/each}
-  {#if run.lanes.length < 3}
-    <button
-      class="btn bare more"
-      type="button"
-      data-testid="playground.more"
-      onclick={() => play.setLanes([...specs(), { strategy: 'replace', ttlMs: null, delayMs: 0 }])}
-    >
-      <Icon name="plus" size={12} /> Add lane
-    </button>
-  {/if}
 </div>
 <div class="telling" data-testid="playground.said">
   <span class="sentence" role="status">
     {#if said && pointed && lane}
-      <span class="t3 num where">t={seconds(pointed.thing.t)} · {lane.title} ·</span>
+      <span class="t3 num where">t={seconds(pointed.thing.t)} · {lane.system}, {lane.title} ·</span>
       {#if add}<WordMark word={CHIPS[add.chip]} warn={add.warn} />{/if}
       <Sentence text={said} />
     {:else if note}
@@ -150,12 +189,15 @@
   }
   .lane {
     display: grid;
-    grid-template-columns: 204px minmax(0, 1fr) 186px;
+    grid-template-columns: 200px minmax(0, 1fr) clamp(196px, 22%, 260px);
     gap: 0 14px;
     padding: 4px 12px;
     border-top: 1px solid var(--line);
   }
   .lane.axis {
+    align-items: center;
+    border-top: 0;
+    font-size: 12px;
     padding: 0 12px;
   }
   .lane.tabular {
@@ -173,8 +215,10 @@
     min-width: 0;
     overflow: hidden;
   }
-  .more {
-    margin: 2px 12px;
+  .tools {
+    display: flex;
+    align-items: center;
+    justify-content: space-between;
   }
   .telling {
     flex: none;

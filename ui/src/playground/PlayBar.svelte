@@ -1,19 +1,21 @@
 <!-- @component The bar above the lanes: which scenario, its clock, and how it is shown. -->
 <script lang="ts">
   import Icon from '../components/Icon.svelte';
+  import { visible } from '../lib/format';
   import { route } from '../lib/route.svelte';
   import { play, present, presentation } from './play.svelte';
 
   interface Props {
-    table: boolean;
     onscenario: (id: string) => void;
     onshare: () => void;
-    ontable: () => void;
   }
-  let { table, onscenario, onshare, ontable }: Props = $props();
+  let { onscenario, onshare }: Props = $props();
 
   const id = $derived(play.run?.scenario.id);
   const isShipped = $derived(play.scenarios.some((scenario) => scenario.id === id));
+  // The select shows the chosen scenario before it has loaded. Otherwise it would jump back under the arrow keys.
+  const chosen = $derived(route.place.params.s ?? id ?? '');
+  const title = $derived(play.run?.scenario.title ?? 'Scenario');
   const clock = $derived(play.view?.clock);
   const runLabel = $derived(
     clock === 'running' ? 'Pause' : clock === 'paused' ? 'Resume' : clock === 'done' ? 'Run again' : 'Run',
@@ -21,17 +23,20 @@
 </script>
 
 <div class="bar">
-  <!-- What was chosen, not what has been loaded so far: that would jump back under the arrow keys. -->
-  <select
-    class="scenario"
-    aria-label="Scenario"
-    data-testid="playground.scenario"
-    value={route.place.params.s ?? id ?? ''}
-    onchange={(event) => onscenario(event.currentTarget.value)}
-  >
-    {#if id !== undefined && !isShipped}<option value={id}>{play.run?.scenario.title}</option>{/if}
-    {#each play.scenarios as scenario (scenario.id)}<option value={scenario.id}>{scenario.title}</option>{/each}
-  </select>
+  <!-- A select cannot wrap its text, so it lies transparently over a label that can. -->
+  <div class="scenario">
+    <span aria-hidden="true" data-testid="playground.title">{visible(title)}</span>
+    <Icon name="down" size={12} />
+    <select
+      aria-label="Scenario"
+      data-testid="playground.scenario"
+      value={chosen}
+      onchange={(event) => onscenario(event.currentTarget.value)}
+    >
+      {#if id !== undefined && !isShipped}<option value={id}>{play.run?.scenario.title}</option>{/if}
+      {#each play.scenarios as scenario (scenario.id)}<option value={scenario.id}>{scenario.title}</option>{/each}
+    </select>
+  </div>
   <button class="btn primary run" type="button" data-testid="playground.run" onclick={() => play.toggle()}>
     <Icon name={clock === 'running' ? 'pause' : 'live'} size={12} />
     {runLabel}
@@ -59,30 +64,24 @@
   >
     {#each ['1', '2', '5'] as speed (speed)}<option value={speed}>{speed}x</option>{/each}
   </select>
-  <span class="clock num" data-testid="playground.clock" data-clock={clock}>t={(play.t / 1000).toFixed(1)}s</span>
   <span class="space"></span>
   <button class="btn" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
   <button
     class="btn"
     type="button"
-    aria-pressed={table}
-    title="Switch between timelines and tables"
-    data-testid="playground.tables"
-    onclick={ontable}>{table ? 'Timeline' : 'Table'}</button
-  >
-  <button
-    class="btn"
-    type="button"
     aria-pressed={presentation.on}
-    title="Use larger text and hide the navigation"
+    title="Show the playground in full screen"
     data-testid="playground.present"
-    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit full screen' : 'Full screen'}</button
+    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit' : 'Present'}</button
   >
 </div>
 
 <style>
   .bar {
     flex: none;
+    height: auto;
+    min-height: 44px;
+    padding-block: 3px;
   }
   select {
     height: 26px;
@@ -92,18 +91,36 @@
     color: var(--text);
   }
   .scenario {
-    flex: 0 1 380px;
-    text-overflow: ellipsis;
+    position: relative;
+    display: flex;
+    align-items: center;
+    gap: 8px;
     min-width: 0;
+    min-height: 26px;
+    padding: 1px 8px;
+    border: 1px solid var(--ctl);
+    border-radius: 6px;
     font-weight: 600;
+    line-height: 16px;
+    overflow-wrap: anywhere;
+  }
+  .scenario:has(:focus-visible) {
+    outline: 2px solid var(--accent);
+    outline-offset: -2px;
+  }
+  .scenario select {
+    position: absolute;
+    inset: 0;
+    width: 100%;
+    height: 100%;
+    opacity: 0;
+    font-weight: 400;
+    cursor: pointer;
   }
   .run {
-    min-width: 98px;
+    flex: none;
+    min-width: 104px;
     justify-content: center;
-  }
-  .clock {
-    min-width: 62px;
-    color: var(--text2);
   }
   .space {
     flex: 1;

@@ -9,8 +9,9 @@
 
   let { run }: { run: PlayRun } = $props();
 
+  const mixed = $derived(run.lanes.some((lane) => lane.system !== run.lanes[0]?.system));
   /** One text, so that a new run with the same lanes changes nothing in the lines. */
-  const joined = $derived(run.lanes.map((lane) => lane.title).join('\n'));
+  const joined = $derived(run.lanes.map((lane) => (mixed ? lane.system : lane.title)).join('\n'));
   const titles = $derived(joined.split('\n'));
 
   let list = $state<HTMLElement>();
@@ -38,7 +39,7 @@
   {#each run.lines as line (line.n)}
     <div class="entry" data-testid="playground.line" data-lane={line.lane}>
       <span class="t3 num">t={seconds(line.t)}</span>
-      <span class="cut t2">
+      <span class="cut t2" title={line.lane === null ? undefined : titles[line.lane]}>
         {#if line.lane !== null}{line.lane + 1}. {titles[line.lane] ?? ''}{/if}
       </span>
       <span
@@ -53,8 +54,8 @@
 
 <style>
   .log {
-    flex: 1 1 110px;
-    min-height: 110px;
+    flex: 1 1 84px;
+    min-height: 84px;
     overflow: auto;
     padding: 0 12px 8px;
     border-top: 1px solid var(--line);

@@ -115,6 +115,17 @@ it('icons of adds never cover each other', () => {
   expect(marks.map((mark) => mark.level)).toEqual([0, 1, null, 0, 0]);
 });
 
+it('labels adds with their payloads, and gives up a label before an icon', () => {
+  const adds = [0, 200, 400, 3_000].map((t, i) => add(t, { v: i + 1 }));
+  const { marks } = pictureOf(playLane({ adds }), DOMAIN, 416, ['first one', 'second one', 'a very long payload']);
+  expect(marks.map((mark) => [mark.level, mark.label])).toEqual([
+    [0, null],
+    [1, 'second one'],
+    [0, 'a very long…'],
+    [0, 'v4'],
+  ]);
+});
+
 it('a band shows how long its owner is gone, and what is left of its window', () => {
   const [band] = draw({ keys: [key(1_000, null, { until: 3_500, ownerEnded: 1_500 })] }).bands;
   expect(band).toMatchObject({ x: 108, w: null, idle: { x: 158, w: null }, until: 358 });

@@ -11,6 +11,7 @@ import type { LaneView } from '../bindings/LaneView';
 import type { PlayRun } from '../bindings/PlayRun';
 import { shortId, span, took, visible } from '../lib/format';
 import { STATES } from '../lib/words';
+import { columns, payloadLabel, payloadName, shortened } from './labels';
 
 /** Height of the marks of adds, of the jobs and of the key bands, in px. */
 export const ADDS_PX = 28;
@@ -29,9 +30,14 @@ const BAR_MIN_PX = 3;
 const GAP_PX = 2;
 const EDGE_PX = 8;
 const BAND_ROWS = 3;
-/** Room that a label needs. */
-const LABEL_W_PX = 20;
+/** The estimated width of a label's character, and the height that a label needs. */
+const LABEL_CHAR_PX = 6.2;
 const LABEL_H_PX = 11;
+const LABEL_COLUMNS_MAX = 12;
+
+/** Estimates the width of a label on a timeline, in px. */
+export const labelWidth = (label: string) =>
+  (columns(label) + (label.match(/[A-Z\d%@mw]/g)?.length ?? 0) / 4) * LABEL_CHAR_PX;
 
 /** A stretch of time, in ms since the start of the run. */
 export interface Domain {
@@ -57,9 +63,9 @@ function roundUp(ms: number): number {
 
 /** Ticks of the time axis, as close as their labels allow. */
 export function axisOf(domain: Domain, width: number): { x: number; label: string }[] {
-  const steps = [500, 1_000, 2_000, 5_000, 10_000, 20_000];
+  const steps = [500, 1_000, 2_000, 5_000, 10_000, 20_000, 30_000, 60_000];
   const at = scale(domain, width);
-  const step = steps.find((ms) => at(domain.from + ms) - at(domain.from) >= 44) ?? 30_000;
+  const step = steps.find((ms) => at(domain.from + ms) - at(domain.from) >= 44) ?? 120_000;
   const places = [];
   for (let t = Math.ceil(domain.from / step) * step; t <= domain.to; t += step) {
     places.push({ x: at(t), label: span(t) });
@@ -109,6 +115,8 @@ export interface Mark {
   chip: Chip;
   /** 0 at the bottom; null where there is no room for an icon. */
   level: number | null;
+  /** The payload's label, or null if the next icon leaves no room for it. */
+  label: string | null;
 }
 
 export interface Band extends Stretch {
@@ -134,19 +142,22 @@ export function reachOf({ bars, bands }: Picture): number {
 }
 
 /**
- * The part of a bar that gets its label: the first with room. `now` gives the x of the present moment in px. It is
- * called only for a part that has not ended, so that the other bars are not worked out again while the clock runs.
+ * Returns the part of a bar that gets its label: the active part if it has room, or else the first with room. `now` returns the
+ * current x in px. It is called only for open parts, so that finished bars are not recomputed while the clock runs.
  */
 export function labelled(bar: Bar, now: () => number): BarPart | undefined {
-  return bar.h < LABEL_H_PX ? undefined : bar.parts.find(({ x, w }) => (w ?? now() - x) >= LABEL_W_PX);
+  if (bar.h < LABEL_H_PX) return undefined;
+  const roomy = bar.parts.filter(({ x, w }) => (w ?? now() - x) >= labelWidth(bar.label) + 6);
+  return roomy.find((part) => part.kind === 'active') ?? roomy[0];
 }
 
 /** The whole picture, except for what depends on the present moment. */
-export function pictureOf(lane: LaneView, domain: Domain, width: number): Picture {
+export function pictureOf(lane: LaneView, domain: Domain, width: number, payloads: string[] = []): Picture {
   const at = scale(domain, width);
+  const label = (v: number) => shortened(visible(payloadLabel(payloads, v)), LABEL_COLUMNS_MAX);
   return {
-    bars: barsOf(lane.jobs, at, domain),
-    marks: marksOf(lane, at, domain),
+    bars: barsOf(lane.jobs, at, domain, label),
+    marks: marksOf(lane, at, domain, label),
     bands: bandsOf(lane.keys, at, domain),
   };
 }
@@ -174,7 +185,7 @@ function stretch(at: (t: number) => number, from: number, to: number | null, min
   return { x: at(from), w: to === null ? null : Math.max(min, at(to) - at(from)) };
 }
 
-function barsOf(jobs: LaneJob[], at: (t: number) => number, domain: Domain): Bar[] {
+function barsOf(jobs: LaneJob[], at: (t: number) => number, domain: Domain, label: (v: number) => string): Bar[] {
   const shown = jobs
     .map((job, index) => ({ job, index, place: stretch(at, job.spans[0]?.from ?? 0, job.end?.t ?? null) }))
     .filter(({ job }) => job.end === null || job.end.t >= domain.from);
@@ -186,7 +197,7 @@ function barsOf(jobs: LaneJob[], at: (t: number) => number, domain: Domain): Bar
     v: job.v,
     y: ADDS_PX + rows.of[n]! * height,
     h: height - GAP_PX,
-    label: `v${job.v}`,
+    label: label(job.v),
     parts: job.spans.flatMap((span) => partsOf(span, at)),
     end: job.end?.how ?? null,
   }));
@@ -210,14 +221,21 @@ export function packed(stretches: Stretch[]): { of: number[]; count: number } {
   return { of, count: ends.length };
 }
 
-function marksOf(lane: LaneView, at: (t: number) => number, domain: Domain): Mark[] {
-  const last: number[] = Array.from({ length: MARK_LEVELS }, () => -MARK_PX);
+function marksOf(lane: LaneView, at: (t: number) => number, domain: Domain, label: (v: number) => string): Mark[] {
+  const last: (Mark | undefined)[] = Array.from({ length: MARK_LEVELS });
+  const iconEnd = (mark?: Mark) => (mark ? mark.x + MARK_PX : -Infinity);
+  const labelEnd = (mark?: Mark) => iconEnd(mark) + (mark?.label ? labelWidth(mark.label) + GAP_PX : 0);
   return lane.adds.flatMap((add, index) => {
     if (add.t < domain.from) return [];
-    const x = at(add.t);
-    const level = last.findIndex((before) => x - before >= MARK_PX);
-    if (level !== -1) last[level] = x;
-    return [{ add: index, x, decision: add.decision, chip: add.chip, level: level === -1 ? null : level }];
+    const mark: Mark = { add: index, x: at(add.t), decision: add.decision, chip: add.chip, level: null, label: null };
+    const free = last.findIndex((before) => labelEnd(before) <= mark.x);
+    // Without a free level, the icon takes the place of an earlier label.
+    const level = free === -1 ? last.findIndex((before) => iconEnd(before) <= mark.x) : free;
+    if (level === -1) return [mark];
+    if (free === -1) last[level]!.label = null;
+    const text = label(add.v);
+    const fits = iconEnd(mark) + labelWidth(text) <= at(domain.to) + EDGE_PX;
+    return [(last[level] = { ...mark, level, label: fits ? text : null })];
   });
 }
 
@@ -267,7 +285,7 @@ export function thingsOf(lane: LaneView): Thing[] {
 }
 
 /** A job's life in words: `v3 (…a1b2c3): waiting for 400ms, active for 1.2s, completed at 2.8s.` */
-export function jobText(job: LaneJob, t: number): string {
+export function jobText(job: LaneJob, t: number, payloads: string[] = []): string {
   const spans = job.spans.map(({ state, from, to, workerGone }) => {
     const gone = workerGone === null ? '' : ` (worker crashed at ${seconds(workerGone)})`;
     return `${STATES[state].text} for ${took((to ?? t) - from)}${gone}`;
@@ -276,14 +294,15 @@ export function jobText(job: LaneJob, t: number): string {
     job.end === null
       ? 'not finished yet'
       : `${job.end.how === 'failed' ? 'failed permanently' : job.end.how} at ${seconds(job.end.t)}`;
-  return `v${job.v} (${shortId(job.id)}) in ${visible(job.queue)}: ${spans.join(', ')}, ${end}.`;
+  return `${payloadName(payloads, job.v)} (${shortId(job.id)}) in ${visible(job.queue)}: ${spans.join(', ')}, ${end}.`;
 }
 
-/** A key's holding in words. */
-export function keyText(key: LaneKey): string {
-  const held = `Key \`${key.key}\` in ${visible(key.queue)}: held by v${key.v} from ${seconds(key.from)}`;
+/** Describes how long a key is held. `retained` marks a job ID that stays in use after its job has finished. */
+export function keyText(key: LaneKey, payloads: string[] = [], retained = false): string {
+  const held = `Key \`${key.key}\` in ${visible(key.queue)}: held by ${payloadName(payloads, key.v)} from ${seconds(key.from)}`;
   const to = key.to === null ? '' : ` to ${seconds(key.to)}`;
-  const window = key.until === null ? ' until the job finishes' : ` until its TTL expires at ${seconds(key.until)}`;
+  const release = retained || key.ownerEnded !== null ? ' until the job is removed' : ' until the job finishes';
+  const window = key.until === null ? release : ` until its TTL expires at ${seconds(key.until)}`;
   const idle = key.ownerEnded === null ? '' : `, even though the job finished at ${seconds(key.ownerEnded)}`;
   return `${held}${to}${key.to === null ? `${window}${idle}` : idle}.`;
 }

@@ -4,6 +4,8 @@ import type { LaneSpec } from '../bindings/LaneSpec';
 import type { PlaygroundAction } from '../bindings/PlaygroundAction';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { PlayRun } from '../bindings/PlayRun';
+import type { RuleSet } from '../bindings/RuleSet';
+import type { RuleSetView } from '../bindings/RuleSetView';
 import type { Scenario } from '../bindings/Scenario';
 import type { WorkerAction } from '../bindings/WorkerAction';
 import type { WorkerSpec } from '../bindings/WorkerSpec';
@@ -21,13 +23,18 @@ const FRAME_MS = 50;
 /** The part of the window's time that pictures may take; where one takes long, there are fewer of them. */
 const FRAME_SHARE = 0.25;
 const NAME_KEY = 'onceover.playground';
+const SYSTEM_KEY = 'onceover.playground.system';
 
 export type LaneChoice = number | null;
 
 class Play {
   view = $state.raw<PlaygroundView | null>(null);
   run = $state.raw<PlayRun | null>(null);
+  /** The built-in scenarios for `system`. Empty until they are loaded. */
   scenarios = $state.raw<Scenario[]>([]);
+  ruleSets = $state.raw<RuleSetView[]>([]);
+  /** The connected system, whose rules new lanes use. */
+  system: RuleSet = 'onceover';
   /** Where the clock stands, moved on between two answers. */
   t = $state(0);
   /** The lane that the worker's buttons mean; null for all. */
@@ -49,13 +56,20 @@ class Play {
     return this.view?.clock === 'running';
   }
 
+  /** Whether the run has adds and has stopped. A manual run never ends, but pauses when nothing is left to do. */
+  get hasResult(): boolean {
+    return !this.isRunning && (this.run?.newestV ?? 0) > 0;
+  }
+
   /** Whether an answer is still to come. */
   get isBusy(): boolean {
     return this.waiting > 0;
   }
 
   /** Looks from now on. Returns the way to stop. */
-  start(): () => void {
+  start(system: RuleSet): () => void {
+    if (system !== this.system) this.scenarios = [];
+    this.system = system;
     this.open = true;
     void this.loadScenarios();
     void this.act({ do: 'look', since: null });
@@ -94,7 +108,24 @@ class Play {
   setLanes(lanes: LaneSpec[]): void {
     if (!this.run) return;
     if (this.lane !== null && this.lane >= lanes.length) this.lane = null;
-    void this.act({ do: 'load', scenario: { ...this.run.scenario, lanes } });
+    void this.act({ do: 'load', scenario: { ...this.run.scenario, lanes, explanation: [] } });
+  }
+
+  ruleSet(id: RuleSet): RuleSetView | undefined {
+    return this.ruleSets.find((ruleSet) => ruleSet.id === id);
+  }
+
+  /**
+   * Returns whether the run was set up for another system, so that `builtIn` should replace it. Call it once when the screen
+   * opens: it also records the connected system for the next visit.
+   */
+  needsReload(builtIn: Scenario | undefined): boolean {
+    const previous = sessionStorage.getItem(SYSTEM_KEY) ?? 'onceover';
+    sessionStorage.setItem(SYSTEM_KEY, this.system);
+    if (!builtIn || !this.run) return false;
+    // An expired session starts over with Onceover's lanes. Edited lanes have no explanation.
+    const { explanation, lanes } = this.run.scenario;
+    return previous !== this.system || (explanation.length > 0 && lanes[0]?.rules !== builtIn.lanes[0]?.rules);
   }
 
   chooseLane(lane: number): void {
@@ -105,7 +136,10 @@ class Play {
   private async loadScenarios(): Promise<void> {
     if (this.scenarios.length > 0) return;
     try {
-      this.scenarios = (await theHost().rpc({ type: 'scenarios' })).scenarios;
+      const rules = this.system;
+      const view = await theHost().rpc({ type: 'scenarios', rules });
+      this.ruleSets = view.ruleSets;
+      if (rules === this.system) this.scenarios = view.scenarios;
     } catch {
       // The look beside it says what is wrong, and tries again.
     }

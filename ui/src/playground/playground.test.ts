@@ -9,11 +9,13 @@ import type { PlaygroundView } from '../bindings/PlaygroundView';
 import { composer } from '../lib/composer.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
+// The app loads this screen lazily. Importing it here keeps its compilation out of the first test's timeout.
+import '../screens/Playground.svelte';
 import { FakeHost } from '../test/fakeHost';
-import { playLane, playRun, playScenario, playView } from '../test/playground';
+import { laneSpec, playLane, playRun, playScenario, playView, RULE_SETS } from '../test/playground';
 import { play } from './play.svelte';
 import { sharedScenario } from './share';
-import { draftOf } from './strategies';
+import { draftOf, withRules } from './strategies';
 
 const other = playScenario({ id: 'double-click', title: 'Double click on Pay', text: ['One.', 'Two.', 'Three.'] });
 const created = {
@@ -47,7 +49,7 @@ beforeEach(() => {
   const lanes = [playLane({ adds: [created, returned], held: 1 }), playLane({ title: 'replace', ready: 1 })];
   view = playView({ run: playRun({ lanes, newestV: 2 }) });
   host = new FakeHost({
-    scenarios: () => ({ scenarios: [other, playScenario()] }),
+    scenarios: () => ({ scenarios: [other, playScenario()], ruleSets: RULE_SETS }),
     playground: () => view,
   });
 });
@@ -178,22 +180,17 @@ it('another strategy starts the run anew, with the window it needs', async () =>
   await user.selectOptions(screen.getAllByTestId('playground.strategy')[0]!, 'extend');
   const loaded = done('load').map((act) => act.do === 'load' && act.scenario.lanes);
   expect(loaded).toEqual([
-    [
-      { strategy: 'plain', ttlMs: null, delayMs: 0 },
-      { strategy: 'jobId', ttlMs: null, delayMs: 0 },
-    ],
-    [
-      { strategy: 'extend', ttlMs: 3_000, delayMs: 0 },
-      { strategy: 'plain', ttlMs: null, delayMs: 0 },
-    ],
+    [laneSpec({ strategy: 'plain', ttlMs: null }), laneSpec({ strategy: 'jobId', ttlMs: null })],
+    [laneSpec({ strategy: 'extend', ttlMs: 3_000 }), laneSpec({ strategy: 'plain', ttlMs: null })],
   ]);
 });
 
 it('a strategy is taken over into the composer', async () => {
   const user = userEvent.setup();
   await open();
-  await user.selectOptions(screen.getAllByTestId('playground.strategy')[0]!, 'extend');
-  await user.click(screen.getAllByTestId('playground.use')[0]!);
+  screen.getAllByTestId('playground.lane.actions')[0]!.focus();
+  await user.keyboard('{Enter}');
+  await fireEvent.click(await screen.findByTestId('playground.lane.use'));
   expect(composer.open).toBe(true);
   expect(composer.draft).toMatchObject({ queue: 'playground', dedupId: 'my-key', ttlMs: null, replace: false });
   await user.keyboard(' ');
@@ -203,7 +200,7 @@ it('a strategy is taken over into the composer', async () => {
 
 it('each strategy is the add that it stands for', () => {
   const draft = (strategy: LaneStrategy, ttlMs: number | null = null) =>
-    draftOf({ strategy, ttlMs, delayMs: 0 }, playScenario());
+    draftOf(laneSpec({ strategy, ttlMs }), playScenario());
   expect(draft('none')).toMatchObject({ jobId: null, dedupId: null, dedupHash: false });
   expect(draft('jobId')).toMatchObject({ jobId: 'my-key', dedupId: null });
   expect(draft('ttl', 500)).toMatchObject({ dedupId: 'my-key', ttlMs: 500, extend: false, replace: false });
@@ -212,13 +209,22 @@ it('each strategy is the add that it stands for', () => {
   expect(draft('keepLast')).toMatchObject({ dedupId: 'my-key', keepLastIfActive: true });
 });
 
+it('switching to a system without the strategy keeps the key and its TTL', () => {
+  const conveyor = RULE_SETS[1]!;
+  expect(withRules(laneSpec({ strategy: 'extend', ttlMs: 500 }), conveyor)).toEqual(
+    laneSpec({ rules: 'conveyor', strategy: 'ttl', ttlMs: 500 }),
+  );
+  expect(withRules(laneSpec({ strategy: 'replace' }), conveyor).strategy).toBe('plain');
+  expect(withRules(laneSpec({ strategy: 'jobId' }), conveyor).strategy).toBe('jobId');
+});
+
 it('a link opens its scenario', async () => {
   location.hash = '#/playground?s=double-click';
   host.handlers.playground = ({ act }) =>
     (view = act.do === 'load' ? playView({ run: playRun({}, act.scenario) }) : view);
   render(App);
   await waitFor(() => expect(done('load')).toEqual([{ do: 'load', scenario: other }]));
-  await waitFor(() => expect(screen.getByTestId('playground.text').textContent).toContain('Recommendation'));
+  await waitFor(() => expect(screen.getAllByTestId('playground.text')[0]!.textContent).toBe('One.'));
   expect(location.hash).toContain('s=double-click');
 });
 

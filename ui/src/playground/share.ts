@@ -1,6 +1,8 @@
 // Sharing a run: the scenario as a file, what was done by hand included.
 import type { PlayRun } from '../bindings/PlayRun';
 import type { Scenario } from '../bindings/Scenario';
+import { saveFile } from '../lib/export';
+import { slideOf } from './slide';
 
 /** Time a shared run goes on after its last step, in ms. */
 const AFTER_MS = 3_000;
@@ -9,10 +11,16 @@ const LENGTH_MAX_MS = 600_000;
 
 /** The scenario that plays this run again, its members in the order in which one reads them. */
 export function sharedScenario(run: PlayRun): Scenario {
-  const { id, title, text, queue, key, lanes, worker, script, lengthMs } = withHandwork(run);
+  const { id, title, text, explanation, payloads, queue, key, lanes, worker, script, lengthMs } = withHandwork(run);
   return {
-    ...{ id, title, text, queue, key },
-    lanes: lanes.map(({ strategy, ttlMs, delayMs }) => ({ strategy, ttlMs, delayMs })),
+    ...{ id, title, text, explanation, payloads, queue, key },
+    lanes: lanes.map(({ rules, strategy, ttlMs, delayMs, removeWhenFinished }) => ({
+      rules,
+      strategy,
+      ttlMs,
+      delayMs,
+      removeWhenFinished,
+    })),
     worker,
     script: script.map(({ atMs, act, note }) => ({ atMs, act, note })),
     lengthMs,
@@ -27,6 +35,7 @@ function withHandwork(run: PlayRun): Scenario {
     ...run.scenario,
     id: `my-${run.scenario.id}`.slice(0, 60),
     title: mine(run.scenario.title),
+    explanation: [],
     script: run.played,
     lengthMs,
   };
@@ -41,6 +50,11 @@ export function scenarioText(run: PlayRun): string {
   return `${JSON.stringify(sharedScenario(run), null, 2)}\n`;
 }
 
-export function scenarioFileName(run: PlayRun): string {
-  return `${sharedScenario(run).id.replace(/[^\w-]+/g, '-') || 'scenario'}.json`;
+export function scenarioFileName(run: PlayRun, extension = 'json'): string {
+  return `${sharedScenario(run).id.replace(/[^\w-]+/g, '-') || 'scenario'}.${extension}`;
+}
+
+/** Saves the run up to time `t` as an SVG file. */
+export function saveSlide(run: PlayRun, t: number): Promise<void> {
+  return saveFile(scenarioFileName(run, 'svg'), [slideOf(run, t)], 'image/svg+xml');
 }

@@ -1,21 +1,10 @@
-// The strategies of a lane in the order of the list, and the add that each one stands for.
+// Edits a lane's options, and converts them to the add that the lane sends.
 import type { LaneSpec } from '../bindings/LaneSpec';
 import type { LaneStrategy } from '../bindings/LaneStrategy';
 import type { NewAdd } from '../bindings/NewAdd';
+import type { RuleSetView } from '../bindings/RuleSetView';
 import type { Scenario } from '../bindings/Scenario';
 import { span } from '../lib/format';
-
-export const LANE_STRATEGIES: Record<LaneStrategy, string> = {
-  none: 'no deduplication',
-  jobId: 'job ID',
-  plain: 'key (default)',
-  ttl: 'key with TTL',
-  extend: 'extend',
-  replace: 'replace',
-  extendReplace: 'extend + replace',
-  hash: 'payload hash',
-  keepLast: 'keepLastIfActive',
-};
 
 const NEEDS_TTL: LaneStrategy[] = ['ttl', 'extend', 'extendReplace'];
 const TTL_DEFAULT_MS = 3_000;
@@ -32,7 +21,19 @@ export function needsTtl(strategy: LaneStrategy): boolean {
 export function withStrategy(lane: LaneSpec, strategy: LaneStrategy): LaneSpec {
   const ttlMs =
     !hasKey(strategy) || strategy === 'plain' ? null : (lane.ttlMs ?? (needsTtl(strategy) ? TTL_DEFAULT_MS : null));
-  return { ...lane, strategy, ttlMs };
+  return { ...lane, strategy, ttlMs, removeWhenFinished: lane.removeWhenFinished && strategy === 'jobId' };
+}
+
+/** Switches a lane's rule set. A strategy that the new system lacks becomes a key with the same TTL. */
+export function withRules(lane: LaneSpec, ruleSet: RuleSetView): LaneSpec {
+  const switched = { ...lane, rules: ruleSet.id, removeWhenFinished: lane.removeWhenFinished && ruleSet.retainsJobIds };
+  if (ruleSet.strategies.some(({ strategy }) => strategy === lane.strategy)) return switched;
+  return withStrategy(switched, lane.ttlMs === null ? 'plain' : 'ttl');
+}
+
+/** Returns whether a finished job keeps blocking its job ID in this lane. */
+export function retainsJobId(lane: LaneSpec, ruleSet: RuleSetView | undefined): boolean {
+  return lane.strategy === 'jobId' && !lane.removeWhenFinished && (ruleSet?.retainsJobIds ?? false);
 }
 
 /** Choices for a duration in ms, the present one among them. */
@@ -44,10 +45,11 @@ export function durations(choices: number[], present: number | null): { value: s
 /** The add that a lane makes, as a draft for the composer. */
 export function draftOf(lane: LaneSpec, scenario: Scenario): Partial<NewAdd> {
   const { strategy } = lane;
+  const [label] = scenario.payloads;
   return {
     queue: scenario.queue,
     name: 'job',
-    dataText: '{"v": 1}',
+    dataText: label === undefined ? '{"v": 1}' : `{"text": ${JSON.stringify(label)}}`,
     jobId: strategy === 'jobId' ? scenario.key : null,
     dedupId: hasKey(strategy) && strategy !== 'hash' ? scenario.key : null,
     dedupHash: strategy === 'hash',
@@ -56,5 +58,7 @@ export function draftOf(lane: LaneSpec, scenario: Scenario): Partial<NewAdd> {
     replace: strategy === 'replace' || strategy === 'extendReplace',
     keepLastIfActive: strategy === 'keepLast',
     delayMs: lane.delayMs || null,
+    removeOnComplete: lane.removeWhenFinished,
+    removeOnFail: lane.removeWhenFinished,
   };
 }

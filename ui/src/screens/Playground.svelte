@@ -1,56 +1,65 @@
-<!-- @component The playground: the same adds into two or three strategies at once, each in a real engine with nothing of the
-  user's in it, so that the difference is seen and not read. -->
+<!-- @component The playground: sends the same adds to up to three lanes, each with its own rule set and strategy. -->
 <script lang="ts">
-  import { onMount } from 'svelte';
+  import { onDestroy, untrack } from 'svelte';
   import Icon from '../components/Icon.svelte';
-  import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
   import { readText } from '../lib/readText';
   import { route, setParams } from '../lib/route.svelte';
   import { inChord, isTyping, singleKey } from '../lib/shortcuts';
+  import { connectedSystem } from '../lib/system';
   import { toasts } from '../lib/toasts.svelte';
   import Controls, { type NextAdd } from '../playground/Controls.svelte';
   import Lanes from '../playground/Lanes.svelte';
   import PlayBar from '../playground/PlayBar.svelte';
   import { play, present, presentation } from '../playground/play.svelte';
   import PlayLog from '../playground/PlayLog.svelte';
-  import ShareDialog from '../playground/ShareDialog.svelte';
+  import ShareDialog, { type ShareTab } from '../playground/ShareDialog.svelte';
+  import Story from '../playground/Story.svelte';
 
-  const WORDS = ['Situation', 'What happens', 'Recommendation'];
-
-  /** A low window has room for the lanes or for the text, so the text starts closed there. */
-  const tall = innerHeight >= 700;
+  /** The area that a presentation scales to the window: the bar, three lanes and a few lines of text. */
+  const SLIDE_WIDTH = 860;
+  const SLIDE_HEIGHT = 560;
   const OURS = /^[ s0wcf123]$/;
 
-  let table = $state(false);
   let share = $state(false);
+  let shareTab = $state<ShareTab>('file');
+  let codeLane = $state(0);
+  let windowWidth = $state(0);
+  let windowHeight = $state(0);
   let dropping = $state(false);
   let next = $state<NextAdd>({ v: '', key: '', queue: '' });
   /** The scenario that the address named last. */
   let opened: string | null = null;
 
   const run = $derived(play.run);
+  const system = $derived(connectedSystem());
+  const zoom = $derived(Math.max(1, Math.min(windowWidth / SLIDE_WIDTH, windowHeight / SLIDE_HEIGHT)));
 
-  onMount(() => {
-    const stop = play.start();
-    return () => {
-      stop();
-      present(false);
-    };
+  $effect(() => {
+    const connected = system;
+    if (connected) return untrack(() => play.start(connected));
   });
+  onDestroy(() => present(false));
 
-  // The address names the scenario, so a link opens it, and Back the one before. A run out of a file has a name that no link
-  // can open; then the address only tells it.
+  // The URL names the scenario, so links and the Back button work. A scenario from a file has an ID that no link can open.
   $effect(() => {
     const wanted = route.place.params.s;
-    if (!run || play.scenarios.length === 0 || wanted === opened) return;
-    const scenario = play.scenarios.find((one) => one.id === wanted);
-    if (!scenario || (opened === null && wanted === run.scenario.id)) tell(run.scenario.id);
-    else {
-      opened = scenario.id;
+    if (!run || system === null || play.scenarios.length === 0 || wanted === opened) return;
+    const builtIn = (id: string | undefined) => play.scenarios.find((one) => one.id === id);
+    const scenario = builtIn(wanted) ?? builtIn(run.scenario.id);
+    const isStale = opened === null && play.needsReload(scenario);
+    if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
+      next.v = '';
       void play.act({ do: 'load', scenario });
     }
+    tell(scenario?.id ?? run.scenario.id);
   });
+
+  function showCode(lane: number) {
+    codeLane = lane;
+    shareTab = 'code';
+    share = true;
+  }
 
   function tell(id: string) {
     opened = id;
@@ -75,7 +84,7 @@
     // The key after G names a screen.
     if (inChord() || !singleKey(event)) return;
     const target = event.target instanceof Element ? event.target : null;
-    if (target?.closest('[role="dialog"]')) return;
+    if (target?.closest('[role="dialog"], [role="menu"]')) return;
     const key = event.key.toLowerCase();
     if (key === ' ' && target?.closest('button, a, summary, input, [role="log"]')) return;
     // A key that is held down goes no faster than the answers come.
@@ -112,11 +121,12 @@
   async function openText(text: string) {
     if (!(await play.act({ do: 'open', text }))) return;
     share = false;
+    next.v = '';
     if (play.run) tell(play.run.scenario.id);
   }
 </script>
 
-<svelte:window onkeydown={keydown} />
+<svelte:window onkeydown={keydown} bind:innerWidth={windowWidth} bind:innerHeight={windowHeight} />
 <svelte:document
   onfullscreenchange={() => {
     // The browser's own ways out lead out of the presentation, too.
@@ -128,7 +138,7 @@
   controls inside; dropping a file is also a button in Share) -->
 <div
   class="playground"
-  class:presenting={presentation.on}
+  style:zoom={presentation.on ? zoom : undefined}
   class:dropping
   data-testid="playground"
   onclick={clicked}
@@ -141,10 +151,11 @@
 >
   <h1 class="sr">Playground</h1>
   <PlayBar
-    {table}
     onscenario={(id) => setParams({ s: id }, true)}
-    onshare={() => (share = true)}
-    ontable={() => (table = !table)}
+    onshare={() => {
+      shareTab = 'file';
+      share = true;
+    }}
   />
   {#if play.trouble}
     <p class="trouble" role="alert" data-testid="playground.trouble">
@@ -152,24 +163,13 @@
     </p>
   {/if}
   {#if run}
-    {#if run.scenario.text.length > 0}
-      <details class="text" open={tall} data-testid="playground.text">
-        <summary
-          ><span class="sr">About this scenario</span><span class="cut" aria-hidden="true">{run.scenario.text[0]}</span
-          ></summary
-        >
-        <dl>
-          {#each run.scenario.text as line, i (i)}
-            <dt>{WORDS[i] ?? ''}</dt>
-            <dd><Sentence text={line} /></dd>
-          {/each}
-        </dl>
-      </details>
-    {/if}
-    <Lanes {run} t={play.t} note={play.view?.note ?? null} {table} />
+    <Lanes {run} t={play.t} note={play.view?.note ?? null} oncode={showCode} />
+    <!-- In a manual run, text that appears above the buttons would move them away from the pointer. -->
+    {#if run.scenario.script.length > 0}<Story {run} />{/if}
     <Controls bind:next onadd={add} />
+    {#if run.scenario.script.length === 0}<Story {run} />{/if}
     <PlayLog {run} />
-    <ShareDialog bind:open={share} {run} ontext={openText} />
+    <ShareDialog bind:open={share} bind:shows={shareTab} bind:lane={codeLane} {run} ontext={openText} />
   {/if}
 </div>
 
@@ -182,43 +182,9 @@
     min-height: 0;
     overflow: auto;
   }
-  .presenting {
-    zoom: 1.5;
-  }
   .dropping {
     outline: 2px dashed var(--accent);
     outline-offset: -4px;
-  }
-  .text {
-    flex: none;
-    padding: 4px 12px;
-  }
-  summary {
-    cursor: pointer;
-    min-height: 24px;
-    line-height: 24px;
-    color: var(--text2);
-  }
-  summary .cut {
-    display: inline-block;
-    width: calc(100% - 24px);
-    vertical-align: top;
-  }
-  .text[open] summary {
-    float: right;
-    width: 20px;
-  }
-  .text[open] summary .cut {
-    display: none;
-  }
-  dl {
-    display: grid;
-    grid-template-columns: 140px minmax(0, 1fr);
-    gap: 1px 12px;
-    padding: 2px 0;
-  }
-  dt {
-    color: var(--text3);
   }
   .trouble {
     display: flex;

@@ -1,8 +1,28 @@
 // A run of the playground as the broker would give it.
+import type { LaneSpec } from '../bindings/LaneSpec';
+import type { LaneStrategy } from '../bindings/LaneStrategy';
 import type { LaneView } from '../bindings/LaneView';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { PlayRun } from '../bindings/PlayRun';
+import type { RuleSetView } from '../bindings/RuleSetView';
 import type { Scenario } from '../bindings/Scenario';
+
+const options = (...strategies: LaneStrategy[]) => strategies.map((strategy) => ({ strategy, label: strategy }));
+
+export const RULE_SETS: RuleSetView[] = [
+  {
+    id: 'onceover',
+    label: 'Onceover',
+    source: '',
+    retainsJobIds: false,
+    strategies: options('jobId', 'plain', 'ttl', 'extend', 'replace'),
+  },
+  { id: 'conveyor', label: 'Conveyor', source: '', retainsJobIds: true, strategies: options('jobId', 'plain', 'ttl') },
+];
+
+export function laneSpec(more: Partial<LaneSpec> = {}): LaneSpec {
+  return { rules: 'onceover', strategy: 'plain', ttlMs: null, delayMs: 0, removeWhenFinished: false, ...more };
+}
 
 export function playLane(more: Partial<LaneView> = {}): LaneView {
   const figures: LaneView['figures'] = {
@@ -17,8 +37,9 @@ export function playLane(more: Partial<LaneView> = {}): LaneView {
     ran: 'Nothing was added yet.',
   };
   return {
-    spec: { strategy: 'plain', ttlMs: null, delayMs: 0 },
+    spec: laneSpec(),
     title: 'plain key',
+    system: 'Onceover',
     jobs: [],
     adds: [],
     keys: [],
@@ -34,12 +55,11 @@ export function playScenario(more: Partial<Scenario> = {}): Scenario {
     id: 'custom',
     title: 'Your own',
     text: [],
+    explanation: [],
+    payloads: [],
     queue: 'playground',
     key: 'my-key',
-    lanes: [
-      { strategy: 'plain', ttlMs: null, delayMs: 0 },
-      { strategy: 'replace', ttlMs: 3_000, delayMs: 0 },
-    ],
+    lanes: [laneSpec(), laneSpec({ strategy: 'replace', ttlMs: 3_000 })],
     worker: { auto: true, durationMs: 1_500, failEvery: 0, leaseMs: 5_000 },
     script: [],
     lengthMs: 0,
@@ -51,6 +71,8 @@ export function playRun(more: Partial<PlayRun> = {}, scenario: Partial<Scenario>
   return {
     scenario: playScenario(scenario),
     played: [],
+    explanation: [],
+    differences: [],
     newestV: 0,
     lanes: [playLane()],
     lines: [],

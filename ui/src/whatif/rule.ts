@@ -44,7 +44,16 @@ export function underRule(made: Scenario, ruled: Scenario): Scenario {
     step.act.do === 'add' && step.act.key ? { ...step, act: { ...step.act, key: keyOf(step.act.key) } } : step,
   );
   const title = `${made.title}, with the rule`;
-  return { ...made, id: `${made.id}-under-rule`, title, text: [], key: keyOf(made.key), lanes: ruled.lanes, script };
+  return {
+    ...made,
+    id: `${made.id}-under-rule`,
+    title,
+    text: [],
+    explanation: [],
+    key: keyOf(made.key),
+    lanes: ruled.lanes,
+    script,
+  };
 }
 
 /** The rule of an address; null when it names none that could be meant. */

@@ -1,0 +1,105 @@
+<!-- @component The text below the lanes: the scenario's introduction, and after the run the differences and the explanation. -->
+<script lang="ts">
+  import type { PlayRun } from '../bindings/PlayRun';
+  import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import { play, presentation } from './play.svelte';
+  import { saveSlide } from './share';
+
+  let { run }: { run: PlayRun } = $props();
+
+  const differences = $derived(play.isRunning ? [] : run.differences);
+  const isDone = $derived(play.view?.clock === 'done');
+  const builtIn = $derived(play.scenarios.find(({ id }) => id === run.scenario.id));
+  const isEdited = $derived(builtIn && JSON.stringify(builtIn.lanes) !== JSON.stringify(run.scenario.lanes));
+</script>
+
+<div class="story" class:presenting={presentation.on}>
+  <div class="text">
+    {#each run.scenario.text as line, i (i)}
+      <p class:answered={run.explanation.length > 0} data-testid="playground.text"><Sentence text={line} /></p>
+    {/each}
+    <div aria-live="polite">
+      {#each differences as difference (difference.lanes.join())}
+        <p class="difference" data-testid="playground.difference">
+          <span class="warn"><Icon name="warn" /></span>
+          <Sentence text={difference.text} />
+        </p>
+      {/each}
+      {#each run.explanation as line, i (i)}
+        <p data-testid="playground.explanation"><Sentence text={line} /></p>
+      {/each}
+    </div>
+  </div>
+  {#if isDone || isEdited}
+    <div class="actions">
+      {#if isDone}
+        <button class="btn" type="button" data-testid="playground.svg" onclick={() => saveSlide(run, play.t)}>
+          Save as SVG
+        </button>
+      {/if}
+      {#if builtIn && isEdited}
+        <button
+          class="btn"
+          type="button"
+          title="Restore the scenario's own lanes and its explanation"
+          data-testid="playground.restore"
+          onclick={() => play.act({ do: 'load', scenario: builtIn })}>Restore lanes</button
+        >
+      {/if}
+    </div>
+  {/if}
+</div>
+
+<style>
+  .story {
+    flex: none;
+    display: flex;
+    gap: 16px;
+  }
+  .story:has(p, button) {
+    padding: 6px 12px 2px;
+    border-top: 1px solid var(--line);
+  }
+  .text {
+    flex: 1;
+    min-width: 0;
+    overflow-wrap: anywhere;
+  }
+  p,
+  .btn {
+    margin-bottom: 4px;
+  }
+  .answered {
+    color: var(--text2);
+  }
+  /* Where space is short, the explanation replaces the introduction. */
+  .presenting .answered {
+    display: none;
+  }
+  @media (max-height: 699px) {
+    .answered {
+      display: none;
+    }
+  }
+  .difference {
+    display: flex;
+    gap: 8px;
+    padding: 4px 8px;
+    border: 1px solid var(--warn);
+    border-radius: 6px;
+    background: color-mix(in srgb, var(--warn) 6%, var(--bg1));
+  }
+  .warn {
+    display: flex;
+    align-items: center;
+    height: 18px;
+  }
+  .actions {
+    display: flex;
+    flex-direction: column;
+  }
+  .btn {
+    justify-content: center;
+  }
+</style>

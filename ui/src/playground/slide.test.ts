@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { playLane, playRun } from '../test/playground';
+import { slideOf } from './slide';
+import { wrapped } from './svg';
+
+it('writes user text as text, without characters that XML forbids', () => {
+  const text = '"/><script>&\u0001\ud800\uffff';
+  const lane = playLane();
+  const lanes = [{ ...lane, figures: { ...lane.figures, lastRun: 1 } }];
+  const svg = slideOf(playRun({ lanes, explanation: [text] }, { title: text, text: [text], payloads: [text] }), 0);
+  expect(svg).not.toContain('<script');
+  expect(svg).toContain('&#34;/&#62;&#60;script&#62;&#38;\u2401\ufffd\ufffd');
+});
+
+it('grows beyond 16:9 instead of cutting long text', () => {
+  const height = (explanation: string[]) => Number(/height="(\d+)"/.exec(slideOf(playRun({ explanation }), 0))?.[1]);
+  expect(height(['Short.'])).toBe(720);
+  expect(height(Array.from({ length: 5 }, () => '語'.repeat(400)))).toBeGreaterThan(720);
+});
+
+it('wraps at spaces, and inside words that are longer than a line', () => {
+  expect(wrapped('one two three', 7)).toEqual(['one two', 'three']);
+  expect(wrapped('a 日本語日本語', 8)).toEqual(['a', '日本語日', '本語']);
+});

@@ -1,0 +1,189 @@
+// Draws a run as an SVG image for slides. The image has no style sheet, script or external reference, and always uses the
+// light theme, so it looks the same in every program that opens it.
+import type { LaneView } from '../bindings/LaneView';
+import type { PlayRun } from '../bindings/PlayRun';
+import { ICONS } from '../lib/icons';
+import { CHIPS, type Word } from '../lib/words';
+import { countsOf, payloadLabel, quoted } from './labels';
+import { ADDS_PX, axisOf, domainOf, labelled, labelWidth, LANE_PX, pictureOf, scale } from './layout';
+import type { Band, Bar, Domain, Mark, Stretch } from './layout';
+import { Column, element, escaped, text, type Attributes } from './svg';
+
+const WIDTH = 1280;
+/** 16:9. Long text makes the image taller. */
+const MIN_HEIGHT = 720;
+const MARGIN = 40;
+const TEXT_WIDTH = WIDTH - 2 * MARGIN;
+const HEAD_WIDTH = 210;
+const RESULT_WIDTH = 260;
+const GAP = 20;
+/** Timelines are laid out as on the screen, and then enlarged by this factor. */
+const ZOOM = 1.2;
+const TIMELINE_X = MARGIN + HEAD_WIDTH + GAP;
+const RESULT_X = WIDTH - MARGIN - RESULT_WIDTH;
+const TIMELINE_WIDTH = (RESULT_X - GAP - TIMELINE_X) / ZOOM;
+
+const COLORS = {
+  paper: '#ffffff',
+  line: '#cdd6de',
+  text: '#18212b',
+  text2: '#46535f',
+  accent: '#0a66a3',
+  created: '#17703d',
+  returned: '#46535f',
+  extended: '#7e5200',
+  replaced: '#2250ae',
+  moved: '#7136ad',
+  rejected: '#ae241c',
+  warn: '#8f4a00',
+  warnTint: '#fbeeda',
+};
+const SHAPES = {
+  waiting: { fill: 'none', stroke: COLORS.text2 },
+  delayed: { fill: 'none', stroke: COLORS.extended, 'stroke-dasharray': '3 2' },
+  active: { fill: COLORS.accent, stroke: COLORS.accent },
+  lost: { fill: COLORS.accent, 'fill-opacity': 0.2, stroke: COLORS.accent },
+  key: { fill: COLORS.moved, 'fill-opacity': 0.55 },
+} satisfies Record<string, Attributes>;
+const RED_LINE = { stroke: COLORS.rejected, 'stroke-width': 1.5, fill: 'none' };
+
+/** Returns the SVG document for a run that has reached time `t`. */
+export function slideOf(run: PlayRun, t: number): string {
+  // The screen shows the last minute of a long run. The image shows all of it.
+  const domain = { from: 0, to: domainOf(run, t).to };
+  const heading = new Column(MARGIN, 24, TEXT_WIDTH).add(run.scenario.title, 26, COLORS.text, true);
+  for (const line of run.scenario.text) heading.add(quoted(line), 15, COLORS.text2);
+  const parts = [heading.markup, axis(domain, heading.y + 18)];
+  let y = heading.y + 26;
+  for (const [index, lane] of run.lanes.entries()) {
+    const head = new Column(MARGIN, y + 12, HEAD_WIDTH);
+    head.add(`${index + 1}. ${lane.system}`, 19, COLORS.text, true);
+    for (const option of lane.title.split(', ')) head.add(option, 15, COLORS.text2);
+    const result = resultOf(lane, run.scenario.payloads, y + 12);
+    const transform = `translate(${TIMELINE_X} ${y + 6}) scale(${ZOOM})`;
+    const picture = element('g', { transform, 'font-size': 11 }, timeline(run, index, domain, t));
+    parts.push(rule(y), head.markup, picture, result.markup);
+    y = Math.max(y + LANE_PX * ZOOM + 12, head.y, result.y);
+  }
+  const notes = new Column(MARGIN, y + 42, TEXT_WIDTH);
+  for (const difference of run.differences) notes.add(quoted(difference.text), 15, COLORS.warn, true);
+  for (const line of run.explanation) notes.add(quoted(line), 15, COLORS.text);
+  const height = Math.max(MIN_HEIGHT, Math.ceil(notes.y + 16));
+  const root = { xmlns: 'http://www.w3.org/2000/svg', width: WIDTH, height, viewBox: `0 0 ${WIDTH} ${height}` };
+  return element(
+    'svg',
+    { ...root, role: 'img', 'font-family': 'Helvetica, Arial, sans-serif' },
+    element('title', {}, escaped(run.scenario.title)),
+    element('rect', { width: WIDTH, height, fill: COLORS.paper }),
+    ...[...parts, rule(y), legend(run, y + 12), notes.markup],
+  );
+}
+
+const rule = (y: number) => element('line', { x1: MARGIN, x2: WIDTH - MARGIN, y1: y, y2: y, stroke: COLORS.line });
+const colorOf = ({ color }: Word) => COLORS[color as keyof typeof COLORS];
+
+function axis(domain: Domain, y: number): string {
+  const style = { y, 'font-size': 13, fill: COLORS.text2, 'text-anchor': 'middle' };
+  const ticks = axisOf(domain, TIMELINE_WIDTH);
+  return ticks.map(({ x, label }) => text(label, { x: TIMELINE_X + x * ZOOM, ...style })).join('');
+}
+
+function resultOf({ figures }: LaneView, payloads: string[], y: number): Column {
+  const column = new Column(RESULT_X, y, RESULT_WIDTH);
+  if (figures.lastRun !== null) {
+    column.add(`Last run: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.accent, true);
+  }
+  const counts = countsOf(figures).map(({ name, count }) => `${name}\u00a0${count}`);
+  return column.add(counts.join(', '), 14, COLORS.text).add(quoted(figures.ran), 14, COLORS.text2);
+}
+
+function timeline(run: PlayRun, index: number, domain: Domain, t: number): string {
+  const { bars, marks, bands } = pictureOf(run.lanes[index]!, domain, TIMELINE_WIDTH, run.scenario.payloads);
+  const at = scale(domain, TIMELINE_WIDTH);
+  const highlights = run.differences
+    .filter(({ lanes }) => lanes.includes(index))
+    .map(({ t }) => element('rect', { x: at(t) - 8, width: 16, height: LANE_PX - 4, rx: 4, fill: COLORS.warnTint }));
+  return [
+    ...highlights,
+    ...marks.map(mark),
+    ...bands.map((one) => band(one, at(t))),
+    ...bars.map((one) => bar(one, at(t))),
+  ].join('');
+}
+
+/** Returns the position of an interval. One that is still open ends at `now`. */
+const extent = ({ x, w }: Stretch, now: number) => ({ x, width: Math.max(1, w ?? now - x) });
+
+function icon(word: Word, x: number, y: number, size: number): string {
+  const stroke = { stroke: colorOf(word), 'stroke-width': word.icon === 'dots' ? 3 : 2, 'stroke-linecap': 'round' };
+  const transform = `translate(${x.toFixed(1)} ${y.toFixed(1)}) scale(${size / 16})`;
+  return element('path', { d: ICONS[word.icon], transform, fill: 'none', ...stroke });
+}
+
+function mark({ x, level, chip, label }: Mark): string {
+  const color = colorOf(CHIPS[chip]);
+  const y = ADDS_PX - 1 - (level ?? 0) * 13;
+  const stem = element('line', {
+    x1: x,
+    x2: x,
+    y1: ADDS_PX - 1,
+    y2: LANE_PX - 7,
+    stroke: color,
+    'stroke-opacity': 0.3,
+  });
+  if (level === null) return stem;
+  return stem + icon(CHIPS[chip], x - 6, y - 12, 12) + (label ? text(label, { x: x + 8, y: y - 2, fill: color }) : '');
+}
+
+function band(one: Band, now: number): string {
+  const row = { y: one.y, height: one.h, rx: 1.5 };
+  const held = element('rect', { ...extent(one, now), ...row, ...SHAPES.key });
+  if (!one.idle) return held;
+  return held + element('rect', { ...extent(one.idle, now), ...row, fill: COLORS.paper, 'fill-opacity': 0.55 });
+}
+
+function bar(one: Bar, now: number): string {
+  const parts = one.parts.map((part) => {
+    const shape = part.kind in SHAPES ? SHAPES[part.kind as keyof typeof SHAPES] : SHAPES.waiting;
+    return element('rect', { ...extent(part, now), y: one.y + 0.5, height: Math.max(2, one.h - 1), rx: 2, ...shape });
+  });
+  const labelPart = labelled(one, () => now);
+  const [end, middle] = [one.x + extent(one, now).width, one.y + one.h / 2];
+  if (labelPart) {
+    const fill = labelPart.kind === 'active' ? COLORS.paper : COLORS.text;
+    parts.push(text(one.label, { x: labelPart.x + 4, y: middle + 4, fill }));
+  }
+  if (one.end === 'removed') {
+    const x1 = labelPart ? Math.min(labelPart.x + 7 + labelWidth(one.label), end - 3) : one.x - 2;
+    parts.push(element('line', { x1, x2: end + 2, y1: middle, y2: middle, ...RED_LINE }));
+  } else if (one.end === 'failed') parts.push(icon(CHIPS.rejected, end, middle - 6, 12));
+  return parts.join('');
+}
+
+/** Draws a legend of the symbols that occur in the run. */
+function legend({ lanes }: PlayRun, y: number): string {
+  const jobs = lanes.flatMap((lane) => lane.jobs);
+  const spans = jobs.flatMap((job) => job.spans);
+  const chips = new Set(lanes.flatMap((lane) => lane.adds.map((add) => CHIPS[add.chip])));
+  const box = (shape: Attributes) => (x: number) =>
+    element('rect', { x, y: y + 3, width: 16, height: 10, rx: 2, ...shape });
+  const entries: [label: string, draw: (x: number) => string, occurs: boolean][] = [];
+  for (const word of chips) entries.push([word.text, (x) => icon(word, x, y, 16), true]);
+  for (const state of ['waiting', 'delayed', 'active'] as const) {
+    entries.push([state, box(SHAPES[state]), spans.some((span) => span.state === state)]);
+  }
+  const strike = (x: number) => element('line', { x1: x, x2: x + 16, y1: y + 8, y2: y + 8, ...RED_LINE });
+  entries.push(
+    ['worker crashed', box(SHAPES.lost), spans.some((span) => span.workerGone !== null)],
+    ['removed', strike, jobs.some((job) => job.end?.how === 'removed')],
+    ['failed', (x) => icon(CHIPS.rejected, x, y, 16), jobs.some((job) => job.end?.how === 'failed')],
+    ['key held', box(SHAPES.key), lanes.some((lane) => lane.keys.length > 0)],
+  );
+  let x = MARGIN;
+  let markup = '';
+  for (const [label, draw] of entries.filter(([, , occurs]) => occurs)) {
+    markup += draw(x) + text(label, { x: x + 21, y: y + 13, 'font-size': 13, fill: COLORS.text2 });
+    x += 42 + label.length * 7;
+  }
+  return markup;
+}
