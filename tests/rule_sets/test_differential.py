@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Checks the playground's rule sets against real BullMQ 5, BullMQ 6 and bunqueue: `test_differential.py [SYSTEM [SEED [ROUNDS]]]`.
+"""Checks the playground's rule sets against real BullMQ 5, BullMQ 6 and bunqueue: `test_differential.py [SYSTEM [SEED [COUNT]]]`.
 
-Each round plays a random script of adds, pulls, completions and failures with every strategy that the system has, once in a
+Each seed plays a random script of adds, pulls, completions and failures with every strategy that the system has, once in a
 playground lane and once on the real system. Both must return the same job for each add, deliver the same payload for each pull,
 and leave the same unfinished jobs. All clocks are simulated, so delays and TTLs expire at exact times on any machine.
 """
@@ -15,12 +15,12 @@ from systems import BullMq, Bunqueue
 
 from kit.broker import Broker
 
-SEED, ROUNDS, STEPS = 1, 2, 45
+DEFAULT_SEEDS, STEPS = [1, 3], 45
 LANES_MAX = 3
 QUEUES = ["first", "second"]
 UNFINISHED = ["delayed", "waiting", "active"]
 SYSTEMS = {"bullmq5": lambda stack: BullMq(stack, "bullmq5"), "bullmq6": lambda stack: BullMq(stack, "bullmq6"), "bunqueue": Bunqueue}
-# The decisions that the default rounds must include, so that the test cannot pass on trivial scripts.
+# The decisions that the default seeds must include, so that the test cannot pass on trivial scripts.
 COVERED = {"created", "created.freed", "created.twin", "existing.key", "existing.job_id", "extended", "replaced"}
 COVERED_BY_RULES = {"bullmq": {"next.held", "rejected.invalid"}, "bunqueue": {"moved", "rejected.extend", "existing.elsewhere", "created.again"}}
 
@@ -134,15 +134,15 @@ def check_rules(broker, rules, systems, seeds):
 
 
 def main():
-    wanted, seed, rounds = [*sys.argv[1:], *["", SEED, ROUNDS][len(sys.argv) - 1:]]
-    seeds, results = range(int(seed), int(seed) + int(rounds)), []
+    wanted, first, count = [*sys.argv[1:], *["", None, 1][len(sys.argv) - 1:]]
+    seeds, results = DEFAULT_SEEDS if first is None else range(int(first), int(first) + int(count)), []
     with contextlib.ExitStack() as stack:
         broker = stack.enter_context(Broker())
         started = {name: start(stack) for name, start in SYSTEMS.items() if wanted in name}
         for rules in sorted({system.rules for system in started.values()}):
             systems = {name: system for name, system in started.items() if system.rules == rules}
             mismatches, decisions = check_rules(broker, rules, systems, seeds)
-            missing = sorted((COVERED | COVERED_BY_RULES[rules]) - set(decisions)) if len(sys.argv) <= 2 else []
+            missing = sorted((COVERED | COVERED_BY_RULES[rules]) - set(decisions)) if first is None else []
             for name in systems:
                 problem = mismatches.get(name) or (missing and f"no script led to {missing}")
                 results.append(not problem)
