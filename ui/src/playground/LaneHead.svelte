@@ -79,6 +79,7 @@
       </select>
     {:else if spec.strategy === 'jobId' && ruleSet?.retainsJobIds}
       <select
+        class="retention"
         aria-label="Lane {at + 1} finished jobs"
         title="Whether finished jobs are kept, or removed with removeOnComplete and removeOnFail"
         data-testid="playground.retention"
@@ -142,6 +143,9 @@
     color: var(--text);
     font-size: 12px;
     text-overflow: ellipsis;
+  }
+  .retention {
+    flex: none;
   }
   .rules {
     font-weight: 600;

@@ -181,6 +181,8 @@
     min-width: 0;
     min-height: 0;
     overflow: auto;
+    /* WebKit does not zoom an inherited line height. */
+    line-height: 18px;
   }
   .dropping {
     outline: 2px dashed var(--accent);
