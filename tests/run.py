@@ -113,7 +113,7 @@ STAGES = [
         python("tests/http/test_rest.py"), python("tests/http/test_rules.py"), python("tests/http/test_events.py"), python("tests/http/test_websocket.py"), python("tests/http/test_webhooks.py"),
         python("tests/http/test_metrics.py"), python("tests/http/test_why.py"), python("tests/http/test_elsewhere.py"),
         python("tests/http/test_long_numbers.py"), python("tests/http/test_rule_input.py"), python("tests/http/test_ingest.py"),
-        python("tests/http/test_keys_and_adds.py"), python("tests/http/test_access.py"),
+        python("tests/http/test_keys_and_adds.py"), python("tests/http/test_access.py"), python("tests/http/test_ephemeral.py"),
     ], ("build",)),
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", [python("tests/http/test_openapi.py")], ("build",)),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", [python("tests/http/test_proxy.py")], ("build",)),

@@ -3,8 +3,8 @@
 use crate::log_tail::LogTail;
 use crate::{notification, settings_file};
 use onceover_args::desktop::Launch;
-use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, StartError};
-use onceover_http::{Cors, HttpConfig, HttpServer, ListenConfig, Sockets};
+use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, StartError};
+use onceover_http::{Cors, HttpConfig, HttpServer, ListenConfig, ReadyLine, Sockets};
 use onceover_inspect::{Connections, Inspector, Settings, StartupFailure};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -111,6 +111,11 @@ impl AppState {
         self.close_pending.store(false, Ordering::Relaxed);
     }
 
+    /// Returns whether the app must not write files of its own, including the web view's storage.
+    pub fn is_ephemeral(&self) -> bool {
+        self.launch.config.data == DataPlace::Memory
+    }
+
     pub fn data_folder(&self) -> PathBuf {
         let open = locked(&self.running).broker.as_ref().map(|broker| broker.handle().data_file());
         let file = open.unwrap_or_else(|| self.launch.config.data.file());
@@ -148,7 +153,7 @@ fn is_running(broker: &Broker) -> bool {
 
 fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, BrokerView), OpenError> {
     let path = settings_file::path(&launch.config);
-    let saved = match settings_file::load(&path) {
+    let saved = match settings_file::load_for(&launch.config) {
         Ok(saved) => saved,
         Err(message) => return Ok(failed_to_start(message, &launch.config, connections)),
     };
@@ -161,12 +166,18 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             }
             let handle = broker.handle();
             let pinned = launch.pinned.iter().map(|name| (*name).to_owned()).collect();
-            let settings = Settings::persistent(saved, pinned, settings_file::saver(path));
+            let settings = match handle.is_ephemeral() {
+                true => Settings::transient(false),
+                false => Settings::persistent(saved, pinned, settings_file::saver(path)),
+            };
             let inspector =
                 Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(connections.clone());
             let inspector = inspector.with_alerts(notification::show);
             let http = serve_http(launch, &handle, inspector.clone(), &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
+            if launch.json {
+                ReadyLine::new(&handle, http.as_deref()).iter().for_each(onceover_terminal::print_json);
+            }
             let running = Running { broker: Some(broker), http, maintenance };
             Ok((running, BrokerView { inspector, changes: Some(handle.changes()) }))
         }

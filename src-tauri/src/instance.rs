@@ -19,10 +19,12 @@ impl Instance {
     /// Returns `None` if another instance is running, after forwarding the arguments to it.
     pub fn claim(data: &DataPlace) -> Option<Instance> {
         let action = gtk::gio::SimpleAction::new("start", Some(gtk::glib::VariantTy::STRING_ARRAY));
-        let is_first = acquire_or_forward(&bus_name(data), &action).unwrap_or_else(|error| {
-            tracing::warn!("cannot check on the session bus whether Onceover is already running: {error}");
-            true
-        });
+        // Any number of ephemeral instances can run side by side.
+        let is_first = *data == DataPlace::Memory
+            || acquire_or_forward(&bus_name(data), &action).unwrap_or_else(|error| {
+                tracing::warn!("cannot check on the session bus whether Onceover is already running: {error}");
+                true
+            });
         is_first.then_some(Instance { action })
     }
 

@@ -21,6 +21,7 @@ use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use onceover_args::USAGE;
 use onceover_args::desktop::{self, Action, Launch};
+use onceover_broker::DataPlace;
 use onceover_broker::signals::Signals;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_terminal as terminal;
@@ -56,13 +57,13 @@ pub fn run() -> ExitCode {
 
 /// Runs a maintenance command, by default on the database that the app would open.
 fn maintain(command: Maintenance, target: TargetFlags, launch: &Launch) -> ExitCode {
-    let config = match settings_file::load(&settings_file::path(&launch.config)) {
+    let config = match settings_file::load_for(&launch.config) {
         Ok(saved) => settings_file::merge(launch, &saved),
         Err(text) => return fail(&text, FAILURE),
     };
     match maintenance::run(command, target, config) {
         Ok(report) => print(&report),
-        Err(error @ maintenance::Error::Target(_)) => fail(&error.to_string(), USAGE),
+        Err(error @ (maintenance::Error::Target(_) | maintenance::Error::Ephemeral)) => fail(&error.to_string(), USAGE),
         Err(error @ maintenance::Error::Interrupted(_)) => fail(&error.to_string(), INTERRUPTED),
         Err(error) => fail(&error.to_string(), FAILURE),
     }
@@ -74,14 +75,15 @@ fn open(launch: Launch, log: LogTail) -> Result<(), ExitCode> {
     // Listens before the database is opened, so that an early signal is not missed.
     let signals = tauri::async_runtime::block_on(async { Signals::listen() })
         .map_err(|error| fail(&format!("cannot install signal handlers: {error}"), FAILURE))?;
+    let is_ephemeral = launch.config.data == DataPlace::Memory;
     let (app, state) = if cfg!(target_os = "linux") {
         // Anything that can exit comes first. Building the app starts a thread that connects to X11, and that thread crashes
         // if an exit unloads Xlib in the meantime.
         let state = open_state(launch, log)?;
-        (build_app(instance)?, state)
+        (build_app(instance, is_ephemeral)?, state)
     } else {
         // Here, building the app is what exits a second instance, which must not touch the database.
-        (build_app(instance)?, open_state(launch, log)?)
+        (build_app(instance, is_ephemeral)?, open_state(launch, log)?)
     };
     exit_on_signal(app.handle().clone(), signals);
     app.manage(state);
@@ -105,12 +107,14 @@ fn open_state(launch: Launch, log: LogTail) -> Result<AppState, ExitCode> {
     })
 }
 
-fn build_app(instance: Instance) -> Result<App, ExitCode> {
+fn build_app(instance: Instance, is_ephemeral: bool) -> Result<App, ExitCode> {
     let window_state = tauri_plugin_window_state::Builder::default()
         .with_state_flags(StateFlags::SIZE | StateFlags::POSITION | StateFlags::MAXIMIZED)
         .build();
-    let app = rpc::with_commands(tauri::Builder::default())
-        .plugin(window_state)
+    let app = rpc::with_commands(tauri::Builder::default());
+    // The plugin saves the window's size and position in a file.
+    let app = if is_ephemeral { app } else { app.plugin(window_state) };
+    let app = app
         .on_window_event(shell::on_window_event)
         // Runs when the event loop starts, which is after the database is opened.
         .setup(|app| Ok(open_window(app.handle())?));
@@ -133,11 +137,24 @@ fn open_window(app: &AppHandle) -> tauri::Result<()> {
     let config = app.config().app.windows.iter().find(|window| window.label == MAIN);
     let config = config.expect("tauri.conf.json describes the main window");
     let dev_url = app.config().build.dev_url.clone().filter(|_| tauri::is_dev());
-    let window = WebviewWindowBuilder::from_config(app, config)?;
+    let window = configure_storage(app, WebviewWindowBuilder::from_config(app, config)?);
     // The window stays hidden until the UI has applied its theme, to avoid a flash of the wrong background.
     let window = window.visible(false).on_navigation(move |url| is_app_url(url, dev_url.as_ref())).build()?;
     shell::show_after_timeout(window);
     Ok(())
+}
+
+/// Keeps a window's web storage and caches in memory if the broker is ephemeral.
+fn configure_storage<'a, R: Runtime>(
+    app: &AppHandle<R>,
+    window: WebviewWindowBuilder<'a, R, AppHandle<R>>,
+) -> WebviewWindowBuilder<'a, R, AppHandle<R>> {
+    if !app.state::<AppState>().is_ephemeral() {
+        return window;
+    }
+    // Tauri creates the web view's folder unless it exists, although WebKit does not use it in incognito mode.
+    let window = if cfg!(target_os = "linux") { window.data_directory("/dev/null".into()) } else { window };
+    window.incognito(true)
 }
 
 /// Returns whether a URL belongs to the embedded UI. Navigation to any other URL is blocked.

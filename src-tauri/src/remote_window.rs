@@ -1,6 +1,7 @@
 //! Opens windows for remote brokers. Each shows the web UI that its `onceoverd` serves, so it works with any version. Like any
 //! external page, it cannot call this app's commands.
 
+use crate::configure_storage;
 use onceover_connect::{ServerUrl, open_web_ui};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +19,7 @@ pub async fn open<R: Runtime>(app: &AppHandle<R>, link: &str) -> Result<(), Stri
     let url = Url::parse(&web_ui.url).map_err(|error| error.to_string())?;
     let origin = url.origin();
     let label = format!("visit-{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
-    let window = WebviewWindowBuilder::new(app, label, WebviewUrl::External(url))
+    let window = configure_storage(app, WebviewWindowBuilder::new(app, label, WebviewUrl::External(url)))
         .title(title)
         .inner_size(1280.0, 800.0)
         .min_inner_size(960.0, 600.0)

@@ -29,7 +29,7 @@ impl Drop for Folder {
 }
 
 fn launch(config: BrokerConfig) -> Launch {
-    Launch { config, http_port: 0, http_enabled: None, pinned: vec!["port", "dataFile"], address: None }
+    Launch { config, http_port: 0, http_enabled: None, pinned: vec!["port", "dataFile"], address: None, json: false }
 }
 
 fn app(data: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {

@@ -17,8 +17,13 @@ pub fn path(config: &BrokerConfig) -> PathBuf {
     file.parent().unwrap_or_else(|| Path::new(".")).join(FILE_NAME)
 }
 
+/// Reads the settings that apply to a broker. An ephemeral broker has none.
+pub fn load_for(config: &BrokerConfig) -> Result<SavedSettings, String> {
+    if config.data == DataPlace::Memory { Ok(SavedSettings::default()) } else { load(&path(config)) }
+}
+
 /// Reads the saved settings. A missing file counts as empty. The error is a message for the user.
-pub fn load(path: &Path) -> Result<SavedSettings, String> {
+fn load(path: &Path) -> Result<SavedSettings, String> {
     let text = match std::fs::read_to_string(path) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(SavedSettings::default()),

@@ -9,6 +9,7 @@ fn launch(pinned: Vec<&'static str>) -> Launch {
         http_enabled: None,
         pinned,
         address: None,
+        json: false,
     }
 }
 

@@ -85,7 +85,7 @@ pub async fn shell<R: Runtime>(
             saved = save::write_chunk(&save::downloads_folder(&app)?, &name, &text, first, last)?;
         }
     }
-    Ok(ShellReply { can_keep: can_restore_window(), log: state.log_lines(), saved })
+    Ok(ShellReply { can_keep: can_restore_window() && !state.is_ephemeral(), log: state.log_lines(), saved })
 }
 
 fn apply_theme<R: Runtime>(window: &WebviewWindow<R>, light: bool) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The app on a desktop with a session bus: a second start finds the first, and an alarm becomes a notification."""
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
@@ -62,6 +63,23 @@ def other_data(display, data):
     """other data get a window of their own"""
     with App(display, data, free_port()) as first, App(display, os.path.join(data, "other"), free_port()) as second:
         same([app.connect().call("Ping")["ok"] for app in (first, second)], [True, True])
+
+
+@checks
+def ephemeral(display, data):
+    """ephemeral apps run side by side, and leave no file of their own"""
+    home = pathlib.Path(data, "ephemeral")
+    home.mkdir()
+    command = [os.path.abspath(program("onceover")), "--ephemeral", "--json"]
+    options = {"stdout": subprocess.PIPE, "cwd": home, "env": display.environment(str(home))}
+    with running(*command, **options) as first, running(*command, **options) as second:
+        ports = {json.loads(app.stdout.readline())["port"] for app in (first, second)}
+        same(len(ports), 2)
+        for app in (first, second):
+            app.terminate()
+            same(app.wait(PATIENCE_S), 0)
+    # System libraries may write caches for fonts and graphics.
+    same([path for path in home.rglob("*") if any(word in path.name for word in ("onceover", "memory", "settings.json"))], [])
 
 
 @checks

@@ -22,7 +22,7 @@ Environment variables (flags take precedence):
   TLS_KEY_FILE             Same as --tls-key
   MAX_CONNECTIONS          Same as --max-connections
   MAX_COMPLETED_JOBS       Same as --max-completed-jobs
-  BUNQUEUE_DATA_PATH       Path of the database file
+  BUNQUEUE_DATA_PATH       Path of the database file, or :memory: for --ephemeral
   DATA_PATH                Used if BUNQUEUE_DATA_PATH is not set
   AUTH_TOKENS              Comma-separated tokens. Clients must authenticate with one of them
   TCP_IDLE_TIMEOUT_MS      Timeout for a partly received request; 0 disables it [default: 60000]
@@ -67,10 +67,10 @@ impl Location {
         const NO_HOME: &str =
             "cannot choose a data folder because the current user has no home folder. Specify one with --data FOLDER.";
         if let Some(folder) = &self.data {
-            return Ok(DataPlace::Folder(parse_path("--data", folder, &env)?));
+            return Ok(DataPlace::from_path(parse_path("--data", folder, &env)?, DataPlace::Folder));
         }
         Ok(match data_file(&env)? {
-            Some(file) => DataPlace::File(file),
+            Some(file) => DataPlace::from_path(file, DataPlace::File),
             None => DataPlace::Folder(default_data_folder(env).ok_or(NO_HOME)?),
         })
     }
@@ -85,6 +85,10 @@ impl Location {
 pub struct BrokerFlags {
     #[command(flatten)]
     pub location: Location,
+    /// Keep all data in memory and enable the /testing routes. Uses
+    /// free ports unless you specify them
+    #[arg(long, verbatim_doc_comment, overrides_with = "ephemeral")]
+    pub ephemeral: bool,
     /// Require TLS from clients, using this PEM certificate chain
     #[arg(long, setting("FILE"), value_hint = ValueHint::FilePath)]
     tls_cert: Option<String>,
@@ -113,9 +117,35 @@ pub struct BrokerFlags {
     /// Do not serve the web UI or the HTTP API
     #[arg(long)]
     pub no_ui: bool,
+    /// With --ephemeral, print the addresses as one line of JSON
+    #[arg(long, overrides_with = "json")]
+    pub json: bool,
 }
 
 impl BrokerFlags {
+    /// Returns where the data is kept. `--ephemeral` takes precedence over the environment.
+    pub fn data_place(&self, env: Env) -> Result<DataPlace> {
+        let is_implied = self.ephemeral && self.location.data.is_none();
+        match if is_implied { DataPlace::Memory } else { self.location.data_place(env)? } {
+            DataPlace::Memory => Ok(DataPlace::Memory),
+            _ if self.ephemeral => {
+                Err("--ephemeral cannot be used with --data, because an ephemeral broker has no data folder.".into())
+            }
+            // `onceoverd --json` is more likely a forgotten command than a request to start the user's own broker.
+            _ if self.json => Err("--json can be used here only to start a broker with --ephemeral.".into()),
+            place => Ok(place),
+        }
+    }
+
+    /// Returns whether a flag, rather than the environment or a default, says where the data is kept.
+    pub fn has_data(&self) -> bool {
+        self.ephemeral || self.location.data.is_some()
+    }
+
+    pub fn target(&self, has_ui_host: bool) -> TargetFlags {
+        TargetFlags { has_data: self.has_data(), ..self.location.target(has_ui_host || self.ui_port.is_some()) }
+    }
+
     /// Combines the flags, the environment and the defaults, in that order of precedence.
     pub fn config(&self, data: DataPlace, env: Env) -> Result<BrokerConfig> {
         let cert = environment::file(("--tls-cert", self.tls_cert.as_deref()), env, "TLS_CERT_FILE")?;
@@ -125,9 +155,10 @@ impl BrokerFlags {
         let completed_max =
             environment::flag_or(self.max_completed_jobs, env, "MAX_COMPLETED_JOBS", parse_completed_max)?;
         let defaults = BrokerConfig::new(data);
+        let default_port = if defaults.data == DataPlace::Memory { 0 } else { defaults.port };
         Ok(BrokerConfig {
             host: environment::host(self.location.host, env)?.unwrap_or(defaults.host),
-            port: environment::client_port(self.location.port, env)?.unwrap_or(defaults.port),
+            port: environment::client_port(self.location.port, env)?.unwrap_or(default_port),
             auth_tokens: environment::auth_tokens(env),
             tls: tls_files(cert, key)?,
             connections_max: connections_max.unwrap_or(defaults.connections_max),
@@ -139,6 +170,11 @@ impl BrokerFlags {
             ..defaults
         })
     }
+}
+
+/// Returns the HTTP port to try if none is specified. An ephemeral broker leaves the usual one to the user's own broker.
+pub fn default_http_port(data: &DataPlace) -> u16 {
+    if *data == DataPlace::Memory { 0 } else { onceover_http::PORT_DEFAULT }
 }
 
 fn parse_dedup_window(text: &str) -> Result<DedupWindow, String> {

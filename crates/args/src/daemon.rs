@@ -1,6 +1,6 @@
 //! The command line of `onceoverd`.
 
-use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location};
+use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location, default_http_port};
 use crate::client::{self, ClientCommand, Request};
 use crate::health::{self, HealthCheck};
 use crate::maintenance::{self, EXIT_CODES_HELP, MaintenanceCommand, SELECTION_HELP};
@@ -10,7 +10,7 @@ use crate::{Env, Exit, Result, environment, parser};
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use onceover_broker::common::config::{BrokerConfig, DataPlace, parse_flag, parse_host};
 use onceover_connect::ServerUrl;
-use onceover_http::{Cors, ListenConfig, ListenOptions, PORT_DEFAULT};
+use onceover_http::{Cors, ListenConfig, ListenOptions};
 use onceover_maintenance::{Maintenance, Move, TargetFlags};
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -21,6 +21,7 @@ that server. 'onceoverd serve --help' lists the environment variables and exit c
 
 Examples:
   onceoverd                                Run the broker and its web UI
+  onceoverd --ephemeral --json             Run an in-memory broker for tests
   onceoverd redis://localhost:6379         Serve the web UI for BullMQ queues
   onceoverd keys --stuck                   Find stuck keys on the local broker
   onceoverd jobs redis://localhost:6379    List BullMQ jobs
@@ -69,6 +70,9 @@ pub struct Settings {
     pub cors: Cors,
     /// The server that the web UI opens on.
     pub server: Option<ServerUrl>,
+    /// Prints the addresses as JSON instead of text.
+    pub json: bool,
+    pub exit_on_stdin_close: bool,
 }
 
 /// The port for the web UI and the HTTP API.
@@ -148,6 +152,10 @@ struct ServeFlags {
     /// Make the web UI and the HTTP API read-only
     #[arg(long)]
     read_only: bool,
+    /// Stop when standard input closes. With a pipe from the parent
+    /// process, the broker stops even if the parent is killed
+    #[arg(long, verbatim_doc_comment)]
+    exit_on_stdin_close: bool,
 }
 
 /// Returns the definition of the command line.
@@ -171,13 +179,12 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
         return Ok(Action::Generate(folder.into()));
     }
     parser::parse(command(), args, |cli: Cli| {
-        let maintain = |command, yes, location: &Location, has_ui_address| -> Result<Action> {
-            let config = Box::new(BrokerConfig::new(location.data_place(env)?));
-            Ok(Action::Maintain { command, yes, target: location.target(has_ui_address), config })
+        let maintain = |command, yes, data, target| {
+            Ok(Action::Maintain { command, yes, target, config: Box::new(BrokerConfig::new(data)) })
         };
         match cli.command.unwrap_or(Command::Serve { address: None, flags: cli.flags, tls: TlsArgs::default() }) {
             Command::Serve { address: None, flags, .. } => {
-                Ok(Action::Serve(Box::new(flags.settings(flags.broker.location.data_place(env)?, env)?)))
+                Ok(Action::Serve(Box::new(flags.settings(flags.broker.data_place(env)?, env)?)))
             }
             Command::Serve { address: Some(address), flags, tls } => {
                 let server = tls.apply(with_default_password(ServerUrl::parse(&address)?, env)?, env)?;
@@ -191,11 +198,12 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
             Command::Client(command) => Ok(Action::Client(Box::new(client::resolve(command, env)?))),
             Command::Maintenance(command) => {
                 let (command, ServeFlags { broker, ui_host, .. }) = command.resolve(env)?;
-                maintain(command, false, &broker.location, broker.ui_port.is_some() || ui_host.is_some())
+                maintain(command, false, broker.data_place(env)?, broker.target(ui_host.is_some()))
             }
             Command::Move { address, queue, yes, location } => {
                 let token = environment::auth_tokens(env).into_iter().next();
-                maintain(Maintenance::Move(Move { address, token, queue, dry_run: false }), yes, &location, false)
+                let command = Maintenance::Move(Move { address, token, queue, dry_run: false });
+                maintain(command, yes, location.data_place(env)?, location.target(false))
             }
         }
     })
@@ -210,9 +218,13 @@ impl ServeFlags {
         }
         // Clients may be told about a fixed port, and their jobs must not end up in a temporary database.
         if location.port.is_some_and(|port| port != 0) {
-            return Ok(Settings { server: Some(server), ..self.settings(location.data_place(env)?, env)? });
+            return Ok(Settings { server: Some(server), ..self.settings(self.broker.data_place(env)?, env)? });
         }
-        let data = if location.data.is_some() { location.data_place(env)? } else { DataPlace::temporary() };
+        let data = if self.broker.has_data() || self.broker.json {
+            self.broker.data_place(env)?
+        } else {
+            DataPlace::temporary()
+        };
         let own_env = |name: &str| match name {
             "HOST" => None,
             "TCP_PORT" | "HTTP_PORT" => Some("0".to_owned()),
@@ -227,7 +239,7 @@ impl ServeFlags {
 
     fn settings(&self, data: DataPlace, env: Env) -> Result<Settings> {
         let broker = self.broker.config(data, env)?;
-        let read_only = self.read_only;
+        let (read_only, json, exit_on_stdin_close) = (self.read_only, self.broker.json, self.exit_on_stdin_close);
         if self.broker.no_ui {
             return Ok(Settings {
                 broker,
@@ -236,14 +248,16 @@ impl ServeFlags {
                 read_only,
                 cors: Cors::default(),
                 server: None,
+                json,
+                exit_on_stdin_close,
             });
         }
-        let ui =
-            environment::http_port(self.broker.ui_port, env)?.map_or(UiPort::Prefer(PORT_DEFAULT), UiPort::Exactly);
+        let ui = environment::http_port(self.broker.ui_port, env)?
+            .map_or(UiPort::Prefer(default_http_port(&broker.data)), UiPort::Exactly);
         let cors = Cors::read(env, broker.auth_tokens.is_empty())?;
         let behind_proxy = environment::flag_or(self.behind_proxy.then_some(true), env, "BEHIND_PROXY", parse_flag)?;
         let ui_opening =
             ListenOptions { host: self.ui_host, behind_proxy: behind_proxy == Some(true) }.resolve(&broker)?;
-        Ok(Settings { broker, ui, ui_opening, read_only, cors, server: None })
+        Ok(Settings { broker, ui, ui_opening, read_only, cors, server: None, json, exit_on_stdin_close })
     }
 }

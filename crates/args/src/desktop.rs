@@ -1,11 +1,10 @@
 //! The command line of the desktop app. Its flags and defaults are those of `onceoverd`, so both open the same database.
 
-use crate::broker::{BrokerFlags, ENVIRONMENT_HELP};
+use crate::broker::{BrokerFlags, ENVIRONMENT_HELP, default_http_port};
 use crate::maintenance::{self, MaintenanceCommand};
 use crate::{Env, Exit, Result, environment, parser};
 use clap::{Command, CommandFactory, Parser, Subcommand};
 use onceover_broker::common::config::{BrokerConfig, data_file};
-use onceover_http::PORT_DEFAULT;
 use onceover_maintenance::{Maintenance, TargetFlags};
 
 const HELP: &str = "\
@@ -14,6 +13,7 @@ settings.json in the data folder. Flags and environment variables override them.
 
 Examples:
   onceover --data ./queues            Start the app with another data folder
+  onceover --ephemeral                Start the app with a temporary broker in memory
   onceover redis://localhost:6379     Start the app and connect to BullMQ queues";
 
 const EXIT_CODES_HELP: &str = "\
@@ -46,6 +46,8 @@ pub struct Launch {
     pub pinned: Vec<&'static str>,
     /// The server to connect to at startup. May contain a password.
     pub address: Option<String>,
+    /// Prints the broker's addresses as JSON when it is ready.
+    pub json: bool,
 }
 
 /// A job queue broker that explains its deduplication decisions
@@ -80,7 +82,7 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
             let (command, flags) = command.resolve(env)?;
             let env =
                 |name: &str| env(name).filter(|_| !SERVING_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
-            Ok(Action::Maintain(command, flags.location.target(flags.ui_port.is_some()), launch(&flags, None, &env)?))
+            Ok(Action::Maintain(command, flags.target(false), launch(&flags, None, &env)?))
         }
         (None, Some(word)) if !is_address(&word) => {
             // A mistyped command. Parsing it without the ADDRESS argument makes clap suggest the right one.
@@ -100,7 +102,7 @@ pub fn is_address(arg: &str) -> bool {
 
 fn launch(flags: &BrokerFlags, address: Option<String>, env: Env) -> Result<Box<Launch>> {
     let location = &flags.location;
-    let config = flags.config(location.data_place(env)?, env)?;
+    let config = flags.config(flags.data_place(env)?, env)?;
     let http_port = match environment::http_port(flags.ui_port, env) {
         Err(_) if flags.no_ui => None,
         port => port?,
@@ -112,10 +114,10 @@ fn launch(flags: &BrokerFlags, address: Option<String>, env: Env) -> Result<Box<
         ("port", environment::client_port(location.port, env)?.is_some()),
         ("http", http_enabled.is_some()),
         ("authTokens", !config.auth_tokens.is_empty()),
-        ("dataFile", location.data.is_some() || data_file(&env)?.is_some()),
+        ("dataFile", flags.has_data() || data_file(&env)?.is_some()),
         ("dedupWindow", flags.dedup_window.is_some()),
     ];
     let pinned = overrides.into_iter().filter_map(|(name, is_set)| is_set.then_some(name)).collect();
-    let http_port = http_port.unwrap_or(PORT_DEFAULT);
-    Ok(Box::new(Launch { config, http_port, http_enabled, pinned, address }))
+    let http_port = http_port.unwrap_or(default_http_port(&config.data));
+    Ok(Box::new(Launch { config, http_port, http_enabled, pinned, address, json: flags.json }))
 }

@@ -5,7 +5,7 @@
 
 use crate::common::access::Access;
 use crate::common::clock::wall_now;
-use crate::common::config::BrokerConfig;
+use crate::common::config::{BrokerConfig, DataPlace};
 use crate::common::error::StartError;
 use crate::common::limits::STOP_TIMEOUT;
 use crate::common::open_files;
@@ -25,7 +25,7 @@ use crate::webhook::delivery::Courier;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::rule_set::RuleSet;
-use onceover_store::{SqliteStore, Storage};
+use onceover_store::{MemoryStore, SqliteStore, Storage};
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -57,6 +57,9 @@ impl Broker {
     pub fn open(config: BrokerConfig) -> Result<Broker, StartError> {
         // Before the data is touched.
         config.tls.as_ref().map(tls::check).transpose()?;
+        if config.data == DataPlace::Memory {
+            return Broker::with_storage(config, MemoryStore::new()?, DataPlace::Memory.file());
+        }
         let store = SqliteStore::open(&config.data.file())?;
         let file = store.file().to_owned();
         Broker::with_storage(config, store, file)
@@ -176,6 +179,7 @@ impl Parts {
         let (wanted, data) = (config.addr(), Data { place: config.data, file });
         let shared = Shared::new(inbox, listener, runtime.handle().clone(), receiver, engine, data, wanted);
         core.publisher.event_feed = shared.event_feed.clone();
+        core.clock_offset = shared.clock_offset.clone();
         let to_core = shared.inbox.clone();
         let report = move |called| {
             let command = Box::new(Command::Webhook(called));

@@ -29,16 +29,21 @@ impl BrokerHandle {
     /// # Errors
     /// `target` exists or cannot be written. No file is left behind.
     pub async fn back_up(&self, target: PathBuf) -> Result<(), DataError> {
-        let (file, copy) = (self.data_file(), target.clone());
-        let copied = self.0.runtime.spawn_blocking(move || onceover_store::back_up(&file, &copy));
-        match copied.await.map_err(|_| self.down())? {
-            // On a network folder only the core's connection can read the database.
-            Err(StoreError::Busy { .. }) => {
-                let copied = self.view(move |core| core.storage.back_up(&target)).await?;
-                copied.map_err(|error| DataError::Open(error.into()))
+        if !self.is_ephemeral() {
+            let (file, copy) = (self.data_file(), target.clone());
+            let copied = self.0.runtime.spawn_blocking(move || onceover_store::back_up(&file, &copy));
+            match copied.await.map_err(|_| self.down())? {
+                Err(StoreError::Busy { .. }) => {}
+                copied => return Ok(copied?),
             }
-            copied => copied.map_err(|error| DataError::Open(error.into())),
         }
+        // In memory and on a network folder, only the core's connection can read the database.
+        Ok(self.view(move |core| core.storage.back_up(&target)).await??)
+    }
+
+    /// Fails for an ephemeral broker, which never switches to a file.
+    pub(crate) fn expect_file(&self) -> Result<(), DataError> {
+        if self.is_ephemeral() { Err(DataError::Ephemeral) } else { Ok(()) }
     }
 
     /// Replaces the database with a copy of `backup`, and returns the file that keeps the previous data. Closes the clients'
@@ -47,6 +52,7 @@ impl BrokerHandle {
     /// # Errors
     /// The backup cannot be used, or `progress` was canceled. The broker keeps its data.
     pub async fn restore(&self, backup: PathBuf, progress: Progress) -> Result<PathBuf, DataError> {
+        self.expect_file()?;
         let _exclusive = self.lock_data().await;
         let (file, engine) = (self.data_file(), self.0.engine.clone());
         let draft = self.0.runtime.spawn_blocking(move || checked_draft(&backup, &file, engine));
@@ -60,6 +66,7 @@ impl BrokerHandle {
     /// # Errors
     /// The file cannot be moved aside, or `progress` was canceled. The broker keeps its data.
     pub async fn reset(&self, progress: Progress) -> Result<PathBuf, DataError> {
+        self.expect_file()?;
         let _exclusive = self.lock_data().await;
         self.exchange(None, progress).await
     }

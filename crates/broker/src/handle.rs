@@ -1,7 +1,7 @@
 //! The way to ask a broker and to act on it, for the app and the HTTP interface. Cheap to clone, may outlive the broker.
 
 use crate::common::client::RunMark;
-use crate::common::clock::wall_now;
+use crate::common::clock::{ClockOffset, wall_now};
 use crate::common::config::DataPlace;
 use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
@@ -73,6 +73,7 @@ pub(crate) struct Shared {
     /// Of the newest answer.
     revision: AtomicU64,
     started_at: Timestamp,
+    pub(crate) clock_offset: ClockOffset,
     pub(crate) event_feed: EventFeed,
     state: Mutex<State>,
     /// Held by whoever changes the data for other data.
@@ -348,7 +349,7 @@ impl BrokerHandle {
         &self.0.event_feed
     }
 
-    /// The file that the jobs are kept in.
+    /// Returns the database file, or `:memory:` for an ephemeral broker.
     #[must_use]
     pub fn data_file(&self) -> PathBuf {
         self.0.state().data.file.clone()
@@ -360,10 +361,10 @@ impl BrokerHandle {
         self.0.started_at
     }
 
-    /// The wall's time, for a view that is made without the core.
+    /// Returns the broker's time without asking the core.
     #[must_use]
     pub fn now(&self) -> Timestamp {
-        wall_now()
+        wall_now().plus(self.0.clock_offset.get())
     }
 
     pub(crate) fn down(&self) -> BrokerDown {
@@ -405,6 +406,7 @@ impl Shared {
             changes,
             revision: AtomicU64::new(0),
             started_at: wall_now(),
+            clock_offset: ClockOffset::default(),
             event_feed: EventFeed::default(),
             state,
             switching,

@@ -18,10 +18,11 @@ mod scheduler;
 mod settings;
 pub mod signals;
 pub mod stepped;
+pub mod testing;
 mod webhook;
 
 pub use crate::common::config::{BrokerConfig, DataPlace};
-pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, TokensError};
+pub use crate::common::error::{BrokerDown, DataError, ListenError, StartError, TestingError, TokensError};
 pub use crate::common::explainer::Explainer;
 pub use crate::common::progress::Progress;
 pub use crate::common::rate::Rate;

@@ -131,6 +131,7 @@ impl BrokerHandle {
     /// # Errors
     /// The other data cannot be used: the broker goes on with what it has.
     pub async fn open_data(&self, place: DataPlace) -> Result<(), DataError> {
+        self.expect_file()?;
         let _alone = self.0.switching.lock().await;
         let before = self.0.state().data.clone();
         if is_same(&before.file, &place.file()) {

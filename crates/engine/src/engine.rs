@@ -30,7 +30,7 @@ use crate::state::workers::Workers;
 use crate::state::{Engine, EngineConfig};
 use crate::time::{Millis, Timestamp};
 use rustc_hash::FxHashMap;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 impl Engine {
     /// An empty engine. `seed` feeds ids, tokens and jitter.
@@ -61,6 +61,7 @@ impl Engine {
             completed_ids: CompletedIds::new(&keyed),
             totals: Totals::default(),
             chunked: ChunkedRuns::default(),
+            faults: BTreeMap::new(),
             woken: Vec::new(),
             deliveries: 0,
             made_room: 0,

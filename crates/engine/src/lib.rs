@@ -11,6 +11,7 @@ mod rules;
 mod state;
 pub mod time;
 
+pub use crate::rules::clock_step::{ClockStep, TooManyRuns};
 pub use crate::rules::restore::Restoring;
 pub use crate::state::{Engine, EngineConfig};
 

@@ -15,6 +15,8 @@ pub struct Addresses {
     pub connection: Option<String>,
     /// Whether the broker's database is deleted at exit. Such a broker only hosts the web UI.
     pub is_temporary: bool,
+    /// Whether the broker keeps its data in memory only.
+    pub is_ephemeral: bool,
     pub web_ui: Option<String>,
     /// The read-write link for other machines.
     pub remote: Option<String>,
@@ -62,6 +64,9 @@ impl Addresses {
         }
         if self.is_open && self.read_only.is_some() {
             terminal::print(Text::styled(Style::Dim, format!("\n{NO_TOKENS}")));
+        }
+        if self.is_ephemeral {
+            terminal::print("\nThis broker is ephemeral. Its data is deleted when it stops.");
         }
         terminal::print(Text::styled(Style::Dim, "\nPress Ctrl-C to stop."));
     }

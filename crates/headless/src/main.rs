@@ -11,19 +11,22 @@ use crate::banner::Addresses;
 use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
+use onceover_broker::common::config::default_data_folder;
 use onceover_broker::signals::{Asked, Signals};
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, ListenError, StartError};
 use onceover_connect::ServerUrl;
-use onceover_http::{Access, HttpConfig, HttpServer, RemoteAccess, Sockets};
+use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
 use onceover_maintenance::Move;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_terminal as terminal;
 use std::io;
 use std::net::IpAddr;
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 use tokio::runtime::Handle;
+use tokio::sync::oneshot;
 
 const PROGRAM: &str = "onceoverd";
 
@@ -123,7 +126,7 @@ impl Error {
             Error::DataInUse(_) => DATA_IN_USE,
             Error::Start(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
             Error::Maintenance(error) => match error {
-                maintenance::Error::Target(_) => USAGE,
+                maintenance::Error::Target(_) | maintenance::Error::Ephemeral => USAGE,
                 maintenance::Error::Data(StartError::DataInUse(_)) | maintenance::Error::Unresponsive(_) => DATA_IN_USE,
                 maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
                 maintenance::Error::Interrupted(_) => INTERRUPTED,
@@ -160,13 +163,22 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     }
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone())
-        .with_connections(connections.with_certificate_folder(handle.data_file().with_file_name("certs")))
+        .with_connections(connections.with_certificate_folder(certificate_folder(&handle)))
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
-    Addresses { connection: title, is_temporary, ..addresses(&handle, interface.as_deref(), opening.remote_access) }
+    if settings.json {
+        ReadyLine::new(&handle, interface.as_deref()).iter().for_each(terminal::print_json);
+    } else {
+        Addresses {
+            connection: title,
+            is_temporary,
+            ..addresses(&handle, interface.as_deref(), opening.remote_access)
+        }
         .print();
+    }
     let result = tokio::select! {
         () = wait_for_shutdown(signals, handle.clone()) => Ok(()),
+        closed = wait_for_stdin_close(), if settings.exit_on_stdin_close => closed,
         error = wait_for_error(handle) => Err(error),
     };
     tracing::info!("stopping");
@@ -181,6 +193,14 @@ async fn connect(server: Option<ServerUrl>) -> Result<(Connections, Option<Strin
     let connections = server.map_or_else(|| Connections::new(None), Connections::with_home);
     let title = connections.open_home().await.map_err(|error| Error::Connection(error.message))?;
     Ok((connections, title))
+}
+
+/// Returns the folder from which the web UI may use client certificates. An ephemeral broker uses the one in the default data folder.
+fn certificate_folder(broker: &BrokerHandle) -> PathBuf {
+    match default_data_folder(|name| std::env::var(name).ok()) {
+        Some(folder) if broker.is_ephemeral() => folder.join("certs"),
+        Some(_) | None => broker.data_file().with_file_name("certs"),
+    }
 }
 
 fn bind_ui(ui: UiPort, host: IpAddr) -> Result<Option<Sockets>, Error> {
@@ -217,6 +237,7 @@ fn addresses(broker: &BrokerHandle, http: Option<&HttpServer>, remote_access: Re
         web_ui: http.and_then(HttpServer::web_ui_link),
         remote: http.and_then(|http| http.share_link(Access::ReadWrite)).filter(|_| remote_access == RemoteAccess::Tls),
         read_only: http.and_then(|http| http.share_link(Access::ReadOnly)),
+        is_ephemeral: broker.is_ephemeral(),
         is_open: broker.lets_in(None),
         ..Addresses::default()
     }
@@ -241,6 +262,18 @@ async fn wait_for_shutdown(mut signals: Signals, broker: BrokerHandle) {
         // Success and failure are both logged by the broker.
         let _ = broker.renew_certificate();
     }
+}
+
+/// Discards standard input until it closes or fails.
+async fn wait_for_stdin_close() -> Result<(), Error> {
+    let (closed, wait) = oneshot::channel::<()>();
+    // A blocking task would keep the runtime from shutting down after a signal.
+    std::thread::Builder::new().name("onceover-stdin".to_owned()).spawn(move || {
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        drop(closed);
+    })?;
+    let _ = wait.await;
+    Ok(())
 }
 
 /// Prints a result and returns the exit code for success.

@@ -14,7 +14,7 @@
 //! every port on this machine. Tokens and sessions are never logged.
 
 use crate::remote_access::RemoteAccess;
-use crate::tokens::secret;
+use crate::tokens;
 use axum::http::header::{AUTHORIZATION, HOST, ORIGIN};
 use axum::http::{HeaderMap, HeaderValue};
 use onceover_broker::common::secret::same_secret;
@@ -57,7 +57,7 @@ impl Tokens {
 impl Guard {
     /// Creates a guard with random sessions. Fails if the system's random number generator does.
     pub fn new(tokens: Tokens, remote_access: RemoteAccess) -> std::io::Result<Guard> {
-        Ok(Guard { tokens, sessions: Tokens { read_write: secret()?, read_only: secret()? }, remote_access })
+        Ok(Guard { tokens, sessions: tokens::generate()?, remote_access })
     }
 
     pub fn tokens(&self) -> &Tokens {

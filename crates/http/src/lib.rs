@@ -4,6 +4,7 @@ pub mod assets;
 mod guard;
 mod listener;
 mod read_only_limit;
+mod ready;
 mod remote_access;
 mod rest;
 mod server;
@@ -12,6 +13,7 @@ mod web_ui;
 
 pub use crate::guard::Access;
 pub use crate::listener::Sockets;
+pub use crate::ready::ReadyLine;
 pub use crate::remote_access::{ListenConfig, ListenOptions, RemoteAccess, RemoteAccessError};
 pub use crate::rest::cors::{Cors, CorsError};
 pub use crate::server::{HttpConfig, HttpServer};

@@ -120,6 +120,10 @@ fn bind(addr: SocketAddr) -> io::Result<Socket> {
     Ok(socket)
 }
 
+/// A response with this extension is not sent. Its connection is closed instead.
+#[derive(Clone, Copy)]
+pub struct DropResponse;
+
 /// The connection of a request, available to handlers as an extension.
 #[derive(Clone)]
 pub struct Connection {
@@ -214,7 +218,15 @@ where
     let mut closed = connection.closed.clone();
     let service = service_fn(move |mut request: Request<Incoming>| {
         request.extensions_mut().insert(connection.clone());
-        router.clone().oneshot(request)
+        let response = router.clone().oneshot(request);
+        async move {
+            let Ok(response) = response.await;
+            // An error makes hyper close the connection without writing anything.
+            match response.extensions().get::<DropResponse>() {
+                Some(DropResponse) => Err(io::Error::from(io::ErrorKind::ConnectionAborted)),
+                None => Ok(response),
+            }
+        }
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT);

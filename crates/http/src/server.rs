@@ -55,7 +55,8 @@ impl HttpServer {
         runtime: Handle,
     ) -> io::Result<Arc<HttpServer>> {
         let listen = rules.listen;
-        let guard = Arc::new(Guard::new(tokens::load(&broker.data_file())?, listen.remote_access)?);
+        let tokens = if broker.is_ephemeral() { tokens::generate() } else { tokens::load(&broker.data_file()) };
+        let guard = Arc::new(Guard::new(tokens?, listen.remote_access)?);
         let rest = Arc::new(Rest::new(Arc::clone(&guard), broker.clone(), rules));
         // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
         let read_only_settings = Settings::transient(true);

@@ -20,6 +20,11 @@ pub fn load(data_file: &Path) -> io::Result<Tokens> {
     })
 }
 
+/// Creates tokens that are valid until the process exits.
+pub fn generate() -> io::Result<Tokens> {
+    Ok(Tokens { read_write: secret()?, read_only: secret()? })
+}
+
 /// Loads or creates one token. If it cannot be saved, it is valid until the process exits.
 fn load_or_create(data_file: &Path, extension: &str) -> io::Result<String> {
     let path = data_file.with_added_extension(extension);

@@ -263,6 +263,7 @@ impl Inspector {
             BrokerAction::ClearLog => adds::actions::clear_log(broker).await,
             BrokerAction::UsePort { port } => admin::listen::use_port(broker, port).await,
             BrokerAction::RetryPort => admin::listen::retry_port(broker).await,
+            BrokerAction::SkipAhead { ms } => admin::ephemeral::skip_ahead(broker, ms).await,
         }
     }
 

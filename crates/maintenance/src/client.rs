@@ -5,8 +5,8 @@ use crate::control_file::Credentials;
 use crate::error::Error;
 use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Hello, Location, Response, Welcome, address_socket};
 use crate::socket;
-use onceover_broker::Progress;
 use onceover_broker::common::secret::same_secret;
+use onceover_broker::{DataPlace, Progress};
 use onceover_terminal as terminal;
 use std::io;
 use std::net::SocketAddr;
@@ -89,6 +89,9 @@ pub(crate) async fn find_database(address: SocketAddr) -> Result<Option<PathBuf>
     let Ok(Ok(Location { database })) = timeout(HANDSHAKE_TIMEOUT, Connection::new(stream).receive()).await else {
         return Err(Error::Unresponsive(format!("on {address}")));
     };
+    if database == DataPlace::Memory.file() {
+        return Err(Error::Ephemeral);
+    }
     // Any local process can bind that socket, so only the broker that has the database open is believed.
     match Client::connect(&database).await? {
         Some(client) => Ok((client.address == Some(address)).then_some(database)),

@@ -25,6 +25,11 @@ pub enum Error {
         "no Onceover broker on this machine is listening on {0}. Check the port, or name the data folder with --data instead."
     )]
     NoBroker(SocketAddr),
+    /// The flags select an ephemeral broker.
+    #[error(
+        "an ephemeral broker has no database file, so this command does not apply to it. To empty the broker, send POST /testing/reset to its HTTP API."
+    )]
+    Ephemeral,
     /// A process has the database open, or listens on the port, but accepts no command.
     #[error("the broker {0} does not respond. Stop it, then repeat the command.")]
     Unresponsive(String),

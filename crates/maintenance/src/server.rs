@@ -3,7 +3,7 @@
 use crate::command::Maintenance;
 use crate::control_file::{self, Credentials};
 use crate::protocol::{Connection, HANDSHAKE_TIMEOUT, Health, Hello, Location, Response, Welcome, address_socket};
-use crate::socket::{Listener, Stream};
+use crate::socket::{Listener, NEEDS_FILE, Stream};
 use onceover_broker::common::secret::same_secret;
 use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerHandle, BrokerStatus, Progress};
@@ -34,8 +34,13 @@ impl Server {
     /// Starts the server on a thread of its own. Commands can connect as soon as this returns.
     ///
     /// Logs a warning and returns `None` if the system refuses the socket or the thread: the broker is usable without them.
+    ///
+    /// An ephemeral broker only identifies itself and reports its health, and only on systems where that needs no file.
     #[must_use]
     pub fn start(broker: BrokerHandle) -> Option<Server> {
+        if broker.is_ephemeral() && NEEDS_FILE {
+            return None;
+        }
         Server::try_start(broker).inspect_err(warn_unreachable).ok()
     }
 
@@ -93,7 +98,7 @@ impl Sockets {
         let credentials = Credentials::generate()?;
         let commands = Listener::bind(&credentials.socket)?;
         // Earlier versions exchanged commands through these files, and a leftover may contain a token.
-        for suffix in [".asked", ".answer"] {
+        for suffix in [".asked", ".answer"].into_iter().filter(|_| !broker.is_ephemeral()) {
             let _ = remove(&beside(&broker.data_file(), suffix));
         }
         let shared = Arc::new(Shared { broker, credentials, running: Mutex::new(()) });
@@ -140,6 +145,9 @@ impl Sockets {
         let address = self.shared.address();
         if address != self.address.as_ref().map(|(bound, _)| *bound) {
             self.address = address.and_then(|address| Some((address, Listener::bind(&address_socket(address)).ok()?)));
+        }
+        if self.shared.broker.is_ephemeral() {
+            return Ok(());
         }
         let database = self.shared.broker.data_file();
         if self.database.as_ref() != Some(&database) || !control_file::path(&database).exists() {

@@ -7,6 +7,9 @@
 pub(crate) use platform::{Listener, connect};
 use tokio::io::{AsyncRead, AsyncWrite};
 
+/// Whether a listener creates a file.
+pub(crate) const NEEDS_FILE: bool = cfg!(all(unix, not(target_os = "linux")));
+
 /// Either end of a connection.
 pub(crate) type Stream = Box<dyn Duplex>;
 

@@ -4,7 +4,7 @@ use crate::command::Maintenance;
 use crate::error::Error;
 use crate::target::TargetFlags;
 use onceover_broker::signals::Signals;
-use onceover_broker::{BrokerConfig, Progress};
+use onceover_broker::{BrokerConfig, DataPlace, Progress};
 use onceover_terminal as terminal;
 use std::io;
 use std::time::Duration;
@@ -25,6 +25,9 @@ const BAR_WIDTH: u64 = 30;
 /// # Errors
 /// See [`Error`].
 pub fn run(command: Maintenance, flags: TargetFlags, config: BrokerConfig) -> Result<String, Error> {
+    if config.data == DataPlace::Memory && (flags.has_data || flags.port.is_none()) {
+        return Err(Error::Ephemeral);
+    }
     let (label, advice, is_incremental) = (command.name(), command.advice_if_unknown(), command.is_incremental());
     let progress = Progress::default();
     let work = {

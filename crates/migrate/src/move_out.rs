@@ -60,6 +60,11 @@ pub async fn move_out(broker: &BrokerHandle, request: Move, progress: Progress) 
 }
 
 async fn run(broker: BrokerHandle, request: Move, progress: Progress) -> Result<String, Error> {
+    if broker.is_ephemeral() {
+        let text = "cannot move queues from an ephemeral broker, because a move needs a journal file to resume safely. Back up the \
+                    broker, and move the queues from that database.";
+        return Err(Error::Move(text.to_owned()));
+    }
     let _exclusive = broker.lock_data().await;
     let mut server = Server::open(&request.address, request.token, progress.clone()).await?;
     let interrupted = Journal::read(&broker.data_file(), server.address())?;

@@ -17,7 +17,7 @@ use std::time::Duration;
 pub(crate) const BUSY_WAIT: Duration = Duration::from_secs(5);
 
 /// More than there are statements.
-const STATEMENTS_KEPT_MAX: usize = 64;
+pub(crate) const STATEMENTS_KEPT_MAX: usize = 64;
 
 /// Pages kept in memory, in KiB.
 const CACHE_KIB: i64 = 16 * 1024;

@@ -402,6 +402,11 @@ pub(crate) fn migrate(conn: &mut Connection, from: u32, file: &Path) -> Result<(
     Ok(())
 }
 
+/// Creates the current schema in an empty database, without logging.
+pub(crate) fn create(conn: &mut Connection) -> Result<(), rusqlite::Error> {
+    (1..).zip(STEPS).try_for_each(|(format, step)| take_step(conn, step, format))
+}
+
 fn take_step(conn: &mut Connection, step: &str, format: u32) -> Result<(), rusqlite::Error> {
     let step_taken = conn.transaction()?;
     step_taken.execute_batch(step)?;

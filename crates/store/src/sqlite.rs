@@ -35,8 +35,8 @@ use std::time::{Duration, Instant};
 const PARTS_AHEAD_MAX: usize = 4;
 
 const BEGIN: &str = "BEGIN IMMEDIATE";
-const PAYLOAD: &str = "SELECT payload FROM jobs WHERE generation = ?1 AND payload IS NOT NULL";
-const RESULT: &str = "SELECT result FROM results WHERE generation = ?1";
+pub(crate) const PAYLOAD: &str = "SELECT payload FROM jobs WHERE generation = ?1 AND payload IS NOT NULL";
+pub(crate) const RESULT: &str = "SELECT result FROM results WHERE generation = ?1";
 
 /// Nobody reads the row; `replace` makes SQLite write a page.
 const MARK: &str = "REPLACE INTO meta (name, value) VALUES ('last_try', unixepoch())";

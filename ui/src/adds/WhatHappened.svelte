@@ -25,6 +25,7 @@
 
 <div class="what" class:compact>
   <p title={row.why} data-testid="adds.sentence">
+    {#if row.fault}<span class="fault" title="Injected fault" data-testid="adds.fault">Fault: {row.fault}</span>{/if}
     <span class="word" style:color="var(--{chip.color})"><Icon name={chip.icon} /><b>{word}</b></span><Sentence
       text={row.short.slice(word.length)}
     />
@@ -49,6 +50,15 @@
   }
   .word :global(svg) {
     margin-right: 5px;
+  }
+  .fault {
+    margin-right: 2px;
+    padding: 0 5px;
+    border: 1px dashed var(--warn);
+    border-radius: 4px;
+    color: var(--warn);
+    font-size: 12px;
+    white-space: nowrap;
   }
   .more {
     display: block;

@@ -52,6 +52,10 @@ tookUs: number,
  */
 replayOf: number | null, bulk: BulkPosition | null, 
 /**
+ * The name of the fault that a test injected into this add.
+ */
+fault?: string, 
+/**
  * Whether `idText` and `jobId` are shortened in the middle. `AddDetail` has their full text.
  */
 cut: boolean, 

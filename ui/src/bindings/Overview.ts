@@ -27,6 +27,10 @@ httpUrl: string | null,
  */
 dataFile: string | null, dataBytes: number, 
 /**
+ * How far the broker's clock is ahead of real time. Present only for an ephemeral broker.
+ */
+clockOffsetMs?: number, 
+/**
  * The error that clients received, if the last write to the database failed.
  */
 storageTrouble: string | null, startedAt: number, counts: NavCounts, 

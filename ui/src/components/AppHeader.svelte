@@ -8,10 +8,12 @@
   import Icon from './Icon.svelte';
   import LookingOnly from './LookingOnly.svelte';
   import PlaceMenu from './PlaceMenu.svelte';
+  import SkipAhead from './SkipAhead.svelte';
 
   let { onpalette }: { onpalette: () => void } = $props();
 
   const place = $derived(here());
+  const clockOffsetMs = $derived(live.overview?.clockOffsetMs);
   const attention = $derived(live.overview?.counts.attention ?? 0);
   // Stuck keys of a place elsewhere have a sign of their own.
   const alarms = $derived(
@@ -20,9 +22,14 @@
   const waiting = $derived(Math.max(0, (live.overview?.counts.adds ?? 0) - live.pausedAtAdds));
 </script>
 
-<header class:elsewhere={place} style:--place={place ? `var(--${colorOf(place)})` : undefined}>
+<header
+  class:elsewhere={place}
+  class:ephemeral={clockOffsetMs !== undefined}
+  style:--place={place ? `var(--${colorOf(place)})` : undefined}
+>
   <PlaceMenu />
   <LookingOnly />
+  {#if clockOffsetMs !== undefined}<SkipAhead offsetMs={clockOffsetMs} />{/if}
   {#if live.overview?.place?.closely?.msLeft != null}
     <button
       class="pill closely"
@@ -118,6 +125,10 @@
     background: var(--bg0);
     color: var(--text3);
     cursor: pointer;
+  }
+  /* An ephemeral broker's port differs at each start, so its address must stay readable. */
+  .ephemeral .search {
+    flex-shrink: 100;
   }
   .search:hover {
     color: var(--text2);

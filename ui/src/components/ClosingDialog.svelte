@@ -17,6 +17,7 @@
   const shell = theHost().shell;
   /** Clients of the local broker, whichever connection is shown. */
   let clients = $state(0);
+  let isEphemeral = $state(false);
 
   onMount(() => shell?.onClosing(() => void closing()));
 
@@ -25,6 +26,7 @@
     canKeep = reply?.canKeep ?? false;
     const local = route.place.at ? await ask({ type: 'overview' }, LOCAL).catch(() => live.home) : live.overview;
     clients = local?.counts.clients ?? 0;
+    isEphemeral = local?.clockOffsetMs !== undefined;
     if (settings.closing === 'keep' && canKeep) await leave(true);
     else if (clients === 0 && (settings.closing === 'quit' || !canKeep)) await leave(false);
     else open = true;
@@ -58,7 +60,9 @@
       <Dialog.Description class="t2 closing-text">
         {#if clients > 0}{plural(clients, 'client')}
           {clients === 1 ? 'is' : 'are'} connected. If you stop the broker, client requests will fail until it restarts.
-          Acknowledged changes are saved in the database.
+          {isEphemeral
+            ? 'This broker is temporary, so its data will be deleted.'
+            : 'Acknowledged changes are saved in the database.'}
         {:else}No clients are connected.{/if}
         {#if canKeep}The broker can keep running in the background. Start Onceover again to reopen the window.{/if}
       </Dialog.Description>

@@ -1,15 +1,19 @@
 // The broker's clock, as this window knows it, and the ticks that make countdowns and ages move without any traffic.
 // A tick exists while something on the screen reads it: a window that shows no moving time is woken by nothing.
+import { untrack } from 'svelte';
 import { createSubscriber } from 'svelte/reactivity';
 
 /** How far the broker's clock is ahead of the window's, in ms. */
 let offset = 0;
 let known = false;
+/** Counts the jumps of the broker's clock, so that times on the screen follow them before their next tick. */
+let jumps = $state(0);
 
 /** Learns from a `now` that the broker sent. Answers travel, so the largest offset seen is the truest one. */
 export function learnClock(brokerNow: number): void {
   const seen = brokerNow - Date.now();
   if (!known || seen > offset || offset - seen > 2000) {
+    if (Math.abs(seen - offset) >= 1000) jumps = untrack(() => jumps) + 1;
     offset = seen;
     known = true;
   }
@@ -43,6 +47,7 @@ function tick(stepMs: number): () => number {
   });
   return () => {
     follow();
+    void jumps;
     return brokerNow();
   };
 }

@@ -20,7 +20,8 @@
   let done = $state<string | null>(null);
 
   const clients = $derived(plural(live.overview?.counts.clients ?? 0, 'connected client'));
-  const folder = $derived(view.dataFile.replace(/[^\\/]*$/, ''));
+  const isInMemory = $derived(view.data === 'memory');
+  const folder = $derived(isInMemory ? '~/' : view.dataFile.replace(/[^\\/]*$/, ''));
   const is = (what: typeof asking) => () => asking === what;
   const close = (open: boolean) => {
     if (!open) asking = null;
@@ -62,13 +63,15 @@
       data-testid="settings.backUp"
       onclick={() => ((target = folder + named(new Date())), (asking = 'backUp'))}>Back up…</button
     >
-    <button
-      class="btn"
-      type="button"
-      disabled={!live.canAct}
-      data-testid="settings.restore"
-      onclick={() => ((backup ||= folder), (asking = 'restore'))}>Restore…</button
-    >
+    {#if !isInMemory}
+      <button
+        class="btn"
+        type="button"
+        disabled={!live.canAct}
+        data-testid="settings.restore"
+        onclick={() => ((backup ||= folder), (asking = 'restore'))}>Restore…</button
+      >
+    {/if}
     <button
       class="btn"
       type="button"
@@ -83,13 +86,15 @@
       data-testid="settings.import"
       onclick={() => (asking = 'import')}>Import from bunqueue…</button
     >
-    <button
-      class="btn"
-      type="button"
-      disabled={!live.canAct}
-      data-testid="settings.move"
-      onclick={() => (asking = 'move')}>Move to bunqueue…</button
-    >
+    {#if !isInMemory}
+      <button
+        class="btn"
+        type="button"
+        disabled={!live.canAct}
+        data-testid="settings.move"
+        onclick={() => (asking = 'move')}>Move to bunqueue…</button
+      >
+    {/if}
   </div>
 {/if}
 {#if done}<p role="status" style:white-space="pre-wrap" data-testid="settings.backup.done">
@@ -147,12 +152,17 @@
   bind:open={is('startAfresh'), close}
   title="Reset the database"
   verb="Reset"
-  danger={false}
+  danger={isInMemory}
   testid="settings.startAfresh.dialog"
   run={() => run({ setting: 'startAfresh' })}
 >
-  <p>Switches the broker to an empty database. The current database is kept, and its location is shown afterward.</p>
-  <p>{clients} will have to reconnect. The add log will be cleared.</p>
+  {#if isInMemory}
+    <p>Permanently deletes all jobs, keys, queues, rules, schedules, webhooks and the add log.</p>
+    <p>The clock returns to real time. Clients stay connected.</p>
+  {:else}
+    <p>Switches the broker to an empty database. The current database is kept, and its location is shown afterward.</p>
+    <p>{clients} will have to reconnect. The add log will be cleared.</p>
+  {/if}
 </ConfirmDialog>
 
 <ConfirmDialog

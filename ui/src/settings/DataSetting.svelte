@@ -29,19 +29,23 @@
     perform({ type: 'changeSetting', change: { setting: 'data', data: choice } });
 </script>
 
-<div class="line">
-  <code class="cut" data-testid="settings.dataFile" title={view.dataFile}>{view.dataFile}</code>
-  <CopyButton text={view.dataFile} what="the path" />
-  <span class="t2 num">{bytes(view.dataBytes)}</span>
-</div>
+{#if view.data === 'memory'}
+  <p class="warn" data-testid="settings.memory">In memory only. All data is deleted when the broker stops.</p>
+{:else}
+  <div class="line">
+    <code class="cut" data-testid="settings.dataFile" title={view.dataFile}>{view.dataFile}</code>
+    <CopyButton text={view.dataFile} what="the path" />
+    <span class="t2 num">{bytes(view.dataBytes)}</span>
+  </div>
+{/if}
 {#if view.data === 'temporary'}
   <p class="warn">This database is temporary. Its jobs are deleted when you open another database or quit Onceover.</p>
 {/if}
 <div class="row-buttons buttons">
-  {#if shell}
+  {#if shell && view.data !== 'memory'}
     <button class="btn" type="button" data-testid="settings.data.folder" onclick={openFolder}>Open folder</button>
   {/if}
-  {#if !live.readOnly}
+  {#if !live.readOnly && view.data !== 'memory'}
     <button
       class="btn"
       type="button"
@@ -56,6 +60,8 @@
       data-testid="settings.data.temporary"
       onclick={() => (asking = 'temporary')}>Use temporary database…</button
     >
+  {/if}
+  {#if !live.readOnly}
     <button
       class="btn danger"
       type="button"
@@ -123,7 +129,10 @@
     )}. Active jobs are also deleted, and their workers' acknowledgments will be rejected.
   </p>
   <h3>Will be kept</h3>
-  <p>The database file, settings, client connections, and the add log (until Onceover exits).</p>
+  <p>
+    {view.data === 'memory' ? 'Settings' : 'The database file, settings'}, client connections, and the add log (until
+    Onceover exits).
+  </p>
 </ConfirmDialog>
 
 <style>

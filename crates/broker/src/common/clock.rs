@@ -4,6 +4,8 @@
 //! the wall is set back by seconds, it counts on. By more, and whenever it is set ahead, whoever reads it is told of a jump.
 
 use onceover_engine::time::{Millis, Timestamp};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// A difference between the wall and the time that passed which is worth a word; smaller ones are corrections of drift.
@@ -87,6 +89,20 @@ impl Clock {
             self.jump = Some(Jump::Back { by: millis(back), since: timestamp(since) });
         }
         timestamp(self.last)
+    }
+}
+
+/// How far the broker's clock is ahead of the wall clock. Always zero unless the broker is ephemeral. Clones share the value.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClockOffset(Arc<AtomicI64>);
+
+impl ClockOffset {
+    pub(crate) fn get(&self) -> Millis {
+        Millis(self.0.load(Ordering::Relaxed))
+    }
+
+    pub(crate) fn set(&self, offset: Millis) {
+        self.0.store(offset.0, Ordering::Relaxed);
     }
 }
 

@@ -5,6 +5,7 @@
 use crate::common::explainer::Explainer;
 use crate::common::limits::{CONNECTIONS_MAX, PARTIAL_FRAME_TIMEOUT};
 pub use onceover_engine::model::key::DedupWindow;
+use onceover_store::MEMORY_PATH;
 use std::hash::{BuildHasher, RandomState};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -78,9 +79,17 @@ pub enum DataPlace {
     File(PathBuf),
     /// `onceover.db` in this folder, which goes away with the broker, or when it goes on with other data.
     Temporary(PathBuf),
+    /// In memory only. This makes the broker ephemeral, which enables the testing routes.
+    Memory,
 }
 
 impl DataPlace {
+    /// Returns `Memory` if the path is `:memory:`, and `place(path)` otherwise.
+    #[must_use]
+    pub fn from_path(path: PathBuf, place: fn(PathBuf) -> DataPlace) -> DataPlace {
+        if path.as_os_str() == MEMORY_PATH { DataPlace::Memory } else { place(path) }
+    }
+
     /// A place for data that nobody keeps: a folder of its own among the system's temporary ones.
     #[must_use]
     pub fn temporary() -> DataPlace {
@@ -99,12 +108,13 @@ impl DataPlace {
         }
     }
 
-    /// The data file.
+    /// Returns the database file, or `:memory:` if there is none.
     #[must_use]
     pub fn file(&self) -> PathBuf {
         match self {
             DataPlace::Folder(folder) | DataPlace::Temporary(folder) => folder.join(DATA_FILE_NAME),
             DataPlace::File(file) => file.clone(),
+            DataPlace::Memory => PathBuf::from(MEMORY_PATH),
         }
     }
 }

@@ -148,6 +148,11 @@ pub enum DataError {
     /// The caller canceled a restore or a reset before it took effect.
     #[error("the command was canceled. The data was not replaced.")]
     Canceled,
+    /// The operation needs a database file.
+    #[error(
+        "this broker is ephemeral, so it cannot open a database file. Start a broker without --ephemeral to do that."
+    )]
+    Ephemeral,
     /// The broker has stopped.
     #[error(transparent)]
     Down(#[from] BrokerDown),
@@ -178,6 +183,26 @@ pub enum BrokerDown {
         /// What the store says.
         message: String,
     },
+    /// The `drop-response` fault was injected: the add was applied, and the client's connection must be closed.
+    #[error("the response was dropped by an injected fault")]
+    ResponseDropped,
+}
+
+/// A request that only an ephemeral broker accepts was refused. Nothing was changed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TestingError {
+    #[error("This broker has a database file. Testing features require a broker that was started with --ephemeral.")]
+    NotEphemeral,
+    #[error("The clock can move forward by at most 10 years in one step.")]
+    StepTooLong,
+    #[error("The clock can be at most 100 years ahead. Reset the broker to return to real time.")]
+    OffsetTooLarge,
+    #[error("This step would run schedules more than 1,000,000 times. Use a smaller step, or delete a schedule.")]
+    TooManyRuns,
+    #[error("At most 1,000 faults can be pending. Cancel some with a count of 0, or reset the broker.")]
+    TooManyFaults,
+    #[error(transparent)]
+    Down(#[from] BrokerDown),
 }
 
 /// TLS cannot be offered with these files.

@@ -1,5 +1,6 @@
 //! Every bound of the running broker, with its reason. The engine's own bounds are in the engine.
 
+use onceover_engine::time::Millis;
 use std::time::Duration;
 
 /// Commands taken into one turn, so that a flood holds back nobody's replies for long: whoever comes in the middle of a turn
@@ -147,3 +148,10 @@ pub const HINT_EVERY: Duration = Duration::from_millis(100);
 pub const QUIET_HINT_AFTER: Duration = Duration::from_secs(1);
 /// How long a stop waits for connections to write their last replies.
 pub const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The longest single clock step of an ephemeral broker.
+pub const CLOCK_STEP_MAX: Millis = Millis(10 * Millis::YEAR.0);
+/// The sum of all clock steps since the last reset. Keeps dates within the range that calendars and clients can handle.
+pub const CLOCK_OFFSET_MAX: Millis = Millis(100 * Millis::YEAR.0);
+/// Pending faults, counted once for each combination of queue and fault.
+pub const FAULTS_MAX: usize = 1_000;

@@ -183,7 +183,8 @@ impl<S: Storage> Core<S> {
             | Message::Alarm(_)
             | Message::View(_)
             | Message::AccessChanged(_)
-            | Message::Switch(_) => false,
+            | Message::Switch(_)
+            | Message::Control(_) => false,
         };
         if writes && !self.may_write(now, turn) {
             self.put_off(now, message, turn);

@@ -6,12 +6,13 @@ use crate::common::error::{BrokerDown, CoreFailure};
 use crate::core::AnyCore;
 use crate::core::batch::Chunk;
 use crate::observe::core_view::CoreView;
-use crate::outbox::ReplySender;
+use crate::outbox::{Outbox, ReplySender};
 use crate::webhook::body::RaisedAlarm;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::ConnId;
+use onceover_engine::time::Timestamp;
 use onceover_store::StoreError;
 use onceover_wire::request::{Monitor, RefusedAdd};
 use std::borrow::Cow;
@@ -64,6 +65,8 @@ pub enum Message {
     AccessChanged(Arc<Access>),
     /// Finish this turn, let go of the file, and go on with another core.
     Switch(Box<Switch>),
+    /// Finish this turn, then give a testing request exclusive access to the core.
+    Control(Control),
     /// Finish this turn, then stop.
     Stop,
 }
@@ -83,6 +86,9 @@ pub struct Answered {
 
 /// Opens what goes on, on the core's thread, once the data before is let go of. When that fails the broker ends.
 pub type Opening = Box<dyn FnOnce() -> Result<AnyCore, CoreFailure> + Send>;
+
+/// Runs between two turns, at the broker's current time. An error stops the broker.
+pub type Control = Box<dyn FnOnce(&mut AnyCore, Timestamp, &mut Outbox) -> Result<(), CoreFailure> + Send>;
 
 /// Other data.
 pub struct Switch {
@@ -178,6 +184,7 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         | Message::View(_)
         | Message::AccessChanged(_)
         | Message::Switch(_)
+        | Message::Control(_)
         | Message::Stop => None,
     }
 }

@@ -9,6 +9,7 @@
 mod alarms;
 pub(crate) mod batch;
 mod busy;
+mod faults;
 mod frames;
 pub mod message;
 mod new_entry;
@@ -20,11 +21,13 @@ pub(crate) mod size;
 mod staging;
 mod subscribers;
 mod succession;
+mod testing;
 mod time;
 pub(crate) mod turn;
 mod undo;
 
 use self::busy::Busy;
+use crate::common::clock::ClockOffset;
 use crate::common::error::{BrokerDown, CoreFailure};
 use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
@@ -64,6 +67,7 @@ pub struct Core<S: Storage> {
     engine: Engine,
     seed: u64,
     opened_at: Timestamp,
+    pub(crate) clock_offset: ClockOffset,
     activity: Activity,
     last_minute: LastMinute,
     history: History,
@@ -91,6 +95,7 @@ impl<S: Storage> Core<S> {
             engine,
             seed,
             opened_at: now,
+            clock_offset: ClockOffset::default(),
             activity: Activity::default(),
             last_minute: LastMinute::default(),
             history: History::new(now),
@@ -131,10 +136,7 @@ impl<S: Storage> Core<S> {
         outbox: &mut Outbox,
     ) -> Result<TurnEnd, CoreFailure> {
         let mut turn = Turn { effects: self.publisher.effects(), ..Turn::default() };
-        if self.last_minute.is_due(now) {
-            self.last_minute.roll(now, self.engine.queue_totals());
-            self.history.tick(now, &self.engine);
-        }
+        self.sample(now);
         self.catch_up(now, &mut turn, outbox);
         self.serve_waiting(now, &mut turn, outbox);
         // Permits go back with the messages, so the inbox counts what is not applied yet.
@@ -269,7 +271,7 @@ impl<S: Storage> Core<S> {
                 outsiders.for_each(|info| outbox.cut(info.client.conn, Cut::Outsider));
             }
             // The thread takes it out before: a core cannot replace itself.
-            Message::Switch(_) => {}
+            Message::Switch(_) | Message::Control(_) => {}
             Message::ClearLog => {
                 self.activity.clear();
                 turn.end.changed = true;
@@ -323,6 +325,9 @@ impl<S: Storage> Core<S> {
     /// Sorts what a step of the engine brought about. Done after every step, so that a subscription covers exactly the
     /// events after it.
     fn take_effects(&mut self, turn: &mut Turn, outbox: &mut Outbox, read_at: Option<Instant>) {
+        if self.engine.has_faults() {
+            self.inject_faults(turn, outbox);
+        }
         for output in turn.effects.outputs.drain(..) {
             match output {
                 Output::Reply { to: Origin::Client { conn, request }, reply } => {
@@ -419,6 +424,7 @@ impl<S: Storage> Core<S> {
             };
             if let (Origin::Inspector { call }, LoggedAdd::Decided(record)) = (origin, &add)
                 && let Some(decided) = turn.http.get_mut(&call)
+                && !faults::is_duplicate(record)
             {
                 decided.push(as_answered(record));
             }

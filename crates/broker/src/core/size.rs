@@ -29,6 +29,7 @@ impl Size {
             | Message::View(_)
             | Message::AccessChanged(_)
             | Message::Switch(_)
+            | Message::Control(_)
             | Message::Stop => Size { commands: 1, bytes: 0 },
         }
     }

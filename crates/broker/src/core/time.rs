@@ -12,12 +12,21 @@ impl<S: Storage> Core<S> {
         self.opened_at
     }
 
+    /// Updates the charts, at most once per second.
+    #[inline]
+    pub(super) fn sample(&mut self, now: Timestamp) {
+        if self.last_minute.is_due(now) {
+            self.last_minute.roll(now, self.engine.queue_totals());
+            self.history.tick(now, &self.engine);
+        }
+    }
+
     /// The wall's clock jumped, to `now`: nobody waits longer. Call it before the first turn with the new time.
     pub fn clock_jumped(&mut self, now: Timestamp, jump: Jump) {
         match jump {
             Jump::Ahead(by) => self.engine.skip(by),
             Jump::Back { by, since } => {
-                self.engine.set_right(now, since, by);
+                self.engine.set_right(now, since.plus(self.clock_offset.get()), by);
                 self.last_minute.begin_anew(now);
                 self.history.set_back(now, by, &mut self.storage);
             }

@@ -115,7 +115,7 @@ fn what(entry: &AddEntry) -> What<'_> {
 
 /// Whether two adds are the same to a reader, but for their times.
 pub(crate) fn same(one: &AddEntry, other: &AddEntry) -> bool {
-    what(one) == what(other)
+    what(one) == what(other) && one.fault() == other.fault()
 }
 
 #[cfg(test)]

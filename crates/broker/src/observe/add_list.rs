@@ -67,6 +67,9 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
             if let Some(rounded) = record.add.rounded() {
                 row["roundedField"] = rounded.field.as_str().into();
             }
+            if let Some(fault) = record.add.fault() {
+                row["fault"] = fault.as_str().into();
+            }
             if !record.add.unknown_options().is_empty() {
                 row["ignored"] = record.add.unknown_options().into();
             }

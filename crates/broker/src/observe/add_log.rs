@@ -11,6 +11,7 @@ use crate::common::rate::Rate;
 pub use crate::observe::add_groups::Group;
 use crate::observe::add_ring::Ring;
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::fault::Fault;
 use onceover_engine::model::ids::Origin;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::{DecisionCode, Outcome};
@@ -152,6 +153,12 @@ impl AddEntry {
         }
     }
 
+    /// Returns the fault that was injected into the add.
+    #[must_use]
+    pub fn fault(&self) -> Option<Fault> {
+        self.decided()?.add.fault()
+    }
+
     /// Whether only the start of the payload was kept, so that the add cannot be sent again.
     #[must_use]
     pub fn data_is_cut(&self) -> bool {
@@ -268,6 +275,12 @@ impl Activity {
     pub(crate) fn clear(&mut self) {
         (self.plain, self.named) = (Ring::default(), Ring::default());
         self.numbered_elsewhere = self.newest_seq;
+    }
+
+    /// Removes all entries and sets the counters to zero. Sequence numbers keep increasing.
+    pub(crate) fn reset(&mut self) {
+        self.clear();
+        (self.rate, self.totals) = (Rate::default(), [0; DecisionCode::ALL.len()]);
     }
 
     /// How many entries are kept.

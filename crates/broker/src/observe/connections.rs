@@ -142,6 +142,14 @@ impl ConnTable {
         self.newest = before.newest;
     }
 
+    /// Forgets the problems, and any time after `now`, because a reset can set the clock back.
+    pub(crate) fn reset(&mut self, now: Timestamp) {
+        self.problems.clear();
+        for info in self.conns.values_mut() {
+            (info.last_at, info.commands_rate) = (info.last_at.min(Some(now)), Rate::default());
+        }
+    }
+
     pub(crate) fn connect(&mut self, client: Arc<Client>) {
         self.connected_ever += 1;
         self.newest = Some(Arc::clone(&client));

@@ -136,6 +136,11 @@ impl Metrics {
         (worked > 0).then(|| worked_ms as f64 / worked as f64)
     }
 
+    /// Sets all counters to zero. The uptime continues.
+    pub(crate) fn reset(&mut self) {
+        *self = Metrics { started: self.started, started_at_s: self.started_at_s, ..Metrics::default() };
+    }
+
     /// The next engine counts from 0; `workers` is what they had told this one.
     pub(crate) fn engine_ends(&mut self, workers: (u64, u64)) {
         self.seen = Totals::default();

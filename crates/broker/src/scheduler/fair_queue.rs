@@ -9,7 +9,7 @@
 //! - The pause is kept even if nothing comes in it. Without it the thread would use a processor all the time, and the
 //!   system would take that away in the middle of a turn, for some milliseconds.
 //! - A client that pipelines its requests does not count as interactive: pausing for it slowed deduplicated adds by 30%.
-//! - A stop, or a switch to other data, comes after everything that arrived before it.
+//! - A stop, a switch to other data or a testing request comes after everything that arrived before it.
 
 use crate::common::limits::{
     INTERACTIVE_BYTES_MAX, INTERACTIVE_COMMANDS_MAX, INTERACTIVE_JUST_NOW, INTERACTIVE_LATELY, REST_AFTER,
@@ -36,7 +36,7 @@ pub struct Waiting {
     backlog: HashMap<ConnId, VecDeque<Message>>,
     /// Those with a backlog, in the order in which they are served next.
     round: VecDeque<ConnId>,
-    /// A stop or a switch: nothing behind it is taken.
+    /// A stop, a switch or a testing request: nothing behind it is taken.
     last: Option<Message>,
     /// When each bulk client last sent something.
     bulk_at: HashMap<ConnId, Instant>,
@@ -136,7 +136,9 @@ impl Waiting {
     pub fn put_back(&mut self, messages: &mut Vec<Message>) {
         for message in messages.drain(..).rev() {
             match sender(&message) {
-                _ if matches!(message, Message::Stop | Message::Switch(_)) => self.last = Some(message),
+                _ if matches!(message, Message::Stop | Message::Switch(_) | Message::Control(_)) => {
+                    self.last = Some(message)
+                }
                 None => self.first.push_front(message),
                 // Not into `first`, which may already hold a later message of this connection.
                 Some(conn) => match self.backlog.get_mut(&conn) {
@@ -154,7 +156,7 @@ impl Waiting {
 
     /// Puts a message where it waits.
     fn put(&mut self, now: Instant, message: Message) {
-        if matches!(message, Message::Stop | Message::Switch(_)) {
+        if matches!(message, Message::Stop | Message::Switch(_) | Message::Control(_)) {
             self.last = Some(message);
             return;
         }

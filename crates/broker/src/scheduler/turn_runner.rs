@@ -114,7 +114,7 @@ impl TurnRunner {
 
     /// How long the core's thread may sleep, unless something arrives.
     pub fn sleep(&mut self) -> Duration {
-        let now = self.clock.now();
+        let now = self.now();
         let latest = now.plus(SLEEP_MAX);
         let due = self.core.as_ref().and_then(Core::next_deadline);
         self.wakes = due.map_or(latest, |due| due.min(latest));
@@ -135,6 +135,11 @@ impl TurnRunner {
         self.core.as_ref().and_then(Core::next_deadline).is_some_and(|due| due < self.wakes)
     }
 
+    /// Returns the broker's time, which includes the time that an ephemeral broker has skipped.
+    fn now(&mut self) -> Timestamp {
+        self.clock.now().plus(self.core.as_ref().map_or(Millis(0), |core| core.clock_offset.get()))
+    }
+
     /// Whether something is to be done in chunks.
     fn has_chunked(&self) -> bool {
         self.core.as_ref().is_some_and(Core::has_chunked)
@@ -143,8 +148,8 @@ impl TurnRunner {
     fn turn_inside(&mut self) -> Option<ThreadEnd> {
         let began = (self.instant)();
         let long = self.waiting.take(began, self.has_chunked(), &mut self.arrived, &mut self.messages);
-        let switch = take_switch(&mut self.messages);
-        let now = self.clock.now();
+        let last = self.messages.pop_if(|message| matches!(message, Message::Switch(_) | Message::Control(_)));
+        let now = self.now();
         let core = self.core.as_mut()?;
         if let Some(jump) = self.clock.take_jump() {
             core.clock_jumped(now, jump);
@@ -174,30 +179,37 @@ impl TurnRunner {
             }
             Err(failure) => return Some(ThreadEnd::Failed(failure)),
         }
-        if let Some(Switch { next, answer }) = switch {
-            let next = match exchange(self.core.take()?, next, &mut self.clock, &mut self.outbox) {
-                Ok(next) => next,
-                Err(failure) => return Some(ThreadEnd::Failed(failure)),
-            };
-            // It was opened with the zones that the broker started with.
-            self.zones.look_anew();
-            self.hints.changed(next.revision());
-            self.core = Some(next);
-            // Whoever requested it may have gone.
-            let _ = answer.send(());
+        last.and_then(|last| self.run_between_turns(now, last))
+    }
+
+    /// Runs a switch or a testing request. Each is the last message of its turn.
+    fn run_between_turns(&mut self, now: Timestamp, message: Message) -> Option<ThreadEnd> {
+        match message {
+            Message::Switch(switch) => {
+                let Switch { next, answer } = *switch;
+                let next = match exchange(self.core.take()?, next, &mut self.clock, &mut self.outbox) {
+                    Ok(next) => next,
+                    Err(failure) => return Some(ThreadEnd::Failed(failure)),
+                };
+                // It was opened with the zones that the broker started with.
+                self.zones.look_anew();
+                self.hints.changed(next.revision());
+                self.core = Some(next);
+                // Whoever requested it may have gone.
+                let _ = answer.send(());
+            }
+            // The turn left messages that arrived earlier.
+            Message::Control(_) if !self.waiting.is_empty() => self.waiting.put_back(&mut vec![message]),
+            Message::Control(control) => {
+                let core = self.core.as_mut()?;
+                if let Err(failure) = control(core, now, &mut self.outbox) {
+                    return Some(ThreadEnd::Failed(failure));
+                }
+                self.hints.changed(core.revision());
+            }
+            _ => unreachable!("only a switch or a testing request runs between turns"),
         }
         None
-    }
-}
-
-/// A switch is always the last of its turn.
-fn take_switch(messages: &mut Vec<Message>) -> Option<Switch> {
-    match messages.pop()? {
-        Message::Switch(switch) => Some(*switch),
-        other => {
-            messages.push(other);
-            None
-        }
     }
 }
 

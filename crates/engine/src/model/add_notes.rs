@@ -1,5 +1,6 @@
 //! What happened to an add before it reached the engine. The engine only passes it on to the add log.
 
+use crate::model::fault::Fault;
 use crate::model::job_spec::Add;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -20,6 +21,9 @@ pub struct AddNotes {
     /// Options that the broker does not know, such as `deduplication.tll`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown_options: Vec<String>,
+    /// The fault that was injected into the add.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fault: Option<Fault>,
 }
 
 /// An integer of 2^53 or more, as it was written in JSON.
@@ -73,6 +77,18 @@ impl Add {
     #[must_use]
     pub fn unknown_options(&self) -> &[String] {
         self.notes.as_ref().map_or(&[], |notes| &notes.unknown_options)
+    }
+
+    #[must_use]
+    pub fn fault(&self) -> Option<Fault> {
+        self.notes.as_ref()?.fault
+    }
+
+    /// Labels the add with an injected fault, or removes the label.
+    pub fn set_fault(&mut self, fault: Option<Fault>) {
+        if fault != self.fault() {
+            Arc::make_mut(self.notes.get_or_insert_default()).fault = fault;
+        }
     }
 
     /// Records why the queue's rule gave the add no key, or clears that record.

@@ -104,6 +104,7 @@ pub fn is_for(add: &Add) -> bool {
 #[must_use]
 pub fn as_sent(mut add: Add) -> Add {
     add.set_rule_skipped(None);
+    add.set_fault(None);
     if !add.dedup_key.as_deref().is_some_and(is_key_of_rule) {
         return add;
     }

@@ -90,3 +90,5 @@ pub const GROUP_PRIORITY_MAX: i64 = 2_097_151;
 pub const SCHEDULES_MAX: usize = 10_000;
 /// Requests per queue that later jobs may share: as many kinds of jobs as a queue usually has.
 pub const SHARED_SPECS_MAX: usize = 8;
+/// Schedule runs in one clock step. All clients wait for the step, and each run can create a job.
+pub const CLOCK_STEP_RUNS_MAX: u64 = 1_000_000;

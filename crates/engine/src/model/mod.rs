@@ -3,6 +3,7 @@
 pub mod add_notes;
 pub(crate) mod clock_error;
 pub mod deduplication_rule;
+pub mod fault;
 pub mod histogram;
 pub mod history;
 pub mod ids;

@@ -68,6 +68,7 @@ impl Engine {
 
     pub(crate) fn ack(&mut self, now: Timestamp, ack: Ack, effects: &mut Effects) -> Result<Reply, Rejection> {
         match self.standing(&ack.id, ack.token.as_deref())? {
+            Standing::Current(key) if self.has_faults() && self.redeliver(key, now) => Ok(Reply::Ok),
             Standing::Current(key) | Standing::Late(key) => {
                 self.complete(key, now, ack, effects);
                 Ok(Reply::Ok)

@@ -92,6 +92,11 @@ impl Engine {
         })
     }
 
+    /// Returns the IDs of a queue's active jobs, oldest first.
+    pub fn active_ids(&self, queue: &str) -> impl Iterator<Item = &JobId> {
+        self.queues.find(queue).into_iter().flat_map(|queue| queue.active.iter()).map(|key| &self.job(*key).id)
+    }
+
     /// A live key.
     pub fn key(&self, queue: &str, key: &str, now: Timestamp) -> Option<&KeyEntry> {
         self.valid_key(self.queues.find(queue)?.id, key, now)

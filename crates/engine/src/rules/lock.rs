@@ -166,13 +166,7 @@ impl Engine {
     /// A job that is silent for too long becomes a candidate; if the next sweep still finds it silent, it has stalled.
     /// So a heartbeat that is only late does no harm. Whether it has stalled.
     fn check_stall(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) -> bool {
-        let job = self.job(key);
-        let stall = self.queues.get(job.queue).settings.stall;
-        let interval = job.spec.rare.as_ref().and_then(|rare| rare.stall_timeout).unwrap_or(stall.stall_interval);
-        let skipped = job.delivery.as_ref().map_or(Millis(0), |delivery| delivery.skipped);
-        let started = job.started_at.unwrap_or(now).plus(skipped);
-        let silent =
-            stall.enabled && now.since(started) > stall.grace_period && now.since(job.last_heartbeat) > interval;
+        let silent = self.silent_after(self.job(key)).is_some_and(|after| now > after);
         let delivery = self.job_mut(key).delivery.as_deref_mut().expect("an active job has exactly one delivery");
         if silent && delivery.stall_candidate {
             self.stalled(key, now, effects);
@@ -180,6 +174,16 @@ impl Engine {
         }
         delivery.stall_candidate = silent;
         false
+    }
+
+    /// Returns the time after which an active job without a further heartbeat is a stall candidate, or `None` if its queue does
+    /// not detect stalls.
+    pub(crate) fn silent_after(&self, job: &Job) -> Option<Timestamp> {
+        let stall = self.queues.get(job.queue).settings.stall;
+        let interval = job.spec.rare.as_ref().and_then(|rare| rare.stall_timeout).unwrap_or(stall.stall_interval);
+        let skipped = job.delivery.as_ref().map_or(Millis(0), |delivery| delivery.skipped);
+        let grace_end = job.started_at?.plus(skipped).plus(stall.grace_period);
+        stall.enabled.then(|| grace_end.max(job.last_heartbeat.plus(interval)))
     }
 
     fn stalled(&mut self, key: Generation, now: Timestamp, effects: &mut Effects) {
@@ -215,7 +219,7 @@ impl Engine {
     }
 
     /// Forgets queues that nothing refers to and nobody configured.
-    fn forget_idle_queues(&mut self, effects: &mut Effects) {
+    pub(crate) fn forget_idle_queues(&mut self, effects: &mut Effects) {
         let idle: Vec<_> = self.queues.iter().filter(|queue| queue.is_idle()).map(|queue| queue.id).collect();
         for queue in idle {
             let Queue { name, totals, .. } = self.queues.get(queue);

@@ -26,6 +26,7 @@ pub(crate) mod workers;
 use crate::api::reply::Totals;
 use crate::collections::ranked_set::RankedSet;
 use crate::collections::seeded_hash::SeededHasher;
+use crate::model::fault::Fault;
 use crate::model::ids::{ConnId, Generation, JobId, QueueId};
 use crate::model::key::DedupWindow;
 use crate::model::rule_set::RuleSet;
@@ -48,8 +49,9 @@ use crate::state::workers::Workers;
 use crate::time::Timestamp;
 use crate::time::calendar::Zones;
 use rustc_hash::{FxHashMap, FxHasher};
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::hash::Hasher;
+use std::sync::Arc;
 
 /// Settings of an engine.
 #[derive(Clone, Debug)]
@@ -129,6 +131,8 @@ pub struct Engine {
     pub(crate) completed_ids: CompletedIds,
     pub(crate) totals: Totals,
     pub(crate) chunked: ChunkedRuns,
+    /// How many more times each fault is injected into each queue. Contains no zeros.
+    pub(crate) faults: BTreeMap<(Arc<str>, Fault), u32>,
     /// Queues in which something became ready, to be checked before the step ends.
     pub(crate) woken: Vec<QueueId>,
     pub(crate) deliveries: u64,

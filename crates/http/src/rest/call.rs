@@ -113,6 +113,12 @@ impl Body {
         }
     }
 
+    /// Returns the body's fields as JSON. An empty body has none.
+    #[must_use]
+    pub fn to_object(&self) -> serde_json::Map<String, Json> {
+        self.fields().and_then(|_| serde_json::from_str(&to_json(&self.0)).ok()).unwrap_or_default()
+    }
+
     #[must_use]
     pub fn number(&self, name: &str) -> Option<f64> {
         self.fields()?.get(name)?.value().number()

@@ -5,7 +5,7 @@ use crate::rest::body::{essence, read, read_unchecked};
 use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::queries::is_query;
-use crate::rest::{READ_ONLY, Rest, param, respond, secrets, unavailable};
+use crate::rest::{READ_ONLY, Rest, command_failed, param, respond, secrets};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
@@ -50,5 +50,5 @@ pub async fn run(
             response.map(|response| respond(StatusCode::OK, &secrets::response_for(access, &cmd, response)))
         }
     };
-    response.unwrap_or_else(|error| unavailable(&error.to_string()))
+    response.unwrap_or_else(|error| command_failed(&error))
 }

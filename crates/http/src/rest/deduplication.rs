@@ -3,7 +3,7 @@
 use crate::rest::body::read;
 use crate::rest::call::{Call, JsonResponse, run_command};
 use crate::rest::routes::{query, typed_query};
-use crate::rest::{Rest, param, respond, unavailable};
+use crate::rest::{Rest, command_failed, param, respond};
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
@@ -19,7 +19,7 @@ pub const ADDS_QUERY: &[&str] = &["queue", "after", "before", "limit"];
 pub const RELEASE_QUERY: &[&str] = &["owner"];
 
 /// A request that ends with an error response.
-pub struct Rejection(Box<Response>);
+pub struct Rejection(pub Box<Response>);
 
 impl IntoResponse for Rejection {
     fn into_response(self) -> Response {
@@ -29,15 +29,15 @@ impl IntoResponse for Rejection {
 
 impl From<BrokerDown> for Rejection {
     fn from(error: BrokerDown) -> Rejection {
-        Rejection(Box::new(unavailable(&error.to_string())))
+        Rejection(Box::new(command_failed(&error)))
     }
 }
 
-fn reject(status: StatusCode, text: &str) -> Rejection {
+pub fn reject(status: StatusCode, text: &str) -> Rejection {
     Rejection(Box::new(respond(status, &JsonResponse::error(text))))
 }
 
-fn success(body: Value) -> Result<Response, Rejection> {
+pub fn success(body: Value) -> Result<Response, Rejection> {
     Ok(respond(StatusCode::OK, &JsonResponse::ok(body)))
 }
 

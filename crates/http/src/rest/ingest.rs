@@ -9,7 +9,7 @@ use crate::rest::body::{Parse, essence, read_unchecked};
 use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::routes::query;
-use crate::rest::{Rest, param, respond, unavailable};
+use crate::rest::{Rest, command_failed, param, respond};
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{Method, StatusCode};
@@ -63,7 +63,7 @@ pub async fn add(State(rest): State<Arc<Rest>>, params: RawPathParams, request: 
         Ok(response) if !response.ok => respond(StatusCode::BAD_REQUEST, &response),
         Ok(response) if ignored.is_empty() => respond(StatusCode::OK, &response),
         Ok(response) => respond(StatusCode::OK, &response.with("ignored", &ignored.into_iter().collect())),
-        Err(error) => unavailable(&error.to_string()),
+        Err(error) => command_failed(&error),
     }
 }
 

@@ -20,12 +20,13 @@ mod queries;
 mod remarks;
 pub mod routes;
 mod secrets;
+mod testing;
 mod views;
 mod websocket;
 mod why;
 
 use crate::guard::{Access, Guard, bearer};
-use crate::listener::Connection;
+use crate::listener::{Connection, DropResponse};
 use crate::remote_access::RemoteAccess;
 use crate::rest::body::read_json;
 use crate::rest::call::{Body, JsonResponse};
@@ -46,7 +47,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, on};
-use onceover_broker::BrokerHandle;
+use onceover_broker::{BrokerDown, BrokerHandle};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
@@ -218,7 +219,7 @@ async fn run(
     match call.run(&rest.broker).await {
         Ok(response) if response.ok => respond(StatusCode::OK, &secrets::response_for(access, route.cmd, response)),
         Ok(response) => respond(StatusCode::from_u16(route.error_status).unwrap_or(StatusCode::BAD_REQUEST), &response),
-        Err(error) => unavailable(&error.to_string()),
+        Err(error) => command_failed(&error),
     }
 }
 
@@ -233,6 +234,15 @@ fn param<'a>(params: &'a RawPathParams, name: &str) -> &'a str {
 /// Builds the 503 response for a broker that has stopped or cannot access its database.
 pub fn unavailable(text: &str) -> Response {
     respond(StatusCode::SERVICE_UNAVAILABLE, &JsonResponse::error(text))
+}
+
+/// Builds the response for a command that got no reply from the broker. For the `drop-response` fault, it closes the connection.
+fn command_failed(error: &BrokerDown) -> Response {
+    let mut response = unavailable(&error.to_string());
+    if *error == BrokerDown::ResponseDropped {
+        response.extensions_mut().insert(DropResponse);
+    }
+    response
 }
 
 #[cfg(test)]

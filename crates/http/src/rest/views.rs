@@ -5,7 +5,8 @@ use crate::listener::Connection;
 use crate::rest::call::{Call, JsonResponse};
 use crate::rest::routes::{number, query};
 use crate::rest::{
-    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, unavailable, websocket, why,
+    Rest, commands, deduplication as dedup, events, ingest, openapi, param, pull, respond, testing, unavailable,
+    websocket, why,
 };
 use axum::Extension;
 use axum::extract::{RawPathParams, State};
@@ -86,6 +87,10 @@ pub const VIEWS: &[View] = &[
     get_view("/events/queues/{queue}", &[], "Server-sent events, excluding job events from other queues", || get(events::for_queue)),
     get_view("/ws", &[], "WebSocket for events and commands", || get(websocket::all)),
     get_view("/ws/queues/{queue}", &[], "WebSocket that excludes job events from other queues", || get(websocket::for_queue)),
+    post_view(testing::RESET, "Deletes all data and returns the clock to real time. Clients stay connected", || post(testing::reset)),
+    post_view(testing::CLOCK, "Moves the clock forward by `advanceMs`", || post(testing::clock)),
+    post_view(testing::IDLE, "Waits until no job is ready or active", || post(testing::idle)),
+    post_view(testing::FAULTS, "Injects a fault into a queue's next adds or acknowledgments", || post(testing::faults)),
     get_view("/openapi.json", &[], "The OpenAPI document for these routes", || get(openapi::document)),
 ];
 

@@ -11,6 +11,7 @@ use crate::text::{decision, words};
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::fault::Fault;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
@@ -176,6 +177,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
         took_us: entry.took_us,
         replay_of: None,
         bulk: None,
+        fault: entry.fault().map(|fault| fault.as_str().to_owned()),
         cut: false,
         group: None,
     };
@@ -284,6 +286,11 @@ fn format_response(entry: &AddEntry) -> String {
         LoggedAdd::Refused(refused) => return format!("{{\"ok\": false, \"error\": {}}}", quote(&refused.text)),
         LoggedAdd::Decided(record) => record,
     };
+    match record.add.fault() {
+        Some(Fault::DuplicateAdd) => return "none (injected duplicate)".to_owned(),
+        Some(Fault::DropResponse) => return "none (connection closed)".to_owned(),
+        Some(Fault::Redeliver) | None => {}
+    }
     let decision = &record.decision;
     if let Some(refusal) = &decision.refusal {
         return format!("{{\"ok\": false, \"error\": {}}}", quote(refusal));

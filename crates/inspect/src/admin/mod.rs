@@ -1,6 +1,7 @@
 //! Administration of the local broker: queues, clients, rules, schedules, webhooks and settings.
 
 pub(crate) mod clients;
+pub(crate) mod ephemeral;
 pub(crate) mod http;
 pub(crate) mod listen;
 pub(crate) mod overview;

@@ -125,7 +125,8 @@ pub fn with_handle(overview: Overview, broker: &BrokerHandle) -> Overview {
         broker: state,
         host,
         port,
-        data_file: Some(broker.data_file().display().to_string()),
+        data_file: (!broker.is_ephemeral()).then(|| broker.data_file().display().to_string()),
+        clock_offset_ms: broker.clock_offset().map(|offset| offset.0),
         started_at: broker.started_at().0,
         ..overview
     }
@@ -179,6 +180,7 @@ pub fn placeholder() -> Overview {
         http_url: None,
         data_file: None,
         data_bytes: 0,
+        clock_offset_ms: None,
         storage_trouble: None,
         started_at: 0,
         counts: NavCounts::default(),

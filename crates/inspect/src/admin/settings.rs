@@ -3,6 +3,7 @@
 //! Most changes take effect immediately. If the host program supplies a [`SaveSettings`] callback, they are also saved
 //! for the next start.
 
+use crate::admin::ephemeral;
 use crate::admin::http::{self, HttpHost};
 use crate::api::view::{
     ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
@@ -153,6 +154,7 @@ pub async fn view(broker: &BrokerHandle, settings: &Settings) -> Result<Settings
             DataPlace::Folder(_) => DataKind::Folder,
             DataPlace::File(_) => DataKind::File,
             DataPlace::Temporary(_) => DataKind::Temporary,
+            DataPlace::Memory => DataKind::Memory,
         },
         data_file: broker.data_file().display().to_string(),
         data_bytes,
@@ -208,6 +210,7 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
                 restored.map(|previous| format!("Restored the backup. {}", previous_database_note(&previous))),
             )
         }
+        SettingChange::StartAfresh if broker.is_ephemeral() => ephemeral::reset(broker).await?,
         SettingChange::StartAfresh => database_result(
             broker
                 .reset(Progress::default())

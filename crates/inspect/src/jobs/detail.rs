@@ -14,9 +14,10 @@ use crate::query::job_errors::attempt_errors;
 use crate::query::key_alerts::{KeyInspector, finish_time};
 use crate::query::limits::{JOB_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
 use crate::text::options::options;
-use crate::text::words;
+use crate::text::{notes, words};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::model::fault::Fault;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
@@ -141,15 +142,24 @@ fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
         let is_owner = record.decision.owner.as_ref().is_some_and(|owner| owner.key == job.key);
         (record.decision.job_key == Some(job.key) || is_owner).then_some((entry.seq, record))
     });
-    let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| TimelineEntry {
-        at: record.at.0,
-        label: words::chip_label(words::chip(record.decision.code)).to_owned(),
-        text: crate::text::decision::sentence(record),
-        add_seq: Some(seq),
+    let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| {
+        let label = words::chip_label(words::chip(record.decision.code));
+        let sentence = crate::text::decision::sentence(record);
+        let (label, text) = match record.add.fault() {
+            Some(fault) => {
+                (format!("{label} ({})", notes::INJECTED_FAULT), format!("{sentence} {}", notes::fault(fault)))
+            }
+            None => (label.to_owned(), sentence),
+        };
+        TimelineEntry { at: record.at.0, label, text, add_seq: Some(seq) }
     });
     let mut entries: Vec<TimelineEntry> = adds.collect();
     entries.reverse();
     entries.extend(job.timeline().into_iter().map(|step| {
+        if step.is_redelivery() {
+            let label = format!("{} ({})", step.state.as_str(), notes::INJECTED_FAULT);
+            return TimelineEntry { at: step.at.0, label, text: notes::fault(Fault::Redeliver), add_seq: None };
+        }
         let error = step.error.map(|error| error.lines().map(words::visible).collect::<Vec<_>>().join("\n"));
         TimelineEntry {
             at: step.at.0,

@@ -78,7 +78,12 @@ fn attempt_span(core: &CoreView<'_>, job: &Job, step: &TimelineEntry, next: Opti
     let interrupted = failures
         .find(|failure| failure.started_at == Some(step.at) && next.is_some_and(|next| next.at == failure.failed_at));
     let error = next.and_then(|next| next.error.as_deref()).or_else(|| interrupted?.error.as_deref());
-    let (state, text) = attempt_outcome(state_view(Some(next.unwrap_or(step).state)), error);
+    let (state, text) = match next {
+        Some(next) if next.is_redelivery() => {
+            (JobState::Active, "Acknowledged, but redelivered by an injected fault".to_owned())
+        }
+        _ => attempt_outcome(state_view(Some(next.unwrap_or(step).state)), error),
+    };
     let worker = step.worker.as_deref().map(|owner| {
         core.engine.workers().find(|worker| worker.worker_id == owner).map_or(owner, |worker| &worker.name).to_owned()
     });

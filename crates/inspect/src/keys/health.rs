@@ -185,10 +185,10 @@ impl CacheState {
     fn usable(&self, core: &CoreView<'_>) -> Option<Arc<Health>> {
         let health = self.health.as_ref()?;
         let is_multi_step = core.engine.keys_len() > KEY_STEP_MAX;
-        let is_scanning = self.scanning_since.is_some_and(|since| core.now.0 - since < SCAN_TIMEOUT_MS);
+        let is_scanning = self.scanning_since.is_some_and(|since| (0..SCAN_TIMEOUT_MS).contains(&(core.now.0 - since)));
         let fresh_ms = MIN_CACHE_MS.max((health.finished_at - health.started_at) * CACHE_TIME_FACTOR);
         let is_stale = health.stale_at.is_some_and(|at| at.is_due(core.now));
-        let is_fresh = core.now.0 - health.finished_at < fresh_ms && (is_multi_step || !is_stale);
+        let is_fresh = (0..fresh_ms).contains(&(core.now.0 - health.finished_at)) && (is_multi_step || !is_stale);
         let usable = if is_multi_step { is_scanning || is_fresh } else { is_fresh && health.revision == core.revision };
         usable.then(|| Arc::clone(health))
     }

@@ -216,6 +216,7 @@ impl Cache {
             took_us: 0,
             replay_of: None,
             bulk: None,
+            fault: None,
             cut: false,
             group: None,
         }

@@ -15,4 +15,4 @@ pub(crate) mod shell;
 pub(crate) mod words;
 
 pub use hidden::{control_symbol, flag_hidden};
-pub use words::visible;
+pub use words::{exact_duration, plural, visible};

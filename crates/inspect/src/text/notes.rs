@@ -1,10 +1,12 @@
-//! Sentences about an add's rounded numbers and unknown options, and about a rule that was not applied to it.
+//! Sentences about an add's rounded numbers, unknown options and injected fault, and about a rule that was not applied to it.
 
 use crate::api::view::Fact;
 use crate::text::words::{code, plural};
 use onceover_engine::model::add_notes::{Rounded, SkipCause};
+use onceover_engine::model::fault::Fault;
 use onceover_engine::model::job_spec::Add;
 
+pub const INJECTED_FAULT: &str = "injected fault";
 pub const ROUNDING_ADVICE: &str = "Send long numbers as strings to keep all digits.";
 
 /// Explains why the queue's rule gave the add no key, if that happened.
@@ -46,17 +48,31 @@ pub fn unknown_options(add: &Add) -> Option<String> {
     (!names.is_empty()).then(|| format!("Ignored the unknown {noun} {}.", names.join(", ")))
 }
 
+/// Names an injected fault and describes its effect.
+pub fn fault(fault: Fault) -> String {
+    let effect = match fault {
+        Fault::DuplicateAdd => "repeated the client's add",
+        Fault::DropResponse => "closed the connection before the client received the response",
+        Fault::Redeliver => "discarded the worker's acknowledgment, so the job is delivered again",
+    };
+    format!("The {} fault {effect}.", code(fault.as_str()))
+}
+
 /// Names a field at the start of a sentence. An empty path is the payload itself.
 pub fn field_or_payload(path: &str) -> String {
     if path.is_empty() { "The payload".to_owned() } else { code(path) }
 }
 
-/// Returns the warnings for the add's row.
+/// Returns the remarks for the add's row.
 pub fn facts(add: &Add) -> impl Iterator<Item = Fact> {
     let texts = [
         ("rule not applied", rule_skipped(add)),
         ("number rounded", add.rounded().map(rounded)),
         ("unknown option", unknown_options(add)),
     ];
-    texts.into_iter().filter_map(|(label, text)| Some(Fact { label: label.to_owned(), text: text?, warn: true }))
+    let injected =
+        add.fault().map(|injected| Fact { label: INJECTED_FAULT.to_owned(), text: fault(injected), warn: false });
+    let warnings =
+        texts.into_iter().filter_map(|(label, text)| Some(Fact { label: label.to_owned(), text: text?, warn: true }));
+    injected.into_iter().chain(warnings)
 }

@@ -113,6 +113,13 @@ impl Fields {
         self.hours.values == all(&KINDS[1]) || self.minutes.values == all(&KINDS[0])
     }
 
+    /// Returns the number of occurrences in a matching minute, hour and day.
+    pub(super) fn frequencies(&self) -> [u64; 3] {
+        let [seconds, minutes, hours] =
+            [self.seconds, self.minutes, self.hours].map(|field| u64::from(field.values.count_ones()));
+        [seconds, seconds * minutes, seconds * minutes * hours]
+    }
+
     /// The cron text of these fields with stars and lists of numbers only.
     pub(super) fn normal(&self) -> String {
         let Fields { seconds, minutes, hours, days, months, weekdays } = self;

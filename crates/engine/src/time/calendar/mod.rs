@@ -11,7 +11,7 @@
 mod fields;
 pub(crate) mod zones;
 
-use crate::time::Timestamp;
+use crate::time::{Millis, Timestamp};
 use chrono::{DateTime, NaiveDateTime, TimeDelta};
 use croner::Cron;
 use croner::parser::{CronParser, Seconds, Year};
@@ -43,6 +43,8 @@ struct Search {
     cron: Cron,
     /// Every hour or every minute is meant.
     interval: bool,
+    /// The occurrences in a matching minute, hour and day.
+    frequencies: [u64; 3],
 }
 
 /// Why a text is no pattern; `Display` is what clients are told, without the words before it.
@@ -71,7 +73,7 @@ impl Pattern {
         }
         let parser = CronParser::builder().seconds(Seconds::Required).year(Year::Disallowed).build();
         let cron = parser.parse(&fields.normal()).map_err(|why| BadPattern(why.to_string()))?;
-        let search = Arc::new(Search { cron, interval: fields.interval() });
+        let search = Arc::new(Search { cron, interval: fields.interval(), frequencies: fields.frequencies() });
         Ok(Pattern { text: Arc::from(text), zone: zone.map(Arc::from), search })
     }
 
@@ -108,6 +110,13 @@ impl Pattern {
         let named = self.zone.as_ref().and_then(|name| zones.find(name));
         let next = self.next_second(after.0.div_euclid(1_000), named.as_ref().unwrap_or(&zones.own.rules));
         next.map(|second| Timestamp(second.saturating_mul(1_000)))
+    }
+
+    /// Returns an upper bound of the occurrences in any period of this length, ignoring daylight saving time.
+    pub(crate) fn runs_within(&self, period: Millis) -> u64 {
+        let [per_minute, per_hour, per_day] = self.search.frequencies;
+        let bound = |unit_ms: u64, runs: u64| (period.0.unsigned_abs() / unit_ms + 1) * runs;
+        bound(1_000, 1).min(bound(60_000, per_minute)).min(bound(3_600_000, per_hour)).min(bound(86_400_000, per_day))
     }
 
     fn next_second(&self, after: i64, zone: &TimeZone) -> Option<i64> {

@@ -2,6 +2,7 @@
 
 mod fields;
 mod responses;
+mod testing;
 
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::{KEY_PATH, VIEWS, View};
@@ -84,6 +85,7 @@ fn view_operation(view: &View) -> Value {
     for (status, response) in view_responses(view) {
         operation["responses"][status.to_string()] = response;
     }
+    testing::describe(view.path, &mut operation);
     let content = match view.path {
         ingest::PATH => {
             let example = json!({ "id": "evt_1", "type": "invoice.paid", "data": { "object": { "id": "in_1" } } });

@@ -1,5 +1,6 @@
 //! The response schemas of the OpenAPI document.
 
+use onceover_engine::model::fault::Fault;
 use serde_json::{Value, json};
 
 pub fn schema(name: &str) -> Value {
@@ -43,7 +44,7 @@ pub fn common(has_body: bool, has_path_parameters: bool) -> Value {
 }
 
 /// Builds the schema of a successful response with these fields.
-fn done(mut properties: Value, required: &[&str]) -> Value {
+pub fn done(mut properties: Value, required: &[&str]) -> Value {
     properties["ok"] = json!({ "const": true });
     json!({ "type": "object", "properties": properties, "required": ([&["ok"], required].concat()) })
 }
@@ -73,6 +74,7 @@ pub fn schemas() -> Value {
         "seq": integer, "at": integer, "client": string, "queue": nullable("string"), "name": nullable("string"),
         "deduplicationId": nullable("string"), "customId": nullable("string"), "jobId": nullable("string"),
         "decision": string, "why": string, "data": {}, "ignored": list(&string),
+        "fault": { "enum": Fault::ALL },
     });
     let keys = json!({ "keys": list(&schema("Key")), "total": integer, "next": nullable("integer"), "now": integer });
     let adds = json!({

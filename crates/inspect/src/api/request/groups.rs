@@ -192,6 +192,10 @@ pub enum BrokerAction {
     },
     /// Tries to listen on the configured port again.
     RetryPort,
+    /// Moves an ephemeral broker's clock forward.
+    SkipAhead {
+        ms: u64,
+    },
     ChangeSetting {
         change: SettingChange,
     },

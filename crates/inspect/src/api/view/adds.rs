@@ -83,6 +83,10 @@ pub struct AddRow {
     /// The entry that this add replays.
     pub replay_of: Option<u64>,
     pub bulk: Option<BulkPosition>,
+    /// The name of the fault that a test injected into this add.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub fault: Option<String>,
     /// Whether `idText` and `jobId` are shortened in the middle. `AddDetail` has their full text.
     pub cut: bool,
     /// Set if the query groups adds. The other fields then describe the group's newest add.

@@ -47,6 +47,8 @@ pub enum DataKind {
     Folder,
     File,
     Temporary,
+    /// The broker is ephemeral.
+    Memory,
 }
 
 /// The database to open.
@@ -91,7 +93,7 @@ pub enum SettingChange {
         /// An absolute path.
         path: String,
     },
-    /// Starts an empty database, and keeps the previous file.
+    /// Starts an empty database, and keeps the previous file if there is one.
     StartAfresh,
     /// Imports a bunqueue database.
     Import {

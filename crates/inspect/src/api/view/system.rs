@@ -23,6 +23,10 @@ pub struct Overview {
     /// Absent for an in-memory database.
     pub data_file: Option<String>,
     pub data_bytes: u64,
+    /// How far the broker's clock is ahead of real time. Present only for an ephemeral broker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub clock_offset_ms: Option<i64>,
     /// The error that clients received, if the last write to the database failed.
     pub storage_trouble: Option<String>,
     pub started_at: i64,
