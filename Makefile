@@ -6,7 +6,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find ui/src ui/public ui/index.html ui/package.json ui/package-lock.json ui/vite.config.ts -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package check-elsewhere
+.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -51,15 +51,22 @@ simulate: ## Run randomized model tests, then simulate crashes and power failure
 	cargo run --quiet --release --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
 BENCH := cargo run --quiet --release --package onceover-bench --
+BENCH_EPHEMERAL := scripts/setup redis && ONCEOVERD=$(TARGET)/release/onceoverd python3 tests/budget/ephemeral.py
 SDKS := tests/sdk/npm/node_modules
 BUNQUEUE := TCP_PORT={port} HTTP_PORT={http} BUNQUEUE_DATA_PATH={data}/bunqueue.db RATE_LIMIT_MAX_REQUESTS=1000000000 \
 	$(SDKS)/.bin/bun $(SDKS)/bunqueue/dist/cli/index.js start
 
-bench: setup-headless ui/dist/index.html ## Measure throughput and latency; ARGS="push_pipe --seconds 5", ARGS=attach, ARGS=--help
+bench: setup-headless ui/dist/index.html ## Measure throughput and latency; ARGS="push_pipe --seconds 5", ARGS=attach, ARGS=ephemeral, ARGS=--help
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 ifeq ($(ARGS),attach)
 	@scripts/setup test
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/attach/measure.py
+else ifeq ($(ARGS),ephemeral)
+	@$(BENCH_EPHEMERAL)
+else ifeq ($(ARGS),)
+	@$(BENCH)
+	@echo
+	@$(BENCH_EPHEMERAL)
 else
 	@$(BENCH) $(ARGS)
 endif
@@ -110,8 +117,15 @@ screenshots: setup-test ui/dist/index.html ## Save screenshots of every screen t
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
 	cargo build --release --workspace --bin onceover --bin onceoverd
 
-package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows
+package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, and npm tarballs
 	@scripts/package
+	@scripts/setup npm
+	@scripts/package-npm
+
+package-npm: setup-headless ui/dist/index.html ## Build only the npm tarballs, in target/release/bundle/npm
+	cargo build --release --package onceover-headless --bin onceoverd
+	@scripts/setup npm
+	@scripts/package-npm
 
 check-elsewhere: setup-test ## Compile for Windows and macOS, and test the Windows broker under Wine
 	@tests/elsewhere/check

@@ -62,6 +62,7 @@ STAGES = [
           [["cargo", "fmt", "--all", "--check"], ["cargo", "fmt", "--manifest-path", RUST_SDK, "--check"], npm("format:check")]),
     Stage("tidy", "Dependency rules, file sizes, and documentation links", [python("tests/tidy.py")]),
     Stage("linters", "Lints (ruff and ESLint)", [python("tests/lint/run.py")]),
+    Stage("types", "Type checks of the npm package and the examples (tsc and ty)", [python("tests/lint/typecheck.py")]),
     Stage("ui-build", "Build the front end that the executables embed", [npm("build")]),
     Stage("clients", "Build the official Rust client and the test programs that use it", [
         [*CARGO, "build", "--quiet", "--locked", "--manifest-path", RUST_SDK],
@@ -105,6 +106,7 @@ STAGES = [
           [python("tests/fleet/test_crossing.py"), python("tests/fleet/test_values.py"), python("tests/fleet/test_secure.py"), python("tests/fleet/test_restart.py")], ("build", "clients")),
     Stage("codegen", "Code copied from the UI reproduces the original add", [python("tests/codegen/test_code.py"), python("tests/codegen/test_systems.py")], ("build", "clients")),
     Stage("readme", "Example programs in the manual run as written", [python("tests/readme.py")], ("build", "clients")),
+    Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", [python("tests/install/test_npm.py")], ("build",)),
     Stage("docs", "Shell commands in the manual run as written", [python("tests/docs/test_commands.py")], ("build",)),
     Stage("bad-input", "Invalid requests are rejected with specific errors", [python("tests/badinput/test_wire.py")], ("build",)),
     Stage("bad-start", "Invalid flags and files are rejected with specific errors", [python("tests/badinput/test_start.py")], ("build",)),

@@ -66,7 +66,7 @@ UNFINISHED = ["todo" + "!", "unimplemented" + "!", "#[ig" + "nore"]
 MARKUP = ["{@html", "innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "new Function", "eval("]
 # Paths and hosts of one machine have no place in a project that others clone; ada is the user of examples.
 MACHINE = [re.compile(text) for text in (r"/home/(?!ada/)\w", r"/ro" + r"ot/", r"/wo" + r"rk/", r"/Users/\w", r"registry\.npmjs" + r"\.org")]
-TEXT = (".rs", ".toml", ".py", ".ts", ".svelte", ".css", ".html", ".json", ".md", ".mjs", ".sh", "Makefile", "run")
+TEXT = (".rs", ".toml", ".py", ".ts", ".svelte", ".css", ".html", ".json", ".md", ".mjs", ".mts", ".sh", "Makefile", "run")
 
 
 def files():

@@ -19,7 +19,7 @@ from kit.checks import Checks, same  # noqa: E402
 
 checks = Checks("audit")
 CARGO_LOCKS = ["Cargo.lock", "tests/sdk/rust/Cargo.lock"]
-NPM_LOCKS = ["ui/package-lock.json", "tests/sdk/npm/package-lock.json"]
+NPM_LOCKS = ["ui/package-lock.json", "tests/sdk/npm/package-lock.json", "packaging/npm/package-lock.json"]
 REGISTRY = "registry+https://github.com/rust-lang/crates.io-index"
 # Say what is wrong with a package, but not that it endangers who uses it.
 NOTES = ("unmaintained", "notice")

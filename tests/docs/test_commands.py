@@ -43,6 +43,8 @@ NOT_RUN = {
     "journalctl": "needs systemd",
     "sudo": "changes the machine; tests/install unpacks the package",
 }
+# Pages whose commands another test runs.
+RUN_ELSEWHERE = {"testing.md": "tests/install/test_npm.py"}
 QUERIES = {"keys", "adds", "jobs", "release", "retry", "promote", "remove", "replay", "mcp", "rule", "health", "queues", "add", "pause",
            "resume", "clean", "why"}
 
@@ -225,7 +227,9 @@ def main():
         runnable = []
         for command in commands(page):
             name = arguments(command)[0]
-            if name in NOT_RUN:
+            if page.name in RUN_ELSEWHERE and name != "make":
+                print(f"not run: {page.name}: {' '.join(arguments(command)[:2])} ({RUN_ELSEWHERE[page.name]} runs it)")
+            elif name in NOT_RUN:
                 print(f"not run: {page.name}: {' '.join(arguments(command)[:2])} ({NOT_RUN[name]})")
             else:
                 (make if name == "make" else runnable).append(command)

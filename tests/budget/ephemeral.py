@@ -1,0 +1,146 @@
+#!/usr/bin/env python3
+"""Measures an in-memory broker and prints a Markdown table. Exits with 1 if a goal is missed.
+
+Measures `$ONCEOVERD`, and needs only Linux, `redis-server` and the standard library. See docs/performance.md, "In-memory brokers".
+"""
+import contextlib
+import http.client
+import json
+import os
+import socket
+import statistics
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ONCEOVERD = os.environ.get("ONCEOVERD", "target/release/onceoverd")
+REDIS_SERVER = os.environ.get("REDIS_SERVER", "redis-server")
+STARTS, RESETS, SKIPS = 21, 11, 5
+JOBS, DAYS, BROKERS = 10_000, 30, 100
+# {"cmd": "Ping"} in MessagePack.
+PING = b"\x81\xa3cmd\xa4Ping"
+
+
+class Broker:
+    def __init__(self):
+        command = [ONCEOVERD, "--ephemeral", "--json", "--exit-on-stdin-close"]
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"RUST_LOG": "warn"})
+        line = self.process.stdout.readline()
+        assert line, f"{ONCEOVERD} exited with code {self.process.wait()}"
+        self.ready = json.loads(line)
+        self.http = http.client.HTTPConnection(self.ready["httpUrl"].removeprefix("http://"))
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.http.close()
+        self.process.communicate()
+
+    def call(self, path, body=None):
+        self.http.request("GET" if body is None else "POST", path, body if body is None else json.dumps(body), {"Content-Type": "application/json"})
+        response = json.load(self.http.getresponse())
+        assert response["ok"], response
+        return response
+
+    def timed(self, path, body):
+        """Returns the duration of a request in milliseconds."""
+        began = time.perf_counter()
+        self.call(path, body)
+        return elapsed_ms(began)
+
+    def waiting(self):
+        return self.call("/queues/bench/counts")["counts"]["waiting"]
+
+    def resident_mb(self):
+        pages = int(Path(f"/proc/{self.process.pid}/statm").read_text().split()[1])
+        return pages * os.sysconf("SC_PAGE_SIZE") / 1e6
+
+
+def elapsed_ms(began):
+    return (time.perf_counter() - began) * 1000
+
+
+def exchange(port, request):
+    with socket.create_connection(("127.0.0.1", port)) as connection:
+        connection.sendall(request)
+        return connection.recv(4096)
+
+
+def start_onceover():
+    began = time.perf_counter()
+    with Broker() as broker:
+        assert b"\xa2ok\xc3" in exchange(broker.ready["port"], struct.pack(">I", len(PING)) + PING)
+        return elapsed_ms(began)
+
+
+def start_redis(folder):
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        port = probe.getsockname()[1]
+    command = [REDIS_SERVER, "--bind", "127.0.0.1", "--port", str(port), "--save", "", "--dir", folder]
+    began = time.perf_counter()
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
+        try:
+            assert any(b"Ready to accept connections" in line for line in process.stdout), f"{REDIS_SERVER} did not start"
+            assert exchange(port, b"PING\r\n") == b"+PONG\r\n"
+            return elapsed_ms(began)
+        finally:
+            process.kill()
+
+
+def reset(broker):
+    jobs = [{"data": {"n": n, "text": "x" * 80}, "uniqueKey": f"key-{n}"} for n in range(JOBS)]
+    broker.call("/queues/bench/jobs/bulk", {"jobs": jobs})
+    assert broker.waiting() == JOBS
+    took = broker.timed("/testing/reset", {})
+    assert broker.waiting() == 0
+    return took
+
+
+def skip_month():
+    with Broker() as broker:
+        broker.call("/crons", {"name": "minutely", "queue": "bench", "schedule": "* * * * *", "preventOverlap": False})
+        took = broker.timed("/testing/clock", {"advanceMs": DAYS * 86_400_000})
+        # A real minute may also have begun.
+        assert broker.waiting() - DAYS * 24 * 60 in (0, 1), broker.waiting()
+        return took
+
+
+def memory_of_many():
+    with contextlib.ExitStack() as stack:
+        brokers = [stack.enter_context(Broker()) for _ in range(BROKERS)]
+        for broker in brokers:
+            broker.call("/queues/bench/jobs", {"data": {}})
+            broker.call("/testing/reset", {})
+        return [broker.resident_mb() for broker in brokers]
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder:
+        onceover, redis = zip(*[(start_onceover(), start_redis(folder)) for _ in range(STARTS)], strict=True)
+    with Broker() as broker:
+        resets = [reset(broker) for _ in range(RESETS)]
+    rows = [
+        ("Startup", onceover, statistics.median, 20, "ms"),
+        ("Startup of `redis-server`", redis, statistics.median, None, "ms"),
+        (f"Reset of {JOBS:,} jobs", resets, statistics.median, 10, "ms"),
+        (f"{DAYS} days of a per-minute schedule", [skip_month() for _ in range(SKIPS)], statistics.median, 1000, "ms"),
+        (f"Memory of each of {BROKERS} brokers", memory_of_many(), max, 20, " MB"),
+    ]
+    missed = []
+    print("| Measurement | Result | Range | Goal |\n|---|---:|---:|---:|")
+    for name, values, summary, goal, unit in rows:
+        wanted = f"Under {goal:,}{unit}" if goal else "None"
+        print(f"| {name} | {summary(values):,.1f}{unit} | {min(values):,.1f}–{max(values):,.1f}{unit} | {wanted} |")
+        if goal and summary(values) >= goal:
+            missed.append(name)
+    if missed:
+        print(f"\nMissed goals: {', '.join(missed)}")
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

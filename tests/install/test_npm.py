@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""Installs the npm tarballs in an empty folder outside the checkout, and runs the package, docs/testing.md and the examples there.
+
+The commands come from the guide and from the examples' README. They run offline, with an empty npm cache and without Rust on the PATH.
+The official clients, Bun and pytest are those that `make setup-test` installed.
+"""
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+from pathlib import Path
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from processes import family, stat  # noqa: E402
+
+from kit.broker import ROOT, program  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.wire import Wire  # noqa: E402
+
+checks = Checks("npm")
+GUIDE, EXAMPLES = Path(ROOT, "docs/testing.md"), Path(ROOT, "examples")
+SDK_MODULES = Path(ROOT, "tests/sdk/npm/node_modules")
+TARBALLS = "target/release/bundle/npm"
+# Bun allows a test 5s, which a busy machine can exceed.
+BUN_TIMEOUT = f" --timeout {PATIENCE_S * 1000:.0f}"
+
+
+def blocks(page, language):
+    return re.findall(rf"^```{language}\n(.*?)^```", page.read_text(), re.MULTILINE | re.DOTALL)
+
+
+def commands(page):
+    return [line.split(" #")[0].strip() for block in blocks(page, "sh") for line in block.splitlines()]
+
+
+def command(page, start):
+    [found] = [line for line in commands(page) if line.startswith(start)]
+    return found
+
+
+class Project:
+    """A user's project. The user's home folder has a clone with only the tarballs and the examples."""
+
+    def __init__(self, home):
+        self.folder, self.clone, tools = home / "project", home / "onceover", home / "bin"
+        self.folder.mkdir()
+        tools.mkdir()
+        for name in ("node", "npm", "npx", "sh"):
+            (tools / name).symlink_to(shutil.which(name))
+        (tools / "bun").symlink_to(SDK_MODULES / ".bin/bun")
+        write_script(tools / "pytest", f'exec "{sys.executable}" -m pytest "$@"')
+        self.env = {
+            "HOME": str(home), "PATH": str(tools), "NO_COLOR": "1", "ONCEOVER_IDLE_TIMEOUT": f"{PATIENCE_S:.0f}s",
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "npm_config_offline": "true", "npm_config_update_notifier": "false",
+        }
+        self.ran = set()
+
+    def call(self, line, code=0, cwd=None, stdin=""):
+        """Runs a shell command, checks its exit code, and returns its output."""
+        self.ran.add(line.removesuffix(BUN_TIMEOUT))
+        done = subprocess.run(line, shell=True, cwd=cwd or self.folder, env=self.env, input=stdin, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=5 * PATIENCE_S, check=False)
+        assert done.returncode == code, f"`{line}` exited with {done.returncode}: {done.stdout[-4000:]}"
+        return done.stdout
+
+    @contextlib.contextmanager
+    def start(self, line):
+        """Starts a command that keeps running. Ends its process group afterward."""
+        self.ran.add(line)
+        with subprocess.Popen(f"exec {line}", shell=True, cwd=self.folder, env=self.env, text=True, start_new_session=True,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+            watchdog = threading.Timer(2 * PATIENCE_S, kill_group, [process])
+            watchdog.start()
+            try:
+                yield process
+            finally:
+                watchdog.cancel()
+                kill_group(process)
+
+
+def write_script(path, line):
+    path.write_text(f"#!/bin/sh\n{line}\n")
+    path.chmod(0o755)
+
+
+def kill_group(process):
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(process.pid, signal.SIGKILL)
+
+
+def is_running(pid):
+    fields = stat(pid)
+    return bool(fields) and fields[0] != "Z"
+
+
+def ready(process):
+    """Waits for the line that `--json` prints, and returns it."""
+    return json.loads(next(line for line in process.stdout if line.startswith("{")))
+
+
+def kill_and_expect_no_survivors(process):
+    started = family(process.pid)
+    assert len(started) > 1, started
+    process.kill()
+    until("all processes exit", lambda: not any(map(is_running, started)))
+
+
+def install(project):
+    subprocess.run([Path(ROOT, "scripts/package-npm"), "debug", project.clone / TARBALLS], env={**os.environ, "ONCEOVERD": program()},
+                   stdout=subprocess.DEVNULL, check=True)
+    project.call(command(GUIDE, "npm install"))
+    # Bun looks for the official client in every parent folder.
+    shared = project.folder.parent / "node_modules"
+    shared.mkdir()
+    (shared / "bunqueue").symlink_to(SDK_MODULES / "bunqueue")
+
+
+@checks
+def manifests(project):
+    """the two packages have the broker's version and no install script, and only the platform package has the executable"""
+    installed = {path.parent.name: json.loads(path.read_text()) for path in project.folder.glob("node_modules/*/package.json")}
+    main = installed.pop("onceover")
+    [(name, native)] = installed.items()
+    same(main["optionalDependencies"], {name: native["version"]})
+    same(name, f"onceover-{native['os'][0]}-{native['cpu'][0]}")
+    same([field for field in ("scripts", "dependencies") if field in main or field in native], [])
+    for path in (main["types"], main["exports"]["."]["import"].replace(".mjs", ".d.mts"), "README.md", "LICENSE"):
+        assert (project.folder / "node_modules/onceover" / path).is_file(), path
+    contains(project.call("node_modules/.bin/onceoverd --version"), f"onceoverd {main['version']}")
+
+
+@checks
+def api(project):
+    """startBroker() works under Node and Bun"""
+    shutil.copy(Path(__file__).with_name("npm_api.test.mjs"), project.folder)
+    write_script(project.folder / "never-ready", "read -r line")
+    passed = {
+        re.search(r"\bpass (\d+)", project.call("node npm_api.test.mjs"))[1],
+        re.search(r"(\d+) pass\b", project.call("bun test npm_api" + BUN_TIMEOUT))[1],
+    }
+    same(passed, {str(len(re.findall(r"^test\(", (project.folder / "npm_api.test.mjs").read_text(), re.MULTILINE)))})
+
+
+@checks
+def parent(project):
+    """a broker does not keep its parent running, and ends with it even after kill -9"""
+    start = "require('onceover').startBroker().then(({ pid }) => console.log(JSON.stringify({ pid })));"
+    (project.folder / "exits.cjs").write_text(start)
+    (project.folder / "stays.cjs").write_text(start + "setInterval(() => {}, 1000);")
+    for runtime in ("node", "bun"):
+        pid = json.loads(project.call(f"{runtime} exits.cjs"))["pid"]
+        until("the broker exits", lambda pid=pid: not is_running(pid))
+        with project.start(f"{runtime} stays.cjs") as process:
+            assert ready(process)["pid"] in family(process.pid)
+            kill_and_expect_no_survivors(process)
+
+
+@checks
+def command_line(project):
+    """the command passes on arguments, stdin, exit codes and signals"""
+    onceover = "node_modules/.bin/onceover"
+    contains(project.call(f"{onceover} --nonsense", code=2), "--nonsense")
+    with project.start(f"{onceover} --ephemeral --json") as process:
+        port = ready(process)["port"]
+        project.call(f"{onceover} add --port {port} piped --data - --yes", stdin='{"a b": 1}')
+        with Wire(port) as wire:
+            same(wire.call("PULL", queue="piped")["job"]["data"], {"a b": 1})
+        process.terminate()
+        same(process.wait(PATIENCE_S), 0)
+
+
+@checks
+def killed(project):
+    """kill -9 of the command or of npx leaves no broker behind"""
+    with project.start("node_modules/.bin/onceover --ephemeral --json") as process:
+        ready(process)
+        until("the watchdog runs", lambda: len(family(process.pid)) == 3)
+        kill_and_expect_no_survivors(process)
+    with project.start(command(GUIDE, "npx onceover --ephemeral")) as process:
+        assert any("http://127.0.0.1:" in line for line in process.stdout)
+        kill_and_expect_no_survivors(process)
+
+
+@checks
+def missing_platform(project):
+    """without the platform package, the error names it"""
+    alone = project.clone.parent / "alone"
+    shutil.copytree(project.folder / "node_modules/onceover", alone / "node_modules/onceover")
+    script = (project.folder / "node_modules/.bin/onceover").resolve().relative_to(project.folder.resolve())
+    contains(project.call(str(script), code=1, cwd=alone), "the package onceover-linux-", "is not installed")
+
+
+@checks
+def examples(project):
+    """the examples pass"""
+    folder = project.clone / "examples"
+    shutil.copytree(EXAMPLES, folder, ignore=shutil.ignore_patterns("node_modules", ".*", "__pycache__"))
+    # These two stand in for the README's installations from npm and PyPI.
+    contains(command(EXAMPLES / "README.md", "npm install"), f"../{TARBALLS}/*.tgz")
+    (folder / "node_modules").symlink_to(project.folder / "node_modules")
+    (folder / ".venv").mkdir()
+    (folder / ".venv/bin").symlink_to(project.env["PATH"])
+    same(json.loads((folder / "package.json").read_text())["dependencies"],
+         {"bunqueue": json.loads((SDK_MODULES / "bunqueue/package.json").read_text())["version"]})
+    assert set((folder / "double-charge/requirements.txt").read_text().split()) <= set(Path(ROOT, "tests/requirements.txt").read_text().split())
+
+    contains(project.call(command(EXAMPLES / "README.md", "bun test") + BUN_TIMEOUT, cwd=folder), " 7 pass", "across 2 files")
+    contains(project.call(command(EXAMPLES / "README.md", "ONCEOVERD="), cwd=folder), " 4 passed")
+
+
+@checks
+def guide(project):
+    """the programs in the guide and in the package's README work as written"""
+    for language, name in (("mjs", "throttle.test.mjs"), ("ts", "worker.test.ts"), ("python", "test_reminder.py")):
+        [source] = blocks(GUIDE, language)
+        (project.folder / name).write_text(source)
+    shutil.copy(EXAMPLES / "double-charge/conftest.py", project.folder)
+    contains(project.call(command(GUIDE, "node --test")), "pass 1")
+    contains(project.call(command(GUIDE, "bun test") + BUN_TIMEOUT), " 1 pass")
+    contains(project.call(command(GUIDE, "ONCEOVERD=")), " 1 passed")
+    [source] = blocks(project.folder / "node_modules/onceover/README.md", "js")
+    same(project.call("node --input-type=module", stdin=source).split(), re.findall(r"outcome\); // (\w+)", source))
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="onceover-npm-") as home:
+        project = Project(Path(home))
+        install(project)
+        code = checks.run(project)
+    # tests/docs checks the `make` commands.
+    not_run = [line for line in commands(GUIDE) if line not in project.ran and not line.startswith("make ")]
+    if not_run and not sys.argv[1:]:
+        print(f"FAIL npm: no check runs these commands of the guide: {not_run}")
+        return 1
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
