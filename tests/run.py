@@ -52,6 +52,10 @@ def python(*args):
     return [PYTHON, *args]
 
 
+def attach(*names):
+    return [python(f"tests/attach/test_{name}.py") for name in names]
+
+
 def with_broker(*command):
     return python("tests/with_broker.py", *command, "{port}")
 
@@ -72,9 +76,21 @@ STAGES = [
     Stage("unit", "Rust unit and integration tests", [[*CARGO, "test", "--quiet", "--workspace", "--tests", "--no-fail-fast"]], ("build",)),
     Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings",
           [python("tests/rustdoc.py", *BUILD)], ("build",)),
-    Stage("install", "Installations from the repository and from a package start and show an add", [python("tests/install/test_install.py")], ("build",), cargo=True),
+    Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", [python("tests/install/test_install.py")], ("build",)),
     Stage("instructions", "Instruction budget for each operation", [python("tests/budget/instructions.py")], ("build",)),
     Stage("looks", "Every UI view is legible, with no clipping or overflow", [python("tests/browser/test_looks.py")], ("build",)),
+    Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
+          attach("changes", "paused", "bull_changes", "commands"), ("build",)),
+    Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
+          attach("keys", "adds", "stuck", "reads", "bull", "large_values"), ("build",)),
+    Stage("attach-ui", "The web UI connected to Redis", attach("window", "history", "addresses", "targets"), ("build",)),
+    Stage("attach-setup", "Connecting to Redis with ACLs, TLS, a cluster or a Sentinel", attach("server", "tls", "topology"), ("build",)),
+    Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
+          [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
+    Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
+        python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
+        python("tests/attach/test_import_values.py"), python("tests/attach/test_import_flows.py"), python("tests/attach/test_import_repeat.py"),
+    ], ("build",)),
     Stage("fleet", "Workers in three languages lose no jobs and repeat none needlessly after kills and disconnects",
           [python("tests/fleet/test_fleet.py", "--jobs", "6000"), python("tests/fleet/test_fleet.py", "--jobs", "4000", "--broker-kills", "3")], ("build", "clients")),
     Stage("soak", "No memory, disk or file handle leaks under mixed traffic", [python("tests/soak/soak.py")], ("build",)),
@@ -119,24 +135,10 @@ STAGES = [
     ], ("build",)),
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", [python("tests/http/test_openapi.py")], ("build",)),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", [python("tests/http/test_proxy.py")], ("build",)),
-    Stage("attach", "Inspecting and repairing BullMQ queues while real BullMQ programs run", [
-        python("tests/attach/test_keys.py"), python("tests/attach/test_adds.py"), python("tests/attach/test_changes.py"), python("tests/attach/test_commands.py"), python("tests/attach/test_server.py"), python("tests/attach/test_window.py"),
-        python("tests/attach/test_history.py"), python("tests/attach/test_large_values.py"), python("tests/attach/test_paused.py"),
-        python("tests/attach/test_bull.py"), python("tests/attach/test_bull_changes.py"),
-        python("tests/attach/test_addresses.py"), python("tests/attach/test_targets.py"), python("tests/attach/test_stuck.py"),
-        python("tests/attach/test_tls.py"), python("tests/attach/test_topology.py"),
-        python("tests/attach/test_reads.py"),
-    ], ("build",)),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
         python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
     ], ("build",)),
-    Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
-          [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", [python("tests/rule_sets/test_differential.py")], ("build",)),
-    Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
-        python("tests/attach/test_bunqueue.py"), python("tests/attach/test_broker_reads.py"), python("tests/attach/test_import.py"), python("tests/attach/test_move.py"),
-        python("tests/attach/test_import_values.py"), python("tests/attach/test_import_flows.py"), python("tests/attach/test_import_repeat.py"),
-    ], ("build",)),
     Stage("move", "A move overwrites nothing and removes only what the server has stored", [python("tests/attach/test_move_safety.py")], ("build",)),
     Stage("ratelimit", "A move waits for bunqueue's default rate limit (mostly idle)", [python("tests/attach/test_move_rate_limit.py")], ("build",)),
     Stage("browser", "End-to-end web UI tests in Chromium", [python("tests/browser/test_browser.py"), python("tests/browser/test_backup.py"), python("tests/browser/test_fields.py")], ("build",)),
@@ -158,7 +160,11 @@ STAGES = [
     Stage("audit", "Dependencies have no known vulnerabilities", [python("tests/audit/test_audit.py")]),
 ]
 # Names that stand for others: those for after a change, and one that scripts may still use.
-GROUPS = {"quick": ["format", "tidy", "build", "unit", "dedup"], "lint": ["build", "linters"]}
+GROUPS = {
+    "quick": ["format", "tidy", "build", "unit", "dedup"],
+    "attach": ["attach-fixes", "attach-reads", "attach-ui", "attach-setup"],
+    "lint": ["build", "linters"],
+}
 
 
 def renew_bindings():
@@ -220,7 +226,7 @@ class Run:
             for command in stage.commands:
                 code, seconds = call(command, None if self.jobs == 1 else file, COMPILER_HANGS_AFTER_S if stage.cargo else HANGS_AFTER_S)
                 passed, worked = passed and code == 0, worked + seconds
-                if not passed:
+                if not passed and stage.cargo:
                     break
         with open(log, encoding="utf-8", errors="replace") as file:
             said = file.read()
@@ -267,6 +273,7 @@ def main():
     if sys.argv[1:] == ["list"]:
         print("\n".join(f"{stage.name:<13}{stage.about}" for stage in STAGES))
         print(f"{'quick':<13}{', '.join(GROUPS['quick'])}: for after a change")
+        print(f"{'attach':<13}{', '.join(GROUPS['attach'])}")
         return 0
     stages, began = wanted(sys.argv[1:]), time.monotonic()
     shutil.rmtree(WRITTEN, ignore_errors=True)

@@ -50,10 +50,12 @@ PATIENCE_S = 120.0
 
 def until(what, condition, seconds=PATIENCE_S):
     """Waits for a condition to hold and returns its value."""
-    end = time.monotonic() + seconds
+    end, pause = time.monotonic() + seconds, 0.005
     while True:
         value = condition()
         if value:
             return value
         assert time.monotonic() < end, f"{what}: did not happen in {seconds} s"
-        time.sleep(0.005)
+        time.sleep(pause)
+        # Checking a condition costs CPU time that the tests running in parallel need.
+        pause = min(pause * 1.25, 0.05)

@@ -15,7 +15,8 @@ CLIENT = "bunqueue-client"
 BUILD_FOLDER = os.path.join(TARGET, "sdk")
 PROJECT = os.path.join(ROOT, "tests", "sdk", "rust")
 # The profile of that project, or cargo would build everything a second time.
-PROFILE = ["--config", 'profile.dev.debug="line-tables-only"', "--config", 'profile.dev.package."*".debug=false']
+DEPENDENCY_PROFILE = ["debug=false", "debug-assertions=false", "overflow-checks=false", "codegen-units=1"]
+PROFILE = ["--config", 'profile.dev.debug="line-tables-only"', *(f'--config=profile.dev.package."*".{setting}' for setting in DEPENDENCY_PROFILE)]
 
 
 def client_source():
