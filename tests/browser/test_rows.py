@@ -6,7 +6,7 @@ Boxes are measured in the page, in windows as wide as people have them, with a d
 import os
 import sys
 
-from playwright.sync_api import expect
+from playwright.sync_api import Error, expect
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
@@ -107,6 +107,19 @@ def wide(page, width, height=HEIGHT):
     page.page.set_viewport_size({"width": width, "height": height})
 
 
+def picture(element):
+    """A screenshot of an element. Resizing the window or toggling a drawer can replace the element while it is being captured."""
+    def capture():
+        try:
+            return element.screenshot()
+        except Error as error:
+            if "not attached" not in error.message:
+                raise
+            return None
+
+    return until("the element is captured", capture)
+
+
 def measured(page):
     """The rows once the page stands still."""
     rows = []
@@ -158,7 +171,7 @@ def ids_look_different(page):
                     idents = [page.at(f"{screen}.row", key=key.format(last)).last.get_by_test_id("ident").last for last in "67"]
                     # The pointer would colour its row.
                     page.page.mouse.move(0, 0)
-                    one, other = (ident.screenshot() for ident in idents)
+                    one, other = map(picture, idents)
                     assert one != other, f"{screen}, {width} px: {key}"
                 if drawer:
                     page.page.keyboard.press("Escape")
