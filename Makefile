@@ -6,7 +6,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find ui/src ui/public ui/index.html ui/package.json ui/package-lock.json ui/vite.config.ts -type f 2>/dev/null)
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-elsewhere
+.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -126,6 +126,10 @@ package-npm: setup-headless ui/dist/index.html ## Build only the npm tarballs, i
 	cargo build --release --package onceover-headless --bin onceoverd
 	@scripts/setup npm
 	@scripts/package-npm
+
+check-install: setup-test ## Install the last commit with `cargo install --git`, and start it
+	@$(PYTHON) tests/run.py ui-build build
+	@$(PYTHON) tests/install/test_install.py from_repository
 
 check-elsewhere: setup-test ## Compile for Windows and macOS, and test the Windows broker under Wine
 	@tests/elsewhere/check

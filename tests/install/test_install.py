@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Each way to install Onceover ends with a first add that the page shows.
 
-`cargo install` makes a clone of its own, of the last commit. It is given the compiled libraries of the other tests, but nothing
-that was made of our own source, and its programs need not be quick.
+`cargo install` compiles all our crates again, so it runs only with `test_install.py from_repository` (`make check-install`). It makes a
+clone of its own, of the last commit. It is given the compiled libraries of the other tests, but nothing that was made of our own source,
+and its programs need not be quick.
 """
+import glob
 import gzip
 import os
 import shutil
@@ -65,6 +67,19 @@ def shown_in_browser(program):
 
 
 @checks
+def from_sources(_display, folder):
+    """the build script builds the web UI from the committed sources alone, as it must for cargo install, and leaves them unchanged"""
+    sources, out = os.path.join(folder, "sources"), os.path.join(folder, "out")
+    os.makedirs(out)
+    call("git", "checkout-index", f"--prefix={sources}/", "--", *call("git", "ls-files", "ui", "crates/http/Cargo.toml").splitlines())
+    before = sorted(os.listdir(os.path.join(sources, "ui")))
+    script = max(glob.glob(os.path.join(TARGET, "debug", "build", "onceover-http-*", "build-script-build")), key=os.path.getmtime)
+    call(script, env={**os.environ, "CARGO_MANIFEST_DIR": os.path.join(sources, "crates", "http"), "OUT_DIR": out})
+    with open(os.path.join(out, "page_files.rs"), encoding="utf-8") as table:
+        contains(table.read(), '"/index.html"', '"/assets/index-')
+    assert sorted(os.listdir(os.path.join(sources, "ui"))) == before
+
+
 def from_repository(display, folder):
     """cargo install makes the app from a git address alone, page included"""
     call("cargo", *PLAIN, "install", "--quiet", "--debug", "--locked", "--git", f"file://{ROOT}", "--root", folder, "onceover",
@@ -92,6 +107,8 @@ def from_package(display, folder):
 
 
 def main():
+    if sys.argv[1:] == [from_repository.__name__]:
+        checks(from_repository)
     with Display() as display, tempfile.TemporaryDirectory(prefix="onceover-install-") as folder:
         return checks.run(display, folder)
 
