@@ -43,36 +43,42 @@ pub struct KeyItem<'a> {
 pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage, ApiError> {
     let parsed = parse_query(query)?;
     key_limits::look_up(connection, &query.filter).await?;
-    let outdated: Vec<Key> = {
+    let (cached, outdated): (KeysPage, Vec<Key>) = {
         let mut cache = connection.cache();
-        cache.activity.visible_keys =
-            cache.sorted_page(&parsed).0.iter().map(|item| key_name(&item.held.key)).collect();
+        let (cached, names) = cached_page(&cache, &parsed);
+        cache.activity.visible_keys = names;
         let is_outdated =
             |held: &&CachedKey| held.read_at.elapsed() > ROW_MAX_AGE && !cache.activity.is_key_unchanged(held);
         let visible = cache.activity.visible_keys.iter().filter_map(|name| cache.keys.get(name));
         let mut outdated: Vec<&CachedKey> = visible.filter(is_outdated).collect();
         outdated.sort_unstable_by_key(|held| held.read_at);
         let limit = if cache.outage().is_some() { 0 } else { REFRESH_ROWS_MAX };
-        outdated.into_iter().take(limit).map(|held| held.key.clone()).collect()
+        (cached, outdated.into_iter().take(limit).map(|held| held.key.clone()).collect())
     };
-    if !outdated.is_empty()
-        && let Err(error) = connection.refresh_keys(outdated).await
-    {
+    if outdated.is_empty() {
+        return Ok(cached);
+    }
+    if let Err(error) = connection.refresh_keys(outdated).await {
         connection.cache().record_error(error);
     }
-    let cache = connection.cache();
-    let (rows, next, total) = cache.sorted_page(&parsed);
+    Ok(cached_page(&connection.cache(), &parsed).0)
+}
+
+/// Returns a page without contacting the server, and the names of its keys.
+fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) {
+    let (rows, next, total) = cache.sorted_page(parsed);
     let counts = cache.counts();
-    Ok(KeysPage {
+    let page = KeysPage {
         revision: cache.revision,
         now: cache.now(),
         rows: rows.iter().map(|item| item.row()).collect(),
         next,
         total,
         hidden: counts.all.saturating_sub(total),
-        ended: freed_keys(&cache),
+        ended: freed_keys(cache),
         counts,
-    })
+    };
+    (page, rows.iter().map(|item| key_name(&item.held.key)).collect())
 }
 
 /// Rereads a key or job ID and returns its details.
