@@ -170,7 +170,6 @@
   /** Where the day changes: the date, by the `seq` of the day's oldest row. */
   const days = $derived(daysOf(pager.rows, settings.times === 'utc'));
   const counts = $derived(page?.counts);
-  const share = $derived(counts && counts.all > 0 ? Math.round((100 * counts.collapsed) / counts.all) : 0);
 </script>
 
 <ListScreen
@@ -183,7 +182,7 @@
   fields={ADDS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
-    { id: 'collapsed', label: `Deduplicated ${share}%` },
+    { id: 'collapsed', label: 'Deduplicated', n: counts?.collapsed },
     ...(!hasLog
       ? []
       : [

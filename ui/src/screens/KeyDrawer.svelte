@@ -25,6 +25,7 @@
   import { Detail } from '../lib/detail.svelte';
   import { clock, count, plural, span, timeLeft, visible } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
+  import { here } from '../lib/places.svelte';
   import { go, splitKey } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
@@ -172,7 +173,7 @@
           <dd title="generation {row.generation}"><Moment at={row.registeredAt} ago /></dd>{/if}
         <dt>Deduplicated</dt>
         <dd data-testid="keys.collapsed">
-          {plural(row.collapsed, 'add')}{row.dataDiffers > 0
+          {plural(row.collapsed, 'add')}{here() ? ' seen' : ''}{row.dataDiffers > 0
             ? `, ${count(row.dataDiffers)} with a different payload`
             : ''}
         </dd>

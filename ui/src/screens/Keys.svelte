@@ -23,6 +23,7 @@
   import { KEYS_FIELDS } from '../lib/filter';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
+  import { here } from '../lib/places.svelte';
   import { go, route } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
   import { CHIPS, SEVERITY_COLOR, STATES, STRATEGIES } from '../lib/words';
@@ -160,6 +161,8 @@
       <span class="pair"
         ><span class="t2"><Ident text={row.ownerId} id max={9} /></span><WordMark word={STATES[row.ownerState]} /></span
       >
+    {:else if column === 'collapsed' && row.collapsed === 0 && here()}
+      <span class="t3" title="The server does not count duplicates, and Onceover has not seen any">none seen</span>
     {:else if column === 'collapsed'}
       <span title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
         >{count(row.collapsed)}</span
