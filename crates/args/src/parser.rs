@@ -133,6 +133,11 @@ fn without_secrets(mut error: clap::Error, command: &mut Command) -> clap::Error
         _ if is_surplus && command.get_name() == "serve" => {
             "too many arguments. Put the command before ADDRESS, and quote any value that contains spaces.".to_owned()
         }
+        _ if is_surplus
+            && command.get_arguments().any(|arg| arg.get_long() == Some("queue") && arg.is_required_set()) =>
+        {
+            "too many arguments. Pass the queue with --queue, and quote any value that contains spaces.".to_owned()
+        }
         _ if is_surplus => "too many arguments. Quote any value that contains spaces.".to_owned(),
         (ErrorKind::TooManyValues, _) => format!("{arg} takes no value."),
         // Our value parsers name the flag and redact the value.

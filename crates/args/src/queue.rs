@@ -126,9 +126,14 @@ impl CleanArgs {
         let state = Some(parse_state("--state", &self.state)?).filter(|state| Cleanup::STATES.contains(state));
         let parse_limit =
             |limit: &str| limit.parse().ok().filter(|limit| *limit > 0).ok_or("--limit must be a number above 0.");
+        let older_than_ms = duration("--older-than", self.older_than.as_deref())?.unwrap_or(0);
+        // Elsewhere a plain number means milliseconds. Here, `7` for seven days would remove nearly every job.
+        if older_than_ms > 0 && self.older_than.as_ref().is_some_and(|text| !text.contains(char::is_alphabetic)) {
+            return Err("--older-than needs a unit, as in 7d, 12h or 5000ms.".into());
+        }
         Ok(CleanOptions {
             state: state.ok_or("--state must be completed, failed, delayed, waiting or prioritized.")?,
-            older_than_ms: duration("--older-than", self.older_than.as_deref())?.unwrap_or(0),
+            older_than_ms,
             limit: self.limit.as_deref().map(parse_limit).transpose()?,
         })
     }

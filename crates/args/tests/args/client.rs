@@ -149,3 +149,21 @@ fn a_rule_is_shown_set_or_removed() {
         assert_eq!(operation(&format!("rule {args}")), Operation::Rule { action, json: false }, "{args}");
     }
 }
+
+#[test]
+fn the_age_of_jobs_to_clean_needs_a_unit() {
+    for age in ["7", "600,000"] {
+        let error = usage_error(parse(split(&format!("clean mails --older-than {age}")), &env(&[])));
+        assert!(error.contains("--older-than needs a unit"), "{error}");
+    }
+    assert_eq!(operation("clean mails --older-than 0"), operation("clean mails"));
+    assert_eq!(operation("clean mails --older-than 7d"), operation("clean mails --older-than 168h"));
+}
+
+#[test]
+fn a_queue_given_as_an_argument_points_to_the_flag() {
+    for command in ["why", "release", "retry"] {
+        let error = usage_error(parse(split(&format!("{command} localhost orders 42")), &env(&[])));
+        assert!(error.contains("Pass the queue with --queue"), "{error}");
+    }
+}
