@@ -30,7 +30,7 @@ Environment variables (flags take precedence):
   RATE_LIMIT_WINDOW_MS     Length of the rate limit window [default: 60000]
   WEBHOOK_MAX_RETRIES      Maximum number of webhook delivery attempts [default: 3]
   WEBHOOK_RETRY_DELAY_MS   Delay before the first webhook retry [default: 1000]
-  WEBHOOK_STRICT           If true, reject webhook URLs on this machine or a private network
+  WEBHOOK_STRICT           If true, reject webhooks that point to localhost or a private network
   CORS_ALLOW_ORIGIN        Comma-separated origins that can use the HTTP API, or * for all
   RUST_LOG                 Log level: error, warn, info or debug. Logs go to stderr [default: info]";
 

@@ -16,17 +16,18 @@ const NO_ID: &str = "missing the job ID.";
 
 const ADDRESS_HELP: &str = "\
 Addresses:
-  BullMQ    HOST[:PORT] or redis://USER:PASSWORD@HOST:PORT/DATABASE. Use rediss:// for TLS
-            Can be a cluster node or a Sentinel. For a Sentinel, append #NAME to select the master
+  BullMQ    HOST[:PORT] or redis://USER:PASSWORD@HOST:PORT/DATABASE. Use rediss:// for TLS.
+            HOST can be a cluster node or a Sentinel. For a Sentinel, append #MASTER_NAME
   bunqueue  bunqueue://TOKEN@HOST:PORT
   Onceover  The URL that the remote onceoverd prints at startup
 
 Environment variables:
-  REDISCLI_AUTH  Redis password, if ADDRESS has none
-  AUTH_TOKENS    Broker token, if ADDRESS has none
-  SSL_CERT_FILE  CA certificate to trust
-  HOST           Same as --host
-  TCP_PORT       Same as --port";
+  REDISCLI_AUTH            Redis password, if ADDRESS has none
+  REDIS_SENTINEL_PASSWORD  Sentinel password, if it differs from the Redis password
+  AUTH_TOKENS              Broker token, if ADDRESS has none
+  SSL_CERT_FILE            CA certificate to trust
+  HOST                     Same as --host
+  TCP_PORT                 Same as --port";
 
 /// Builds the end of a help page. `code_3` describes exit code 3, if the command has it.
 fn footer(examples: &[&str], code_3: Option<&str>) -> String {
@@ -139,13 +140,13 @@ pub(crate) enum ClientCommand {
         /// List only keys without a TTL whose job has finished or is gone
         #[arg(long)]
         stray: bool,
-        /// Exit with 3 if anything is stuck, or with 1 if not everything could be checked
+        /// Exit with code 3 if anything is stuck, or 1 if the check was incomplete
         #[arg(long)]
         check: bool,
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Explain what an add with a key or job ID would do now, and how to unblock it
+    /// Explain whether a key or job ID is blocking new jobs, and how to fix it
     #[command(override_usage = "onceoverd why [OPTIONS] --queue <QUEUE> [ADDRESS] <KEY_OR_ID>", after_help = footer(
         &["why --queue orders order-42", "why redis://localhost:6379 --queue orders order-42 --json"],
         None,
@@ -206,7 +207,7 @@ pub(crate) enum ClientCommand {
         #[arg(long, visible_alias = "drop-kept")]
         drop_deferred: bool,
     },
-    /// Retry a failed job, or all matching jobs in a queue
+    /// Retry one or more failed jobs
     #[command(override_usage = "onceoverd retry [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
         &[
             "retry --queue orders 90377",
@@ -217,14 +218,14 @@ pub(crate) enum ClientCommand {
     ))]
     #[command(mut_arg("state", |arg| arg.help("Select jobs in this state: failed or completed [default: failed]")))]
     Retry(BulkArgs),
-    /// Run a delayed job now, or all matching jobs in a queue
+    /// Run one or more delayed jobs immediately
     #[command(override_usage = "onceoverd promote [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
         &["promote --queue reports 512", "promote redis://localhost:6379 --queue reports --all --find monthly --yes"],
         Some("No job matched, or a job was skipped"),
     ))]
     #[command(mut_arg("state", |arg| arg.help("Select jobs in this state, which can only be delayed")))]
     Promote(BulkArgs),
-    /// Remove a job and release its key, or all matching jobs in a queue
+    /// Remove one or more jobs and release their keys
     #[command(override_usage = "onceoverd remove [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
         &["remove --queue orders 90377", "remove redis://localhost:6379 --queue orders --all --state failed --find timeout"],
         Some("No job matched, or a job was skipped"),
@@ -245,13 +246,13 @@ pub(crate) enum ClientCommand {
         #[arg(long, value_name = "JSON")]
         data: Option<String>,
     },
-    /// Stop workers from taking a queue's jobs
+    /// Pause a queue, so that workers start no new jobs
     #[command(override_usage = "onceoverd pause [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
         &["pause emails", "pause redis://localhost:6379 orders --yes"],
         None,
     ))]
     Pause(QueueArgs),
-    /// Let workers take a paused queue's jobs again
+    /// Resume a paused queue
     #[command(override_usage = "onceoverd resume [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
         &["resume emails", "resume redis://localhost:6379 orders --yes"],
         None,

@@ -16,7 +16,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 const HELP: &str = "\
-Without a command, onceoverd runs the broker. With an ADDRESS, it serves the web UI connected to
+Without a command, onceoverd runs the broker. With an ADDRESS, it serves a web UI for
 that server. 'onceoverd serve --help' lists the environment variables and exit codes.
 
 Examples:
