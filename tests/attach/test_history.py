@@ -38,7 +38,7 @@ def metrics(redis, program):
             same([error["jobs"] for error in ask("hotspots", queue=queue, **{"from": 0, "to": view["now"]})["errors"]], [4])
         view = until("the adds are read", lambda: (view := ask("history", period="week"))["total"]["created"] == 31 and view)
         same((view["total"]["completed"], view["total"]["failed"]), (23, 8))
-        contains(" ".join(view["notes"]), "The server keeps no job metrics for 1 queue, so the charts only include jobs that are still stored",
+        contains(" ".join(view["notes"]), "Job metrics are not enabled for 1 queue, so the charts only include jobs that are still stored",
              "does not report how many adds it rejected")
 
 

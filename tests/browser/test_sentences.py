@@ -50,21 +50,21 @@ class Case:
 
 def created(case):
     case.add(deduplication=HOUR)
-    return ["Created: no job held key k in created."]
+    return ["Created: key k was free in queue created."]
 
 
 def created_freed(case):
     first = case.add(deduplication={"id": "k"})
     case.complete(case.start())
     case.add(deduplication={"id": "k"})
-    return ["Created: no job held key k. The previous owner, job", first.id[-6:], "completed"]
+    return ["Created: key k was free. The previous owner, job", first.id[-6:], "completed"]
 
 
 def created_freed_by_a_client(case):
     case.add(deduplication=HOUR)
     case.queue.remove(case.queue.get_waiting()[0].id)
     case.add(deduplication=HOUR)
-    return ["no job held key k", "was canceled", "before the key would have expired"]
+    return ["key k was free", "was canceled", "before the key would have expired"]
 
 
 def created_twin(case):
@@ -154,7 +154,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, and the extend option only works while the job is waiting", "The TTL was still reset to"]
+    return ["is active, and the extend option only works while the job is waiting", "The TTL was nevertheless reset to"]
 
 
 def rejected_dependents(case):

@@ -56,7 +56,7 @@ def absorbs(page):
     page.show("adds", q=f"queue:{QUEUE}")
     expect(page.at("adds.row", decision="existing.key")).to_contain_text("by the invoices rule")
     page.show("queues")
-    expect(page.at("queues.row", queue=QUEUE)).to_contain_text("dedup rule")
+    expect(page.at("queues.row", queue=QUEUE)).to_contain_text("rule enabled")
 
 
 def stops(page):

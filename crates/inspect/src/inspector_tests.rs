@@ -46,7 +46,7 @@ fn add_and_duplicate_are_listed_with_explanations() {
     let bench = TestBroker::new("listed");
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
-    assert_eq!(first["message"], "Created: no job held key `k` in `q`.");
+    assert_eq!(first["message"], "Created: key `k` was free in queue `q`.");
     let second = bench.add(json!({ "dataText": "{\"n\": 2}" }));
     assert_eq!(second["jobId"], first["jobId"]);
     assert!(second["message"].as_str().unwrap().starts_with("Deduplicated: job …"));

@@ -39,7 +39,7 @@
     <Dialog.Overlay class="panel-overlay" />
     <Dialog.Content class="popup attention-panel" data-testid="attention.panel" aria-describedby={undefined}>
       <header>
-        <Dialog.Title level={2}>Key alerts</Dialog.Title>
+        <Dialog.Title level={2}>Deduplication alerts</Dialog.Title>
         {#if list && list.total > 0}<span class="t2 num">{plural(list.total, 'alert')}</span>{/if}
         <button
           class="btn"

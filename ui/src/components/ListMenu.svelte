@@ -99,7 +99,7 @@
           </DropdownMenu.CheckboxItem>
         {/each}
       </DropdownMenu.Group>
-      <div class="menu-note t3">← → resize column</div>
+      <div class="menu-note t3">Press ← or → to resize the highlighted column</div>
       {#if choice.changed}
         <DropdownMenu.Item class="menu-item" data-testid="{testid}.columns.reset" onSelect={() => choice.reset()}>
           <span class="tick"></span><span>Reset columns</span>

@@ -46,7 +46,7 @@
     { id: 'playground', label: 'Playground', hint: 'G P', run: () => go('playground') },
     { id: 'start', label: 'Start: connect a client', hint: '', run: () => go('start') },
     { id: 'settings', label: 'Settings', hint: 'Ctrl ,', run: () => go('settings') },
-    { id: 'attention', label: 'Key alerts', hint: '!', run: () => (attention.open = true) },
+    { id: 'attention', label: 'Deduplication alerts', hint: '!', run: () => (attention.open = true) },
     { id: 'failed', label: 'Failed jobs', hint: '', run: () => go('jobs', { state: 'failed' }) },
     { id: 'add', label: 'Add job', hint: 'N', run: () => openComposer() },
     // A replay's draft refers to the local add log, so it cannot be continued on another connection.

@@ -140,7 +140,7 @@
       {/if}
       <AllowNote />
       <p class="t3">
-        {seen.undoable ? 'You have 10 seconds to undo this.' : 'This cannot be undone.'}
+        {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This cannot be undone.'}
       </p>
     {/if}
     <div class="row-buttons end">

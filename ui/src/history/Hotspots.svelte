@@ -27,7 +27,7 @@
           'history.error',
           example,
           plural(jobs, 'job'),
-          `${count(failed)} failed permanently · ${names.join(', ')}`,
+          `${count(failed)} failed permanently · Job ${names.length === 1 ? 'name' : 'names'}: ${names.join(', ')}`,
           () => showJobs(queue, `error:${parts.map(quoted).join('*')}`),
         )}
       {:else}<li class="t3">None.</li>{/each}

@@ -88,5 +88,5 @@
     {/if}
     <button class="btn" type="button" data-testid="jobs.editor.cancel" onclick={ondone}>Cancel</button>
   </div>
-  <p class="t3 gap">Editing the payload does not change the job's key or send a new add.</p>
+  <p class="t3 gap">Editing the payload does not change the job's key or create a new job.</p>
 {/if}

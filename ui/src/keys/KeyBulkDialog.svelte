@@ -87,7 +87,7 @@
     {/if}
     {#if seen.note}<p class="warn">{seen.note}</p>{/if}
     {#if seen.outlook}<p>{seen.outlook}</p>{/if}
-    <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="1.4fr 1fr 110px">
+    <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="1.4fr 1fr 150px">
       {#snippet row(row)}
         <Ident text={row.key} strong /> <span class="t2 cut">{row.queue}</span>
         <WordMark word={STATES[row.ownerState]} />
@@ -95,7 +95,7 @@
     </SampleList>
     <p class="t3">
       Releasing keys does not remove any jobs.
-      {seen.undoable ? 'You have 10 seconds to undo this.' : 'This release cannot be undone.'}
+      {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This release cannot be undone.'}
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

@@ -92,7 +92,7 @@
   {#if refusal}<p class="warn" role="alert">{refusal}</p>{/if}
   {#if row.ttlMs !== null}
     <button class="link" type="button" data-testid="keys.window.none" onclick={() => set(null)}>
-      Remove TTL: hold until the owner finishes
+      Remove TTL (keep the key until the job finishes)
     </button>
   {/if}
 </PopoverFrame>

@@ -76,7 +76,7 @@ export const SHORTCUTS: ShortcutGroup[] = [
     where: 'Playground',
     keys: [
       ['Space', 'add a job'],
-      ['1 2 3', 'choose the lane for worker actions'],
+      ['1 2 3', 'select the lane that W, C and F apply to'],
       ['W', 'pull a job'],
       ['C', 'complete a job'],
       ['F', 'fail a job'],

@@ -78,7 +78,12 @@
       {:else}Add #{seq}{/if}
     </h2>
     {#if row}
-      {@const source = [hasLog ? `#${seq}` : '', visible(row.client), row.queue, visible(row.name)]
+      {@const source = [
+        hasLog ? `Add #${seq}` : '',
+        `queue ${row.queue}`,
+        visible(row.name),
+        row.client && `from ${visible(row.client)}`,
+      ]
         .filter(Boolean)
         .join(' · ')}
       <div class="t2 cut num" title={source}>{source}</div>

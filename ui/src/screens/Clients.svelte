@@ -27,7 +27,7 @@
     { id: 'since', label: 'CONNECTED', width: 132 },
     { id: 'rate', label: 'COMMANDS/S', width: 110, align: 'right', drop: 2 },
     { id: 'last', label: 'LAST COMMAND', width: 150, grow: 0.6, drop: 1 },
-    { id: 'leases', label: 'ACTIVE', width: 86, align: 'right' },
+    { id: 'leases', label: 'ACTIVE JOBS', width: 110, align: 'right' },
     { id: 'errors', label: 'ERRORS', width: 72, align: 'right' },
   ];
   const ROLE: Record<ClientRole, string> = { producer: 'producer', worker: 'worker', observer: 'observer' };

@@ -108,7 +108,8 @@
         <p class="hint t2">
           Paste a Redis URL (such as your <code>REDIS_URL</code>), a <code>bunqueue://HOST:PORT</code> address, or the
           link that a remote <code>onceoverd</code> prints at startup. The default is <code>localhost:6379</code>. For a
-          private CA or a client certificate, add <code>?cacert=FILE&cert=FILE&key=FILE</code>.
+          private CA or a client certificate, add
+          <code style:white-space="nowrap">?cacert=FILE&cert=FILE&key=FILE</code>.
         </p>
       {/if}
       {#if more}

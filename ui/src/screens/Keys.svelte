@@ -99,7 +99,7 @@
   question={String(clearSelection)}
   everyMs={500}
   {columns}
-  placeholder="Key or job ID, or key:user-*"
+  placeholder="Filter, e.g. key:user-*"
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },

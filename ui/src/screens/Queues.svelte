@@ -175,7 +175,7 @@
             >{/if}
           {#if row.unknown?.includes('paused')}<span class="t3">paused state unknown</span>{/if}
           {#if row.rule}<span class="t2" title={row.rule.text.replaceAll('`', '')}
-              ><Icon name="whatif" size={12} /> dedup rule</span
+              ><Icon name="whatif" size={12} /> rule enabled</span
             >{/if}
           {#if rateOf(row)}<span class="t2" title="Rate limit: {rateOf(row)}"
               ><Icon name="lock" size={12} /> {rateOf(row, true)}</span

@@ -175,7 +175,8 @@
                   >{/if}
               </p>
             {/if}
-          {:else}{WINDOWS[view.dedupWindow]}. <span class="t3">Change this with --dedup-window.</span>{/if}
+          {:else}{WINDOWS[view.dedupWindow]}.
+            <span class="t3">To release keys earlier or later, restart with --dedup-window.</span>{/if}
         </dd>
         <dt>Access</dt>
         <dd>

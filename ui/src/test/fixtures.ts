@@ -110,7 +110,7 @@ export function addRow(over: Partial<AddRow> = {}): AddRow {
     warn: false,
     jobId: jobId(0xc2e18b),
     why: 'Created. No live job held user-42 in profiles.',
-    short: 'Created …c2e18b: no job held this key.',
+    short: 'Created …c2e18b: this key was free.',
     lost: null,
     facts: [],
     dataPreview: '{"user":42,"plan":"pro"}',

@@ -52,7 +52,7 @@
       <input type="checkbox" checked={own} data-testid="whatif.own" onchange={onown} />
       <span
         >{own ? 'Including' : 'Include'}
-        {plural(view.withOwn, 'add')} with a key or job ID. Rules do not apply to such adds.</span
+        {plural(view.withOwn, 'add')} with a key or job ID. Rules do not apply to them.</span
       >
     </label>
   {/if}

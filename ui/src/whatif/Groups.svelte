@@ -30,7 +30,7 @@
 <!-- svelte-ignore a11y_no_static_element_interactions (the arrow keys are for those who know them; Tab reaches all) -->
 <div class="groups" onkeydown={keydown}>
   <div class="group head" aria-hidden="true">
-    <span></span><span class="cut" title={shared}>{shared.toUpperCase()}</span><span>ADDS, JOBS</span><span class="cut"
+    <span></span><span class="cut" title={shared}>{shared.toUpperCase()}</span><span>ADDS → JOBS</span><span class="cut"
       >PAYLOAD OUTCOME</span
     >
   </div>

@@ -45,7 +45,7 @@
 >
   <p class="rule"><Sentence {text} /></p>
   <p>
-    The rule applies to adds without a key or job ID{#if programs.length > 0}. Clients that currently send such adds:
+    The rule applies to adds without a key or job ID{#if programs.length > 0}. Affected clients:
       {#each programs as program, i (program)}{i === 0 ? '' : i === programs.length - 1 ? ' and ' : ', '}<b
           >{visible(program)}</b
         >{/each}{/if}. Producers need no changes. A deduplicated add returns the existing job's ID, as if the producer

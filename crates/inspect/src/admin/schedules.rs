@@ -89,7 +89,7 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
         Timing::Every(every) => (None, format!("Every {}", exact_duration(*every)), None),
         Timing::Calendar(pattern) => {
             let zone = pattern.zone().unwrap_or(local_zone);
-            (Some(pattern.text().to_string()), pattern.words(), Some(zone))
+            (Some(pattern.text().to_string()), reword(&pattern.words()), Some(zone))
         }
     };
     let last = schedule.last.as_ref();
@@ -109,6 +109,11 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
         last: last.map_or("", |last| outcome_label(last.outcome)).to_owned(),
         last_job: last.and_then(|last| Some(last.job.as_ref()?.to_string())),
     }
+}
+
+/// Corrects two unidiomatic phrases in the cron library's description of a pattern.
+fn reword(description: &str) -> String {
+    description.replace("At every ", "Every ").replace(", on day ", ", on day-of-month ")
 }
 
 fn outcome_label(outcome: RunOutcome) -> &'static str {

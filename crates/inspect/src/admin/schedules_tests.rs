@@ -102,3 +102,10 @@ fn pagination_returns_each_schedule_once_in_every_order() {
     }
     bench.call_err(json!({ "type": "schedules", "after": "x" }));
 }
+
+#[test]
+fn steps_and_days_of_the_month_are_described_idiomatically() {
+    let describe = |text| super::reword(&Pattern::parse(text, None).unwrap().words());
+    assert_eq!(describe("*/5 * * * *"), "Every 5 minutes");
+    assert_eq!(describe("0 0 1,15 * *"), "At 00:00, on day-of-month 1 and 15");
+}

@@ -47,7 +47,7 @@ impl AlertCause {
             AlertCause::NoWorker => "No workers",
             AlertCause::FailuresRise => "High failure rate",
             AlertCause::LongWait => "Long wait time",
-            AlertCause::PostponedJobs => "Postponed jobs",
+            AlertCause::PostponedJobs => "Endless debouncing",
         }
     }
 }

@@ -53,7 +53,7 @@ fn notes(record: &AddRecord) -> Vec<String> {
             .push(format!("The original was entry {index} of {total} in a bulk add. It will be sent as a single add."));
     }
     if spec.delay.0 > 0 || spec.dedup.ttl.is_some() {
-        notes.push("Any delay or TTL is counted from when you send the add.".to_owned());
+        notes.push("Delays and TTLs start when the add is sent.".to_owned());
     }
     let rare = spec.rare.as_deref();
     if rare.is_some_and(|rare| rare.parent_id.is_some() && rare.parent_queue.is_none()) {

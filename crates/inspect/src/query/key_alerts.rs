@@ -284,7 +284,8 @@ impl<'a> KeyInspector<'a> {
     fn describe(&self, alert_code: KeyAlertCode, entry: &KeyEntry, owner: Option<&Job>) -> Option<KeyAlert> {
         let (key, queue) = (code(&entry.key), code(&self.queue(entry.queue).name));
         let owner_id = short_id(&entry.owner_id);
-        let duplicates = format!("{} deduplicated while the job waited.", adds_were(entry.stats().collapsed));
+        let duplicates =
+            format!("A waiting job holds this key, and {} deduplicated.", adds_were(entry.stats().collapsed));
         let run_at = owner.map_or(entry.registered_at, |job| job.run_at);
         let last_add = entry.stats().last.map_or(entry.registered_at, |last| last.at);
         let (title, text, since) = match alert_code {

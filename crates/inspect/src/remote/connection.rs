@@ -342,7 +342,7 @@ fn stuck(cache: &Cache) -> Option<StuckKeys> {
         0 => String::new(),
         _ => {
             let recent = duration(Millis(cache.now().saturating_sub(since)));
-            format!("{} in the last {recent}.", plural(deduplicated, "blocked add"))
+            format!("Onceover found {} in the last {recent}.", plural(deduplicated, "blocked add"))
         }
     };
     Some(StuckKeys { keys, releasable, title, text })

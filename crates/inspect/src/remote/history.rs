@@ -116,12 +116,12 @@ fn notes(cache: &Cache, sample: &Sample, uncounted: u64) -> Vec<String> {
     };
     let jobs = plural(sample.jobs.len() as u64, "job");
     let times = format!(
-        "Wait times and run times are based on the most recently finished {jobs}. Wait time starts \
+        "Wait times and run times are based on the last {jobs} that finished. Wait time starts \
          when a job is added. This server does not report how many adds it rejected or how old its oldest waiting job was."
     );
     let metrics = (uncounted > 0).then(|| {
         let queues = plural(uncounted, "queue");
-        format!("The server keeps no job metrics for {queues}, so the charts only include jobs that are still stored.")
+        format!("Job metrics are not enabled for {queues}, so the charts only include jobs that are still stored.")
     });
     [adds, times].into_iter().chain(metrics).collect()
 }

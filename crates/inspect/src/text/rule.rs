@@ -20,16 +20,16 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
         |ttl| format!("as an earlier add in the last {}", exact_duration(ttl)),
     );
     let action = match (rule.replace, rule.extend) {
-        (true, _) => "replaces the waiting job",
-        (false, true) => "is discarded and resets the TTL",
-        (false, false) => "is discarded",
+        (true, _) => "replace the waiting job",
+        (false, true) => "are discarded and reset the TTL",
+        (false, false) => "are discarded",
     };
     let effect = if rule.mark {
-        format!("Dry run: every add still creates a job. Once the rule is enforced, a duplicate {action}")
+        format!("Dry run: every add still creates a job. Once the rule is enforced, duplicates {action}")
     } else {
-        format!("A duplicate {action}")
+        format!("Duplicates {action}")
     };
-    format!("In {}, an add is a duplicate if it has {equal} {within}. {effect}.", code(&rule.queue))
+    format!("In queue {}, an add is a duplicate if it has {equal} {within}. {effect}.", code(&rule.queue))
 }
 
 #[cfg(test)]
@@ -48,12 +48,12 @@ mod rule_tests {
             replace: true,
             mark: false,
         };
-        let text = "In `invoices`, an add is a duplicate if it has the same payload as an unfinished job. A duplicate replaces the waiting job.";
+        let text = "In queue `invoices`, an add is a duplicate if it has the same payload as an unfinished job. Duplicates replace the waiting job.";
         assert_eq!(sentence(&all), text);
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "In `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add in the last 10m. Dry run: every add still creates a job. Once the rule is enforced, a duplicate is discarded and resets the TTL.";
+        let text = "In queue `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add in the last 10m. Dry run: every add still creates a job. Once the rule is enforced, duplicates are discarded and reset the TTL.";
         assert_eq!(sentence(&fields), text);
     }
 }

@@ -85,7 +85,7 @@ impl Facts {
         if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
             let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
             diagnosis.explanation =
-                format!("An add to {queue} with key {text} creates a job. No job holds that key. {caveat}");
+                format!("An add to {queue} with key {text} will create a job. No job holds that key. {caveat}");
         }
         if let Some(note) = self.rule_note(&diagnosis) {
             diagnosis.explanation += &format!(" {note}");

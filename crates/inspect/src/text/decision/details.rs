@@ -104,7 +104,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         DecisionCode::Created => "the key is transferred to the new job",
         DecisionCode::Extended => "the key's TTL is reset",
         DecisionCode::NextHeld | DecisionCode::NextUpdated => "the add is deferred until the owner finishes",
-        DecisionCode::RejectedExtend => "the add is rejected, but the key's TTL is still reset",
+        DecisionCode::RejectedExtend => "the add is rejected, but it resets the key's TTL",
         DecisionCode::RejectedDependents => "unfinished jobs depend on it, so it cannot be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash

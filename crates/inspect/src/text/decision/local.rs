@@ -139,7 +139,7 @@ impl<'a> Describer<'a> {
             };
         }
         if add.dedup_key.is_some() {
-            let queue = if self.is_short { String::new() } else { format!(" in {}", code(&add.spec.queue)) };
+            let queue = if self.is_short { String::new() } else { format!(" in queue {}", code(&add.spec.queue)) };
             let note = match (add.spec.dedup.ttl, self.is_short) {
                 (Some(Millis(0)), false) => {
                     " With a `ttl` of 0 the key is not held, so the next add also creates a job."
@@ -147,7 +147,7 @@ impl<'a> Describer<'a> {
                 (Some(Millis(0)), true) => " With a `ttl` of 0, the key stays free.",
                 _ => "",
             };
-            return format!("{created}: no job held {key}{queue}.{note}");
+            return format!("{created}: {key} was free{queue}.{note}");
         }
         match (&add.custom_id, add.rule_skipped(), self.is_short) {
             (Some(_), _, false) => format!("Created: no unfinished job had {}.", self.custom_id()),
@@ -162,7 +162,7 @@ impl<'a> Describer<'a> {
     }
 
     fn created_freed(&self, freed: &FreedSeen) -> String {
-        let text = format!("Created: no job held {}. {}", self.key(), self.previous_owner(freed));
+        let text = format!("Created: {} was free. {}", self.key(), self.previous_owner(freed));
         match freed.would_end_at.filter(|end| *end > freed.at && freed.by != FreedBy::WindowEnded) {
             Some(end) => self.fit(
                 format!("{text}, {} before the key would have expired.", remaining_time(end.since(freed.at))),
@@ -260,7 +260,11 @@ impl<'a> Describer<'a> {
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("has {}", state.as_str()),
             Some(state) => format!("is {}", state.as_str()),
         };
-        format!("Rejected: job {} {status}, {cause}. The TTL was still reset to {}.", self.owner_id(), self.ttl())
+        format!(
+            "Rejected: job {} {status}, {cause}. The TTL was nevertheless reset to {}.",
+            self.owner_id(),
+            self.ttl()
+        )
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

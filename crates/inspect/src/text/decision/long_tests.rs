@@ -20,12 +20,12 @@ fn created() {
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
     let table = [
-        (plain, "Created: no job held key `k` in `q`."),
+        (plain, "Created: key `k` was free in queue `q`."),
         (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
         (keyless, "Created: the add has no deduplication key or job ID."),
         (
             zero,
-            "Created: no job held key `k` in `q`. With a `ttl` of 0 the key is not held, so the next add also creates a job.",
+            "Created: key `k` was free in queue `q`. With a `ttl` of 0 the key is not held, so the next add also creates a job.",
         ),
         (
             taken_over,
@@ -90,7 +90,7 @@ fn created_with_a_key_that_became_free() {
     for (by, ago, unused, text) in table {
         assert_eq!(
             sentence(&freed_key_record(by, ago, unused)),
-            format!("Created: no job held key `k`. The previous owner, job …a1b2c3, {text}.")
+            format!("Created: key `k` was free. The previous owner, job …a1b2c3, {text}.")
         );
     }
     let mut twin = freed_key_record(FreedBy::ReleasedByHand, 1_000, None);
@@ -189,7 +189,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 is active, and the `extend` option only works while the job is waiting. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 is active, and the `extend` option only works while the job is waiting. The TTL was nevertheless reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),

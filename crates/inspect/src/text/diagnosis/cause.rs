@@ -32,13 +32,13 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
     let add = format!("An add to {} with {noun} {}", code(&context.queue.to_string()), code(&key.key));
     let Some(owner) = &key.owner else {
         return format!(
-            "{add} creates a job. The key has no owner, but a leftover deferred add also becomes a job when that job finishes."
+            "{add} will create a job. The key has no owner, but a leftover deferred add also becomes a job when that job finishes."
         );
     };
     if key.heals_on_next_add {
         let system = context.system.name();
         return format!(
-            "{add} creates a job. {}, and this {system} version frees such a key on the next add.",
+            "{add} will create a job. {}, and this {system} version releases keys like this one on the next add.",
             status(key, owner)
         );
     }
@@ -47,7 +47,7 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         KeyKind::JobId => job_id_cause(key, owner, context),
     };
     let sentences = [
-        Some(format!("{add} creates no job. {cause}")),
+        Some(format!("{add} will not create a job. {cause}")),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
         owner.abandoned.then(|| "No worker is processing the job.".to_owned()),
         key.has_deferred_add.then(|| "A deferred add is stored with the key.".to_owned()),

@@ -38,7 +38,7 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
             (true, true) => " The deferred add is discarded.",
             (true, false) => " The deferred add also becomes a job when that job finishes.",
         };
-        format!("The next add with this key creates a job.{deferred}")
+        format!("Once the key is released, the next add will create a job.{deferred}")
     };
     let queue = key.queue.to_string();
     let flags = [("queue", queue.as_str()), ("owner", owner.id.as_str())];

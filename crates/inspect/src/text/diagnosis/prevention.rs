@@ -27,7 +27,7 @@ fn key_option(system: System) -> &'static str {
 }
 
 fn add_ttl(system: System) -> Prevention {
-    let text = "Give the key a TTL, so that it always expires. It is then held for that time, even if the job finishes earlier.";
+    let text = "Give the key a TTL, so that it always expires. The key will be held for the full TTL, even if the job finishes first.";
     change(text, format!("{}: {{ id, ttl: 3_600_000 }}", key_option(system)))
 }
 
@@ -58,7 +58,7 @@ fn stray(owner: &Owner, system: System) -> Vec<Prevention> {
     let mut changes = vec![add_ttl(system)];
     if system == System::BullMq && owner.state == JobState::Gone {
         changes.push(change(
-            "Upgrade to BullMQ 6.3.7 or later, which frees such a key on the next add.",
+            "Upgrade to BullMQ 6.3.7 or later, which releases keys like this one on the next add.",
             "npm install bullmq@latest",
         ));
     }
