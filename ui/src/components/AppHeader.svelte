@@ -128,7 +128,8 @@
   }
   /* An ephemeral broker's port differs at each start, so its address must stay readable. */
   .ephemeral .search {
-    flex-shrink: 100;
+    flex: 1 1 0;
+    max-width: 340px;
   }
   .search:hover {
     color: var(--text2);

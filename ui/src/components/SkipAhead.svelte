@@ -1,7 +1,6 @@
 <!-- @component Shows that the broker is temporary and how far its clock is ahead, and moves the clock forward. -->
 <script lang="ts">
   import { perform } from '../lib/actions';
-  import { beginAt } from '../lib/beginAt';
   import { expectedDuration, parseDuration } from '../lib/durations';
   import { duration } from '../lib/format';
   import { live } from '../lib/live.svelte';
@@ -41,7 +40,7 @@
   allowed={live.canAct}
   testid="header.skip"
   bind:open
-  focus={() => beginAt(field)}
+  focus={() => field?.focus()}
 >
   <h2>Skip ahead</h2>
   <p class="t2">

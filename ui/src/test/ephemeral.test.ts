@@ -1,5 +1,6 @@
 // An ephemeral broker: its label, Skip ahead, and times that follow its clock.
-import { cleanup, fireEvent, render, screen, waitFor } from '@testing-library/svelte';
+import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
+import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import Moment from '../components/Moment.svelte';
@@ -26,12 +27,13 @@ it('skips ahead by a typed duration and shows the offset', async () => {
     },
   });
   render(App);
-  await fireEvent.click(await screen.findByTestId('header.skip'));
+  const user = userEvent.setup();
+  await user.click(await screen.findByTestId('header.skip'));
   const field = await screen.findByTestId('header.skip.duration');
-  await fireEvent.input(field, { target: { value: '2x' } });
+  await waitFor(() => expect(document.activeElement).toBe(field));
+  await user.keyboard('2x');
   expect(screen.getByTestId('header.skip.error').textContent).toContain('a duration such as');
-  await fireEvent.input(field, { target: { value: '2h' } });
-  await fireEvent.click(screen.getByTestId('header.skip.confirm'));
+  await user.keyboard('{Backspace}h{Enter}');
   await waitFor(() => expect(screen.getByTestId('header.temporary').textContent).toMatch(/2h.* ahead/));
   expect(clockOffsetMs).toBe(2 * HOUR);
 });
