@@ -40,6 +40,22 @@ def passwords():
 
 
 @checks
+def user_without_password():
+    """a user name without a password never falls back to the default user"""
+    with Redis() as redis:
+        make(redis, "waiting")
+        redis("ACL", "SETUSER", "reader", *READ, ">a")
+        redis("ACL", "SETUSER", "open", *READ, "nopass")
+        address = f"redis://{{}}@127.0.0.1:{redis.port}"
+        for user in ("reader", "nobody"):
+            contains(refusal("keys", address.format(user)), "requires a password for this user")
+        for user in ("open", "default"):
+            same([row["key"] for row in keys(address.format(user))], ["order-42"])
+        contains(release(address.format("open"))[2], "This Redis user is read-only")
+        same(redis("GET", "bull:at-waiting:de:order-42"), "1")
+
+
+@checks
 def rights():
     """a user with the permissions in docs/bullmq.md sees all, may not change anything, and hears so"""
     with Redis() as redis:

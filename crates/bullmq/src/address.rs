@@ -21,7 +21,7 @@ pub struct Settings {
     pub nat: Vec<(Endpoint, Endpoint)>,
 }
 
-/// Credentials. Without a password, none are sent.
+/// Credentials. A user without a password is sent with an empty one.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Login {
     pub user: Option<String>,

@@ -64,6 +64,10 @@ pub fn from_auth(error: &ServerError, address: &Address) -> Error {
             ErrorKind::Forbidden,
             format!("{address} is in protected mode and accepts only local clients."),
         );
+    } else if address.login.password.is_none() {
+        format!(
+            "{address} requires a password for this user, or has no such user. Add the password, or set REDISCLI_AUTH."
+        )
     } else {
         format!("Authentication failed for {address}: wrong username or password.")
     };
@@ -171,7 +175,9 @@ fn explain_noperm(detail: &str) -> String {
     let command = detail.split('\'').nth(1).unwrap_or_default();
     match command {
         "scan" => "This Redis user does not have permission to list keys. Grant `+scan`.".to_owned(),
-        "eval" | "del" | "watch" => "This Redis user is read-only.".to_owned(),
+        "eval" | "del" | "watch" => {
+            "This Redis user is read-only. docs/bullmq.md lists the permissions that changes need.".to_owned()
+        }
         _ if !detail.contains("command") => {
             format!("This Redis user does not have permission to read these queues: {detail}")
         }

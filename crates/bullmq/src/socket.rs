@@ -76,6 +76,11 @@ impl Socket {
             if let Value::ServerError(cause) = response {
                 return Err(error::from_auth(&cause, address));
             }
+        } else if let Some(user) = address.login.user.as_ref().filter(|user| *user != "default") {
+            // Without this, the connection would have the default user's permissions. Only a `nopass` user accepts any password.
+            if let Value::ServerError(cause) = send(cmd("AUTH").arg(user).arg(""))? {
+                return Err(error::from_auth(&cause, address));
+            }
         } else {
             // Only a first response shows that both sides agree on TLS and on the client certificate.
             send(&cmd("PING"))?;
