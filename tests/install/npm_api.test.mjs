@@ -112,6 +112,8 @@ test('bad input is rejected with its name, and adds no job', async () => {
     [() => add({ id: 'a', ttl: '1h' }), /ttl must be a number/],
     [() => add({ ttl: HOUR }), /requires either hash: true or a custom key/],
     [() => broker.keys({ queue: 'q' }), /queue must be a non-empty string/],
+    [() => broker.add('q', 'job', {}, { backoff: { type: 'fixed', dealy: 5 } }), /Unknown option 'dealy' in backoff/],
+    [() => broker.add('q', 'job', {}, { backoff: { type: 'linear', delay: 5 } }), /backoff.type must be/],
     [() => startBroker({ prot: 1 }), /Unknown option 'prot'/],
     [() => startBroker({ port: 70_000 }), /port must be an integer from 0 to 65535/],
   ];

@@ -19,6 +19,7 @@ const ADD_OPTIONS: (keyof AddOptions)[] = [
   'removeOnComplete',
   'removeOnFail',
 ];
+const BACKOFF_OPTIONS: string[] = ['type', 'delay', 'maxDelay'];
 /** The longest delay that `setTimeout` supports. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
@@ -69,6 +70,10 @@ export function checkAddOptions(options: AddOptions): void {
   const misplaced = DEDUPLICATION_OPTIONS.find((option) => option in options);
   if (misplaced) throw new TypeError(`'${misplaced}' is a deduplication option. Pass it as { deduplication: { ${misplaced} } }.`);
   checkOptions('options', options, ADD_OPTIONS);
+  if (typeof options.backoff === 'object') {
+    checkOptions('backoff', options.backoff, BACKOFF_OPTIONS);
+    check(['fixed', 'exponential'].includes(options.backoff.type), 'backoff.type', "'fixed' or 'exponential'", options.backoff.type);
+  }
   if (options.deduplication !== undefined && options.dedup !== undefined) {
     throw new TypeError('dedup is an alias for deduplication. Set only one of them.');
   }
