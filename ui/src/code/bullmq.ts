@@ -82,10 +82,16 @@ const queue = new Queue(${jsonString(add.queue.slice(colon + 1))}, {
   connection: { ...connection, password: process.env.REDIS_PASSWORD },
   prefix: ${jsonString(prefix)},
 });
-${remarks('//', [], null, [...add.notes, ...notes])}const job = await queue.add(${addArguments(add.name, data, add.options)});
+${remarks('//', [], null, [...add.notes, ...notes, ...tlsNotes(address)])}const job = await queue.add(${addArguments(add.name, data, add.options)});
 console.log(job.id);
 await queue.close();
 `;
+}
+
+/** Returns a comment if the connection has TLS options that the program lacks. */
+function tlsNotes(address: string): string[] {
+  if (!/[?&](cacert|cert|key|insecure)\b/.test(address)) return [];
+  return ['This server needs more TLS options. Add ca, cert and key to connection.tls, or the program cannot connect.'];
 }
 
 const ADDRESS = /^(?:(\w+):\/\/)?(?:([^@/]*)@)?([^?#]*)(?:\?([^#]*))?(?:#(.*))?$/;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { NewAdd } from '../bindings/NewAdd';
 import { blankAdd } from '../lib/blankAdd';
-import { fromStoredOptions, redisOptions } from './bullmq';
+import { bullmqProgram, fromStoredOptions, redisOptions } from './bullmq';
 import { programFor, type CodeTarget } from './program';
 
 const program = (target: CodeTarget, add: Partial<NewAdd>) =>
@@ -40,4 +40,10 @@ it("uses Conveyor's names for deduplication options", () => {
 
 it('refuses a raw command that bunqueue would silently ignore', () => {
   expect(() => programFor({ system: 'bunqueue' }, 'raw', { ...blankAdd(), dedupHash: true })).toThrow('no hash option');
+});
+
+it('says when the program lacks the certificates of the connection', () => {
+  const add = { queue: 'mail', name: 'job', dataText: null, options: {}, notes: [] };
+  expect(bullmqProgram(add, 'rediss://db?cacert=ca.pem')).toContain('// This server needs more TLS options');
+  expect(bullmqProgram(add, 'rediss://db?sni=inner')).not.toContain('more TLS options');
 });

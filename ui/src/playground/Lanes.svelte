@@ -177,8 +177,9 @@
     <span class="legend t3" aria-hidden="true">
       <span><i class="waiting"></i>waiting</span><span><i class="delayed"></i>delayed</span><span
         ><i class="active"></i>active</span
-      ><span><i class="removed"></i>removed</span><span><i class="key"></i>key</span><span><i class="tail"></i>TTL</span
-      >
+      ><span><i class="removed"></i>removed</span><span><i class="key"></i>key</span><span
+        ><i class="idle"></i>key outlives job</span
+      ><span><i class="tail"></i>TTL left</span>
     </span>
   {/if}
 </div>
@@ -249,7 +250,7 @@
   }
   @media (max-width: 1099px) {
     .legend {
-      width: 200px;
+      width: 290px;
     }
   }
   .legend span {
@@ -280,6 +281,12 @@
     border: 0;
     background: var(--moved);
     opacity: 0.7;
+  }
+  i.idle {
+    height: 6px;
+    border: 0;
+    background: var(--moved);
+    opacity: 0.3;
   }
   i.tail {
     height: 6px;

@@ -178,6 +178,11 @@ function legend({ lanes }: PlayRun, y: number): string {
     ['removed', strike, jobs.some((job) => job.end?.how === 'removed')],
     ['failed', (x) => icon(CHIPS.rejected, x, y, 16), jobs.some((job) => job.end?.how === 'failed')],
     ['key held', box(SHAPES.key), lanes.some((lane) => lane.keys.length > 0)],
+    [
+      'key outlives job',
+      box({ ...SHAPES.key, opacity: 0.45 }),
+      lanes.some((lane) => lane.keys.some((key) => key.ownerEnded !== null && key.ownerEnded !== key.to)),
+    ],
   );
   let x = MARGIN;
   let markup = '';

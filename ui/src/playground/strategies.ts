@@ -45,7 +45,9 @@ export function durations(choices: number[], present: number | null): { value: s
 /** The add that a lane makes, as a draft for the composer. */
 export function draftOf(lane: LaneSpec, scenario: Scenario): Partial<NewAdd> {
   const { strategy } = lane;
-  const [label] = scenario.payloads;
+  // A scenario can start with an add that has another key.
+  const first = scenario.script.map(({ act }) => act).find((act) => act.do === 'add' && !act.key);
+  const label = scenario.payloads[first?.do === 'add' ? first.v - 1 : 0];
   return {
     queue: scenario.queue,
     name: 'job',

@@ -49,7 +49,7 @@ pub fn run_summary(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
     let payload = match (last == newest, last == oldest) {
         (true, _) => "the newest payload",
         (false, true) => "the first payload",
-        (false, false) => "an intermediate payload",
+        (false, false) => "an earlier payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
     let missed_note =

@@ -250,7 +250,7 @@ impl Lane {
             .map_or_else(String::new, |remaining| format!(" Its lock expires in {}.", words::duration(remaining)));
         let name = self.timeline.job_label(&assignment.id);
         self.timeline
-            .log(now, format!("The worker running {name} crashed.{lock_note} The job stays active until then."));
+            .log(now, format!("The worker running {name} crashed.{lock_note} The job stays active until the broker detects the expired lock."));
     }
 
     fn send_heartbeats(&mut self, now: Timestamp) {

@@ -240,7 +240,7 @@ fn run_summary_names_the_payloads_that_ran() {
         (&[1, 1], &[1], "v1 ran once."),
         (&[1], &[1, 1], "v1 ran twice."),
         (&[1, 2, 3], &[1, 2, 3], "The last job ran with the newest payload (v3)."),
-        (&[1, 2, 3, 4], &[1, 3], "The last job ran with an intermediate payload (v3). v2 and v4 did not run."),
+        (&[1, 2, 3, 4], &[1, 3], "The last job ran with an earlier payload (v3). v2 and v4 did not run."),
         (&[1, 2, 3, 4], &[1], "Only the first payload (v1) ran."),
         (
             &[1, 2, 3, 4, 5, 6, 8],

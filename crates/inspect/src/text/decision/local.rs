@@ -253,7 +253,7 @@ impl<'a> Describer<'a> {
     fn rejected_extend(&self) -> String {
         let cause = match self.is_short {
             true => "but `extend` needs a waiting job",
-            false => "and the `extend` option only works while the job is waiting",
+            false => "and the `extend` option only works before the job starts",
         };
         let status = match self.state() {
             None => words::MISSING.to_owned(),
