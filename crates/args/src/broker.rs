@@ -22,7 +22,7 @@ Environment variables (flags take precedence):
   TLS_KEY_FILE             Same as --tls-key
   MAX_CONNECTIONS          Same as --max-connections
   MAX_COMPLETED_JOBS       Same as --max-completed-jobs
-  BUNQUEUE_DATA_PATH       Path of the database file, or :memory: for --ephemeral
+  BUNQUEUE_DATA_PATH       Path of the database file, or :memory: (same as --ephemeral)
   DATA_PATH                Used if BUNQUEUE_DATA_PATH is not set
   AUTH_TOKENS              Comma-separated tokens. Clients must authenticate with one of them
   TCP_IDLE_TIMEOUT_MS      Timeout for a partly received request; 0 disables it [default: 60000]

@@ -128,7 +128,7 @@ pub enum RuleAction {
 // clap cannot parse `[ADDRESS] <KEY>` if flags come between the two. So both are optional, and `ServerArgs::take_operand` sorts them.
 #[derive(Subcommand)]
 pub(crate) enum ClientCommand {
-    /// List held keys and blocking job IDs, stuck ones first
+    /// List the keys and job IDs that block new jobs, stuck ones first
     #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]
     Keys {
         /// List only this queue's keys. For a custom BullMQ prefix, use PREFIX:QUEUE
@@ -273,7 +273,7 @@ pub(crate) enum ClientCommand {
         ),
     ))]
     Rule(RuleArgs),
-    /// Run a Model Context Protocol server for AI assistants on stdin and stdout
+    /// Run a Model Context Protocol (MCP) server over stdio, for AI assistants
     #[command(after_help = footer(&["mcp", "mcp redis://localhost:6379 --allow-changes"], None))]
     #[command(mut_arg("json", |arg| arg.hide(true)))]
     Mcp {

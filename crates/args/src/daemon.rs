@@ -16,8 +16,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 const HELP: &str = "\
-Without a command, onceoverd runs the broker. With an ADDRESS, it serves a web UI for
-that server. 'onceoverd serve --help' lists the environment variables and exit codes.
+Without a command, onceoverd runs the broker. Given the ADDRESS of a Redis or bunqueue server, it
+serves a web UI for that server instead. 'onceoverd serve --help' lists the environment variables
+and exit codes.
 
 Examples:
   onceoverd                                Run the broker and its web UI
@@ -152,8 +153,8 @@ struct ServeFlags {
     /// Make the web UI and the HTTP API read-only
     #[arg(long)]
     read_only: bool,
-    /// Stop when standard input closes. With a pipe from the parent
-    /// process, the broker stops even if the parent is killed
+    /// Stop when standard input closes. Use this to make sure that
+    /// the broker exits when its parent process dies
     #[arg(long, verbatim_doc_comment)]
     exit_on_stdin_close: bool,
 }

@@ -84,7 +84,7 @@
   </section>
 
   <fieldset>
-    <legend>Identity</legend>
+    <legend>Job ID and deduplication</legend>
     <div class="line">
       <span class="t2">Deduplication</span>
       {#each [['none', 'none'], ['id', 'by key'], ['hash', 'by payload hash']] as const as [key, label] (key)}

@@ -78,12 +78,7 @@
       {:else}Add #{seq}{/if}
     </h2>
     {#if row}
-      {@const source = [
-        hasLog ? `Add #${seq}` : '',
-        `queue ${row.queue}`,
-        visible(row.name),
-        row.client && `from ${visible(row.client)}`,
-      ]
+      {@const source = [hasLog ? `Add #${seq}` : '', row.queue, visible(row.name), visible(row.client)]
         .filter(Boolean)
         .join(' · ')}
       <div class="t2 cut num" title={source}>{source}</div>

@@ -185,7 +185,7 @@
                   {#if entry.addSeq !== null}
                     {@const seq = entry.addSeq}
                     <button class="link num" type="button" onclick={() => go('adds', { open: String(seq) })}
-                      >add #{seq}</button
+                      >by add #{seq}</button
                     >
                   {/if}
                   {#if entry.text}<div class="t2 wrap"><Sentence text={entry.text} /></div>{/if}

@@ -176,7 +176,7 @@
               </p>
             {/if}
           {:else}{WINDOWS[view.dedupWindow]}.
-            <span class="t3">To release keys earlier or later, restart with --dedup-window.</span>{/if}
+            <span class="t3">To change when they are released, restart with --dedup-window.</span>{/if}
         </dd>
         <dt>Access</dt>
         <dd>

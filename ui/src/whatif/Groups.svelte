@@ -31,7 +31,7 @@
 <div class="groups" onkeydown={keydown}>
   <div class="group head" aria-hidden="true">
     <span></span><span class="cut" title={shared}>{shared.toUpperCase()}</span><span>ADDS → JOBS</span><span class="cut"
-      >PAYLOAD OUTCOME</span
+      >PAYLOAD DIFFERENCES</span
     >
   </div>
   {#each view.groups as group (seqOf(group))}

@@ -135,7 +135,7 @@ fn blocked(key: &Key, blocker: &Blocker) -> String {
 fn duplicates(key: &Key) -> Option<String> {
     let duplicates = key.duplicates.filter(|duplicates| duplicates.count > 0)?;
     let at_least = if duplicates.is_minimum { "at least " } else { "" };
-    let last = duplicates.last_at.map(|at| format!(", most recently {}", ago(Millis(key.read_at.saturating_sub(at)))));
+    let last = duplicates.last_at.map(|at| format!("; the latest was {}", ago(Millis(key.read_at.saturating_sub(at)))));
     Some(format!("Onceover found {at_least}{}{}.", plural(duplicates.count, "blocked add"), last.unwrap_or_default()))
 }
 
