@@ -32,7 +32,8 @@ impl System {
     fn find() -> Option<System> {
         let given = std::env::var_os("TZDIR").map(PathBuf::from);
         given.into_iter().chain(FOLDERS.map(PathBuf::from)).find_map(|folder| {
-            let rules = TimeZoneDatabase::from_dir(&folder).ok().filter(|rules| rules.available().next().is_some())?;
+            // This fails for an empty folder. Listing the zones would also open each of 600 files, and double the startup time.
+            let rules = TimeZoneDatabase::from_dir(&folder).ok()?;
             let version = version_of(&folder);
             Some(System { folder, rules, version })
         })
@@ -64,8 +65,6 @@ pub fn zones() -> Zones {
 
 /// The zone of the clock that people see: what `TZ` says, else the system's, else universal time, as for all programs.
 fn own(zones: &Zones) -> Zone {
-    jiff::tz::db().reset();
-    jiff::tz::reset_system_time_zone_cache();
     let asked = std::env::var("TZ").ok().map(|text| text.trim().trim_start_matches(':').to_owned());
     if let Ok(rules) = TimeZone::try_system() {
         let name = rules.iana_name().map(str::to_owned);
@@ -121,7 +120,11 @@ impl ZoneWatch {
         }
         self.looked = at;
         let before = std::mem::replace(&mut self.seen, self.files.each_ref().map(|file| mark(file)));
-        (before != self.seen).then(zones)
+        (before != self.seen).then(|| {
+            jiff::tz::db().reset();
+            jiff::tz::reset_system_time_zone_cache();
+            zones()
+        })
     }
 }
 
