@@ -34,6 +34,8 @@ struct Timed {
     transport: Box<dyn Transport>,
     timeout: Duration,
     deadline: Instant,
+    /// The timeout that is set on the transport.
+    applied: Option<Duration>,
 }
 
 trait Transport: Read + Write + Send {
@@ -188,7 +190,7 @@ impl Stream {
 
 impl Timed {
     fn new(transport: Box<dyn Transport>, timeout: Duration) -> Timed {
-        Timed { transport, timeout, deadline: Instant::now() + timeout }
+        Timed { transport, timeout, deadline: Instant::now() + timeout, applied: None }
     }
 
     fn restart(&mut self) {
@@ -201,7 +203,12 @@ impl Timed {
             if remaining.is_zero() {
                 return Err(io::ErrorKind::TimedOut.into());
             }
-            self.transport.set_timeout(remaining.min(self.timeout))?;
+            let timeout = remaining.min(self.timeout);
+            // Setting the timeout takes two system calls, so an error of 1% is accepted.
+            if self.applied.is_none_or(|applied| applied.abs_diff(timeout) > self.timeout / 100) {
+                self.transport.set_timeout(timeout)?;
+                self.applied = Some(timeout);
+            }
             match call(&mut *self.transport) {
                 Ok(bytes) => {
                     self.deadline += TIME_PER_BYTE * u32::try_from(bytes).unwrap_or(u32::MAX);
