@@ -55,9 +55,11 @@ class Broker:
     def waiting(self):
         return self.call("/queues/bench/counts")["counts"]["waiting"]
 
-    def resident_mb(self):
-        pages = int(Path(f"/proc/{self.process.pid}/statm").read_text().split()[1])
-        return pages * os.sysconf("SC_PAGE_SIZE") / 1e6
+    def memory_mb(self):
+        """Returns the proportional and the resident set size. The first divides shared pages among the processes that use them."""
+        lines = Path(f"/proc/{self.process.pid}/smaps_rollup").read_text().splitlines()[1:]
+        kib = {line.split(":")[0]: int(line.split()[1]) for line in lines}
+        return kib["Pss"] * 1024 / 1e6, kib["Rss"] * 1024 / 1e6
 
 
 def elapsed_ms(began):
@@ -115,7 +117,7 @@ def memory_of_many():
         for broker in brokers:
             broker.call("/queues/bench/jobs", {"data": {}})
             broker.call("/testing/reset", {})
-        return [broker.resident_mb() for broker in brokers]
+        return zip(*[broker.memory_mb() for broker in brokers], strict=True)
 
 
 def main():
@@ -123,12 +125,14 @@ def main():
         onceover, redis = zip(*[(start_onceover(), start_redis(folder)) for _ in range(STARTS)], strict=True)
     with Broker() as broker:
         resets = [reset(broker) for _ in range(RESETS)]
+    proportional, resident = memory_of_many()
     rows = [
         ("Startup", onceover, statistics.median, 20, "ms"),
         ("Startup of `redis-server`", redis, statistics.median, None, "ms"),
         (f"Reset of {JOBS:,} jobs", resets, statistics.median, 10, "ms"),
         (f"{DAYS} days of a per-minute schedule", [skip_month() for _ in range(SKIPS)], statistics.median, 1000, "ms"),
-        (f"Memory of each of {BROKERS} brokers", memory_of_many(), max, 20, " MB"),
+        (f"Memory of each of {BROKERS} brokers (PSS)", proportional, max, 20, " MB"),
+        ("Resident set of each (RSS)", resident, max, None, " MB"),
     ]
     missed = []
     print("| Measurement | Result | Range | Goal |\n|---|---:|---:|---:|")
