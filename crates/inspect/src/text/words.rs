@@ -90,7 +90,7 @@ pub fn ago(millis: Millis) -> String {
     }
 }
 
-/// Formats a setting like [`duration`], but never rounds it: `500ms`, `1.5s`, `1,550ms`, `10m`, `3,601s`.
+/// Formats a setting like `duration`, but never rounds it: `500ms`, `1.5s`, `1,550ms`, `10m`, `3,601s`.
 pub fn exact_duration(millis: Millis) -> String {
     let ms = millis.0;
     if (SECOND..MINUTE).contains(&ms) && ms % 100 == 0 && ms % SECOND != 0 {
