@@ -36,7 +36,7 @@ HOSTS = f"127.0.0.1 localhost redis.example\n{BUNQUEUE} bunqueue.example\n"
 TOKEN = "SECRET"
 # Commands that this test cannot run, and why. Any other program that is not installed fails it.
 NOT_RUN = {
-    "cargo": "compiles; tests/install runs `cargo install`",
+    "cargo": "compiles; `make check-install` runs `cargo install`",
     "podman": "needs a container engine",
     "systemctl": "needs systemd",
     "loginctl": "needs systemd",
@@ -93,7 +93,10 @@ class Shell:
         is_server = name == "onceoverd" and (not args or args[0].startswith("-")) and args != ["--version"]
         has_address = any(re.search(r"://|:6379", arg) for arg in args)
         needs_broker = name == "curl" or (name == "onceoverd" and not is_server and args[0] in QUERIES and not has_address)
-        if is_server and broker:
+        if "--exit-on-stdin-close" in args:
+            code, output = self.run(command)
+            assert code == 0 and '"httpUrl"' in output, (code, output)
+        elif is_server and broker:
             code, output = self.run(command)
             assert code in (3, 4) and "in use" in output, (code, output)
         elif is_server:
