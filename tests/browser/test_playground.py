@@ -104,7 +104,7 @@ def newest_wins(play):
     play.press("Enter")
     play.ended()
     same(play.page.evaluate("location.hash"), "#/playground?s=latest-settings-win")
-    expect(play.at("last")).to_have_text(["Ran last: light", "Last run: auto", "Last run: auto"])
+    expect(play.at("last")).to_have_text(["Ran last: light", "Ran last: auto", "Ran last: auto"])
     expect(play.lane(0, "ran")).to_have_text("Only the first payload (light) ran.")
     expect(play.at("explanation").first).to_contain_text("the theme stays light")
     same([play.figures(at) for at in range(3)], [[1, 1], [4, 2], [2, 2]])
@@ -114,7 +114,7 @@ def newest_wins(play):
 def rule_sets(play):
     """a lane offers its system's strategies, and lanes with the same options say why they diverged"""
     play.finish("replace-without-delay")
-    expect(play.at("last")).to_have_text(["Ran last: draft", "Last run: final", "Last run: final"])
+    expect(play.at("last")).to_have_text(["Ran last: draft", "Ran last: final", "Ran last: final"])
     contains(play.at("difference").inner_text(), "BullMQ", "Onceover", "delayed")
     same([play.lane(at, "diverged").count() for at in range(3)], [1, 1, 0])
     play.lane(0, "rules").select_option("conveyor")

@@ -17,7 +17,8 @@ interface Case {
 
 const cases = JSON.parse(await Bun.stdin.text()) as Case[];
 const programs = cases.map(({ target, language, queue, add, lane }) => {
-  const draft = lane ? draftOf(lane, { queue, key: `key-${queue}`, payloads: ['cat'] } as Scenario) : add;
+  const scenario: Partial<Scenario> = { queue, key: `key-${queue}`, payloads: ['cat'], script: [] };
+  const draft = lane ? draftOf(lane, scenario as Scenario) : add;
   return programFor(target, language, { ...blankAdd(), ...draft, queue });
 });
 console.log(JSON.stringify(programs));

@@ -17,6 +17,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import ROOT, TARGET, Broker  # noqa: E402
 from kit.checks import Checks, same  # noqa: E402
+from kit.client_source import PROFILE  # noqa: E402
 
 checks = Checks("codegen")
 BUN = os.path.join(ROOT, "tests/sdk/npm/node_modules/.bin/bun")
@@ -184,9 +185,9 @@ def rust(bench):
     calls = "".join(f"    {module}::main().expect(\"{module}\");\n" for module in modules.values())
     write(os.path.join(folder, "src/main.rs"), "".join(f"mod {module};\n" for module in modules.values()) + f"fn main() {{\n{calls}}}\n")
     write(os.path.join(folder, "Cargo.toml"), '[workspace]\n[package]\nname = "onceover-codegen"\nversion = "0.1.0"\nedition = "2024"\n'
-          '[dependencies]\nbunqueue-client = "=0.1.1"\nserde_json = "1"\n[profile.dev.package."*"]\ndebug = false\n')
+          '[dependencies]\nbunqueue-client = "=0.1.1"\nserde_json = "1"\n')
     shutil.copy(os.path.join(ROOT, "tests/sdk/rust/Cargo.lock"), os.path.join(folder, "Cargo.lock"))
-    ran(["cargo", "run", "--quiet", "--manifest-path", os.path.join(folder, "Cargo.toml")], env={**os.environ, "CARGO_TARGET_DIR": TARGET})
+    ran(["cargo", *PROFILE, "run", "--quiet", "--manifest-path", os.path.join(folder, "Cargo.toml")], env={**os.environ, "CARGO_TARGET_DIR": TARGET})
     bench.compare("rust", programs)
     bench.one_job_each("rust")
 
