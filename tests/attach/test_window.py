@@ -28,6 +28,8 @@ class Window(Stage):
         self.click("connect.look")
         self.see("header.place")
         until("all keys are there", lambda: self.page.get_by_test_id("keys.row").count() == len(SCENARIOS))
+        # The banner comes from a separate request, so it can briefly lag behind the list.
+        self.see("keys.stuck", keys=str(len(STUCK)))
 
     def text(self, testid, **attributes):
         return self.at(testid, **attributes).inner_text()
