@@ -229,7 +229,7 @@ function marksOf(lane: LaneView, at: (t: number) => number, domain: Domain, labe
     if (add.t < domain.from) return [];
     const mark: Mark = { add: index, x: at(add.t), decision: add.decision, chip: add.chip, level: null, label: null };
     const free = last.findIndex((before) => labelEnd(before) <= mark.x);
-    // Without a free level, the icon takes the place of an earlier label.
+    // Without a free level, the icon replaces an earlier label.
     const level = free === -1 ? last.findIndex((before) => iconEnd(before) <= mark.x) : free;
     if (level === -1) return [mark];
     if (free === -1) last[level]!.label = null;

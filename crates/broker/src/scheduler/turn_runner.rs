@@ -195,7 +195,7 @@ impl TurnRunner {
                 self.zones.look_anew();
                 self.hints.changed(next.revision());
                 self.core = Some(next);
-                // Whoever requested it may have gone.
+                // The caller may have stopped waiting.
                 let _ = answer.send(());
             }
             // The turn left messages that arrived earlier.
