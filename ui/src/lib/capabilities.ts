@@ -1,10 +1,56 @@
 // What the current connection supports. Screens ask here instead of testing which kind of server they show.
 import type { CapabilitiesView } from '../bindings/CapabilitiesView';
 import { live } from './live.svelte';
-import { route } from './route.svelte';
+import { route, type Screen } from './route.svelte';
+
+export type Capability = keyof CapabilitiesView;
+
+export const SCREEN_LABELS: Record<Screen, string> = {
+  start: 'Start',
+  adds: 'Adds',
+  keys: 'Keys',
+  jobs: 'Jobs',
+  queues: 'Queues',
+  schedules: 'Schedules',
+  clients: 'Clients',
+  history: 'History',
+  whatif: 'Rules',
+  playground: 'Playground',
+  settings: 'Settings',
+  connect: 'Connections',
+};
+
+/** Screens that every connection has. */
+const UNIVERSAL_SCREENS: Screen[] = ['keys', 'history', 'playground', 'settings', 'connect'];
+const LOCAL_SCREENS: Screen[] = ['start', 'clients', 'whatif'];
+const LOCAL_ONLY = 'This is available only on the local broker.';
+const NOT_CONNECTED = 'The server has not responded yet.';
 
 /** Returns whether the current connection has a capability. A remote connection has none until its overview arrives. */
-export function supports(capability: keyof CapabilitiesView): boolean {
-  if (!route.place.at) return capability !== 'liveCapture';
-  return live.overview?.place?.capabilities[capability].supported ?? false;
+export function supports(capability: Capability): boolean {
+  return whyUnsupported(capability) === null;
+}
+
+/** Returns why the current connection lacks a capability, or null if it has it. */
+export function whyUnsupported(capability: Capability): string | null {
+  if (!route.place.at) return capability === 'liveCapture' ? 'The local broker already records every add.' : null;
+  const support = live.overview?.place?.capabilities[capability];
+  if (!support) return NOT_CONNECTED;
+  return support.supported ? null : (support.reason ?? 'The server does not support this.');
+}
+
+/** Returns whether the current connection can show a screen. */
+export function hasScreen(screen: Screen): boolean {
+  return whyNoScreen(screen) === null;
+}
+
+/** Returns why the current connection cannot show a screen, or null if it can. */
+export function whyNoScreen(screen: Screen): string | null {
+  if (!route.place.at || UNIVERSAL_SCREENS.includes(screen)) return null;
+  if (LOCAL_SCREENS.includes(screen)) return LOCAL_ONLY;
+  const lists = live.overview?.place?.lists;
+  // Assumed until the overview arrives, so that the navigation does not jump.
+  if (!lists || lists.some((list) => list === screen)) return null;
+  const reason = screen === 'adds' ? whyUnsupported('pastAdds') : screen === 'schedules' && whyUnsupported('schedules');
+  return reason || `The server does not list its ${screen}.`;
 }

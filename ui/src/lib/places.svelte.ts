@@ -97,7 +97,7 @@ export const isProduction = (place: Place) => place.production !== false;
 /** What the window calls it. */
 export const nameOf = (place: Place) => (isProduction(place) ? 'Production' : place.address);
 
-export const colorOf = (place: Place) => (isProduction(place) ? 'rejected' : 'moved');
+export const colorOf = (place: Place) => (isProduction(place) ? 'danger' : 'accent');
 
 /** Has the program parse an address. The UI has no address rules of its own, so it cannot change what an address means. */
 export function parseAddress(text: string): Promise<ParsedAddress> {

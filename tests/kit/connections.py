@@ -1,0 +1,19 @@
+"""Connects a page to a server through the Connections dialog."""
+
+from typing import Any
+
+
+def connect(stage: Any, address: str, name: str | None = None, environment: str | None = None, password: str | None = None) -> None:
+    """Saves a new connection and waits until it is open."""
+    stage.see("header.places")
+    stage.press("Control+o")
+    stage.at("connect.address").fill(address)
+    if password is not None:
+        stage.at("connect.password").fill(password)
+    if name is not None:
+        stage.at("connect.name").fill(name)
+    if environment is not None:
+        stage.click(f"connect.environment.{environment}")
+    stage.click("connect.look")
+    stage.at("connect.address").wait_for(state="detached")
+    stage.see("header.changes")
