@@ -37,7 +37,8 @@ export async function exportAdds(
 /** Gives the user a text as a file, and says where it is. */
 export async function saveFile(name: string, parts: string[], media: string, did = 'Saved'): Promise<void> {
   try {
-    toasts.done(`${did} ${await theHost().save(name, parts, media)}.`);
+    const saved = await theHost().save(name, parts, media);
+    if (saved !== null) toasts.done(`${did} ${saved}.`);
   } catch (reason) {
     toasts.error(reason instanceof Error ? reason.message : String(reason));
   }

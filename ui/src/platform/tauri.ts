@@ -36,15 +36,19 @@ export function tauriHost(): Host {
 /** A message to the program has at most so many characters of a file: each is copied several times on its way. */
 const PART_CHARS = 4 * 1024 * 1024;
 
-async function save(shell: Shell, name: string, text: string): Promise<string> {
+async function save(shell: Shell, name: string, text: string): Promise<string | null> {
+  const extension = name.slice(name.lastIndexOf('.') + 1);
+  const filter = { name: `${extension.toUpperCase()} files`, extensions: [extension] };
+  const { path } = await shell.ask({ type: 'chooseSavePath', title: 'Save file', name, filter });
+  if (!path) return null;
   let at = 0;
   for (;;) {
     // Both halves of a character go together.
     const half = /[\ud800-\udbff]/.test(text[at + PART_CHARS - 1] ?? '') ? 1 : 0;
     const part = text.slice(at, at + PART_CHARS + half);
     const [first, last] = [at === 0, at + part.length >= text.length];
-    const reply = await shell.ask({ type: 'save', name, text: part, first, last });
-    if (last) return reply.saved ?? name;
+    const reply = await shell.ask({ type: 'save', name, text: part, first, last, path });
+    if (last) return reply.saved ?? path;
     at += part.length;
   }
 }

@@ -106,8 +106,18 @@ export type ShellRequest =
   | { type: 'log' }
   /** Opens the page of a distant Onceover in a window of its own. */
   | { type: 'visit'; link: string }
-  /** Writes a part of a file into the folder for downloads. */
-  | { type: 'save'; name: string; text: string; first: boolean; last: boolean };
+  /** Shows the system's Open dialog. `start` is the path at which it begins. */
+  | { type: 'chooseFile'; title: string; filter?: FileFilter; start?: string }
+  /** Shows the system's Save dialog, with `name` as the suggested file name. */
+  | { type: 'chooseSavePath'; title: string; name: string; filter?: FileFilter; start?: string }
+  /** Writes a part of a file to the `path` that `chooseSavePath` returned last, or else to the downloads folder. */
+  | { type: 'save'; name: string; text: string; first: boolean; last: boolean; path?: string };
+
+/** A file type in a file dialog. The extensions have no dot. */
+export interface FileFilter {
+  name: string;
+  extensions: string[];
+}
 
 export interface ShellReply {
   /** Whether a hidden window can be brought back. */
@@ -116,6 +126,10 @@ export interface ShellReply {
   log: string[];
   /** Where a file was saved. */
   saved?: string | null;
+  /** The file that was chosen in a dialog, or null if the user canceled. */
+  path?: string | null;
+  /** Whether the app shows a tray icon while its window is closed. */
+  hasTray?: boolean;
 }
 
 /** The desktop program around the page. */
@@ -132,10 +146,10 @@ export interface Host {
   /** Asks the host once. Never repeated by the transport. Rejects with a `HostError`. */
   rpc<R extends Envelope>(request: R): Promise<ReplyTo<R['type']>>;
   /**
-   * Gives the user a file of the MIME type `media`. Resolves to a text that says where it is; rejects with an `Error`
-   * that says why there is none.
+   * Gives the user a file of the MIME type `media`. Resolves to a text that says where it is, or to null if the user
+   * canceled. Rejects with an `Error` that says why there is none.
    */
-  save(name: string, parts: string[], media: string): Promise<string>;
+  save(name: string, parts: string[], media: string): Promise<string | null>;
   /**
    * Calls `changed` when something the window could show has changed, and `link` when the connection to the host comes
    * or goes. Returns a function that ends this.
