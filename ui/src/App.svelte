@@ -1,6 +1,6 @@
 <!-- @component The frame: header, navigation, one screen, footer, and the keyboard shortcuts that work everywhere. -->
 <script lang="ts">
-  import { onMount, untrack } from 'svelte';
+  import { onMount, untrack, type Component } from 'svelte';
   import RemoteCodeDialog from './code/RemoteCodeDialog.svelte';
   import AllowDialog from './components/AllowDialog.svelte';
   import Announcer from './components/Announcer.svelte';
@@ -16,12 +16,13 @@
   import ShortcutsDialog from './components/ShortcutsDialog.svelte';
   import Toasts from './components/Toasts.svelte';
   import Composer from './composer/Composer.svelte';
+  import Lazy from './controls/Lazy.svelte';
   import { supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
   import { attention } from './lib/attention.svelte';
   import { guardTextDirection } from './lib/bidi';
   import { ask, live } from './lib/live.svelte';
-  import { here, nameOf, places, redactSaved, visit } from './lib/places.svelte';
+  import { colorOf, here, nameOf, places, redactSaved, visit } from './lib/places.svelte';
   import { go, goAt, parsePlace, route, setParams, startRoute, SCREENS, type Screen } from './lib/route.svelte';
   import { settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
@@ -29,31 +30,26 @@
   import { theHost } from './platform';
   import { presentation } from './playground/play.svelte';
   import Adds from './screens/Adds.svelte';
-  import Clients from './screens/Clients.svelte';
   import Connect from './screens/Connect.svelte';
-  import History from './screens/History.svelte';
   import Jobs from './screens/Jobs.svelte';
   import Keys from './screens/Keys.svelte';
-  import PlaygroundLoader from './screens/PlaygroundLoader.svelte';
   import Queues from './screens/Queues.svelte';
-  import Schedules from './screens/Schedules.svelte';
-  import Settings from './screens/Settings.svelte';
-  import Start from './screens/Start.svelte';
-  import WhatIf from './screens/WhatIf.svelte';
 
-  const VIEWS = {
-    start: Start,
+  const VIEWS: Partial<Record<Screen, Component>> = {
     adds: Adds,
     keys: Keys,
     jobs: Jobs,
     queues: Queues,
-    schedules: Schedules,
-    clients: Clients,
-    history: History,
-    whatif: WhatIf,
-    playground: PlaygroundLoader,
-    settings: Settings,
     connect: Connect,
+  };
+  const LAZY_VIEWS: Partial<Record<Screen, () => Promise<{ default: Component }>>> = {
+    start: () => import('./screens/Start.svelte'),
+    schedules: () => import('./screens/Schedules.svelte'),
+    clients: () => import('./screens/Clients.svelte'),
+    history: () => import('./screens/History.svelte'),
+    whatif: () => import('./screens/WhatIf.svelte'),
+    playground: () => import('./screens/Playground.svelte'),
+    settings: () => import('./screens/Settings.svelte'),
   };
   /** Letters that open a screen when pressed after `g`. */
   const LETTERS: Record<string, Screen> = {
@@ -67,15 +63,6 @@
     w: 'whatif',
     p: 'playground',
   };
-  /** Headings for screen readers, on the screens that show none. */
-  const TITLES: Partial<Record<Screen, string>> = {
-    adds: 'Adds',
-    keys: 'Keys',
-    jobs: 'Jobs',
-    queues: 'Queues',
-    schedules: 'Schedules',
-    clients: 'Clients',
-  };
   /** Screens that need no broker. */
   const BROKERLESS: Screen[] = ['settings', 'playground', 'connect'];
 
@@ -86,6 +73,8 @@
 
   const at = $derived(route.place.at);
   const View = $derived(VIEWS[route.place.screen]);
+  const load = $derived(LAZY_VIEWS[route.place.screen]);
+  const connection = $derived(here());
   const broker = $derived(live.overview?.broker);
   const failed = $derived(
     broker?.state === 'failed' && live.connected && !BROKERLESS.includes(route.place.screen) ? broker : null,
@@ -204,7 +193,13 @@
 
 <svelte:window onkeydown={keydown} />
 
-<div class="frame" class:narrow={settings.navCollapsed} class:presenting={presentation.on}>
+<div
+  class="frame"
+  class:remote={connection}
+  class:narrow={settings.navCollapsed}
+  class:presenting={presentation.on}
+  style:--environment={connection ? `var(--${colorOf(connection)}-fill)` : undefined}
+>
   {#if !presentation.on}
     <AppHeader onpalette={() => (palette = true)} />
     <AppNav />
@@ -214,10 +209,11 @@
     <Announcer />
     <Banners />
     <div class="screen" data-testid="screen" data-screen={route.place.screen}>
-      {#if TITLES[route.place.screen]}<h1 class="sr">{TITLES[route.place.screen]}</h1>{/if}
       {#if failed}<FailedPage message={failed.message} remedy={failed.remedy} />
       {:else if live.closed}<Connect address={route.place.at} />
-      {:else}{#key route.place.at}<View />{/key}{/if}
+      {:else}
+        {#key at}{#if load}<Lazy {load} />{:else}<View />{/if}{/key}
+      {/if}
     </div>
   </main>
   {#if !presentation.on}<AppFooter onshortcuts={() => (shortcuts = true)} />{/if}
@@ -238,23 +234,43 @@
 <style>
   .frame {
     display: grid;
-    grid-template: 44px minmax(0, 1fr) 26px / 168px minmax(0, 1fr);
+    grid-template: 48px minmax(0, 1fr) 30px / 176px minmax(0, 1fr);
     height: 100%;
   }
   .frame.narrow {
-    grid-template-columns: 44px minmax(0, 1fr);
+    grid-template-columns: 52px minmax(0, 1fr);
+  }
+  @media (max-width: 1099px) {
+    .frame {
+      grid-template-columns: 52px minmax(0, 1fr);
+    }
   }
   .frame.presenting {
     grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+  }
+  .remote {
+    box-shadow: inset 0 3px var(--environment);
   }
   main {
     display: flex;
     flex-direction: column;
     min-width: 0;
     min-height: 0;
+    margin-right: var(--s2);
+    overflow: hidden;
+    border: 1px solid var(--line);
+    border-radius: var(--r3);
+    background: var(--bg1);
+  }
+  .remote main {
+    border-color: color-mix(in srgb, var(--environment) 55%, var(--bg0));
+  }
+  .presenting main {
+    margin: 0;
+    border: 0;
+    border-radius: 0;
   }
   .screen {
-    /* A drawer that covers something covers the screen only. */
     position: relative;
     flex: 1;
     display: flex;

@@ -1,5 +1,6 @@
 <!-- @component The navigation: one level, with counts. -->
 <script lang="ts">
+  import { MediaQuery } from 'svelte/reactivity';
   import { brief, count } from '../lib/format';
   import type { IconName } from '../lib/icons';
   import { live } from '../lib/live.svelte';
@@ -34,12 +35,15 @@
     },
     { screen: 'clients', label: 'Clients', icon: 'clients', n: counts?.clients },
     { screen: 'history', label: 'History', icon: 'history' },
-    { screen: 'whatif', label: 'What if', icon: 'whatif' },
+    { screen: 'whatif', label: 'Rules', icon: 'rules' },
     { screen: 'playground', label: 'Playground', icon: 'playground' },
     { screen: 'start', label: 'Start', icon: 'start' },
     { screen: 'settings', label: 'Settings', icon: 'settings' },
   ]);
   const entries = $derived(all.filter(isHere));
+  const firstAtBottom = $derived(entries.find(({ screen }) => screen === 'start' || screen === 'settings'));
+  const narrowWindow = new MediaQuery('max-width: 1099px');
+  const collapsed = $derived(settings.navCollapsed || narrowWindow.current);
 
   /** The number of jobs is the sum over the queues. */
   const isIncomplete = (screen: Screen) => incompleteNote(screen === 'jobs' ? 'queues' : screen) !== undefined;
@@ -49,10 +53,10 @@
   {#each entries as entry (entry.screen)}
     <a
       class:on={route.place.screen === entry.screen}
-      class:apart={entry.screen === 'start'}
+      class:bottom={entry === firstAtBottom}
       href={formatPlace({ ...route.place, screen: entry.screen, params: {} })}
       aria-current={route.place.screen === entry.screen ? 'page' : undefined}
-      title={settings.navCollapsed ? entry.label : undefined}
+      title={collapsed ? entry.label : undefined}
       data-testid="nav.{entry.screen}"
       onclick={(event) => {
         if (event.ctrlKey || event.metaKey || event.shiftKey) return;
@@ -60,8 +64,8 @@
         go(entry.screen);
       }}
     >
-      <Icon name={entry.icon} size={15} />
-      {#if !settings.navCollapsed}
+      <Icon name={entry.icon} size={16} />
+      {#if !collapsed}
         <span class="label">{entry.label}</span>
         {#if entry.n !== undefined && isIncomplete(entry.screen)}
           <small class="num" title="The total is unknown">{entry.n > 0 ? `${brief(entry.n)}+` : '?'}</small>
@@ -69,16 +73,16 @@
       {:else}<span class="sr">{entry.label}</span>{/if}
     </a>
   {/each}
-  <button
-    class="btn bare fold"
-    type="button"
-    aria-label={settings.navCollapsed ? 'Expand sidebar' : 'Collapse sidebar'}
-    title={settings.navCollapsed ? 'Expand sidebar' : 'Collapse sidebar'}
-    data-testid="nav.fold"
-    onclick={() => setSetting('navCollapsed', !settings.navCollapsed)}
-  >
-    <Icon name="nav" />
-  </button>
+  {#if !narrowWindow.current}<button
+      class="btn ghost fold"
+      type="button"
+      aria-label={settings.navCollapsed ? 'Expand sidebar' : 'Collapse sidebar'}
+      title={settings.navCollapsed ? 'Expand sidebar' : 'Collapse sidebar'}
+      data-testid="nav.fold"
+      onclick={() => setSetting('navCollapsed', !settings.navCollapsed)}
+    >
+      <Icon name="nav" size={16} />
+    </button>{/if}
 </nav>
 
 <style>
@@ -87,45 +91,48 @@
     flex-direction: column;
     gap: 2px;
     min-width: 0;
+    padding: 1px var(--s2);
     overflow: hidden auto;
-    padding: 8px;
-    border-right: 1px solid var(--line);
-    background: var(--bg1);
   }
   a {
+    flex: none;
     display: flex;
     align-items: center;
-    gap: 9px;
-    min-height: 30px;
-    padding: 0 8px;
-    border-radius: 6px;
+    gap: 10px;
+    height: 30px;
+    padding: 0 10px;
+    border-radius: var(--r2);
     color: var(--text2);
+    font-weight: 500;
   }
   a:hover {
-    background: var(--bg2);
+    background: var(--hover);
     text-decoration: none;
   }
   a.on {
-    background: var(--sel);
+    background: var(--raised);
+    box-shadow:
+      0 0 0 1px var(--line),
+      var(--shadow1);
     color: var(--text);
-    font-weight: 600;
   }
-  a.apart {
-    margin-top: 12px;
+  a.on > :global(svg) {
+    color: var(--accent);
+  }
+  a.bottom {
+    margin-top: auto;
   }
   .label {
     flex: 1;
   }
   small {
-    font-size: 11px;
-    font-weight: 400;
     color: var(--text3);
-  }
-  a.on small {
-    color: var(--text2);
+    font-size: 12px;
+    font-weight: 400;
   }
   .fold {
     align-self: flex-start;
-    margin-top: auto;
+    padding: 0 9px;
+    color: var(--text3);
   }
 </style>

@@ -6,7 +6,11 @@
   let { kind, testid, children }: { kind: 'warn' | 'bad'; testid: string; children: Snippet } = $props();
 </script>
 
-<div class="banner {kind}" role={kind === 'bad' ? 'alert' : 'status'} data-testid={testid}>
+<div
+  class="banner toned tone-{kind === 'bad' ? 'danger' : 'warn'}"
+  role={kind === 'bad' ? 'alert' : 'status'}
+  data-testid={testid}
+>
   <Icon name="warn" />
   {@render children()}
 </div>
@@ -17,10 +21,9 @@
     flex-wrap: wrap;
     align-items: center;
     gap: 4px 10px;
-    padding: 6px 12px;
-    border-bottom: 1px solid var(--line);
-    border-left: 3px solid currentColor;
-    background: var(--bg2);
+    padding: var(--s2) var(--s4);
+    border-bottom: 1px solid var(--edge);
+    background: var(--tint);
   }
   .banner :global(span) {
     color: var(--text);

@@ -5,7 +5,7 @@
   import { perform } from '../lib/actions';
   import { clock } from '../lib/format';
   import { live } from '../lib/live.svelte';
-  import { here, incompleteNote, nameOf as placeName, places, setProduction, visit } from '../lib/places.svelte';
+  import { here, incompleteNote, nameOf as placeName, visit } from '../lib/places.svelte';
   import { goAt, route } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
@@ -19,7 +19,6 @@
   const place = $derived(here());
   const away = $derived(live.overview?.place?.trouble);
   const incomplete = $derived(incompleteNote(route.place.screen));
-  const known = $derived(places.recent.some((one) => one.address === place?.address));
   const shell = theHost().shell;
   const trouble = $derived(live.overview?.storageTrouble ?? null);
   const diagnostics = $derived(
@@ -92,13 +91,6 @@
   <Banner kind="bad" testid="banner.failed">
     <span>{broker.message} {broker.remedy}</span>
     <CopyButton text={`${broker.message}\n${broker.remedy}`} what="the message" />
-  </Banner>
-{/if}
-{#if place?.production === null && known && live.overview?.place && route.place.screen !== 'connect'}
-  <Banner kind="warn" testid="banner.production">
-    <span><b>Is this production?</b> This connection is treated as production until you answer.</span>
-    <button class="btn" type="button" data-testid="production.yes" onclick={() => setProduction(true)}>Yes</button>
-    <button class="btn" type="button" data-testid="production.no" onclick={() => setProduction(false)}>No</button>
   </Banner>
 {/if}
 {#if incomplete}

@@ -79,11 +79,18 @@
     {:else}{@render children()}<AllowNote />{/if}
   </div>
   <div class="row-buttons end">
-    <button class="btn" type="button" data-testid="{testid}.cancel" bind:this={cancel} onclick={() => (open = false)}>
+    <button
+      class="btn ghost"
+      type="button"
+      data-testid="{testid}.cancel"
+      bind:this={cancel}
+      onclick={() => (open = false)}
+    >
       Cancel
     </button>
     <button
-      class="btn {danger ? 'danger' : 'primary'}"
+      class="btn primary"
+      class:danger
       type="button"
       data-testid="{testid}.confirm"
       disabled={busy || can?.allowed === false}

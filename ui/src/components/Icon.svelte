@@ -11,7 +11,7 @@
   viewBox="0 0 16 16"
   fill="none"
   stroke="currentColor"
-  stroke-width={name === 'dots' ? 2.4 : 1.6}
+  stroke-width={name === 'dots' ? 2.4 : 1.5}
   stroke-linecap="round"
   stroke-linejoin="round"
   aria-hidden="true"

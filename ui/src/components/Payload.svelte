@@ -3,6 +3,7 @@
   size is known until the user loads it. -->
 <script lang="ts">
   import type { Text } from '../bindings/Text';
+  import Highlighted from '../controls/Highlighted.svelte';
   import { copyText } from '../lib/actions';
   import { saveFile } from '../lib/export';
   import { bytes } from '../lib/format';
@@ -108,36 +109,37 @@
     {/if}
   {:else}
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
-    <pre tabindex="0" data-testid={testid}>{text.text}</pre>
+    <pre tabindex="0" data-testid={testid}><Highlighted text={text.text} /></pre>
   {/if}
 </div>
 
 <style>
   .payload {
     border: 1px solid var(--line);
-    border-radius: 6px;
-    background: var(--bg0);
+    border-radius: var(--r3);
+    background: var(--bg1);
   }
   .meta {
     display: flex;
     align-items: center;
     gap: 10px;
-    padding: 0 4px 0 8px;
+    padding: 0 var(--s1) 0 var(--s3);
     border-bottom: 1px solid var(--line);
-    font-size: 11px;
+    font-size: 12px;
   }
   .copy {
     margin-left: auto;
   }
   .message {
-    padding: 8px;
+    padding: var(--s2) var(--s3);
   }
   pre {
     max-height: 320px;
     overflow: auto;
-    padding: 8px;
+    padding: var(--s2) var(--s3);
     white-space: pre-wrap;
     overflow-wrap: anywhere;
+    line-height: 19px;
     tab-size: 2;
   }
 </style>

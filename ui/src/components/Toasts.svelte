@@ -1,19 +1,13 @@
-<!-- @component The toasts, at the lower left of the screen: drawer and composer are at the right. One under the pointer or with the focus does not go away. -->
+<!-- @component The toasts, at the lower left, away from the drawer. One under the pointer or with the focus does not go away. -->
 <script lang="ts">
-  import { composer } from '../lib/composer.svelte';
   import { route } from '../lib/route.svelte';
-  import { settings } from '../lib/settings.svelte';
+  import { nameOf, placeOf } from '../lib/places.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import Sentence from './Sentence.svelte';
   import Icon from './Icon.svelte';
-
-  /** Widths of the navigation and of the composer's sheet, in px. */
-  const [NAV, NAV_FOLDED, SHEET] = [168, 44, 640];
-  const left = $derived(composer.open ? 0 : settings.navCollapsed ? NAV_FOLDED : NAV);
-  const right = $derived(composer.open ? SHEET : 0);
 </script>
 
-<div class="toasts" style:left="{left + 12}px" style:--room="calc(100vw - {left + right + 24}px)" data-testid="toasts">
+<div class="toasts" data-testid="toasts">
   {#each toasts.list as toast (toast.id)}
     <!-- svelte-ignore a11y_no_noninteractive_element_interactions (holding it open is all the pointer does here) -->
     <div
@@ -29,7 +23,8 @@
       <span class="mark"><Icon name={toast.kind === 'error' ? 'warn' : 'check'} /></span>
       <span class="text">
         {#if toast.target !== undefined && toast.target !== (route.place.at ?? '')}
-          <b data-testid="toast.target">{toast.target || 'Local broker'}:</b>
+          {@const connection = placeOf(toast.target)}
+          <b data-testid="toast.target">{connection ? nameOf(connection) : 'Local broker'}:</b>
         {/if}
         <Sentence text={toast.text} />{#if toast.count > 1}<span class="t3 num">&nbsp;×{toast.count}</span>{/if}
       </span>
@@ -55,12 +50,13 @@
 <style>
   .toasts {
     position: fixed;
-    bottom: 38px;
+    bottom: 42px;
+    left: var(--s4);
     z-index: 50;
     display: flex;
     flex-direction: column;
     gap: 8px;
-    width: min(392px, max(240px, var(--room)));
+    width: 392px;
   }
   .toasts:empty {
     display: none;
@@ -70,14 +66,15 @@
     align-items: flex-start;
     gap: 8px;
     padding: 8px;
-    border-color: var(--ctl);
+    padding-left: var(--s3);
+    background: var(--raised);
   }
   .mark {
-    padding-top: 3px;
-    color: var(--created);
+    padding-top: 4px;
+    color: var(--ok);
   }
   .error .mark {
-    color: var(--rejected);
+    color: var(--danger);
   }
   .text {
     flex: 1;

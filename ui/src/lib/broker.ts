@@ -13,15 +13,15 @@ export function brokerWord(overview: Overview | null): { text: string; color: st
     case undefined:
       return { text: 'Connecting', color: 'text3' };
     case 'starting':
-      return { text: 'Starting', color: 'extended' };
+      return { text: 'Starting', color: 'warn' };
     case 'listening':
-      return { text: 'Listening', color: 'created' };
+      return { text: 'Listening', color: 'ok' };
     case 'portTaken':
       return { text: 'Port in use', color: 'warn' };
     case 'notListening':
       return { text: 'Not listening', color: 'warn' };
     case 'failed':
-      return { text: 'Failed', color: 'rejected' };
+      return { text: 'Failed', color: 'danger' };
     case 'stopped':
       return { text: 'Stopped', color: 'text3' };
   }

@@ -13,10 +13,10 @@ import { tags } from '@lezer/highlight';
 const LINT_CHARS_MAX = 256 * 1024;
 
 const colours = HighlightStyle.define([
-  { tag: tags.propertyName, color: 'var(--replaced)' },
-  { tag: tags.string, color: 'var(--created)' },
-  { tag: [tags.number, tags.bool, tags.null], color: 'var(--extended)' },
-  { tag: tags.invalid, color: 'var(--rejected)' },
+  { tag: tags.propertyName, color: 'var(--accent)' },
+  { tag: tags.string, color: 'var(--ok)' },
+  { tag: [tags.number, tags.bool, tags.null], color: 'var(--warn)' },
+  { tag: tags.invalid, color: 'var(--danger)' },
 ]);
 
 const look = EditorView.theme({

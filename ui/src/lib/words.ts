@@ -14,27 +14,27 @@ export interface Word {
 }
 
 export const CHIPS: Record<Chip, Word> = {
-  created: { text: 'created', icon: 'plus', color: 'created' },
-  returned: { text: 'deduplicated', icon: 'return', color: 'returned' },
-  extended: { text: 'extended', icon: 'extend', color: 'extended' },
-  replaced: { text: 'replaced', icon: 'swap', color: 'replaced' },
-  moved: { text: 'key transferred', icon: 'move', color: 'moved' },
-  held: { text: 'deferred', icon: 'dots', color: 'moved' },
-  rejected: { text: 'rejected', icon: 'cross', color: 'rejected' },
+  created: { text: 'created', icon: 'plus', color: 'ok' },
+  returned: { text: 'deduplicated', icon: 'return', color: 'dedup' },
+  extended: { text: 'extended', icon: 'extend', color: 'dedup' },
+  replaced: { text: 'replaced', icon: 'swap', color: 'accent' },
+  moved: { text: 'key transferred', icon: 'move', color: 'accent' },
+  held: { text: 'deferred', icon: 'dots', color: 'accent' },
+  rejected: { text: 'rejected', icon: 'cross', color: 'danger' },
 };
 
 export const STATES: Record<JobState, Word> = {
   waiting: { text: 'waiting', icon: 'stateWaiting', color: 'text2' },
   prioritized: { text: 'prioritized', icon: 'statePrioritized', color: 'text2' },
-  delayed: { text: 'delayed', icon: 'stateDelayed', color: 'extended' },
+  delayed: { text: 'delayed', icon: 'stateDelayed', color: 'warn' },
   active: { text: 'active', icon: 'stateActive', color: 'accent' },
-  'waiting-children': { text: 'waiting for children', icon: 'stateChildren', color: 'moved' },
-  completed: { text: 'completed', icon: 'check', color: 'created' },
-  failed: { text: 'failed', icon: 'cross', color: 'rejected' },
-  gone: { text: 'no longer exists', icon: 'stateGone', color: 'rejected' },
+  'waiting-children': { text: 'waiting for children', icon: 'stateChildren', color: 'dedup' },
+  completed: { text: 'completed', icon: 'check', color: 'ok' },
+  failed: { text: 'failed', icon: 'cross', color: 'danger' },
+  gone: { text: 'no longer exists', icon: 'stateGone', color: 'danger' },
 };
 
-export const SEVERITY_COLOR: Record<Severity, string> = { info: 'text2', warn: 'warn', error: 'rejected' };
+export const SEVERITY_COLOR: Record<Severity, string> = { info: 'text2', warn: 'warn', error: 'danger' };
 
 export const STRATEGIES: Record<Strategy, string> = {
   plain: 'default',

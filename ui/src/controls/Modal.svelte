@@ -1,0 +1,83 @@
+<!-- @component A modal dialog with a title bar, a body that scrolls, and a footer for its buttons. -->
+<script lang="ts">
+  import { Dialog } from 'bits-ui';
+  import type { Snippet } from 'svelte';
+  import Icon from '../components/Icon.svelte';
+
+  interface Props {
+    open: boolean;
+    title: string | Snippet;
+    testid: string;
+    /** In pixels. */
+    width?: number;
+    /** Sets the initial focus. By default, it goes to the first control in the body or the footer. */
+    focus?: () => void;
+    /** Called when the user dismisses the dialog. */
+    onclose?: () => void;
+    children: Snippet;
+    footer?: Snippet;
+  }
+  let { open = $bindable(), title, testid, width = 480, focus, onclose, children, footer }: Props = $props();
+</script>
+
+<Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || onclose?.()}>
+  <Dialog.Portal>
+    <Dialog.Overlay class="overlay" />
+    <Dialog.Content
+      class="popup modal"
+      style="width: min({width}px, 100vw - 32px)"
+      data-testid={testid}
+      onOpenAutoFocus={(event) => {
+        if (!focus) return;
+        event.preventDefault();
+        focus();
+      }}
+    >
+      <Dialog.Title level={2} class="modal-title text-lg">
+        {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
+      </Dialog.Title>
+      <div class="body vstack">{@render children()}</div>
+      {#if footer}<div class="footer hstack">{@render footer()}</div>{/if}
+      <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close"
+        ><Icon name="close" size={16} /></Dialog.Close
+      >
+    </Dialog.Content>
+  </Dialog.Portal>
+</Dialog.Root>
+
+<style>
+  :global(.modal) {
+    position: fixed;
+    top: 50%;
+    left: 50%;
+    display: flex;
+    flex-direction: column;
+    max-height: calc(100vh - 32px);
+    overflow: hidden;
+    overflow-wrap: anywhere;
+    transform: translate(-50%, -50%);
+  }
+  :global(.modal-title) {
+    flex: none;
+    padding: 13px 48px 12px var(--s4);
+    border-bottom: 1px solid var(--line);
+  }
+  :global(.modal-close) {
+    position: absolute;
+    top: 10px;
+    right: var(--s3);
+  }
+  .body {
+    gap: var(--s3);
+    min-height: 0;
+    padding: var(--s4);
+    overflow: auto;
+  }
+  .footer {
+    flex: none;
+    justify-content: flex-end;
+    padding: 10px var(--s4);
+    border-top: 1px solid var(--line);
+    background: var(--bg2);
+  }
+</style>
