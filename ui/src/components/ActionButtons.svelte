@@ -1,7 +1,7 @@
-<!-- @component The actions of a row as buttons of its drawer: the same list as its menu and keys. -->
+<!-- @component The available actions of a row, as small buttons. -->
 <script lang="ts" generics="Row">
   import type { ActionStatus } from '../bindings/ActionStatus';
-  import { forRow, offBecause, type RowAction } from '../lib/rowActions.svelte';
+  import { available, type RowAction } from '../lib/rowActions.svelte';
 
   interface Props {
     testid: string;
@@ -13,16 +13,13 @@
   let { testid, actions, row, can }: Props = $props();
 </script>
 
-{#each forRow(actions, row) as action (action.id)}
-  {@const off = offBecause(action, row, can)}
+{#each available(actions, row, can) as action (action.id)}
   <button
     type="button"
-    class="btn"
+    class="btn small"
     class:danger={action.danger}
-    aria-disabled={off !== null}
-    title={off ?? (action.key ? `${action.label} (${action.key})` : undefined)}
     data-testid="{testid}.{action.id}"
-    onclick={() => off === null && action.run?.(row)}
+    onclick={() => action.run?.(row)}
   >
     {action.label}
   </button>

@@ -44,7 +44,7 @@
     </button>
   {/each}
   <button
-    class="btn bare"
+    class="btn ghost"
     type="button"
     title="Clear selection (Esc)"
     data-testid="{testid}.bulk.clear"
@@ -52,7 +52,7 @@
   >
     Clear
   </button>
-  <span class="t2">Live updates paused</span>
+  <span class="t2 paused">Live updates paused</span>
 </div>
 
 <style>
@@ -62,8 +62,12 @@
     align-items: center;
     gap: 6px 10px;
     min-height: 42px;
-    padding: 5px 12px;
-    border-top: 1px solid var(--accent);
+    padding: 6px var(--s4);
+    border-top: 1px solid var(--line);
     background: var(--sel);
+  }
+  .paused {
+    margin-left: auto;
+    font-size: 12px;
   }
 </style>

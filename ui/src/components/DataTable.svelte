@@ -1,4 +1,4 @@
-<!-- @component A virtual table with rows of one height. Only what is visible is drawn; nothing reflows when data comes.
+<!-- @component A virtual table whose row heights are computed, never measured. Only what is visible is drawn; nothing reflows when data comes.
   The grid keeps the focus and names its active row (aria-activedescendant): a row can be scrolled away or be pushed down by
   newer ones without losing the keyboard. Moving the active row never opens anything.
   With a selection: Space, Shift and Ctrl as in a file list; Ctrl A takes the loaded rows, again all that match. With
@@ -9,26 +9,47 @@
   import type { ColumnChoice } from '../lib/columns.svelte';
   import { focusOff, focusOn, pressOn, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
-  import { fittingColumns, gridTemplate, leastWidth, moveTo, visibleSlice, type Column, type Hold } from '../lib/table';
+  import {
+    CELL_PADDING,
+    HEADING_HEIGHT,
+    ROW_PADDING,
+    layoutColumns,
+    measureContent,
+    moveTo,
+    rowOffsets,
+    visibleSlice,
+    type Column,
+    type ContentWidths,
+    type Heading,
+    type Hold,
+  } from '../lib/table';
   import { inChord, singleKey } from '../lib/shortcuts';
-  import Icon from './Icon.svelte';
   import RowMenu from './RowMenu.svelte';
   import TableHead from './TableHead.svelte';
+  import TableRows from './TableRows.svelte';
+  import TableSkeleton from './TableSkeleton.svelte';
 
   interface Props {
     label: string;
     /** Test id of the table's screen: rows get `<testid>.row`. */
     testid: string;
-    columns: Column[];
+    columns: Column<Row>[];
     rows: Row[];
     /** Rows there are, loaded or not. */
     total: number;
     rowKey: (row: Row) => string;
     rowAttrs?: (row: Row) => Record<string, string | number | undefined>;
-    cell: Snippet<[Row, string]>;
+    /** Receives the row, the column's ID and the cell's inner width in px. */
+    cell: Snippet<[Row, string, number]>;
     /** Height of a row, in px, where the rows have more than one line. */
     rowHeight?: number | undefined;
-    /** Stands below the box of a row that can be selected. */
+    /** Returns the height in px that a row needs beyond its first line, given the inner width of any column. */
+    extraHeight?: ((row: Row, widthOf: (column: string) => number) => number) | undefined;
+    /** Headings, by the index of the row below them. */
+    headings?: ReadonlyMap<number, Heading> | undefined;
+    /** The cells of a last row with totals, by column ID. */
+    footer?: Snippet<[string]>;
+    /** Takes the place of a row's checkbox until the row is hovered or any row is selected. */
     mark?: Snippet<[Row]> | undefined;
     /** Shown instead of rows when there are none. */
     empty: Snippet;
@@ -77,25 +98,36 @@
   let pointing = $state(false);
   let menu = $state.raw<{ row: Row; x: number; y: number } | null>(null);
 
-  const SELECT_WIDTH = 30;
-  const headHeight = 28;
-  /** Higher rows have two lines. */
-  const TALL_FROM = 36;
+  const SELECT_WIDTH = 28;
+  const headHeight = 32;
+  /** The next page is loaded when fewer rows than this are left below the viewport. */
+  const NEAR_END_ROWS = 15;
   const size = $derived(p.rowHeight ?? rowHeight());
   const isGrid = $derived(p.rows.length > 0 || !p.ready);
   const boxes = $derived(p.selection ? SELECT_WIDTH : 0);
-  const columns = $derived(
-    fittingColumns(p.choice?.apply(p.columns) ?? p.columns, width === 0 ? 0 : Math.max(1, width - boxes)),
-  );
-  const template = $derived((boxes ? `${boxes}px ` : '') + gridTemplate(columns));
-  const rowWidth = $derived(boxes + leastWidth(columns));
-  const slice = $derived(visibleSlice(scrollTop, height - headHeight, size, p.rows.length));
-  const drawn = $derived(p.rows.slice(slice.start, slice.end));
+  const chosen = $derived(p.choice?.apply(p.columns) ?? p.columns);
+
+  let measured: ContentWidths = {};
+  let staleRows: Row[] | null = null;
+  const content = $derived.by(() => {
+    if (staleRows !== null && staleRows !== p.rows) [measured, staleRows] = [{}, null];
+    return (measured = measureContent(chosen, p.rows, measured));
+  });
+  const columns = $derived(layoutColumns(chosen, content, width === 0 ? 0 : Math.max(1, width - boxes - ROW_PADDING)));
+  const template = $derived([...(boxes ? [boxes] : []), ...columns.map((c) => c.size)].join('px ') + 'px');
+  const rowWidth = $derived(columns.reduce((sum, c) => sum + c.size, boxes + ROW_PADDING));
+  const offsets = $derived.by(() => {
+    const { rows, headings, extraHeight } = p;
+    const widthOf = (id: string) => (columns.find((c) => c.id === id)?.size ?? CELL_PADDING) - CELL_PADDING;
+    const extra = (index: number) => extraHeight?.(rows[index]!, widthOf) ?? 0;
+    return rowOffsets(rows.length, (index) => size + extra(index) + (headings?.has(index) ? HEADING_HEIGHT : 0));
+  });
+  const slice = $derived(visibleSlice(scrollTop, height - headHeight, offsets));
   const activeIndex = $derived(activeKey === null ? -1 : p.rows.findIndex((row) => p.rowKey(row) === activeKey));
 
   $effect(() => {
     const { first, last } = slice;
-    const nearEnd = p.rows.length > 0 && last > p.rows.length - 30;
+    const nearEnd = p.rows.length > 0 && last > p.rows.length - NEAR_END_ROWS;
     untrack(() => {
       p.onview?.(first, last);
       if (nearEnd) p.onend?.();
@@ -134,14 +166,19 @@
     scrollTop = 0;
   }
 
+  /** Sizes the columns from scratch when the next rows arrive, because they answer another query. */
+  export function remeasure() {
+    staleRows = p.rows;
+  }
+
   function activate(index: number) {
     const row = p.rows[index];
     if (!row || !viewport) return;
     activeKey = p.rowKey(row);
-    const top = index * size;
+    const [top = 0, bottom = 0] = offsets.slice(index, index + 2);
     const seen = height - headHeight;
     if (top < viewport.scrollTop) viewport.scrollTop = top;
-    else if (seen > 0 && top + size > viewport.scrollTop + seen) viewport.scrollTop = top + size - seen;
+    else if (seen > 0 && bottom > viewport.scrollTop + seen) viewport.scrollTop = bottom - seen;
   }
 
   function keydown(event: KeyboardEvent) {
@@ -193,9 +230,12 @@
     return true;
   }
 
-  function click(event: MouseEvent, row: Row, index: number) {
-    activate(index);
+  function click(event: MouseEvent) {
     const target = event.target as HTMLElement;
+    const index = Number(target.closest<HTMLElement>('[data-index]')?.dataset.index);
+    const row = p.rows[index];
+    if (!row) return;
+    activate(index);
     const selection = p.selection;
     if (selection && event.shiftKey) selection.range(p.rows, row);
     else if (selection && (event.ctrlKey || event.metaKey || target.closest('[data-check]'))) selection.toggle(row);
@@ -256,12 +296,12 @@
 <div
   class="table"
   class:dimmed={p.dimmed}
-  class:tall={size > TALL_FROM}
+  style:--columns={template}
   style:--row="{size}px"
   role={isGrid ? 'grid' : 'group'}
   tabindex="0"
   aria-label={p.label}
-  aria-rowcount={isGrid ? p.total + 1 : undefined}
+  aria-rowcount={isGrid ? p.total + (p.footer ? 2 : 1) : undefined}
   aria-colcount={isGrid ? columns.length + (p.selection ? 1 : 0) : undefined}
   aria-multiselectable={isGrid && p.selection ? true : undefined}
   aria-activedescendant={activeIndex >= slice.start && activeIndex < slice.end ? `${uid}-${activeIndex}` : undefined}
@@ -277,72 +317,57 @@
   {#if isGrid}
     <TableHead
       {columns}
-      {template}
       width={rowWidth}
       sort={p.sort}
       reverse={p.reverse}
       onsort={p.onsort}
       choice={p.choice}
       {checked}
-      oncheck={() => (checked === 'none' ? p.selection?.set(p.rows) : p.selection?.clear())}
+      oncheck={() => (checked === 'none' ? p.selection?.setAll(p.rows, p.total) : p.selection?.clear())}
     />
   {/if}
   {#if p.rows.length > 0}
+    <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions (the grid handles the keys) -->
     <div
       class="body"
       role="rowgroup"
-      style:height="{p.rows.length * size}px"
+      style:height="{offsets.at(-1)}px"
       style:min-width="{rowWidth}px"
+      onclick={click}
       onpointermove={point}
       onpointerleave={unpoint}
     >
-      <div class="shift" role="presentation" style:transform="translateY({slice.start * size}px)">
-        <!-- Keyed by place, not by row: when rows come at the top, every node stays and gets the text of its new row. -->
-        {#each drawn as row, i (slice.start + i)}
-          {@const index = slice.start + i}
-          {@const key = p.rowKey(row)}
-          <!-- svelte-ignore a11y_click_events_have_key_events (the table handles keys for its active row) -->
-          <div
-            class="row"
-            class:open={key === p.open}
-            class:active={key === activeKey}
-            class:past={p.past?.has(key)}
-            role="row"
-            tabindex="-1"
-            id="{uid}-{index}"
-            aria-rowindex={index + 2}
-            aria-selected={p.selection ? p.selection.has(key) : key === p.open}
-            aria-current={key === p.open ? 'true' : undefined}
-            data-testid="{p.testid}.row"
-            data-index={index}
-            style:grid-template-columns={template}
-            {...p.rowAttrs?.(row)}
-            onclick={(event) => click(event, row, index)}
-          >
-            {#if p.selection}
-              {@const on = p.selection.has(key)}
-              <div role="gridcell" class="box" data-check data-testid="{p.testid}.check">
-                <span class="check" class:on
-                  >{#if on}<Icon name="check" size={12} />{/if}</span
-                >
-                {@render p.mark?.(row)}
-              </div>
-            {/if}
-            {#each columns as column (column.id)}
-              <div role="gridcell" class:cut={!column.fixed} class:right={column.align === 'right'}>
-                {@render p.cell(row, column.id)}
-              </div>
-            {/each}
-          </div>
+      <TableRows
+        {uid}
+        {slice}
+        {offsets}
+        {columns}
+        {activeKey}
+        testid={p.testid}
+        rows={p.rows}
+        headings={p.headings}
+        rowKey={p.rowKey}
+        rowAttrs={p.rowAttrs}
+        cell={p.cell}
+        mark={p.mark}
+        selection={p.selection}
+        open={p.open}
+        past={p.past}
+        wraps={p.extraHeight !== undefined}
+      />
+    </div>
+    {#if p.footer}
+      <div class="totals" role="row" aria-rowindex={p.total + 2} data-testid="{p.testid}.total">
+        {#if p.selection}<div role="gridcell"></div>{/if}
+        {#each columns as column (column.id)}
+          <div role="gridcell" class="cut" class:right={column.align === 'right'}>{@render p.footer(column.id)}</div>
         {/each}
       </div>
-    </div>
+    {/if}
   {:else if p.ready}
     <div class="empty" data-testid="{p.testid}.empty">{@render p.empty()}</div>
   {:else}
-    <div class="skeleton" aria-hidden="true">
-      {#each { length: 8 }, i (i)}<div class="bone"><i style:width="{70 - ((i * 13) % 40)}%"></i></div>{/each}
-    </div>
+    <TableSkeleton />
   {/if}
 </div>
 {#if p.actions}
@@ -369,117 +394,40 @@
   .table:focus-visible {
     outline: none;
   }
+  .table[role='group']:focus-visible {
+    outline: 2px solid var(--accent);
+    outline-offset: -2px;
+  }
   .table.dimmed .body {
     opacity: 0.55;
   }
-  .shift {
-    will-change: transform;
-  }
-  .row {
+  .totals {
     display: grid;
+    grid-template-columns: var(--columns);
     align-items: center;
     height: var(--row);
-    border-bottom: 1px solid var(--line);
-    font-variant-numeric: tabular-nums;
-    cursor: default;
-  }
-  .row:hover {
-    background: var(--bg2);
-  }
-  .row.open {
-    background: var(--sel);
-  }
-  .row.past {
-    opacity: 0.5;
-  }
-  .row[aria-selected='true'] {
-    background: var(--sel);
-  }
-  .row.active {
-    box-shadow: inset 3px 0 0 var(--ctl);
-  }
-  .table:focus-visible .row.active {
-    box-shadow: inset 0 0 0 2px var(--accent);
-  }
-  /* The first moments of a day: its date stands on the line to the day before. */
-  .row[data-day] {
-    position: relative;
-    border-bottom-color: var(--text3);
-  }
-  .row[data-day]::after {
-    content: attr(data-day);
-    position: absolute;
-    right: 24px;
-    bottom: -8px;
-    z-index: 1;
-    padding: 0 8px;
-    border: 1px solid var(--text3);
-    border-radius: 8px;
-    background: var(--bg0);
+    padding: 0 10px;
     color: var(--text2);
-    font-size: 11px;
-    line-height: 14px;
+    font-weight: 500;
+    font-variant-numeric: tabular-nums;
   }
-  .row > div {
-    padding: 0 8px;
-  }
-  .row > .box {
-    display: flex;
-    align-items: center;
-    justify-content: center;
-    height: 100%;
-    padding: 0 0 0 6px;
-  }
-  .tall .row {
-    align-items: start;
-    padding-top: 3px;
-  }
-  .tall .row > .box {
-    flex-direction: column;
-    justify-content: start;
-    gap: 4px;
-    padding-top: 1px;
-  }
-  .row :global(.btn) {
-    min-height: 22px;
-    padding: 1px 9px;
+  .totals > div {
+    padding: 0 6px;
   }
   .right {
-    justify-content: flex-end;
     text-align: right;
   }
   .empty {
-    padding: 40px 24px;
-    max-width: 640px;
+    display: grid;
+    place-content: center;
+    justify-items: center;
+    gap: var(--s2);
+    max-width: 480px;
+    min-height: 88%;
     margin: 0 auto;
+    padding: var(--s5);
     color: var(--text2);
     text-align: center;
-  }
-  .skeleton {
-    animation: show 0s 150ms both;
-  }
-  .bone {
-    display: flex;
-    align-items: center;
-    height: var(--row);
-    padding: 0 8px;
-    border-bottom: 1px solid var(--line);
-  }
-  .bone i {
-    height: 8px;
-    border-radius: 4px;
-    background: var(--bg2);
-  }
-  @keyframes show {
-    from {
-      visibility: hidden;
-    }
-  }
-  @media (forced-colors: active) {
-    .row.open,
-    .row.active {
-      outline: 2px solid Highlight;
-      outline-offset: -2px;
-    }
+    overflow-wrap: anywhere;
   }
 </style>

@@ -1,4 +1,4 @@
-<!-- @component The panel beside a table (over it below 1100 px). It takes the focus only when opened by keyboard, so that a
+<!-- @component The panel beside a table. It takes the focus only when opened by keyboard, so that a
   mouse user's arrow keys keep moving in the table. Esc closes it and gives the focus back. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
@@ -41,14 +41,14 @@
   <header>
     <div class="title">{@render title()}</div>
     <button
-      class="btn bare"
+      class="btn icon ghost"
       type="button"
       aria-label="Close"
       title="Close (Esc)"
       data-testid="{testid}.close"
       onclick={onclose}
     >
-      <Icon name="close" />
+      <Icon name="close" size={16} />
     </button>
   </header>
   <div class="content">{@render children()}</div>
@@ -58,10 +58,10 @@
   .drawer {
     display: flex;
     flex-direction: column;
-    min-width: 0;
     min-height: 0;
     border-left: 1px solid var(--line);
-    background: var(--bg1);
+    background: var(--bg2);
+    contain: size layout style;
   }
   .drawer:focus-visible {
     outline: none;
@@ -69,23 +69,32 @@
   }
   header {
     display: flex;
-    align-items: flex-start;
-    gap: 8px;
-    padding: 10px 8px 8px 12px;
-    border-bottom: 1px solid var(--line);
+    flex: none;
+    align-items: center;
+    gap: var(--s2);
+    min-height: 48px;
+    padding: 0 var(--s3) 0 var(--s4);
   }
   .title {
     flex: 1;
     min-width: 0;
+    color: var(--text3);
+    overflow-wrap: anywhere;
   }
   .content {
     flex: 1;
     min-height: 0;
     overflow: auto;
-    padding: 0 12px 16px;
+    padding: 0 var(--s4) var(--s4);
     overscroll-behavior: contain;
   }
   .content :global(h3) {
-    margin: 14px 0 4px;
+    margin: var(--s4) 0 6px;
+  }
+  .content :global(hr) {
+    margin: var(--s4) calc(-1 * var(--s4));
+  }
+  .content :global(.tabs) {
+    margin: var(--s3) calc(-1 * var(--s4)) var(--s4);
   }
 </style>

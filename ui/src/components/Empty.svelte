@@ -1,8 +1,11 @@
 <!-- @component What an empty table says: either nothing is there yet, or the filter hides it. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
+  import EmptyState from '../controls/EmptyState.svelte';
   import { count } from '../lib/format';
+  import type { IconName } from '../lib/icons';
   import { incompleteNote } from '../lib/places.svelte';
+  import Sentence from './Sentence.svelte';
 
   interface Props {
     /** What the rows are, in the plural. */
@@ -11,30 +14,29 @@
     hidden: number;
     /** Whether the page says that it has left rows out. */
     partial?: boolean;
+    /** Why the filter cannot match. */
+    hint?: string | undefined;
+    /** The icon and headline of a list that has no rows even without the filter. */
+    icon?: IconName | undefined;
+    title?: string | undefined;
     onclear: () => void;
     children: Snippet;
   }
-  let { what, filtered, hidden, partial = false, onclear, children }: Props = $props();
+  let { what, filtered, hidden, partial = false, hint, icon, title, onclear, children }: Props = $props();
 
   const incomplete = $derived(partial || incompleteNote(what) !== undefined);
 </script>
 
-{#if filtered && hidden > 0}
-  <p>
-    No {what} match{incomplete ? ' in the part that was read' : ''}.
-    {`${count(hidden)} ${hidden === 1 ? 'is' : 'are'}`} hidden by the filter.
-  </p>
-  <p class="next">
+{#if filtered && (hidden > 0 || hint)}
+  <EmptyState icon="search" title="No {what} match{incomplete ? ' in the part that was read' : ''}">
+    {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
+    {#if hidden > 0}<p>{`${count(hidden)} ${hidden === 1 ? 'is' : 'are'}`} hidden by the filter.</p>{/if}
     <button class="btn" type="button" data-testid="filter.clear" onclick={onclear}>Clear filter</button>
-  </p>
+  </EmptyState>
 {:else if incomplete}
   <p>No {what} in the part that was read.</p>
+{:else if icon && title}
+  <EmptyState {icon} {title}>{@render children()}</EmptyState>
 {:else}
   {@render children()}
 {/if}
-
-<style>
-  .next {
-    margin-top: 12px;
-  }
-</style>

@@ -3,6 +3,7 @@
 <script lang="ts">
   import { partAt, suggest, wrongPart, type FilterField, type Suggestion } from '../lib/filter';
   import Icon from './Icon.svelte';
+  import Sentence from './Sentence.svelte';
 
   interface Props {
     value: string;
@@ -83,8 +84,8 @@
   }
 </script>
 
-<div class="box" class:problem={problem !== null}>
-  <Icon name="search" />
+<div class="box" class:problem={problem !== null} class:filled={text !== ''}>
+  <Icon name="search" size={16} />
   <div class="line">
     {#if wrong}
       <div class="mirror" aria-hidden="true" style:transform="translateX({-scrolled}px)">
@@ -114,7 +115,9 @@
     />
   </div>
   <div class="below">
-    {#if problem}<span class="popup problem-text bad" role="alert" data-testid="{testid}.problem">{problem}</span>{/if}
+    {#if problem}<span class="popup problem-text bad" role="alert" data-testid="{testid}.problem"
+        ><Sentence text={problem} /></span
+      >{/if}
     <ul id="{uid}-offers" role="listbox" aria-label="Suggestions" class:popup={offers.length > 0}>
       {#each offers as offer, i (offer.text)}
         <!-- svelte-ignore a11y_click_events_have_key_events (the box handles the keys) -->
@@ -134,9 +137,11 @@
     </ul>
   </div>
   {#if text}
-    <button class="btn bare" type="button" aria-label="Clear filter" onclick={clear}><Icon name="close" /></button>
+    <button class="btn icon ghost" type="button" aria-label="Clear filter" onclick={clear}
+      ><Icon name="close" size={14} /></button
+    >
   {:else}
-    <kbd class="t3">/</kbd>
+    <kbd aria-hidden="true">/</kbd>
   {/if}
 </div>
 
@@ -146,21 +151,24 @@
     display: flex;
     align-items: center;
     gap: 6px;
-    flex: 1 1 140px;
+    flex: 0 1 248px;
     min-width: 130px;
-    height: 28px;
-    padding: 0 8px;
-    border: 1px solid var(--ctl);
-    border-radius: 6px;
-    background: var(--bg0);
+    height: var(--control);
+    padding: 0 5px 0 8px;
+    border: 1px solid var(--line2);
+    border-radius: var(--r2);
+    background: var(--bg1);
     color: var(--text3);
+  }
+  .box.filled {
+    flex-basis: 440px;
   }
   .box:focus-within {
     border-color: var(--accent);
     box-shadow: 0 0 0 1px var(--accent);
   }
   .box.problem {
-    border-color: var(--rejected);
+    border-color: var(--danger);
   }
   .below {
     position: absolute;
@@ -176,6 +184,7 @@
     width: max-content;
     max-width: 420px;
     padding: 6px 10px;
+    white-space: normal;
   }
   ul.popup {
     min-width: 240px;
@@ -199,7 +208,7 @@
     pointer-events: none;
   }
   .mirror span {
-    text-decoration: underline wavy var(--rejected);
+    text-decoration: underline wavy var(--danger);
     text-underline-offset: 3px;
   }
   input {
@@ -216,7 +225,9 @@
     opacity: 1;
   }
   .box .btn {
-    min-height: 22px;
-    margin-right: -5px;
+    width: 24px;
+    height: 24px;
+    min-height: 0;
+    margin-right: -4px;
   }
 </style>

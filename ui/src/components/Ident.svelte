@@ -3,21 +3,28 @@
 <script lang="ts">
   import { ending, middle, shortId, visible } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
+  import { cutToWidth, monoWidth } from '../lib/textWidth';
 
   interface Props {
     text: string;
     max?: number;
+    /** The available width in px, if known. Cutting the text to it is cheaper than a container query. */
+    room?: number;
     id?: boolean;
     strong?: boolean;
   }
-  let { text, max, id = false, strong = false }: Props = $props();
+  let { text, max, room, id = false, strong = false }: Props = $props();
 
   const own = $derived(id ? plainId(text) : text);
   const shown = $derived(id ? shortId(own) : visible(own));
   const end = $derived(ending(shown));
 </script>
 
-{#if max !== undefined}
+{#if room !== undefined}
+  <code class="cell" class:strong dir="auto" title={visible(own)} data-testid="ident"
+    >{monoWidth(shown) <= room ? shown : cutToWidth(shown, end.at, room)}</code
+  >
+{:else if max !== undefined}
   <code class="flows" class:strong title={visible(own)} data-testid="ident">{middle(shown, max)}</code>
 {:else}
   <span class="room"
@@ -29,7 +36,10 @@
 
 <style>
   .strong {
-    font-weight: 600;
+    font-weight: 500;
+  }
+  .cell {
+    white-space: pre;
   }
   .flows {
     overflow-wrap: anywhere;

@@ -23,9 +23,8 @@
   }
   interface Props {
     testid: string;
-    columns: Column[];
+    columns: Column<never>[];
     choice: ColumnChoice;
-    /** One that has no room beside the menu. */
     toggle?: ListSwitch | undefined;
     /** What else can be done with the list. */
     entries?: ListEntry[];
@@ -34,7 +33,7 @@
 
   const STEP = 16;
 
-  function widen(event: KeyboardEvent, column: Column) {
+  function widen(event: KeyboardEvent, column: Column<never>) {
     const by = event.key === 'ArrowRight' ? STEP : event.key === 'ArrowLeft' ? -STEP : 0;
     if (by === 0) return;
     event.preventDefault();
@@ -45,8 +44,13 @@
 </script>
 
 <DropdownMenu.Root>
-  <DropdownMenu.Trigger class="btn bare" aria-label="Table options" title="Table options" data-testid="{testid}.more">
-    <Icon name="dots" />
+  <DropdownMenu.Trigger
+    class="btn icon ghost"
+    aria-label="List options"
+    title="List options"
+    data-testid="{testid}.more"
+  >
+    <Icon name="dots" size={16} />
   </DropdownMenu.Trigger>
   <DropdownMenu.Portal>
     <DropdownMenu.Content
@@ -66,7 +70,7 @@
           data-testid="{testid}.more.{toggle.id}"
         >
           <span class="tick"
-            >{#if toggle.on}<Icon name="check" size={14} />{/if}</span
+            >{#if toggle.on}<Icon name="check" size={16} />{/if}</span
           ><span>{toggle.label}</span>
         </DropdownMenu.CheckboxItem>
         <DropdownMenu.Separator class="menu-line" />
@@ -77,11 +81,12 @@
           data-testid="{testid}.more.{entry.id}"
           onSelect={entry.run}
         >
-          <Icon name={entry.icon ?? 'dots'} size={14} /><span>{entry.label}</span>
+          <Icon name={entry.icon ?? 'dots'} size={16} /><span>{entry.label}</span>
         </DropdownMenu.Item>
       {/each}
       {#if entries.length > 0}<DropdownMenu.Separator class="menu-line" />{/if}
-      <DropdownMenu.Group aria-label="Columns">
+      <DropdownMenu.Group>
+        <DropdownMenu.GroupHeading class="menu-note t3">Columns</DropdownMenu.GroupHeading>
         {#each columns.filter((column) => !column.fixed) as column (column.id)}
           <DropdownMenu.CheckboxItem
             class="menu-item"
@@ -93,9 +98,9 @@
             data-column={column.id}
           >
             <span class="tick"
-              >{#if choice.isShown(column)}<Icon name="check" size={14} />{/if}</span
+              >{#if choice.isShown(column)}<Icon name="check" size={16} />{/if}</span
             >
-            <span>{(column.label.charAt(0) + column.label.slice(1).toLowerCase()).replace(/\bid\b/i, 'ID')}</span>
+            <span>{column.label || column.title}</span>
           </DropdownMenu.CheckboxItem>
         {/each}
       </DropdownMenu.Group>
@@ -112,6 +117,6 @@
 <style>
   .tick {
     display: inline-flex;
-    width: 14px;
+    width: 16px;
   }
 </style>

@@ -1,4 +1,4 @@
-<!-- @component A screen with a list: filter and chips above, the table below, a drawer beside it. Filter, chip, order and open
+<!-- @component A screen with a list: title bar and quick filters above, the table below, a drawer beside it. Filter, chip, order and open
   item are in the address. Rows stand still while somebody chooses; what came meanwhile is counted, not shown. -->
 <script lang="ts" generics="Row, P extends ListPage<Row>">
   import { untrack, type Snippet } from 'svelte';
@@ -14,16 +14,18 @@
   import type { RowAction } from '../lib/rowActions.svelte';
   import { Selection } from '../lib/selection.svelte';
   import { REORDER_EVERY_MS, settle, type Standing } from '../lib/standing';
+  import type { IconName } from '../lib/icons';
+  import { groupRows, type Section } from '../lib/sections';
   import type { Column, Hold, QuickFilter } from '../lib/table';
+  import AddJobButton from './AddJobButton.svelte';
   import Banner from './Banner.svelte';
   import BulkBar from './BulkBar.svelte';
-  import ChipButton from './ChipButton.svelte';
-  import ChipMenu from './ChipMenu.svelte';
   import DataTable from './DataTable.svelte';
   import Empty from './Empty.svelte';
   import FilterBox from './FilterBox.svelte';
   import Icon from './Icon.svelte';
   import ListMenu, { type ListEntry, type ListSwitch } from './ListMenu.svelte';
+  import QuickTabs from './QuickTabs.svelte';
 
   interface Props {
     /** What the rows are, in the plural; also the start of all test ids. */
@@ -34,13 +36,11 @@
     question?: string;
     /** Least time between two refreshes, in ms. */
     everyMs: number;
-    columns: Column[];
+    columns: Column<Row>[];
     placeholder: string;
     /** What the rows can be filtered by, for suggestions. */
     fields?: FilterField[];
     chips: QuickFilter[];
-    /** The width in px below which the chips move into a menu. */
-    chipsWidth?: number;
     /** Name of the chip in the address. */
     chipParam?: string;
     rowKey: (row: Row) => string;
@@ -58,8 +58,10 @@
     /** For rows that change places: why one that is not there any more ended, as far as the newest page tells. Such rows
      * keep their places while the pointer is among them, and one that ended stays a moment. */
     reasonOf?: (row: Row, page: P) => string | undefined;
-    /** Whether rows change by time alone, so that they are asked for every second. */
-    ticking?: boolean;
+    /** For rows that change by time alone: returns whether to reload them at this second of the server's clock. */
+    isDue?: (now: number) => boolean;
+    /** Groups the rows under headings. */
+    sectionOf?: ((row: Row) => Section) | undefined;
     /** Entries of the ⋯ menu besides the columns. */
     entries?: ListEntry[];
     /** What the end of the list lacks, if anything. */
@@ -68,20 +70,23 @@
     counted?: boolean;
     /** Parameters besides filter and chip that hide rows, cleared with them. */
     narrowing?: string[];
-    /** Height of a row, in px, where the rows have more than one line. */
-    rowHeight?: number;
-    /** Stands below the box of a row. */
+    /** See DataTable. */
+    extraHeight?: (row: Row, widthOf: (column: string) => number) => number;
     mark?: Snippet<[Row]>;
-    /** Row, column, and why the row ended if it did. */
-    cell: Snippet<[Row, string, string | undefined]>;
+    /** Row, column, the cell's inner width in px, and why the row ended if it did. */
+    cell: Snippet<[Row, string, number, string | undefined]>;
+    icon: IconName;
+    emptyTitle: string;
+    /** Whether the screen explains an empty quick filter itself. */
+    explainsTabs?: boolean;
     /** Shown when nothing is there and nothing is hidden. */
     nothing: Snippet;
     drawer: Snippet<[open: string, grab: boolean, close: () => void]>;
     /** Parameters that belong to the open item and end with it. */
     itemParams?: string[];
-    /** Between filter and chips. */
+    /** Beside the filter. */
     beside?: Snippet;
-    /** Behind the chips; in the menu where there is no room. */
+    /** A switch in the menu. */
     toggle?: ListSwitch | undefined;
     /** Above the table. */
     notes?: Snippet;
@@ -93,10 +98,6 @@
   const choice = new ColumnChoice(screen);
 
   const TICK_MS = 1000;
-  /** In a narrower list the chips would leave no room for the filter, in px. */
-  const NARROW = 900;
-  let width = $state(0);
-  const narrow = $derived(width > 0 && width < (p.chipsWidth ?? NARROW));
   let table = $state<ReturnType<typeof DataTable<Row>>>();
   let view = $state.raw({ first: 0, last: 30 });
   let hold = $state<Hold>('no');
@@ -118,7 +119,9 @@
 
   // In an incomplete list, a count of zero is not a fact.
   const chips = $derived(incompleteNote(screen) ? p.chips.map((one) => ({ ...one, n: one.n || undefined })) : p.chips);
-  const rows = $derived(p.reasonOf ? standing.rows : p.pager.rows);
+  const loaded = $derived(p.reasonOf ? standing.rows : p.pager.rows);
+  const grouped = $derived(p.sectionOf && groupRows(loaded, p.sectionOf, page?.total ?? 0));
+  const rows = $derived(grouped?.rows ?? loaded);
   // Rows that change places stand still only in that; all others do not change at all.
   const held = $derived(hold === 'choosing' || (hold === 'pointing' && !p.reasonOf));
 
@@ -129,6 +132,7 @@
       anew = true;
       selection.clear();
       table?.scrollToTop();
+      table?.remeasure();
       p.pager.reset();
     });
   });
@@ -159,13 +163,13 @@
     if (!open) grab = false;
   });
 
-  const ticks = $derived(p.ticking && (page?.total ?? 0) + (page?.hidden ?? 0) > 0);
+  const ticks = $derived(p.isDue !== undefined && (page?.total ?? 0) + (page?.hidden ?? 0) > 0);
   $effect(() => {
     if (!ticks) return;
-    void second();
+    const now = second();
     untrack(() => {
       const calm = renewalPause(p.everyMs, p.pager.tookMs) <= TICK_MS;
-      if (calm && !held && !live.paused && live.connected && p.pager.ready) refresh();
+      if (calm && !held && !live.paused && live.connected && p.pager.ready && p.isDue?.(now)) refresh();
     });
   });
 
@@ -248,8 +252,9 @@
 </script>
 
 <!-- svelte-ignore a11y_no_static_element_interactions (Esc clears the selection; its button does too) -->
-<div class="list" bind:clientWidth={width} onkeydown={keydown}>
+<div class="list" onkeydown={keydown}>
   <div class="bar">
+    <h1>{p.label}</h1>
     <FilterBox
       value={filter}
       placeholder={p.placeholder}
@@ -259,43 +264,11 @@
       onchange={(q) => setParams({ q })}
     />
     {@render p.beside?.()}
-    {#if narrow}
-      <ChipMenu {chips} on={chip} testid={screen} onpick={(id) => setParams({ [chipParam]: id })} />
-    {:else}
-      <div class="chips">
-        {#each chips as one (one.id)}
-          <ChipButton
-            label={one.label}
-            on={chip === one.id}
-            n={one.n}
-            icon={one.icon}
-            warn={one.warn ?? false}
-            testid="{screen}.chip.{one.id || 'all'}"
-            onclick={() => setParams({ [chipParam]: one.id })}
-          />
-        {/each}
-      </div>
-      {#if p.toggle}
-        {@const { id, label, title, on, set } = p.toggle}
-        <label class="toggle" {title}>
-          <input
-            type="checkbox"
-            checked={on}
-            data-testid="{screen}.{id}"
-            onchange={(event) => set(event.currentTarget.checked)}
-          />
-          {label}
-        </label>
-      {/if}
-    {/if}
-    <ListMenu
-      testid={screen}
-      columns={p.columns}
-      {choice}
-      toggle={narrow ? p.toggle : undefined}
-      entries={p.entries ?? []}
-    />
+    <span class="grow"></span>
+    <ListMenu testid={screen} columns={p.columns} {choice} toggle={p.toggle} entries={p.entries ?? []} />
+    <AddJobButton testid="{screen}.add" queue={params.queue} primary={!open} />
   </div>
+  <QuickTabs tabs={chips} on={chip} testid={screen} onpick={(id) => setParams({ [chipParam]: id })} />
   {#if p.pager.error && p.pager.error.code !== 'badFilter' && live.connected}
     <Banner kind="bad" testid="{screen}.error">
       <span>Could not load {p.what}. {p.pager.error.message}</span>
@@ -329,7 +302,8 @@
       {choice}
       ready={p.pager.ready}
       {open}
-      rowHeight={p.rowHeight}
+      extraHeight={p.extraHeight}
+      headings={grouped?.headings}
       mark={p.mark}
       dimmed={!live.connected}
       {sort}
@@ -345,13 +319,15 @@
       onhold={holds}
       past={standing.ended}
     >
-      {#snippet cell(row, column)}
-        {@render p.cell(row, column, standing.ended.get(p.rowKey(row))?.reason)}
+      {#snippet cell(row, column, width)}
+        {@render p.cell(row, column, width, p.reasonOf && standing.ended.get(p.rowKey(row))?.reason)}
       {/snippet}
       {#snippet empty()}
         <Empty
           what={p.what}
-          filtered={filter !== '' || chip !== '' || narrowed}
+          icon={p.icon}
+          title={p.emptyTitle}
+          filtered={filter !== '' || (chip !== '' && !p.explainsTabs) || narrowed}
           hidden={page?.hidden ?? 0}
           partial={route.place.at !== undefined && p.pager.note !== null}
           onclear={clearFilter}
@@ -374,15 +350,3 @@
   {/if}
 </div>
 {#if open}{@render p.drawer(open, grab, close)}{/if}
-
-<style>
-  .toggle {
-    display: inline-flex;
-    align-items: center;
-    gap: 6px;
-    flex: none;
-    min-height: 24px;
-    color: var(--text2);
-    white-space: nowrap;
-  }
-</style>

@@ -2,7 +2,8 @@
 <script lang="ts" generics="Row">
   import { DropdownMenu } from 'bits-ui';
   import type { ActionStatus } from '../bindings/ActionStatus';
-  import { forRow, offBecause, type RowAction } from '../lib/rowActions.svelte';
+  import type { RowAction } from '../lib/rowActions.svelte';
+  import ActionItems from './ActionItems.svelte';
   import Icon from './Icon.svelte';
 
   interface Props {
@@ -10,36 +11,32 @@
     label: string;
     actions: RowAction<Row>[];
     row: Row;
-    can?: ActionStatus[];
+    can?: ActionStatus[] | undefined;
+    /** Gives the button a border, and opens the menu to its right. */
+    outlined?: boolean;
   }
-  let { testid, label, actions, row, can }: Props = $props();
+  let { testid, label, actions, row, can, outlined = false }: Props = $props();
 </script>
 
 <DropdownMenu.Root>
-  <DropdownMenu.Trigger class="btn bare" aria-label={label} title={label} data-testid="{testid}.actions">
-    <Icon name="dots" />
+  <DropdownMenu.Trigger
+    class="btn icon {outlined ? '' : 'ghost'}"
+    aria-label={label}
+    title={label}
+    data-testid="{testid}.actions"
+  >
+    <Icon name="dots" size={16} />
   </DropdownMenu.Trigger>
   <DropdownMenu.Portal>
     <DropdownMenu.Content
       class="popup menu"
-      align="end"
+      align={outlined ? 'start' : 'end'}
       sideOffset={4}
       collisionPadding={8}
       loop
       data-testid="{testid}.actions.menu"
     >
-      {#each forRow(actions, row) as action (action.id)}
-        {@const off = offBecause(action, row, can)}
-        <DropdownMenu.Item
-          class="menu-item {action.danger ? 'bad' : ''}"
-          disabled={off !== null}
-          title={off ?? undefined}
-          data-testid="{testid}.{action.id}"
-          onSelect={() => action.run?.(row)}
-        >
-          <Icon name={action.icon ?? 'dots'} size={14} /><span>{action.label}</span>
-        </DropdownMenu.Item>
-      {/each}
+      <ActionItems {testid} {actions} {row} {can} />
     </DropdownMenu.Content>
   </DropdownMenu.Portal>
 </DropdownMenu.Root>

@@ -2,8 +2,9 @@
   the row is part of it. Shift F10 in the table opens it, too. -->
 <script lang="ts" generics="Row">
   import { DropdownMenu } from 'bits-ui';
-  import { forMany, forRow, offBecause, type RowAction } from '../lib/rowActions.svelte';
+  import { forMany, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
+  import ActionItems from './ActionItems.svelte';
   import Icon from './Icon.svelte';
 
   interface Props {
@@ -46,24 +47,12 @@
               data-testid="{testid}.menu.{action.id}"
               onSelect={() => action.bulk?.run(selection)}
             >
-              <Icon name={action.icon ?? 'dots'} size={14} /><span>{action.bulk?.label(n)}</span>
+              <Icon name={action.icon ?? 'dots'} size={16} /><span>{action.bulk?.label(n)}</span>
             </DropdownMenu.Item>
           {/each}
           {#if forMany(actions).length === 0}<div class="menu-note t2">No bulk actions available.</div>{/if}
         {:else}
-          {#each forRow(actions, row) as action (action.id)}
-            {@const off = offBecause(action, row)}
-            <DropdownMenu.Item
-              class="menu-item {action.danger ? 'bad' : ''}"
-              disabled={off !== null}
-              title={off ?? undefined}
-              data-testid="{testid}.menu.{action.id}"
-              onSelect={() => action.run?.(row)}
-            >
-              <Icon name={action.icon ?? 'dots'} size={14} /><span>{action.label}</span>
-              {#if action.key}<kbd class="t3">{action.key}</kbd>{/if}
-            </DropdownMenu.Item>
-          {/each}
+          <ActionItems testid="{testid}.menu" {actions} {row} />
         {/if}
       </DropdownMenu.Content>
     </DropdownMenu.Portal>

@@ -3,7 +3,12 @@
 <script lang="ts">
   import { visible } from '../lib/format';
 
-  let { text }: { text: string } = $props();
+  interface Props {
+    text: string;
+    /** Turns code and shortened IDs into links: their URLs, by text. */
+    links?: ReadonlyMap<string, string>;
+  }
+  let { text, links }: Props = $props();
 
   const parts = $derived.by(() => {
     const split = text.split('`');
@@ -13,14 +18,29 @@
   const ids = (part: string) => part.split(/(…[0-9a-f]{6}\b)/);
 </script>
 
+{#snippet token(piece: string, isCode: boolean)}{#if isCode}<code>{visible(piece)}</code>{:else}<span class="id"
+      >{piece}</span
+    >{/if}{/snippet}
+{#snippet linked(piece: string, isCode: boolean)}{#if links?.has(piece)}<a href={links.get(piece)}
+      >{@render token(piece, isCode)}</a
+    >{:else}{@render token(piece, isCode)}{/if}{/snippet}
+
 <span
-  >{#each parts as part, i (i)}{#if i % 2 === 1}<code>{visible(part)}</code
-      >{:else}{#each ids(part) as piece, k (k)}{#if k % 2 === 1}<span class="id">{piece}</span
-          >{:else}{piece}{/if}{/each}{/if}{/each}</span
+  >{#each parts as part, i (i)}{#if i % 2 === 1}{@render linked(
+        part,
+        true,
+      )}{:else}{#each ids(part) as piece, k (k)}{#if k % 2 === 1}{@render linked(
+            piece,
+            false,
+          )}{:else}{piece}{/if}{/each}{/if}{/each}</span
 >
 
 <style>
   .id {
     white-space: nowrap;
+  }
+  a {
+    text-decoration: underline color-mix(in srgb, var(--accent) 35%, transparent);
+    text-underline-offset: 3px;
   }
 </style>

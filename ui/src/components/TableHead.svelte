@@ -1,13 +1,12 @@
-<!-- @component The header row of a table: headings that sort, edges that resize, and the box that selects all loaded rows.
+<!-- @component The header row of a table: headings that sort, edges that resize, and the box that selects all matches.
   Resizing by keyboard is in the menu of columns, so that the way from the filter to the rows stays one press of Tab. -->
 <script lang="ts">
   import type { ColumnChoice } from '../lib/columns.svelte';
-  import type { Column } from '../lib/table';
+  import type { SizedColumn } from '../lib/table';
   import Icon from './Icon.svelte';
 
   interface Props {
-    columns: Column[];
-    template: string;
+    columns: SizedColumn[];
     /** Least width of a row, in px. */
     width: number;
     sort?: string | undefined;
@@ -18,14 +17,13 @@
     checked?: 'none' | 'some' | 'all' | undefined;
     oncheck?: () => void;
   }
-  let { columns, template, width, sort, reverse = false, onsort, choice, checked, oncheck }: Props = $props();
+  let { columns, width, sort, reverse = false, onsort, choice, checked, oncheck }: Props = $props();
 
-  let dragged = $state.raw<{ column: Column; startX: number; startWidth: number } | null>(null);
+  let dragged = $state.raw<{ column: SizedColumn; startX: number; startWidth: number } | null>(null);
 
-  function grab(event: PointerEvent, column: Column) {
+  function grab(event: PointerEvent, column: SizedColumn) {
     const edge = event.currentTarget as HTMLElement;
-    const width = edge.parentElement?.getBoundingClientRect().width ?? column.width;
-    dragged = { column, startX: event.clientX, startWidth: width };
+    dragged = { column, startX: event.clientX, startWidth: column.size };
     edge.setPointerCapture(event.pointerId);
     event.preventDefault();
   }
@@ -35,15 +33,16 @@
   }
 </script>
 
-<div class="head" role="row" aria-rowindex={1} style:grid-template-columns={template} style:min-width="{width}px">
+<div class="head" role="row" aria-rowindex={1} style:min-width="{width}px">
   {#if checked !== undefined}
     <div role="columnheader" class="box">
       <button
         type="button"
         role="checkbox"
         aria-checked={checked === 'some' ? 'mixed' : checked === 'all'}
-        aria-label="Select loaded rows"
-        title="Select loaded rows (Ctrl A)"
+        aria-label="Select all matching rows"
+        title="Select all matching rows"
+        data-testid="table.checkAll"
         onclick={() => oncheck?.()}
       >
         <span class="check" class:on={checked !== 'none'}>
@@ -63,7 +62,7 @@
       {#if column.sort !== undefined}
         <button type="button" class:sorted onclick={() => onsort?.(column.sort!)}>
           <span class="cut">{column.label}</span>
-          {#if sorted}<Icon name={reverse ? 'sortUp' : 'down'} size={11} />{/if}
+          {#if sorted}<Icon name={reverse ? 'sortUp' : 'down'} size={12} />{/if}
         </button>
       {:else}
         <span class="cut">{column.label}</span>
@@ -92,19 +91,20 @@
     top: 0;
     z-index: 2;
     display: grid;
-    height: 28px;
-    background: var(--bg0);
+    grid-template-columns: var(--columns);
+    height: 32px;
+    padding: 0 10px;
+    background: var(--bg1);
     border-bottom: 1px solid var(--line);
     color: var(--text3);
-    font-size: 11px;
-    font-weight: 600;
+    font: 500 var(--t-sm) var(--sans);
   }
   .head > div {
     position: relative;
     display: flex;
     align-items: center;
     min-width: 0;
-    padding: 0 8px;
+    padding: 0 6px;
   }
   .head > .box {
     padding: 0;
@@ -120,14 +120,13 @@
     border: 0;
     border-radius: 4px;
     background: none;
-    font-weight: 600;
     cursor: pointer;
   }
   .head .box button {
     justify-content: center;
     width: 100%;
     margin: 0;
-    padding: 0 0 0 6px;
+    padding: 0;
   }
   .head button:hover,
   .head button.sorted {

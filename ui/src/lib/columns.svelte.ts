@@ -17,12 +17,12 @@ export class ColumnChoice {
     this.kept = this.load();
   }
 
-  isShown(column: Column): boolean {
+  isShown(column: Column<never>): boolean {
     return this.kept.shown[column.id] ?? !column.off;
   }
 
   /** The columns to draw, with the widths set by hand. */
-  apply(columns: Column[]): Column[] {
+  apply<Row>(columns: Column<Row>[]): Column<Row>[] {
     return columns.filter((column) => this.isShown(column)).map((column) => this.sized(column));
   }
 
@@ -30,11 +30,11 @@ export class ColumnChoice {
     return Object.keys(this.kept.shown).length + Object.keys(this.kept.widths).length > 0;
   }
 
-  toggle(column: Column): void {
+  toggle(column: Column<never>): void {
     this.keep({ ...this.kept, shown: { ...this.kept.shown, [column.id]: !this.isShown(column) } });
   }
 
-  resize(column: Column, width: number): void {
+  resize(column: Column<never>, width: number): void {
     const clamped = Math.round(Math.max(WIDTH_MIN, Math.min(width, WIDTH_MAX)));
     this.keep({ ...this.kept, widths: { ...this.kept.widths, [column.id]: clamped } });
   }
@@ -43,9 +43,11 @@ export class ColumnChoice {
     this.keep(NOTHING);
   }
 
-  private sized(column: Column): Column {
+  private sized<Row>(column: Column<Row>): Column<Row> {
     const by = this.kept.widths[column.id];
-    return by === undefined ? column : { ...column, by };
+    // A column that the user switched on is the last to be dropped.
+    const chosen = this.kept.shown[column.id] && column.drop !== undefined ? { drop: 0, sparse: false } : {};
+    return { ...column, ...chosen, ...(by !== undefined && { by }) };
   }
 
   private get storageKey(): string {

@@ -2,6 +2,7 @@
 // over a selection and the palette, so that no action is called differently in two places.
 import type { Action } from '../bindings/Action';
 import type { ActionStatus } from '../bindings/ActionStatus';
+import { supports, whyUnsupported, type Capability } from './capabilities';
 import type { IconName } from './icons';
 import { live } from './live.svelte';
 import type { Selection } from './selection.svelte';
@@ -18,6 +19,10 @@ export interface RowAction<Row> {
   changes?: boolean;
   /** Its name in what the broker says is possible. */
   can?: Action;
+  /** The capability that the connection must have. */
+  needs?: Capability;
+  /** Menus draw a separator between actions of different groups. */
+  group?: number;
   /** Whether it makes no sense for this row. */
   hidden?: (row: Row) => boolean;
   /** Why it is not possible for this row now, as far as the row shows; null when it is. */
@@ -38,12 +43,31 @@ export function offBecause<Row>(action: RowAction<Row>, row: Row, can?: ActionSt
 /** Whether the window may do it at all, and the place that is looked at has it. */
 function exists<Row>(action: RowAction<Row>): boolean {
   if (action.changes && live.readOnly) return false;
+  if (action.needs) return supports(action.needs);
   return !(action.changes || action.can) || live.offers(action.can);
 }
 
 /** The actions that exist for a row in this window. */
 export function forRow<Row>(actions: RowAction<Row>[], row: Row): RowAction<Row>[] {
   return actions.filter((action) => action.run && exists(action) && !action.hidden?.(row));
+}
+
+/** Returns the actions that can run on a row now. */
+export function available<Row>(actions: RowAction<Row>[], row: Row, can?: ActionStatus[]): RowAction<Row>[] {
+  return forRow(actions, row).filter((action) => offBecause(action, row, can) === null);
+}
+
+/** Returns the actions that a user may expect for a row but cannot run, each with the reason. */
+export function unavailable<Row>(
+  actions: RowAction<Row>[],
+  row: Row,
+  can?: ActionStatus[],
+): { action: RowAction<Row>; reason: string }[] {
+  return actions.flatMap((action) => {
+    if (!action.run || action.hidden?.(row) || (action.changes && live.readOnly)) return [];
+    const reason = exists(action) ? offBecause(action, row, can) : action.needs && whyUnsupported(action.needs);
+    return reason ? [{ action, reason }] : [];
+  });
 }
 
 export function forMany<Row>(actions: RowAction<Row>[]): RowAction<Row>[] {
@@ -71,6 +95,8 @@ export interface FocusedAction {
   label: string;
   key: string;
   run: () => void;
+  /** Why the action is unavailable, if it is. */
+  reason?: string;
 }
 
 /** The row that has the focus of the present table, with what can be done with it now. For the palette. */
@@ -79,10 +105,13 @@ export const focused = $state<{ what: string; actions: () => FocusedAction[] }>(
 /** Says which row the palette may act on. */
 export function focusOn<Row>(what: string, actions: RowAction<Row>[], row: Row): void {
   focused.what = what;
-  focused.actions = () =>
-    forRow(actions, row)
-      .filter((action) => offBecause(action, row) === null)
-      .map(({ id, label, key, run }) => ({ id, label, key: key ?? '', run: () => run?.(row) }));
+  const entry = ({ id, label, key, run }: RowAction<Row>) => ({ id, label, key: key ?? '', run: () => run?.(row) });
+  focused.actions = () => [
+    ...available(actions, row).map(entry),
+    ...unavailable(actions, row)
+      .filter(({ action }) => !exists(action))
+      .map(({ action, reason }) => ({ ...entry(action), reason })),
+  ];
 }
 
 export function focusOff(): void {

@@ -60,6 +60,12 @@ export class Selection<Row> {
     this.all = false;
   }
 
+  /** Selects every match, including those that are not loaded. */
+  setAll(rows: Row[], total: number): void {
+    this.set(rows);
+    this.all = total > rows.length || !this.counted;
+  }
+
   /** The first time the rows that are loaded, then all that match. */
   more(rows: Row[]): void {
     const loaded = rows.length > 0 && rows.every((row) => this.chosen.has(this.keyOf(row)));

@@ -1,48 +1,87 @@
 import { describe, expect, it } from 'vitest';
-import { fittingColumns, gridTemplate, leastWidth, moveTo, visibleSlice, type Column } from './table';
+import { groupRows } from './sections';
+import { layoutColumns, measureContent, moveTo, rowOffsets, visibleSlice, type Column } from './table';
+import { cutToWidth, lineCount, monoWidth } from './textWidth';
 
 describe('rows', () => {
-  it('draws what is visible and ten more on each side', () => {
-    expect(visibleSlice(3200, 640, 32, 1000)).toEqual({ start: 90, end: 130, first: 100, last: 119 });
-    expect(visibleSlice(0, 640, 32, 5)).toEqual({ start: 0, end: 5, first: 0, last: 4 });
-    expect(visibleSlice(0, 640, 32, 0)).toMatchObject({ start: 0, end: 0 });
+  const even = (rows: number) => rowOffsets(rows, () => 32);
+
+  it('draws what is visible and four more on each side', () => {
+    expect(visibleSlice(3200, 640, even(1000))).toEqual({ start: 96, end: 124, first: 100, last: 119 });
+    expect(visibleSlice(0, 640, even(5))).toEqual({ start: 0, end: 5, first: 0, last: 4 });
+    expect(visibleSlice(0, 640, even(0))).toMatchObject({ start: 0, end: 0 });
+  });
+
+  it('can have different heights', () => {
+    const offsets = rowOffsets(100, (index) => (index % 2 === 0 ? 30 : 70));
+    expect(visibleSlice(130, 100, offsets)).toMatchObject({ first: 3, last: 4 });
   });
 
   it('never draws a whole long list, however tall the viewport seems', () => {
-    const { start, end } = visibleSlice(0, 3_200_000, 32, 100_000);
+    const { start, end } = visibleSlice(0, 3_200_000, even(100_000));
     expect(end - start).toBeLessThan(150);
   });
 
   it('stays in the list when it got shorter than the scroll position', () => {
-    expect(visibleSlice(32_000, 640, 32, 10)).toMatchObject({ first: 9, last: 9, end: 10 });
+    expect(visibleSlice(32_000, 640, even(10))).toMatchObject({ first: 9, last: 9, end: 10 });
+  });
+
+  it('have headings whose counts are shown only when they are known', () => {
+    const [stuck, held] = [
+      { rank: 0, title: 'Stuck', hint: '' },
+      { rank: 1, title: 'Held', hint: '', isRest: true },
+    ];
+    const other = { rank: 0.5, title: 'Other', hint: '' };
+    const sectionOf = (row: string) => (row === 's' ? stuck : row === 'o' ? other : held);
+    const counts = (rows: string, total: number) =>
+      [...groupRows([...rows], sectionOf, total).headings].map(([at, { title, count }]) => `${at} ${title} ${count}`);
+    expect(counts('sosh', 50)).toEqual(['0 Stuck 2', '2 Other 1', '3 Held 47']);
+    expect(counts('sos', 50)).toEqual(['0 Stuck ', '2 Other ']);
+    expect(counts('hh', 2)).toEqual([]);
   });
 });
 
 describe('columns', () => {
-  const columns: Column[] = [
-    { id: 'key', label: 'KEY', width: 100, grow: 1 },
-    { id: 'queue', label: 'QUEUE', width: 100, drop: 2 },
-    { id: 'last', label: 'LAST', width: 100, drop: 1 },
+  const columns: Column<number>[] = [
+    { id: 'key', label: 'Key', width: 100, grow: 1, fit: (width) => width, max: 250 },
+    { id: 'queue', label: 'Queue', width: 100, drop: 2 },
+    { id: 'last', label: 'Last', width: 100, drop: 1 },
+    { id: 'error', label: 'Error', width: 100, fit: () => 0, sparse: true },
   ];
-  const fit = (width: number) => fittingColumns(columns, width).map((column) => column.id);
+  const layout = (width: number, rows: number[] = [], of = columns) =>
+    layoutColumns(of, measureContent(of, rows, {}), width)
+      .map(({ id, size }) => `${id} ${size}`)
+      .join(', ');
 
-  it('leave in their order of importance', () => {
-    expect(fit(300)).toEqual(['key', 'queue', 'last']);
-    expect(fit(299)).toEqual(['key', 'last']);
-    expect(fit(150)).toEqual(['key']);
-    expect(fit(10)).toEqual(['key']);
-    expect(fit(0)).toEqual(['key', 'queue', 'last']);
+  it('leave in their order of importance, and empty ones take no space', () => {
+    expect(layout(320)).toBe('key 120, queue 100, last 100');
+    expect(layout(299)).toBe('key 199, last 100');
+    expect(layout(10)).toBe('key 100');
+    expect(layout(0)).toBe('key 100, queue 100, last 100');
   });
 
-  it('grow or keep their width', () => {
-    expect(gridTemplate(columns.slice(0, 2))).toBe('minmax(100px, 1fr) 100px');
+  it('are dropped before content is cut, but not for content that is very long', () => {
+    expect(layout(320, [50, 188])).toBe('key 220, last 100');
+    expect(layout(460, [5000])).toBe('key 260, queue 100, last 100');
+    expect(layout(180, [5000])).toBe('key 180');
   });
 
   it('set by hand have that width and do not push others out', () => {
     const wide = columns.map((column) => (column.id === 'key' ? { ...column, by: 400 } : column));
-    expect(fittingColumns(wide, 300)).toHaveLength(3);
-    expect(gridTemplate(wide)).toBe('400px 100px 100px');
-    expect(leastWidth(wide)).toBe(600);
+    expect(layout(300, [], wide)).toBe('key 400, queue 100, last 100');
+  });
+});
+
+describe('text', () => {
+  it('is cut in the middle and keeps its end', () => {
+    const cut = cutToWidth('welcome-mail-user-000067', 14, 120);
+    expect(cut).toBe('welco…ser-000067');
+    expect(monoWidth(cut)).toBeLessThanOrEqual(120);
+  });
+
+  it('wraps between words', () => {
+    const sentence = 'Job `order-1` holds this key for another 10m.';
+    expect([400, 200, 110].map((width) => lineCount(sentence, width))).toEqual([1, 2, 3]);
   });
 });
 

@@ -1,13 +1,18 @@
 // The arithmetic of a virtual table: which rows are drawn, and which columns fit. Pure, so that tests need no layout.
-import type { IconName } from './icons';
 
-export interface Column {
+export interface Column<Row = unknown> {
   id: string;
   /** Heading; empty for a column of icons, which then needs `title`. */
   label: string;
   title?: string;
   /** Least width, in px. */
   width: number;
+  /** Returns the width of a row's content in px, or 0 if the cell is empty. The column widens to fit its rows. */
+  fit?: (row: Row) => number;
+  /** The largest width that other columns are dropped for, in px. Longer content only gets space that is left over. */
+  max?: number;
+  /** Hides the column while `fit` finds no content. */
+  sparse?: boolean;
   /** Share of the space that is left; 0 or absent for a fixed width. */
   grow?: number;
   /** Columns with the highest number go first when space is short; absent for a column that always stays. */
@@ -23,13 +28,28 @@ export interface Column {
   by?: number;
 }
 
+/** A column with its final width, in px. */
+export type SizedColumn = Column<never> & { size: number };
+
+/** The title of a group of rows. */
+export interface Heading {
+  title: string;
+  /** Empty if the number of rows is not known yet. */
+  count: string;
+  hint: string;
+}
+
+/** The name of a class that sets the color of an icon, a badge or a note. */
+export type Tone = 'gray' | 'accent' | 'ok' | 'warn' | 'danger' | 'dedup';
+
 /** A quick filter of a list. */
 export interface QuickFilter {
   /** Value in the address; empty for the one that is on by itself. */
   id: string;
   label: string;
   n?: number | undefined;
-  icon?: IconName;
+  /** The count without the filter text, shown as "200 of 212". */
+  of?: number | undefined;
   warn?: boolean;
 }
 
@@ -42,7 +62,10 @@ export const WIDTH_MIN = 44;
 export const WIDTH_MAX = 800;
 
 /** Rows drawn above and below the visible ones. */
-const MARGIN_ROWS = 10;
+const MARGIN_ROWS = 4;
+
+/** Sizes in px: a cell's and a row's horizontal padding, and the height of a heading. */
+export const [CELL_PADDING, ROW_PADDING, HEADING_HEIGHT] = [12, 20, 30];
 
 /** A viewport is never taken for taller than this, in px. Before its style sheet applies it can be as tall as its content,
  * and every row of a long list would be drawn. */
@@ -57,36 +80,73 @@ export interface Slice {
   last: number;
 }
 
-export function visibleSlice(scrollTop: number, height: number, rowHeight: number, rows: number): Slice {
-  const seen = Math.min(Math.max(height, rowHeight), VIEWPORT_MAX);
-  const first = Math.max(0, Math.min(Math.floor(scrollTop / rowHeight), rows - 1));
-  const last = Math.max(0, Math.min(Math.ceil((scrollTop + seen) / rowHeight) - 1, rows - 1));
-  return { start: Math.max(0, first - MARGIN_ROWS), end: Math.min(rows, last + 1 + MARGIN_ROWS), first, last };
+/** Returns the top of each row in px, followed by the bottom of the last one. */
+export function rowOffsets(rows: number, heightOf: (index: number) => number): number[] {
+  const offsets = [0];
+  for (let index = 0; index < rows; index += 1) offsets.push(offsets[index]! + heightOf(index));
+  return offsets;
 }
 
-/** The columns that fit into `width` px. A width of 0 means "not measured yet": all. */
-export function fittingColumns(columns: Column[], width: number): Column[] {
-  if (width === 0) return columns;
-  const kept = [...columns];
-  const needed = () => kept.reduce((sum, column) => sum + column.width, 0);
-  while (needed() > width) {
-    const droppable = kept.filter((column) => column.drop !== undefined);
-    if (droppable.length === 0) break;
-    const victim = droppable.reduce((worst, column) => (column.drop! > worst.drop! ? column : worst));
-    kept.splice(kept.indexOf(victim), 1);
+/** Returns the index of the row at `y` px, or of the nearest row. */
+function rowAt(offsets: number[], y: number): number {
+  let [low, high] = [0, offsets.length - 2];
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2);
+    if (offsets[middle]! <= y) low = middle;
+    else high = middle - 1;
   }
-  return kept;
+  return low;
 }
 
-export function gridTemplate(columns: Column[]): string {
-  const track = (c: Column) =>
-    c.grow && c.by === undefined ? `minmax(${c.width}px, ${c.grow}fr)` : `${c.by ?? c.width}px`;
-  return columns.map(track).join(' ');
+export function visibleSlice(scrollTop: number, height: number, offsets: number[]): Slice {
+  const first = rowAt(offsets, scrollTop);
+  const last = rowAt(offsets, scrollTop + Math.min(Math.max(height, 1), VIEWPORT_MAX) - 1);
+  const end = Math.min(offsets.length - 1, last + 1 + MARGIN_ROWS);
+  return { start: Math.max(0, first - MARGIN_ROWS), end, first, last };
 }
 
-/** The least width of a row: beyond the table's it scrolls sideways, which only widths set by hand can cause. */
-export function leastWidth(columns: Column[]): number {
-  return columns.reduce((sum, c) => sum + (c.by ?? c.width), 0);
+/** The widest content of each column that has `fit`, in px, by column ID. */
+export type ContentWidths = Readonly<Record<string, number>>;
+
+/** Adds the content of `rows` to `known`. Widths only grow, so columns stay put while rows change. Returns `known` if none grew. */
+export function measureContent<Row>(columns: Column<Row>[], rows: Row[], known: ContentWidths): ContentWidths {
+  let widths = known;
+  for (const { id, fit } of columns) {
+    const widest = fit ? rows.reduce((most, row) => Math.max(most, fit(row)), 0) : 0;
+    if (widest > (widths[id] ?? 0)) widths = { ...widths, [id]: widest };
+  }
+  return widths;
+}
+
+/**
+ * Chooses the columns for `width` px and sizes them. Columns are dropped before content is cut. A width of 0 means that the table
+ * has not been measured, and keeps all columns.
+ */
+export function layoutColumns(columns: Column<never>[], content: ContentWidths, width: number): SizedColumn[] {
+  const whole = (c: Column<never>) => Math.max(c.width, (content[c.id] ?? 0) + CELL_PADDING);
+  const wanted = (c: Column<never>) => Math.min(whole(c), c.max ?? Infinity);
+  const total = (of: Column<never>[]) => of.reduce((sum, c) => sum + Math.min(wanted(c), c.by ?? Infinity), 0);
+  const all = columns.filter((c) => !c.sparse || content[c.id]);
+  let kept = all;
+  const optional = all.filter((c) => c.drop !== undefined).sort((a, b) => b.drop! - a.drop!);
+  for (const column of optional) if (width > 0 && total(kept) > width) kept = kept.filter((c) => c !== column);
+
+  const sized = kept.map((c) => ({ ...c, size: c.by ?? wanted(c) }));
+  if (width === 0) return sized;
+  const flexible = sized.filter((c) => c.by === undefined);
+  const spare = () => width - sized.reduce((sum, c) => sum + c.size, 0);
+  /** Divides up to `px` in proportion to `weightOf`. With `bounded`, a weight is also the most that a column changes by. */
+  const share = (px: number, weightOf: (c: SizedColumn) => number, bounded: boolean) => {
+    const weights = flexible.reduce((sum, c) => sum + weightOf(c), 0);
+    const factor = bounded ? Math.sign(px) * Math.min(1, Math.abs(px) / weights) : px / weights;
+    if (weights > 0) for (const c of flexible) c.size = Math.floor(c.size + weightOf(c) * factor);
+  };
+  if (spare() < 0) share(spare(), (c) => c.size - c.width, true);
+  else {
+    share(spare(), (c) => Math.min(whole(c), WIDTH_MAX) - c.size, true);
+    share(spare(), (c) => c.grow ?? 0, false);
+  }
+  return sized;
 }
 
 /** Where a key press moves the focus in a table, or null when the key is not one of movement. */

@@ -135,7 +135,7 @@
     <StuckKeys />
     <WhyAnswers filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
   {/snippet}
-  {#snippet cell(row, column, ended)}
+  {#snippet cell(row, column, _width, ended)}
     {#if column === 'mark'}
       {@const worst = row.attention[0]}
       {#if worst}
