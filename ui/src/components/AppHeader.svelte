@@ -1,12 +1,12 @@
 <!-- @component The header: the connection, search, live updates and alerts. -->
 <script lang="ts">
   import AlertsButton from '../alerts/AlertsButton.svelte';
+  import AccessButton from '../connections/AccessButton.svelte';
+  import ConnectionSwitcher from '../connections/ConnectionSwitcher.svelte';
   import { count, rate } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { go } from '../lib/route.svelte';
   import Icon from './Icon.svelte';
-  import LookingOnly from './LookingOnly.svelte';
-  import PlaceMenu from './PlaceMenu.svelte';
   import SkipAhead from './SkipAhead.svelte';
 
   let { onpalette }: { onpalette: () => void } = $props();
@@ -16,8 +16,8 @@
 </script>
 
 <header class="hstack">
-  <PlaceMenu />
-  <LookingOnly />
+  <ConnectionSwitcher />
+  <AccessButton />
   {#if clockOffsetMs !== undefined}<SkipAhead offsetMs={clockOffsetMs} />{/if}
   {#if live.overview?.place?.closely?.msLeft != null}
     <button
@@ -27,11 +27,6 @@
       aria-label="Live capture"
       data-testid="header.closely"
       onclick={() => go('adds')}><Icon name="eye" /><span class="long">Live capture</span></button
-    >
-  {/if}
-  {#if live.overview?.readOnly}
-    <span class="badge tone-gray" title="Changes are disabled in read-only mode"
-      ><Icon name="lock" size={13} />Read-only</span
     >
   {/if}
   <button

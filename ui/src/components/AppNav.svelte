@@ -1,6 +1,7 @@
 <!-- @component The navigation: one level, with counts. -->
 <script lang="ts">
   import { MediaQuery } from 'svelte/reactivity';
+  import { hasScreen, SCREEN_LABELS } from '../lib/capabilities';
   import { brief, count } from '../lib/format';
   import type { IconName } from '../lib/icons';
   import { live } from '../lib/live.svelte';
@@ -12,35 +13,28 @@
   const counts = $derived(live.overview?.counts);
   interface Entry {
     screen: Screen;
-    label: string;
     icon: IconName;
     n?: number | undefined;
   }
-  /** What a place elsewhere cannot answer is left out. */
-  const isHere = ({ screen }: Entry) =>
-    !route.place.at ||
-    ['history', 'playground', 'settings'].includes(screen) ||
-    (live.overview?.place?.lists ?? ['keys']).some((list) => list === screen);
   const all = $derived<Entry[]>([
-    { screen: 'adds', label: 'Adds', icon: 'adds', n: counts?.logged },
-    { screen: 'keys', label: 'Keys', icon: 'keys', n: counts?.keys },
-    { screen: 'jobs', label: 'Jobs', icon: 'jobs', n: counts?.jobs },
-    { screen: 'queues', label: 'Queues', icon: 'queues', n: counts?.queues },
+    { screen: 'adds', icon: 'adds', n: counts?.logged },
+    { screen: 'keys', icon: 'keys', n: counts?.keys },
+    { screen: 'jobs', icon: 'jobs', n: counts?.jobs },
+    { screen: 'queues', icon: 'queues', n: counts?.queues },
     // Another place is asked for them only when they are shown.
     {
       screen: 'schedules',
-      label: 'Schedules',
       icon: 'stateDelayed',
       n: live.overview?.place ? undefined : counts?.schedules,
     },
-    { screen: 'clients', label: 'Clients', icon: 'clients', n: counts?.clients },
-    { screen: 'history', label: 'History', icon: 'history' },
-    { screen: 'whatif', label: 'Rules', icon: 'rules' },
-    { screen: 'playground', label: 'Playground', icon: 'playground' },
-    { screen: 'start', label: 'Start', icon: 'start' },
-    { screen: 'settings', label: 'Settings', icon: 'settings' },
+    { screen: 'clients', icon: 'clients', n: counts?.clients },
+    { screen: 'history', icon: 'history' },
+    { screen: 'whatif', icon: 'rules' },
+    { screen: 'playground', icon: 'playground' },
+    { screen: 'start', icon: 'start' },
+    { screen: 'settings', icon: 'settings' },
   ]);
-  const entries = $derived(all.filter(isHere));
+  const entries = $derived(all.filter(({ screen }) => hasScreen(screen)));
   const firstAtBottom = $derived(entries.find(({ screen }) => screen === 'start' || screen === 'settings'));
   const narrowWindow = new MediaQuery('max-width: 1099px');
   const collapsed = $derived(settings.navCollapsed || narrowWindow.current);
@@ -56,7 +50,7 @@
       class:bottom={entry === firstAtBottom}
       href={formatPlace({ ...route.place, screen: entry.screen, params: {} })}
       aria-current={route.place.screen === entry.screen ? 'page' : undefined}
-      title={collapsed ? entry.label : undefined}
+      title={collapsed ? SCREEN_LABELS[entry.screen] : undefined}
       data-testid="nav.{entry.screen}"
       onclick={(event) => {
         if (event.ctrlKey || event.metaKey || event.shiftKey) return;
@@ -66,11 +60,11 @@
     >
       <Icon name={entry.icon} size={16} />
       {#if !collapsed}
-        <span class="label">{entry.label}</span>
+        <span class="label">{SCREEN_LABELS[entry.screen]}</span>
         {#if entry.n !== undefined && isIncomplete(entry.screen)}
           <small class="num" title="The total is unknown">{entry.n > 0 ? `${brief(entry.n)}+` : '?'}</small>
         {:else if entry.n !== undefined}<small class="num" title={count(entry.n)}>{brief(entry.n)}</small>{/if}
-      {:else}<span class="sr">{entry.label}</span>{/if}
+      {:else}<span class="sr">{SCREEN_LABELS[entry.screen]}</span>{/if}
     </a>
   {/each}
   {#if !narrowWindow.current}<button

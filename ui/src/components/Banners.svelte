@@ -2,11 +2,12 @@
   file that cannot be written, and what happened to the file or the clock. -->
 <script lang="ts">
   import type { Notice } from '../bindings/Notice';
+  import { askForPassword } from '../connections/dialog.svelte';
   import { perform } from '../lib/actions';
   import { clock } from '../lib/format';
   import { live } from '../lib/live.svelte';
-  import { here, incompleteNote, nameOf as placeName, visit } from '../lib/places.svelte';
-  import { goAt, route } from '../lib/route.svelte';
+  import { here, incompleteNote, nameOf as placeName } from '../lib/places.svelte';
+  import { route } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
@@ -50,14 +51,8 @@
       <Sentence text={away.text} />
     </span>
     {#if away.password}
-      <button
-        class="btn"
-        type="button"
-        data-testid="banner.away.password"
-        onclick={() => {
-          void visit(place.address);
-          goAt('', 'connect');
-        }}>Enter password…</button
+      <button class="btn" type="button" data-testid="banner.away.password" onclick={() => askForPassword(place.address)}
+        >Enter password…</button
       >
     {/if}
   </Banner>

@@ -18,6 +18,8 @@
     /** Text on the button that does it: verb and count. */
     verb: string;
     testid: string;
+    /** The test ID of the dialog itself, if `testid` is also that of the button that opens it. */
+    boxTestid?: string;
     /** What must be typed first. */
     typed?: string;
     /** Whether the verb destroys something. */
@@ -37,6 +39,7 @@
     title: heading,
     verb,
     testid,
+    boxTestid = testid,
     typed,
     danger = true,
     ready = false,
@@ -71,7 +74,7 @@
 
 <Modal
   bind:open
-  {testid}
+  testid={boxTestid}
   width={520}
   focus={() => (ready ? beginAt(confirm) : cancel?.focus())}
   onclose={() => (text = '')}

@@ -136,5 +136,5 @@ export const quoted = (value: string) => `"${value.replace(/["\\]/g, '\\$&')}"`;
 
 /** A filter term for this text, in any case or exactly as it is. */
 export function term(field: string, value: string, exactly: '' | '=' = ''): string {
-  return `${field}:${exactly}${/[\s",*]|^=/.test(value) ? quoted(value) : value}`;
+  return `${field}:${exactly}${/[\s",*'‘’‚“”„«»]|^=/.test(value) ? quoted(value) : value}`;
 }

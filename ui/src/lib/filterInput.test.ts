@@ -1,0 +1,26 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { noMatchHint, withUtcOffsets } from './filterInput';
+
+const NOW = Date.parse('2026-12-24T23:30:00Z');
+afterEach(() => void vi.unstubAllEnvs());
+
+test('times get the offset that applies on their date', () => {
+  vi.stubEnv('TZ', 'Europe/Berlin');
+  const local = (filter: string) => withUtcOffsets(filter, false, NOW);
+  expect(local('added:>=2026-07-01 -finished:<2026-12-24 03:00 mail')).toBe(
+    'added:>=2026-07-01+02:00 -finished:<2026-12-24T03:00+01:00 mail',
+  );
+  expect(local('time:>0:15')).toBe('time:>2026-12-25T00:15+01:00');
+  expect(withUtcOffsets('time:>9:15:30', true, NOW)).toBe('time:>2026-12-24T09:15:30+00:00');
+  for (const kept of ['added:2026-12-24T03:00:00Z', '"a added:2026-12-24 b"', 'key:2026-12-24', 'added:2026-13-45'])
+    expect(local(kept)).toBe(kept);
+});
+
+test.each([
+  ['queue=mails age>5m', 'queue:mails age:>5m'],
+  ['state:failed OR state:waiting', 'state:failed,waiting'],
+  ['error:timeout name:"Send welcome"', 'error:*timeout* name:*"Send welcome"*'],
+  ['queue:mail* key:=a "queue=a"', undefined],
+])('%s is corrected to %s', (filter, expected) => {
+  expect(noMatchHint(filter, ['queue', 'age'])?.filter).toBe(expected);
+});

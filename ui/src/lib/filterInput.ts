@@ -1,0 +1,54 @@
+// Helps with a filter as it was typed: completes its times, and suggests a filter that is more likely to match.
+
+const TIME_TERM =
+  /("(?:[^"\\]|\\.)*")|((?:^|\s)-?(?:time|added|finished|ended):[<>=]*)(\d{4}-\d\d-\d\d)?[T ]?(\d\d?:\d\d(?::\d\d(?:\.\d+)?)?)?(?=\s|$)/gi;
+const pad = (value: number): string => String(value).padStart(2, '0');
+
+/** Gives each date or time in a filter the UTC offset in which the UI shows times. A time without a date means today. */
+export function withUtcOffsets(filter: string, utc: boolean, now: number): string {
+  const minutesAhead = (at: Date): number => (utc ? 0 : -at.getTimezoneOffset());
+  const today = new Date(now + minutesAhead(new Date(now)) * 60_000).toISOString().slice(0, 10);
+  return filter.replace(TIME_TERM, (all, quoted?: string, field?: string, date?: string, time?: string) => {
+    if (quoted !== undefined || (!date && !time)) return all;
+    const clock = time ? `T${time.replace(/^\d:/, '0$&')}` : '';
+    const ahead = minutesAhead(new Date(`${date ?? today}${clock || 'T00:00'}`));
+    if (Number.isNaN(ahead)) return all;
+    const offset = `${ahead < 0 ? '-' : '+'}${pad(Math.floor(Math.abs(ahead) / 60))}:${pad(Math.abs(ahead) % 60)}`;
+    return `${field}${date ?? today}${clock}${offset}${all.endsWith(' ') ? ' ' : ''}`;
+  });
+}
+
+export interface FilterHint {
+  /** A likely reason why nothing matches. */
+  reason: string;
+  /** The filter to offer instead. */
+  filter: string;
+}
+
+/** Suggests a correction for a valid filter that matches no rows. `fields` are the field names of the list. */
+export function noMatchHint(filter: string, fields: string[]): FilterHint | null {
+  const terms = filter.match(/(?:"(?:[^"\\]|\\.)*"|\S)+/g) ?? [];
+  const rewritten = (reason: string, rewrite: (term: string, index: number) => string): FilterHint | null => {
+    const changed = terms.map(rewrite).filter(Boolean).join(' ');
+    return changed === terms.join(' ') ? null : { reason, filter: changed };
+  };
+  const withoutColon = new RegExp(`^(-?(?:${fields.join('|')}))(?:==?|(?=[<>]))`, 'i');
+  const fieldOf = (term: string): string | undefined =>
+    /^(queue|name|key|state|decision|client):[^=]/i.exec(term)?.[1]?.toLowerCase();
+  const valuesOf = (field: string): string =>
+    terms
+      .filter((term) => fieldOf(term) === field)
+      .map((term) => term.slice(field.length + 1))
+      .join(',');
+  return (
+    rewritten('A field name must be followed by a colon.', (term) => term.replace(withoutColon, '$1:')) ??
+    rewritten('A row must match every term. Separate alternatives with commas.', (term, index) => {
+      const field = fieldOf(term);
+      if (!field) return /^(AND|OR)$/.test(term) ? '' : term;
+      return terms.findIndex((other) => fieldOf(other) === field) === index ? `${field}:${valuesOf(field)}` : '';
+    }) ??
+    rewritten('A field must match its entire value, unless you add wildcards.', (term) =>
+      term.replace(/^(queue|name|key|error|client):("[^"]+"|[^=*,'"‘“][^*,]*)$/i, '$1:*$2*'),
+    )
+  );
+}
