@@ -5,6 +5,7 @@ use crate::payload::{self, Needle};
 use crate::query::core_access::{add_not_found, read_core};
 use crate::query::data::{can_replay, full_payload, job_data, payload_text, search_payload};
 use crate::query::filter::{Fields, Kind, Row, id_has_word, id_matches};
+use crate::query::filter_choices;
 use crate::query::limits::PREVIEW_CHARS_MAX;
 use crate::text::options::requested;
 use crate::text::{decision, words};
@@ -41,7 +42,7 @@ pub const FIELDS: Fields<Field> = &[
     ("id", Kind::Id, Field::Id),
     ("job", Kind::Id, Field::Id),
     ("name", Kind::Text, Field::Name),
-    ("decision", Kind::Text, Field::Decision),
+    ("decision", filter_choices::DECISION, Field::Decision),
     ("client", Kind::Text, Field::Client),
     ("size", Kind::Number, Field::Size),
     ("latency", Kind::Duration, Field::Latency),
@@ -207,7 +208,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
                     .as_ref()
                     .map_or_else(String::new, |data| payload::line(data, PREVIEW_CHARS_MAX)),
                 replay_of: record.replay_of,
-                bulk: record.bulk.map(|(index, total)| BulkPosition { index, total }),
+                bulk: record.bulk.filter(|(_, total)| *total > 1).map(|(index, total)| BulkPosition { index, total }),
                 ..base
             }
         }

@@ -45,12 +45,16 @@ pub fn count(core: &CoreView<'_>) -> u64 {
     groups.len() as u64
 }
 
-/// Counts registered workers and connections that pull jobs without registering.
+/// Counts the workers of connected clients. For a client that registers none, each connection that pulls jobs is a worker.
 pub fn workers(core: &CoreView<'_>) -> u32 {
-    let registered = core.engine.workers().count();
-    let is_registered = |conn: &ConnInfo| core.engine.workers().any(|worker| worker.conn == conn.client.conn.0);
-    let unregistered = core.connections.iter().filter(|conn| conn.pulls > 0 && !is_registered(conn)).count();
-    u32::try_from(registered + unregistered).unwrap_or(u32::MAX)
+    let mut counts: BTreeMap<Group, (u32, u32)> = BTreeMap::new();
+    for conn in core.connections.iter().filter(|conn| conn.pulls > 0) {
+        counts.entry(group(conn)).or_default().1 += 1;
+    }
+    for conn in core.engine.workers().filter_map(|worker| core.connections.get(ConnId(worker.conn))) {
+        counts.entry(group(conn)).or_default().0 += 1;
+    }
+    counts.values().map(|(registered, pulling)| if *registered > 0 { registered } else { pulling }).sum()
 }
 
 fn group(conn: &ConnInfo) -> Group {

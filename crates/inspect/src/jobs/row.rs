@@ -9,6 +9,7 @@ use crate::payload::Needle;
 use crate::query::core_access::run_search;
 use crate::query::data::search_payload;
 use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches};
+use crate::query::filter_choices;
 use crate::query::job_errors::last_error_message;
 use crate::query::key_alerts::{KeyInspector, finish_time};
 use crate::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
@@ -45,7 +46,7 @@ pub enum Field {
 
 const FIELDS: Fields<Field> = &[
     ("queue", Kind::Text, Field::Queue),
-    ("state", Kind::Text, Field::State),
+    ("state", filter_choices::STATE, Field::State),
     ("id", Kind::Id, Field::Id),
     ("job", Kind::Id, Field::Id),
     ("name", Kind::Text, Field::Name),
@@ -54,7 +55,7 @@ const FIELDS: Fields<Field> = &[
     ("attempts", Kind::Number, Field::Attempts),
     ("priority", Kind::Number, Field::Priority),
     ("age", Kind::Duration, Field::Age),
-    ("reason", Kind::Text, Field::Reason),
+    ("reason", filter_choices::FAILURE_REASON, Field::Reason),
     ("failed", Kind::Duration, Field::Failed),
     ("added", Kind::Timestamp, Field::Added),
     ("finished", Kind::Timestamp, Field::Finished),

@@ -8,6 +8,7 @@ use crate::keys::health;
 use crate::keys::order::SortFields;
 use crate::payload::Needle;
 use crate::query::filter::{Fields, Filter, Kind, Row, id_has_word, id_matches};
+use crate::query::filter_choices;
 use crate::query::key_alerts::{AlertCodes, KeyInspector, code_name};
 use crate::query::limits::PAGE_ROWS_MAX;
 use crate::query::paging::{Page, Rank, SortKey};
@@ -48,10 +49,10 @@ const FIELDS: Fields<Field> = &[
     ("key", Kind::Text, Field::Key),
     ("owner", Kind::Id, Field::Owner),
     ("id", Kind::Id, Field::Owner),
-    ("state", Kind::Text, Field::State),
-    ("strategy", Kind::Text, Field::Strategy),
-    ("alert", Kind::Text, Field::Alert),
-    ("attention", Kind::Text, Field::Alert),
+    ("state", filter_choices::STATE, Field::State),
+    ("strategy", filter_choices::STRATEGY, Field::Strategy),
+    ("alert", filter_choices::KEY_ALERT, Field::Alert),
+    ("attention", filter_choices::KEY_ALERT, Field::Alert),
     ("left", Kind::Duration, Field::TimeLeft),
     ("age", Kind::Duration, Field::Age),
     ("deduplicated", Kind::Number, Field::Deduplicated),

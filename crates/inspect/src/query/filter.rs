@@ -4,30 +4,42 @@
 //! `left:<10s`, and `key:=value` for an exact match. `*` is a wildcard. Quote text that contains spaces, colons or
 //! asterisks; inside quotes, `\"` is a quote and `\\` is a backslash.
 //!
-//! Each table declares its [`Fields`] and implements [`Row`]. Matching is case-insensitive except with `=`. Payload
-//! paths such as `data.user` are rejected with a specific error.
+//! Each table declares its [`Fields`] and implements [`Row`]. Matching is case-insensitive except with `=`. A term
+//! written as JSON, such as `"user": 42`, matches a payload field at any depth.
 
 use crate::api::view::{ApiError, ApiErrorCode};
 use crate::payload::Needle;
-use crate::text::duration::{DurationError, parse_duration, ungrouped};
+use crate::query::filter_numbers::{Comparison, parse_comparison, rejoin_numbers};
+use crate::query::filter_tokens::{Character, Token, join_durations, to_text, tokenize};
 use crate::text::fold;
 use onceover_engine::model::ids::JobId;
 use regex::bytes::Regex;
 use std::io::Write as _;
 
 /// How the values of a field are compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub enum Kind {
     /// Matches the entire value, with `*` as a wildcard.
     Text,
+    /// Like `Text`, but a value that matches none of the choices is an error.
+    Choice(Choices),
     /// Also matches a suffix, because the UI abbreviates IDs to their last characters.
     Id,
     /// Supports `<`, `>`, `<=` and `>=`.
     Number,
     /// A duration with a unit, compared like a number.
     Duration,
-    /// A date with a time and time zone, compared like a number.
+    /// A date, with or without a time, compared like a number.
     Timestamp,
+}
+
+/// The values that a field can have.
+#[derive(Clone, Copy, Debug)]
+pub struct Choices {
+    /// The values that error messages list.
+    pub listed: &'static [&'static str],
+    /// Returns the remaining values, such as aliases.
+    pub others: fn() -> Vec<&'static str>,
 }
 
 /// A table's filter fields: the name in the filter language, the comparison kind and the table's identifier.
@@ -94,25 +106,13 @@ enum Pattern {
     Wildcard(Regex),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Comparison {
-    operator: Operator,
-    value: i64,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Operator {
-    Less,
-    AtMost,
-    Equal,
-    AtLeast,
-    Greater,
-}
-
 impl<F: Copy + PartialEq + 'static> Filter<F> {
     /// Parses `text`. Invalid input returns a `BadFilter` error that names the term and what was expected.
     pub fn parse(text: &str, fields: Fields<F>) -> Result<Filter<F>, ApiError> {
-        let tokens = join_durations(tokenize(text)?, fields);
+        let tokens = tokenize(text).ok_or_else(|| bad_filter("Missing closing quote."))?;
+        let is_duration =
+            |name: &str| fields.iter().any(|(field, kind, _)| *field == name && matches!(kind, Kind::Duration));
+        let tokens = join_durations(tokens, is_duration);
         let terms = tokens.iter().map(|token| parse_term(token, fields)).collect::<Result<_, _>>()?;
         Ok(Filter { terms })
     }
@@ -133,6 +133,15 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
         })
     }
 
+    /// Fails if the filter uses one of these fields, which a remote server does not report.
+    pub fn refuse_unreported(self, unreported: &[(&str, F)]) -> Result<Filter<F>, ApiError> {
+        let is_used = |field: F| self.terms.iter().any(|term| term.condition.field() == Some(field));
+        match unreported.iter().find(|(_, field)| is_used(*field)) {
+            Some((name, _)) => Err(bad_filter(&format!("{name}: this field is available only on the local broker."))),
+            None => Ok(self),
+        }
+    }
+
     pub fn is_empty(&self) -> bool {
         self.terms.is_empty()
     }
@@ -145,12 +154,8 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
     pub fn decide(&self, row: &impl Row<F>) -> Option<bool> {
         let mut is_certain = true;
         for term in &self.terms {
-            let field = match term.condition {
-                Condition::Word(_) => None,
-                Condition::Text { field, .. } | Condition::Number { field, .. } => Some(field),
-            };
             match term.condition.matches(row) {
-                false if row.is_partial(field) => is_certain = false,
+                false if row.is_partial(term.condition.field()) => is_certain = false,
                 matches if matches == term.negated => return Some(false),
                 _ => {}
             }
@@ -165,6 +170,13 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
 }
 
 impl<F: Copy> Condition<F> {
+    fn field(&self) -> Option<F> {
+        match self {
+            Condition::Word(_) => None,
+            Condition::Text { field, .. } | Condition::Number { field, .. } => Some(*field),
+        }
+    }
+
     fn matches(&self, row: &impl Row<F>) -> bool {
         match self {
             Condition::Word(word) => row.has_word(word),
@@ -174,18 +186,6 @@ impl<F: Copy> Condition<F> {
             Condition::Number { field, any } => {
                 row.number(*field).is_some_and(|number| any.iter().any(|comparison| comparison.matches(number)))
             }
-        }
-    }
-}
-
-impl Comparison {
-    fn matches(self, number: i64) -> bool {
-        match self.operator {
-            Operator::Less => number < self.value,
-            Operator::AtMost => number <= self.value,
-            Operator::Equal => number == self.value,
-            Operator::AtLeast => number >= self.value,
-            Operator::Greater => number > self.value,
         }
     }
 }
@@ -215,33 +215,6 @@ impl Pattern {
     }
 }
 
-/// A character and whether it was quoted. Quoted characters have no special meaning.
-type Character = (char, bool);
-
-fn to_text(characters: &[Character]) -> String {
-    characters.iter().map(|(character, _)| character).collect()
-}
-
-/// One whitespace-separated term of a filter.
-#[derive(Debug, Default)]
-struct Token {
-    characters: Vec<Character>,
-}
-
-impl Token {
-    /// Splits the token at its first unquoted colon, if the text from `start` to the colon looks like a field name.
-    fn field(&self, start: usize) -> Option<(String, &[Character])> {
-        let colon = self.characters.iter().position(|(character, quoted)| *character == ':' && !quoted)?;
-        let name = self.characters.get(start..colon)?;
-        let is_name = !name.is_empty()
-            && name.iter().all(|(character, quoted)| {
-                !quoted && (character.is_ascii_alphabetic() || matches!(character, '.' | '_'))
-            });
-        let name = name.iter().map(|(character, _)| character.to_ascii_lowercase()).collect();
-        is_name.then(|| (name, &self.characters[colon + 1..]))
-    }
-}
-
 /// Returns the values without wildcards that a filter requires of the field `name`, or with `None` its search words.
 pub fn literal_values(text: &str, name: Option<&str>) -> Vec<String> {
     let mut literals = Vec::new();
@@ -260,64 +233,15 @@ pub fn literal_values(text: &str, name: Option<&str>) -> Vec<String> {
     literals
 }
 
-fn tokenize(text: &str) -> Result<Vec<Token>, ApiError> {
-    let mut tokens = vec![Token::default()];
-    let mut quoted = false;
-    let mut characters = text.chars().peekable();
-    while let Some(character) = characters.next() {
-        let escaped = match character {
-            '\\' if quoted => characters.next_if(|next| matches!(next, '"' | '\\')),
-            _ => None,
-        };
-        match character {
-            '"' => quoted = !quoted,
-            _ if character.is_whitespace() && !quoted => tokens.push(Token::default()),
-            _ => {
-                if let Some(token) = tokens.last_mut() {
-                    token.characters.push((escaped.unwrap_or(character), quoted));
-                }
-            }
-        }
-    }
-    if quoted {
-        return Err(bad_filter("Missing closing quote."));
-    }
-    tokens.retain(|token| !token.characters.is_empty());
-    Ok(tokens)
-}
-
-/// Joins the words of an unquoted duration, as in `left:>2 hours`. Otherwise that would mean 2ms and a search for "hours".
-fn join_durations<F>(mut tokens: Vec<Token>, fields: Fields<F>) -> Vec<Token> {
-    const WORDS_MAX: usize = 10;
-    let mut index = 0;
-    while let Some(token) = tokens.get(index) {
-        let field = token.field(usize::from(token.characters[0] == ('-', false)));
-        let is_duration = |name: &str| fields.iter().any(|(field, kind, _)| *field == name && *kind == Kind::Duration);
-        if let Some((_, value)) = field.filter(|(name, _)| is_duration(name)) {
-            let value = to_text(value);
-            let (value, following) = (value.rsplit(['<', '>', '=']).next().unwrap_or_default(), &tokens[index + 1..]);
-            let unquoted =
-                following.iter().take(WORDS_MAX).take_while(|next| next.characters.iter().all(|(_, quoted)| !quoted));
-            let words: Vec<String> = unquoted.map(|next| format!(" {}", to_text(&next.characters))).collect();
-            let is_valid = |count: &usize| parse_duration(&format!("{value}{}", words[..*count].concat())).is_ok();
-            let count = (1..=words.len()).rfind(is_valid).unwrap_or(0);
-            tokens.drain(index + 1..index + 1 + count);
-            tokens[index].characters.extend(words[..count].concat().chars().map(|character| (character, true)));
-        }
-        index += 1;
-    }
-    tokens
-}
-
 fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {
-    let negated = token.characters.len() > 1 && token.characters[0] == ('-', false);
+    let negated = token.is_negated();
     let start = usize::from(negated);
     let Some((name, values)) = token.field(start) else {
-        return Ok(Term { negated, condition: Condition::Word(Needle::new(&to_text(&token.characters[start..]))?) });
+        return Ok(Term { negated, condition: Condition::Word(parse_word(token, start)?) });
     };
     if name.starts_with("data.") {
         return Err(bad_filter(&format!(
-            "{name}: filtering by payload field is not supported. Search for the value as plain text."
+            "{name}: to search by payload field, write it as in JSON, for example \"user\": 42."
         )));
     }
     let Some((_, kind, field)) = fields.iter().find(|(field_name, _, _)| *field_name == name) else {
@@ -333,93 +257,53 @@ fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<T
     if values.clone().any(|value| matches!(value, [] | [('=', false)])) {
         return Err(bad_filter(&format!("{name}: missing value.")));
     }
-    let (field, match_suffix) = (*field, *kind == Kind::Id);
-    let compare = |parse| -> Result<Vec<Comparison>, ApiError> {
-        let values = rejoin_numbers(&name, *kind, values.clone().map(to_text))?;
-        values.iter().map(|value| parse_comparison(&name, value, parse)).collect()
-    };
+    let field = *field;
     let condition = match kind {
-        Kind::Number => Condition::Number { field, any: compare(parse_number)? },
-        Kind::Duration => Condition::Number { field, any: compare(parse_millis)? },
-        Kind::Timestamp => Condition::Number { field, any: compare(parse_timestamp)? },
-        Kind::Text | Kind::Id => Condition::Text {
-            field,
-            any: values.map(|value| Pattern::parse(value, match_suffix)).collect::<Result<_, _>>()?,
-        },
+        Kind::Number | Kind::Duration | Kind::Timestamp => {
+            let values = rejoin_numbers(&name, *kind, values.map(to_text))?;
+            let any = values.iter().map(|value| parse_comparison(&name, value, *kind));
+            Condition::Number { field, any: any.collect::<Result<_, _>>()? }
+        }
+        Kind::Text | Kind::Id => {
+            let any = values.map(|value| Pattern::parse(value, matches!(kind, Kind::Id)));
+            Condition::Text { field, any: any.collect::<Result<_, _>>()? }
+        }
+        Kind::Choice(choices) => {
+            let any = values.map(|value| parse_choice(&name, value, *choices));
+            Condition::Text { field, any: any.collect::<Result<_, _>>()? }
+        }
     };
     Ok(Term { negated, condition })
 }
 
-/// Joins list items where the comma between them belongs to a number, as in `>1,000` or `<1,5s`.
-fn rejoin_numbers(name: &str, kind: Kind, items: impl Iterator<Item = String>) -> Result<Vec<String>, ApiError> {
-    let mut values: Vec<String> = Vec::new();
-    for item in items {
-        let Some(last) = values.last_mut().filter(|last| last.ends_with(|c: char| c.is_ascii_digit())) else {
-            values.push(item);
-            continue;
-        };
-        let joined = format!("{last},{item}");
-        let is_grouped = ungrouped(joined.trim_start_matches(['<', '>', '=', '-'])).is_some();
-        let is_one_number = last.starts_with(['<', '>']) || last.contains(',') || item.starts_with('0');
-        match kind {
-            // In a list of durations, a comma after a digit is part of a number.
-            Kind::Duration => *last = joined,
-            Kind::Number if is_grouped && is_one_number => *last = joined,
-            Kind::Number if is_grouped => {
-                let advice = format!("Write {last}{item} for one number, or {last},={item} for either of two.");
-                return Err(bad_filter(&format!("{name}: {joined:?} is ambiguous. {advice}")));
-            }
-            _ => values.push(item),
+fn parse_word(token: &Token, start: usize) -> Result<Needle, ApiError> {
+    match token.json_field(start) {
+        Some((name, value)) if value.is_empty() => Needle::new(&name),
+        Some((name, value)) => Needle::field(&name, &value),
+        None => {
+            // The UI shortens long text with an ellipsis, which users may paste.
+            let parts = token.characters[start..].split(|character| matches!(character, ('*' | '…', false)));
+            Needle::with_gaps(&parts.map(to_text).collect::<Vec<_>>())
         }
     }
-    Ok(values)
 }
 
-fn parse_comparison(
-    name: &str,
-    value: &str,
-    parse: fn(&str, &str) -> Result<i64, ApiError>,
-) -> Result<Comparison, ApiError> {
-    const OPERATORS: [(&str, Operator); 5] = [
-        ("<=", Operator::AtMost),
-        (">=", Operator::AtLeast),
-        ("<", Operator::Less),
-        (">", Operator::Greater),
-        ("=", Operator::Equal),
-    ];
-    let found = OPERATORS.iter().find_map(|(sign, operator)| Some((value.strip_prefix(sign)?, *operator)));
-    let (rest, operator) = found.unwrap_or((value, Operator::Equal));
-    Ok(Comparison { operator, value: parse(name, rest)? })
+fn parse_choice(name: &str, value: &[Character], choices: Choices) -> Result<Pattern, ApiError> {
+    let pattern = Pattern::parse(value, false)?;
+    if choices.listed.iter().copied().chain((choices.others)()).any(|choice| pattern.matches(choice)) {
+        return Ok(pattern);
+    }
+    Err(bad_filter(&format!("{name}: unknown value {:?}. Use one of: {}.", to_text(value), choices.listed.join(", "))))
 }
 
-fn parse_number(name: &str, text: &str) -> Result<i64, ApiError> {
-    let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
-    // A point may be a decimal point, so it is not accepted as a thousands separator.
-    let grouped = || Some(sign * ungrouped(digits).filter(|_| !text.contains('.'))?.parse::<i64>().ok()?);
-    let number = text.parse().ok().or_else(grouped);
-    number.ok_or_else(|| bad_filter(&format!("{name}: {text:?} is not a whole number. Example: {name}:>100")))
-}
-
-fn parse_millis(name: &str, text: &str) -> Result<i64, ApiError> {
-    parse_duration(text).map(u64::cast_signed).map_err(|error| match error {
-        DurationError::Syntax => {
-            bad_filter(&format!("{name}: {text:?} is not a duration. Example: {name}:<10s, with ms, s, m, h or d."))
-        }
-        _ => bad_filter(&format!("{name}: {text:?} must be {}.", error.expected())),
-    })
-}
-
-/// Parses a timestamp into milliseconds since the Unix epoch.
-fn parse_timestamp(name: &str, text: &str) -> Result<i64, ApiError> {
-    let invalid =
-        || bad_filter(&format!("{name}: {text:?} is not a timestamp. Example: {name}:>=2026-12-24T03:00:00+01:00"));
-    onceover_wire::moment::from_text(text.as_bytes()).ok_or_else(invalid)
-}
-
-fn bad_filter(message: &str) -> ApiError {
+pub fn bad_filter(message: &str) -> ApiError {
     ApiError { code: ApiErrorCode::BadFilter, message: message.to_owned() }
 }
 
 #[cfg(test)]
 #[path = "filter_tests.rs"]
 mod filter_tests;
+
+#[cfg(test)]
+#[path = "filter_input_tests.rs"]
+mod filter_input_tests;

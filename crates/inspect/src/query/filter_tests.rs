@@ -116,10 +116,7 @@ fn errors_name_the_invalid_term() {
         ("\"open", "Missing closing quote."),
         ("left:<soon", "left: \"soon\" is not a duration. Example: left:<10s, with ms, s, m, h or d."),
         ("collapsed:>many", "collapsed: \"many\" is not a whole number. Example: collapsed:>100"),
-        (
-            "data.user.id:42",
-            "data.user.id: filtering by payload field is not supported. Search for the value as plain text.",
-        ),
+        ("data.user.id:42", "data.user.id: to search by payload field, write it as in JSON, for example \"user\": 42."),
     ];
     for (text, message) in table {
         assert_eq!(error(text), message);

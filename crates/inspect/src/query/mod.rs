@@ -3,6 +3,9 @@
 pub(crate) mod core_access;
 pub(crate) mod data;
 pub(crate) mod filter;
+pub(crate) mod filter_choices;
+mod filter_numbers;
+mod filter_tokens;
 pub(crate) mod job_errors;
 pub(crate) mod key_alerts;
 pub(crate) mod limits;

@@ -29,7 +29,8 @@ struct AddItem<'a> {
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
-    let filter = build_filter(query)?;
+    let unreported = [("latency", Field::Latency), ("replay", Field::Replay), ("run", Field::Run)];
+    let filter = build_filter(query)?.refuse_unreported(&unreported)?;
     let bad =
         |_| ApiError { code: ApiErrorCode::BadRequest, message: "after: invalid cursor for this list".to_owned() };
     let after = query.after.as_deref().map(|after| after.parse::<u64>().map_err(bad)).transpose()?;

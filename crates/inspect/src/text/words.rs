@@ -221,6 +221,11 @@ pub fn chip_word(chip: Chip) -> &'static str {
 
 /// Calls `is` with each value that a `decision:` filter accepts for this code, until it returns true.
 pub fn decision_is(decision: DecisionCode, is: &mut dyn FnMut(&str) -> bool) -> bool {
+    decision_names(decision).any(is)
+}
+
+/// Returns the values that a `decision:` filter accepts for this code.
+pub fn decision_names(decision: DecisionCode) -> impl Iterator<Item = &'static str> {
     let (code, group) = (decision.as_str(), chip(decision));
     let alias = match group {
         Chip::Returned => Some("deduplicated"),
@@ -229,7 +234,7 @@ pub fn decision_is(decision: DecisionCode, is: &mut dyn FnMut(&str) -> bool) -> 
         Chip::Created | Chip::Extended | Chip::Replaced | Chip::Rejected => None,
     };
     let head = code.split_once('.').map(|(head, _)| head);
-    [Some(code), Some(chip_word(group)), alias, head].into_iter().flatten().any(is)
+    [Some(code), Some(chip_word(group)), alias, head].into_iter().flatten()
 }
 
 /// Names a decision for display.

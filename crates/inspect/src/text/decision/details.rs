@@ -174,7 +174,7 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
             format!("The existing job is in queue {}, not in {}.", code(other_queue), code(&record.add.spec.queue));
         fact("other queue".to_owned(), text, true);
     }
-    if let Some((index, total)) = record.bulk {
+    if let Some((index, total)) = record.bulk.filter(|(_, total)| *total > 1) {
         fact(format!("bulk {index}/{total}"), format!("Entry {index} of {total} in a bulk add."), false);
     }
     if let Some(seq) = record.replay_of {

@@ -139,29 +139,32 @@ impl<'a> Describer<'a> {
             };
         }
         if add.dedup_key.is_some() {
-            let queue = if self.is_short { String::new() } else { format!(" in queue {}", code(&add.spec.queue)) };
-            let note = match (add.spec.dedup.ttl, self.is_short) {
+            let was_free = format!("{created}: {key} was free in queue {}.", code(&add.spec.queue));
+            return match (add.spec.dedup.ttl, self.is_short) {
                 (Some(Millis(0)), false) => {
-                    " With a `ttl` of 0 the key is not held, so the next add also creates a job."
+                    format!("{was_free} With a `ttl` of 0 the key is not held, so the next add also creates a job.")
                 }
-                (Some(Millis(0)), true) => " With a `ttl` of 0, the key stays free.",
-                _ => "",
+                (Some(Millis(0)), true) => format!("{created}. With a `ttl` of 0, the key stays free."),
+                (_, false) => was_free,
+                (_, true) => created,
             };
-            return format!("{created}: {key} was free{queue}.{note}");
         }
         match (&add.custom_id, add.rule_skipped(), self.is_short) {
             (Some(_), _, false) => format!("Created: no unfinished job had {}.", self.custom_id()),
-            (Some(_), _, true) => "Created: no job had this ID.".to_owned(),
+            (Some(_), _, true) | (None, None, true) => created,
             (None, Some(_), false) => format!("Created. {}", rule_skipped(add).unwrap_or_default()),
             (None, Some(skipped), true) => self.fit(
                 format!("{created} without the rule: {}.", skip_cause(&skipped.cause)),
                 format!("{created}: the rule could not be applied to the payload."),
             ),
-            (None, None, _) => format!("{created}: the add has no deduplication key or job ID."),
+            (None, None, false) => format!("{created}: the add has no deduplication key or job ID."),
         }
     }
 
     fn created_freed(&self, freed: &FreedSeen) -> String {
+        if self.is_short && matches!(freed.by, FreedBy::WindowEnded | FreedBy::Completed) {
+            return self.created_job();
+        }
         let text = format!("Created: {} was free. {}", self.key(), self.previous_owner(freed));
         match freed.would_end_at.filter(|end| *end > freed.at && freed.by != FreedBy::WindowEnded) {
             Some(end) => self.fit(
@@ -277,7 +280,7 @@ impl<'a> Describer<'a> {
     /// Returns "Created". A row also gets the job's ID if it was generated, because no cell shows that.
     fn created_job(&self) -> String {
         match &self.record.decision.job {
-            Some(id @ JobId::Uuid(_)) if self.is_short => format!("Created job {}", short_id(id)),
+            Some(id) if self.is_short => format!("Created job {}", self.id(id)),
             _ => "Created".to_owned(),
         }
     }

@@ -44,11 +44,11 @@ fn created() {
     let mut with_id = with_job_id(plain.clone(), "order-1");
     with_id.decision.job = Some(JobId::parse("order-1"));
     check([
-        (plain, "Created job …d4e5f6: this key was free."),
-        (with_id, "Created: this key was free."),
-        (with_job_id(keyless.clone(), "order-1"), "Created: no job had this ID."),
-        (keyless, "Created job …d4e5f6: the add has no deduplication key or job ID."),
-        (zero, "Created job …d4e5f6: this key was free. With a `ttl` of 0, the key stays free."),
+        (plain, "Created job …d4e5f6"),
+        (with_id, "Created job `order-1`"),
+        (with_job_id(keyless.clone(), "order-1"), "Created job …d4e5f6"),
+        (keyless, "Created job …d4e5f6"),
+        (zero, "Created job …d4e5f6. With a `ttl` of 0, the key stays free."),
         (taken_over, "Created job …d4e5f6: `replace` took this key from job …a1b2c3 (completed)."),
         (next_run, "Created job …d4e5f6: this is the next run of job …a1b2c3, and it took over the key."),
         (again, "Created again: the job with this ID completed 22ms ago. An ID is free once its job finishes."),
@@ -64,18 +64,12 @@ fn created_with_a_key_that_became_free() {
         twin
     };
     check([
-        (
-            freed_key_record(FreedBy::Completed, 12_400, Some(41_000)),
-            "Created: this key was free. Job …a1b2c3 completed 12s ago, 41s before the key would have expired.",
-        ),
+        (freed_key_record(FreedBy::Completed, 12_400, Some(41_000)), "Created job …d4e5f6"),
         (
             freed_key_record(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
             "Created: this key was free. Job …a1b2c3 had its key released by a client 12m 34s ago.",
         ),
-        (
-            freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)),
-            "Created: this key was free. Job …a1b2c3 lost the key when the TTL expired 1s ago.",
-        ),
+        (freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)), "Created job …d4e5f6"),
         (
             twin(FreedBy::WindowEnded),
             "Created, but job …a1b2c3 is still waiting with this key: it lost the key when the TTL expired. Both can run.",

@@ -1,0 +1,117 @@
+//! Tests for filters as people type and paste them.
+
+use super::*;
+use crate::payload;
+use crate::query::filter_choices::{DECISION, STATE};
+
+const FIELDS: Fields<&str> = &[
+    ("queue", Kind::Text, "mails"),
+    ("name", Kind::Text, "Ada's welcome"),
+    ("state", STATE, "waiting"),
+    ("decision", DECISION, "existing.key"),
+    ("added", Kind::Timestamp, ""),
+];
+const DATA: &str =
+    r#"{"user": "Zoe Li", "n": 42, "tags": ["a", -7], "to": {"ok": true, "at": null, "x": 1.5}, "e": {}, "z": "n"}"#;
+/// 2026-12-24T09:30:15Z
+const ADDED: i64 = 1_798_104_615_000;
+
+/// A job whose payload is MessagePack, as on the local broker, or JSON text, as on a remote server.
+struct Job {
+    is_local: bool,
+}
+
+impl Row<&str> for Job {
+    fn text(&self, value: &str, predicate: &mut dyn FnMut(&str) -> bool) -> bool {
+        predicate(value)
+    }
+
+    fn number(&self, _: &str) -> Option<i64> {
+        Some(ADDED)
+    }
+
+    fn has_word(&self, word: &Needle) -> bool {
+        let in_data = match self.is_local {
+            true => payload::contains(&payload::parse(DATA, None).unwrap(), word),
+            false => word.is_in(DATA.as_bytes()),
+        };
+        in_data || word.is_in(b"Ada's welcome") || word.is_in(b"order:7")
+    }
+}
+
+fn check(matching: &[&str], others: &[&str]) {
+    for (texts, expected) in [(matching, true), (others, false)] {
+        for (text, is_local) in texts.iter().flat_map(|text| [(text, true), (text, false)]) {
+            let filter = Filter::parse(text, FIELDS).unwrap();
+            assert_eq!(filter.accepts(&Job { is_local }), expected, "{text}, local: {is_local}");
+        }
+    }
+}
+
+#[test]
+fn single_and_typographic_quotes() {
+    check(
+        &[
+            "“Ada's welcome”",
+            "queue:'mails'",
+            "queue:‘a’,‘mails’",
+            "name:'Ada's welcome'",
+            "„zoe li“",
+            "Ada's",
+            "-'li zoe'",
+        ],
+        &["“welcome Ada”", "'Ada", "queue:\"'mails'\""],
+    );
+}
+
+#[test]
+fn fields_pasted_from_a_payload() {
+    check(
+        &[r#""n":42"#, r#""user": "zoe li","#, r#"{"n":42,"ok":true}"#, "'x': 1.5", r#"-"n": 4"#, r#""order":7"#, DATA],
+        &[
+            r#""n":4"#,
+            r#""user": "Zoe""#,
+            r#""a": -7"#,
+            r#""ok": false"#,
+            r#"{"n": 42, "x": 1}"#,
+            r#""n":42 queue:a,b"#,
+        ],
+    );
+}
+
+#[test]
+fn wildcards_and_ellipses_in_words() {
+    check(&["welc*", "*come", "ada*come", "…lcome", "Ada…come", "*"], &["come*ada", "\"welc*\""]);
+}
+
+#[test]
+fn a_date_or_minute_covers_its_whole_period() {
+    check(
+        &[
+            "added:2026-12-24",
+            "added:>=2026-12-24",
+            "added:<=2026-12-24",
+            "added:2026-12-24T10:30+01:00",
+            "added:2026-12-23-10:00",
+        ],
+        &["added:>2026-12-24", "added:<2026-12-24", "added:>2026-12-24T09:30", "added:2026-12-24T09:30:14Z"],
+    );
+    for text in ["added:24.12.2026", "added:2026-13-01", "added:2026-12-2é", "added:today"] {
+        assert!(Filter::parse(text, FIELDS).unwrap_err().message.contains("is not a date or time"), "{text}");
+    }
+}
+
+#[test]
+fn an_unknown_choice_lists_the_valid_ones() {
+    check(&["state:wait*", "state:WAITING,failed", "decision:existing.key"], &["state:failed", "decision:returned"]);
+    let error = |text| Filter::parse(text, FIELDS).unwrap_err().message;
+    assert!(error("state:failed,wait").starts_with("state: unknown value \"wait\". Use one of: waiting, "));
+    assert!(error("-decision:duplicate").contains("deduplicated"));
+}
+
+#[test]
+fn a_field_that_a_server_does_not_report_is_refused() {
+    let parse = |text| Filter::parse(text, FIELDS).unwrap().refuse_unreported(&[("queue", "mails")]);
+    assert_eq!(parse("-queue:a").unwrap_err().message, "queue: this field is available only on the local broker.");
+    assert!(parse("queue name:a").is_ok());
+}
