@@ -43,7 +43,7 @@ OURS = {
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store", "onceover-migrate"},
-    "tokio": {"onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover"},
+    "tokio": {"onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover"},
     "redis": {"onceover-bullmq"},
     "axum": {"onceover-http"},
     "tauri": {"onceover"},

@@ -1,5 +1,6 @@
 //! The app's state while it runs: the broker, its inspector, and the UI's subscription to changes.
 
+use crate::keychain::SystemKeychain;
 use crate::log_tail::LogTail;
 use crate::{notification, settings_file};
 use onceover_args::desktop::Launch;
@@ -23,6 +24,8 @@ pub struct AppState {
     connections: Connections,
     /// Set while the UI has not acknowledged a request to close the window.
     close_pending: AtomicBool,
+    /// The file that the user last chose in a Save dialog.
+    save_path: Mutex<Option<PathBuf>>,
 }
 
 /// The services that a restart replaces.
@@ -65,7 +68,7 @@ pub enum OpenError {
 impl AppState {
     /// Starts the broker. An unusable database or a port that is in use is not an error here, because the UI reports it.
     pub fn open(launch: Launch, log: LogTail) -> Result<AppState, OpenError> {
-        let connections = Connections::new(launch.address.clone());
+        let connections = open_connections(&launch);
         let (running, current) = start_broker(&launch, &connections)?;
         Ok(AppState {
             connections,
@@ -75,6 +78,7 @@ impl AppState {
             subscription: Mutex::new(None),
             log,
             close_pending: AtomicBool::new(false),
+            save_path: Mutex::new(None),
         })
     }
 
@@ -126,6 +130,14 @@ impl AppState {
         &self.connections
     }
 
+    pub fn allow_saving_to(&self, path: &Path) {
+        *locked(&self.save_path) = Some(path.to_owned());
+    }
+
+    pub fn may_save_to(&self, path: &Path) -> bool {
+        locked(&self.save_path).as_deref() == Some(path)
+    }
+
     /// Returns the most recent log lines, oldest first.
     pub fn log_lines(&self) -> Vec<String> {
         self.log.lines()
@@ -141,6 +153,17 @@ impl AppState {
     /// Stops the broker. Acknowledged changes are in the database, and pending responses are sent.
     pub fn stop(&self) {
         locked(&self.running).stop();
+    }
+}
+
+/// Saved connections are stored next to the settings, so they stay when the user switches to another database.
+fn open_connections(launch: &Launch) -> Connections {
+    let is_ephemeral = launch.config.data == DataPlace::Memory;
+    let connections =
+        Connections::new(launch.address.clone()).with_keychain(Box::new(SystemKeychain::new(is_ephemeral)));
+    match settings_file::path(&launch.config).parent() {
+        Some(folder) if !is_ephemeral => connections.with_data_folder(folder),
+        _ => connections,
     }
 }
 
@@ -173,7 +196,8 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             let inspector =
                 Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(connections.clone());
             let inspector = inspector.with_alerts(notification::show);
-            let http = serve_http(launch, &handle, inspector.clone(), &settings);
+            let web_inspector = inspector.clone().with_connections(connections.without_keychain());
+            let http = serve_http(launch, &handle, web_inspector, &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
             if launch.json {
                 ReadyLine::new(&handle, http.as_deref()).iter().for_each(onceover_terminal::print_json);
@@ -225,7 +249,7 @@ fn failed_to_start(message: String, config: &BrokerConfig, connections: &Connect
     (Running::default(), BrokerView { inspector, changes: None })
 }
 
-/// Ignores poisoning: both mutexes guard values that are only replaced as a whole.
+/// Ignores poisoning: these mutexes guard values that are only replaced as a whole.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

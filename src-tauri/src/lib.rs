@@ -6,14 +6,18 @@
 mod app_state;
 mod assets;
 mod display;
+mod file_dialog;
 mod instance;
+mod keychain;
 mod log_tail;
 mod notification;
-mod remote_window;
 mod rpc;
 mod save;
+#[cfg(target_os = "linux")]
+mod session_bus;
 mod settings_file;
 mod shell;
+mod tray;
 
 use crate::app_state::{AppState, OpenError};
 use crate::assets::UiAssets;
@@ -182,6 +186,7 @@ fn connect_to<R: Runtime>(app: &AppHandle<R>, address: &str) {
 
 fn show<R: Runtime>(app: &AppHandle<R>) {
     let Some(window) = app.get_webview_window(MAIN) else { return };
+    tray::set_visible(app, false);
     // Each step is tried even if the desktop rejects another.
     let results = [window.unminimize(), window.show(), window.set_focus()];
     for error in results.into_iter().filter_map(Result::err) {

@@ -14,29 +14,15 @@ pub fn show(title: &str, text: &str) {
 /// Calls the freedesktop.org service directly, because GNOME drops a `gio::Notification` from a program without a menu entry.
 #[cfg(target_os = "linux")]
 fn notify(title: &str, text: &str) -> Result<(), gtk::glib::Error> {
-    use gtk::gio::{self, BusType, Cancellable, DBusCallFlags};
     use gtk::glib::{ToVariant, VariantDict};
 
     const SERVICE: &str = "org.freedesktop.Notifications";
     const PATH: &str = "/org/freedesktop/Notifications";
     const DEFAULT_EXPIRY: i32 = -1;
-    const DEFAULT_TIMEOUT: i32 = -1;
 
     let (replaces, icon, actions, hints) = (0_u32, "onceover", Vec::<String>::new(), VariantDict::default());
     let args = ("Onceover", replaces, icon, title, text, actions, hints, DEFAULT_EXPIRY).to_variant();
-    let (bus, flags) = (gio::bus_get_sync(BusType::Session, Cancellable::NONE)?, DBusCallFlags::NONE);
-    bus.call_sync(
-        Some(SERVICE),
-        PATH,
-        SERVICE,
-        "Notify",
-        Some(&args),
-        None,
-        flags,
-        DEFAULT_TIMEOUT,
-        Cancellable::NONE,
-    )?;
-    Ok(())
+    crate::session_bus::call((SERVICE, PATH), (SERVICE, "Notify"), &args).map(drop)
 }
 
 #[cfg(windows)]

@@ -20,13 +20,34 @@ pub fn write_chunk(folder: &Path, name: &str, text: &str, first: bool, last: boo
     if Path::new(name).file_name().is_none_or(|file| file != name) {
         return Err(format!("{name:?} is not a valid file name."));
     }
-    let temporary = folder.join(format!(".{name}.part"));
-    let written = append(&temporary, text, first)
-        .and_then(|()| if last { rename_to_free_name(folder, name, &temporary).map(Some) } else { Ok(None) });
+    write_temporary(&folder.join(name), text, first, last, |temporary| rename_to_free_name(folder, name, temporary))
+}
+
+/// Writes a chunk like [`write_chunk`], but the `last` chunk replaces any file at `path`.
+pub fn replace_with_chunk(path: &Path, text: &str, first: bool, last: bool) -> Result<Option<PathBuf>, String> {
+    write_temporary(path, text, first, last, |temporary| {
+        OpenOptions::new().append(true).open(temporary)?.sync_all()?;
+        // An export contains payloads, so a file that was private stays private.
+        if let Ok(replaced) = path.metadata() {
+            std::fs::set_permissions(temporary, replaced.permissions())?;
+        }
+        rename(temporary, path).map(|()| path.to_owned())
+    })
+}
+
+fn write_temporary(
+    path: &Path,
+    text: &str,
+    first: bool,
+    last: bool,
+    finish: impl FnOnce(&Path) -> Result<PathBuf, Error>,
+) -> Result<Option<PathBuf>, String> {
+    let temporary = path.with_file_name(format!(".{}.part", path.file_name().unwrap_or_default().display()));
+    let written = append(&temporary, text, first).and_then(|()| last.then(|| finish(&temporary)).transpose());
     written.map_err(|error| {
         // The file may not have been created.
         let _ = remove_file(&temporary);
-        format!("Cannot write {}: {error}", folder.join(name).display())
+        format!("Cannot write {}: {error}", path.display())
     })
 }
 

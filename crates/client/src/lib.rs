@@ -26,7 +26,6 @@ mod replay;
 mod response;
 mod subscription;
 mod transport;
-mod tunnel;
 mod watch;
 
 pub use crate::address::{Address, Security};
@@ -40,7 +39,6 @@ pub use crate::pages::single_page;
 pub use crate::push::Push;
 pub use crate::response::{Rejection, Response};
 pub use crate::subscription::{AddEvent, Subscription};
-pub use crate::tunnel::WebUi;
 
 use crate::cache::Cache;
 use crate::links::LinkCache;

@@ -50,21 +50,6 @@ impl Link {
         self.url.path().trim_end_matches('/')
     }
 
-    /// Returns the scheme, host and port.
-    pub(crate) fn origin(&self) -> String {
-        self.url.origin().ascii_serialization()
-    }
-
-    /// Returns the web UI's URL at `origin`, including the token.
-    pub(crate) fn web_ui_url(&self, origin: &str) -> String {
-        format!("{origin}{}/#token={}", self.path(), self.token)
-    }
-
-    /// Returns whether the link has TLS settings that a web view cannot apply.
-    pub(crate) fn has_custom_tls(&self) -> bool {
-        self.url.scheme() == "https" && (self.cert.is_some() || self.tls != TlsOptions::default())
-    }
-
     /// Returns the value of the `Host` header.
     #[must_use]
     pub fn host(&self) -> String {

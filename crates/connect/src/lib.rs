@@ -10,12 +10,18 @@
 //! ```
 
 mod certificate_folder;
+mod detect;
+mod probe;
+mod problem;
 mod server_url;
+mod survey;
 
-pub use onceover_client::WebUi;
+pub use detect::{Detected, detect};
 pub use onceover_remote_onceover::RuleClient;
 pub use onceover_tls::TlsOptions;
-pub use server_url::{AddressError, ServerUrl};
+pub use problem::{Field, Problem};
+pub use server_url::{AddressError, Protocol, Secrets, ServerUrl};
+pub use survey::{Survey, survey};
 
 use crate::server_url::{HostPort, Server};
 use onceover_backend::{Backend, Error, ErrorKind, Guarded, Result};
@@ -56,15 +62,6 @@ pub async fn open_rules(url: &ServerUrl) -> Result<RuleClient> {
     Ok(RuleClient::new(Client::connect(address).await?))
 }
 
-/// Makes the web UI behind an `onceoverd` link available to a web view.
-pub async fn open_web_ui(url: &ServerUrl) -> Result<WebUi> {
-    let Some(onceover_client::Address::Http(link)) = broker_address(url)? else {
-        let message = "Invalid Onceover link: it must start with http:// or https:// and a host.";
-        return Err(Error::new(ErrorKind::InvalidInput, message));
-    };
-    WebUi::open(link).await
-}
-
 /// Returns the protocol client's settings for a broker, or `None` for another kind of server. Fails if a link is incomplete.
 pub fn broker_address(url: &ServerUrl) -> Result<Option<onceover_client::Address>> {
     Ok(if let Target::Broker(address) = target(url)? { Some(address) } else { None })
@@ -90,6 +87,10 @@ fn target(url: &ServerUrl) -> Result<Target> {
             return Ok(Target::Broker(onceover_client::Address::Http(link)));
         }
     };
+    if url.lacks_sentinel_password() {
+        let message = "sentinelUsername needs a Sentinel password. Add sentinelPassword to the address, or remove sentinelUsername.";
+        return Err(Error::new(ErrorKind::Unauthenticated, message));
+    }
     Ok(Target::Redis(Settings {
         endpoint,
         tls,

@@ -58,3 +58,10 @@ fn links_need_a_token_and_a_complete_certificate() {
         assert!(message.contains(expected), "{message}");
     }
 }
+
+#[test]
+fn a_sentinel_user_needs_a_password() {
+    let url = parse("redis://db:26379?sentinelUsername=ada#main");
+    assert_eq!(target(&url).err().map(|error| error.kind), Some(ErrorKind::Unauthenticated));
+    assert!(target(&url.or_sentinel_password(Some("secret".to_owned()))).is_ok());
+}

@@ -144,7 +144,7 @@ fn run(settings: Settings) -> Result<(), Error> {
 }
 
 async fn serve(settings: Settings) -> Result<(), Error> {
-    let (connections, title) = connect(settings.server).await?;
+    let (connections, title) = connect(settings.server, &settings.broker.data).await?;
     let is_temporary = matches!(settings.broker.data, DataPlace::Temporary(_));
     // Listens before the broker starts, so that an early signal is not missed.
     let signals = Signals::listen()?;
@@ -189,10 +189,22 @@ async fn serve(settings: Settings) -> Result<(), Error> {
 }
 
 /// Connects to the server that the web UI opens on, if any, so that a wrong address fails at once. Also returns the server's title.
-async fn connect(server: Option<ServerUrl>) -> Result<(Connections, Option<String>), Error> {
-    let connections = server.map_or_else(|| Connections::new(None), Connections::with_home);
+async fn connect(server: Option<ServerUrl>, data: &DataPlace) -> Result<(Connections, Option<String>), Error> {
+    let mut connections = server.map_or_else(|| Connections::new(None), Connections::with_home);
+    if let Some(folder) = connections_folder(data) {
+        connections = connections.with_data_folder(&folder);
+    }
     let title = connections.open_home().await.map_err(|error| Error::Connection(error.message))?;
     Ok((connections, title))
+}
+
+/// Returns the folder for saved connections. They outlive a temporary database, so they go to the default data folder then.
+fn connections_folder(data: &DataPlace) -> Option<PathBuf> {
+    match data {
+        DataPlace::Folder(_) | DataPlace::File(_) => data.file().parent().map(PathBuf::from),
+        DataPlace::Temporary(_) => default_data_folder(|name| std::env::var(name).ok()),
+        DataPlace::Memory => None,
+    }
 }
 
 /// Returns the folder from which the web UI may use client certificates. An ephemeral broker uses the one in the default data folder.

@@ -19,7 +19,7 @@ use crate::keys::health::HealthCache;
 use crate::keys::{self, alert_groups, bulk, release};
 use crate::playground::{self, Playgrounds};
 use crate::query::core_access::{Outcome, read_core};
-use crate::remote::{Connections, parse_address};
+use crate::remote::{Connections, Editor, build_address, parse_address};
 use crate::{whatif, why};
 use onceover_broker::BrokerHandle;
 use serde_json::Value;
@@ -120,7 +120,7 @@ impl Inspector {
         Changed { revision, now }
     }
 
-    async fn handle_remote(&self, address: &str, request: Request) -> Result<Reply, ApiError> {
+    async fn handle_remote(&self, address: &str, mut request: Request) -> Result<Reply, ApiError> {
         let read_only = self.settings.read_only();
         if read_only && !self.connections.is_home(address) {
             return Err(error(ApiErrorCode::ReadOnly, "Cannot connect to remote servers in read-only mode."));
@@ -133,6 +133,7 @@ impl Inspector {
         if read_only && !only_reads {
             return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
         }
+        self.connections.limit_write_access(address, &mut request);
         let mut reply = self.connections.get(address)?.handle(request).await?;
         if let Reply::Overview(overview) = &mut reply {
             overview.read_only |= read_only;
@@ -155,12 +156,23 @@ impl Inspector {
 
     async fn handle_app(&self, request: AppRequest) -> Result<Reply, ApiError> {
         let now = Instant::now();
+        let editor = || Editor::new(&self.connections, self.settings.read_only());
         Ok(match request {
             AppRequest::Connections => Reply::Connections(self.connections.view(self.settings.read_only())),
             AppRequest::ParseAddress(typed) => Reply::ParsedAddress(parse_address(&typed.address)?),
             AppRequest::OpenConnection(request) => {
                 self.connections.open(request, self.settings.read_only()).await?.into()
             }
+            AppRequest::BuildAddress { server } => Reply::ParsedAddress(build_address(&server)?),
+            AppRequest::DetectServer { server } => Reply::Detection(editor()?.detect(&server).await),
+            AppRequest::TestConnection { draft } => Reply::ConnectionTest(editor()?.test(&draft).await),
+            AppRequest::SavedConnections => Reply::SavedConnections(editor()?.list()?),
+            AppRequest::SaveConnection { draft, connect } => {
+                Reply::ConnectionSaved(Box::new(editor()?.save(&draft, connect).await?))
+            }
+            AppRequest::DeleteConnection { id } => Reply::SavedConnections(editor()?.delete(&id).await?),
+            AppRequest::ImportConnections { connections } => Reply::SavedConnections(editor()?.import(&connections)?),
+            AppRequest::KeychainStatus => Reply::KeychainStatus(editor()?.keychain_status().await),
             AppRequest::Scenarios { rules } => Reply::Scenarios(playground::scenarios(rules.unwrap_or_default())),
             AppRequest::Playground { session, act } => Reply::Playground(self.playgrounds.act(&session, act, now)?),
         })

@@ -32,7 +32,7 @@ pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};
 pub use crate::alerts::local::stuck_keys;
 pub use crate::inspector::Inspector;
 pub use crate::query::local_key::are_stuck;
-pub use crate::remote::Connections;
+pub use crate::remote::{Connections, Keychain, KeychainFuture};
 pub use crate::text::{duration, rule};
 
 #[cfg(test)]

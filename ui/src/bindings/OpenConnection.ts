@@ -6,6 +6,6 @@ export type OpenConnection = {
  */
 address: string, 
 /**
- * If absent, the password in the address is used, or the one that last worked.
+ * If absent, the password in the address is used, or the one that last worked, or the one in the keychain.
  */
-password: string | null, };
+password: string | null, sentinelPassword?: string, };

@@ -3,9 +3,12 @@
 //! Text that is not fully understood is rejected, because the unread part may be what asks for TLS. Errors never quote the text,
 //! because it may contain a password.
 
+mod fields;
 mod options;
 mod parse;
 mod pasted;
+
+pub use fields::{Protocol, Secrets};
 
 use onceover_backend::{Error, ErrorKind};
 use onceover_tls::TlsOptions;
@@ -118,6 +121,8 @@ pub enum AddressError {
     LinkOption,
     #[error("the link requires TLS but starts with http://. Use https://.")]
     PlainLink,
+    #[error("only Redis can be reached through a Unix socket. For bunqueue or Onceover, enter HOST:PORT.")]
+    SocketProtocol,
 }
 
 impl ServerUrl {

@@ -1,16 +1,21 @@
-//! The remote connections that this process has opened, by window and address. Passwords are stored only here, in memory.
+//! The remote connections that this process has opened, by window and address. Passwords are kept here, in memory, and only
+//! on request in the system keychain.
 //!
 //! A browser tab identifies itself with a random window ID. Its passwords and write access are its own, and both end when it stops
 //! sending requests. Requests without an ID, which come from the desktop app's window or a script, count as one window that never
 //! expires.
 
-use crate::api::request::OpenConnection;
-use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, ParsedAddress};
+use crate::api::request::{ConnectionRequest, OpenConnection, Request};
+use crate::api::view::{ApiError, ApiErrorCode, ConnectionOpened, ConnectionsView, Environment};
 use crate::remote::connection::{Connection, locked};
+use crate::remote::saved::fields::to_fields;
+use crate::remote::saved::keychain::{self, Keychain};
+use crate::remote::saved::record::Record;
+use crate::remote::saved::store::Store;
 use onceover_backend::{Backend, Error, Guarded, WriteAccess};
-use onceover_connect::{AddressError, ServerUrl};
+use onceover_connect::{AddressError, Field, Problem, Secrets, ServerUrl};
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -28,6 +33,7 @@ const CONNECTION_IDLE_MAX: Duration = Duration::from_secs(900);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(30);
 /// Opening one more closes the connection that has been unused the longest.
 const CONNECTIONS_MAX: usize = 32;
+const PRODUCTION_WRITE_MS_MAX: u64 = 15 * 60 * 1_000;
 
 type WindowId = Option<String>;
 /// Open connections, by window and redacted address.
@@ -38,6 +44,7 @@ type Entries = BTreeMap<(WindowId, String), Entry>;
 pub struct Connections {
     shared: Arc<Shared>,
     window: WindowId,
+    uses_keychain: bool,
 }
 
 #[derive(Clone)]
@@ -66,6 +73,8 @@ struct Shared {
     startup_address: Mutex<Option<String>>,
     /// The server that every new tab opens on. It is the only one that can be opened in read-only mode.
     home: Option<ServerUrl>,
+    store: OnceLock<Store>,
+    keychain: OnceLock<Box<dyn Keychain>>,
 }
 
 impl Connections {
@@ -77,7 +86,7 @@ impl Connections {
 
     fn with_opener(opener: Opener, startup_address: Option<String>) -> Connections {
         let shared = Shared { opener: Some(opener), ..Shared::default() };
-        let connections = Connections { shared: Arc::new(shared), window: None };
+        let connections = Connections { shared: Arc::new(shared), ..Connections::default() };
         if let Some(address) = startup_address {
             connections.set_startup_address(&address);
         }
@@ -89,7 +98,7 @@ impl Connections {
     pub fn with_home(url: ServerUrl) -> Connections {
         let startup_logins = Mutex::new(BTreeMap::from([(url.to_string(), Ok(url.clone()))]));
         let shared = Shared { opener: Some(open_server), startup_logins, home: Some(url), ..Shared::default() };
-        Connections { shared: Arc::new(shared), window: None }
+        Connections { shared: Arc::new(shared), ..Connections::default() }
     }
 
     /// Connects to the home server, if there is one, and returns its title.
@@ -98,7 +107,8 @@ impl Connections {
     /// The server is unreachable or rejects the credentials.
     pub async fn open_home(&self) -> Result<Option<String>, ApiError> {
         let Some(home) = &self.shared.home else { return Ok(None) };
-        Ok(Some(self.open(OpenConnection { address: home.to_string(), password: None }, false).await?.title))
+        let request = OpenConnection { address: home.to_string(), ..OpenConnection::default() };
+        Ok(Some(self.open(request, true).await?.title))
     }
 
     /// Returns a separate set for the read-only link, with the same home server if there is one.
@@ -120,6 +130,26 @@ impl Connections {
         self
     }
 
+    /// Stores saved connections in this folder instead of in memory. Must be called before the first request.
+    #[must_use]
+    pub fn with_data_folder(self, folder: &Path) -> Connections {
+        self.shared.store.get_or_init(|| Store::in_folder(folder));
+        self
+    }
+
+    /// Stores passwords in this keychain on request. Only the returned value and its clones can use them.
+    #[must_use]
+    pub fn with_keychain(self, keychain: Box<dyn Keychain>) -> Connections {
+        self.shared.keychain.get_or_init(|| keychain);
+        Connections { uses_keychain: true, ..self }
+    }
+
+    /// Returns the same set for a web UI, whose users must not connect with the passwords in the keychain.
+    #[must_use]
+    pub fn without_keychain(&self) -> Connections {
+        Connections { uses_keychain: false, ..self.clone() }
+    }
+
     /// Checks that the UI may use the files that an address names. Any other problem with the address is left to its user.
     ///
     /// # Errors
@@ -137,7 +167,7 @@ impl Connections {
     /// Returns the same set for the window with this ID.
     #[must_use]
     pub fn for_window(&self, id: &str) -> Connections {
-        Connections { shared: Arc::clone(&self.shared), window: Some(id.to_owned()) }
+        Connections { shared: Arc::clone(&self.shared), window: Some(id.to_owned()), uses_keychain: false }
     }
 
     /// Sets the address that the UI opens when it next requests the connections view.
@@ -151,7 +181,7 @@ impl Connections {
 
     /// Returns whether connections are allowed. Also returns the home server, or on the first call the startup address.
     pub fn view(&self, read_only: bool) -> ConnectionsView {
-        let allowed = self.shared.opener.is_some() && !read_only;
+        let allowed = self.are_allowed(read_only);
         let startup = locked(&self.shared.startup_address).take().filter(|_| allowed);
         ConnectionsView { asked: startup.or_else(|| self.shared.home.as_ref().map(ServerUrl::to_string)), allowed }
     }
@@ -161,39 +191,143 @@ impl Connections {
     /// # Errors
     /// The server is unreachable or rejects the credentials.
     pub async fn open(&self, request: OpenConnection, read_only: bool) -> Result<ConnectionOpened, ApiError> {
-        let OpenConnection { address, password } = request;
-        let Some(opener) = self.shared.opener.filter(|_| !read_only || (self.is_home(&address) && password.is_none()))
-        else {
+        let OpenConnection { address, password, sentinel_password } = request;
+        let entered = Secrets { password, sentinel_password };
+        if self.shared.opener.is_none() || (read_only && !(self.is_home(&address) && entered.is_empty())) {
             let message = "Cannot connect to remote servers in read-only mode.".to_owned();
             return Err(ApiError { code: ApiErrorCode::ReadOnly, message });
-        };
+        }
         self.check_files(&address)?;
-        let startup_login = |address: &str| locked(&self.shared.startup_logins).get(address).cloned();
-        let invalid = startup_login(&address).filter(|_| address == INVALID);
+        let invalid = self.startup_login(&address).filter(|_| address == INVALID);
         let url = invalid.unwrap_or_else(|| ServerUrl::parse(&address)).map_err(Error::from)?;
         let redacted = url.to_string();
-        let opened =
-            |open: &Connection| ConnectionOpened { address: redacted.clone(), title: open.backend.title().to_owned() };
-        let login = if password.is_some() || url.has_secret() {
-            Login { url: url.or_password(password), is_private: true }
+        // If the saved connections cannot be read, the address opens like one that is not saved.
+        let saved = self.saved(&redacted).ok().flatten().filter(|_| !read_only);
+        let startup = self.startup_login(&redacted).and_then(Result::ok);
+        let pinned = startup.iter().chain(saved.as_ref().map(Record::url)).find_map(ServerUrl::fingerprint);
+        let url = url.or_fingerprint(pinned);
+        let login = if !entered.is_empty() || url.has_secret() {
+            let secrets = url.secrets().or(entered);
+            Login { url: url.with_secrets(secrets), is_private: true }
         } else {
-            let startup = startup_login(&redacted).and_then(Result::ok);
             match self.find(&redacted) {
                 // A second start of the program may have supplied another password.
                 Some((_, login)) if !login.is_private && startup.as_ref().is_some_and(|url| *url != login.url) => {
                     Login { url: startup.unwrap_or(url), is_private: false }
                 }
-                Some((open, _)) if open.cache().outage().is_none() => {
+                Some((open, login)) if open.cache().outage().is_none() => {
                     open.reopen();
-                    return Ok(opened(&open));
+                    return Ok(opened(&open, &login.url, saved.as_ref()));
                 }
-                Some((_, login)) => login,
-                None => Login { url: startup.unwrap_or(url), is_private: false },
+                Some((_, login)) if !saved.as_ref().is_some_and(|saved| saved.in_keychain) => login,
+                _ => self.stored_login(url, startup, saved.as_ref()).await?,
             }
         };
-        let connection = Arc::new(Connection::new(redacted.clone(), opener(login.url.clone()).await?));
-        self.insert(&mut locked(&self.shared.open), &redacted, Arc::clone(&connection), login);
-        Ok(opened(&connection))
+        let backend = self.connect(login.url.clone()).await.map_err(|error| login_error(&login.url, error, &saved))?;
+        Ok(self.register(login, backend, saved.as_ref()))
+    }
+
+    /// Returns the login from the command line, or else from the keychain.
+    async fn stored_login(
+        &self,
+        url: ServerUrl,
+        startup: Option<ServerUrl>,
+        saved: Option<&Record>,
+    ) -> Result<Login, ApiError> {
+        if let Some((keychain, saved)) = self.keychain().zip(saved)
+            && !startup.as_ref().is_some_and(ServerUrl::has_secret)
+        {
+            let secrets = keychain::load(keychain, saved, &url).await.map_err(|cause| ApiError {
+                code: ApiErrorCode::Password,
+                message: format!("Cannot read the stored password. {cause}"),
+            })?;
+            if !secrets.is_empty() {
+                return Ok(Login { url: url.with_secrets(secrets), is_private: true });
+            }
+        }
+        Ok(Login { url: startup.unwrap_or(url), is_private: false })
+    }
+
+    fn startup_login(&self, address: &str) -> Option<Result<ServerUrl, AddressError>> {
+        locked(&self.shared.startup_logins).get(address).cloned()
+    }
+
+    /// Connects without adding the connection to the set.
+    pub(super) async fn connect(&self, url: ServerUrl) -> Result<Guarded, Error> {
+        self.shared.opener.unwrap_or(open_server)(url).await
+    }
+
+    /// Makes a backend from [`Connections::connect`] this window's connection.
+    pub(super) fn adopt(&self, url: ServerUrl, backend: Guarded, saved: &Record) -> ConnectionOpened {
+        self.register(Login { is_private: !url.secrets().is_empty(), url }, backend, Some(saved))
+    }
+
+    fn register(&self, login: Login, backend: Guarded, saved: Option<&Record>) -> ConnectionOpened {
+        let address = login.url.to_string();
+        let connection = Arc::new(Connection::new(address.clone(), backend));
+        let opened = opened(&connection, &login.url, saved);
+        self.insert(&mut locked(&self.shared.open), &address, connection, login);
+        opened
+    }
+
+    /// Returns the passwords with which this window, or the command line, logs in to the server at `url`.
+    pub(super) fn known_secrets(&self, url: &ServerUrl) -> Secrets {
+        let open = locked(&self.shared.open);
+        let own = open.iter().filter(|((window, _), entry)| *window == self.window && entry.login.is_private);
+        let own = own.map(|(_, entry)| &entry.login.url).filter(|known| known.login_scope() == url.login_scope());
+        // The window may not know the password from the command line, so that one is valid only for the exact address.
+        let startup = self.startup_login(&url.to_string()).and_then(Result::ok);
+        own.chain(&startup).map(ServerUrl::secrets).next().unwrap_or_default()
+    }
+
+    /// Makes an address read-only in all windows.
+    pub(super) fn revoke_write_access(&self, address: &str) {
+        let entries = locked(&self.shared.open);
+        for (_, entry) in entries.iter().filter(|((_, other), _)| other == address) {
+            entry.connection.revoke_write_access();
+        }
+    }
+
+    /// Closes an address in all windows, and forgets the passwords that they entered.
+    pub(super) fn close(&self, address: &str) {
+        self.revoke_write_access(address);
+        locked(&self.shared.open).retain(|(_, other), _| other != address);
+    }
+
+    /// Shortens a request for write access to the limit for production, if the address is saved as production.
+    pub fn limit_write_access(&self, address: &str, request: &mut Request) {
+        let Request::Connection(ConnectionRequest::AllowChanges { allowed: true, for_ms }) = request else { return };
+        let environment = self.saved(address).map(|saved| saved.map(|saved| saved.environment));
+        if matches!(environment, Ok(Some(Environment::Production)) | Err(_)) {
+            *for_ms = Some(for_ms.map_or(PRODUCTION_WRITE_MS_MAX, |ms| ms.min(PRODUCTION_WRITE_MS_MAX)));
+        }
+    }
+
+    /// Returns the name and environment under which an address is saved.
+    #[must_use]
+    pub fn saved_name(&self, address: &str) -> Option<(String, Environment)> {
+        self.saved(address).ok().flatten().map(|saved| (saved.name, saved.environment))
+    }
+
+    fn saved(&self, address: &str) -> Result<Option<Record>, ApiError> {
+        Ok(self.store().list()?.into_iter().find(|record| record.address() == address))
+    }
+
+    pub(super) fn are_allowed(&self, read_only: bool) -> bool {
+        self.shared.opener.is_some() && !read_only
+    }
+
+    pub(super) fn store(&self) -> &Store {
+        self.shared.store.get_or_init(Store::default)
+    }
+
+    /// Returns the keychain if this window may read and store passwords.
+    pub(super) fn keychain(&self) -> Option<&dyn Keychain> {
+        self.keychain_for_deleting().filter(|_| self.uses_keychain)
+    }
+
+    pub(super) fn keychain_for_deleting(&self) -> Option<&dyn Keychain> {
+        self.shared.keychain.get().map(Box::as_ref)
     }
 
     /// Returns an open connection.
@@ -251,6 +385,26 @@ impl Connections {
     }
 }
 
+/// Applies the saved access mode to a connection that is read-only, and describes the connection.
+fn opened(connection: &Connection, url: &ServerUrl, saved: Option<&Record>) -> ConnectionOpened {
+    let may_change = saved.is_some_and(Record::opens_writable);
+    if may_change {
+        connection.backend.set_write_access(WriteAccess::Always);
+    }
+    let (title, server) = (connection.backend.title().to_owned(), to_fields(url, Some(connection.backend.system())));
+    ConnectionOpened { address: url.to_string(), title, server, may_change }
+}
+
+/// Words a missing or wrong password of a saved connection for the dialog that asks for it.
+fn login_error(url: &ServerUrl, error: Error, saved: &Option<Record>) -> ApiError {
+    match Problem::of_login(url, &error) {
+        Problem { field: Field::Password | Field::SentinelPassword, message } if saved.is_some() => {
+            ApiError { code: ApiErrorCode::Password, message }
+        }
+        _ => error.into(),
+    }
+}
+
 fn open_server(url: ServerUrl) -> Opening {
     Box::pin(async move { onceover_connect::open(&url).await })
 }
@@ -264,15 +418,6 @@ fn expire(entries: &mut Entries, now: Instant) {
         }
         idle < CONNECTION_IDLE_MAX
     });
-}
-
-/// Parses an address for the connection form, without connecting.
-///
-/// # Errors
-/// The text is not a valid address.
-pub fn parse_address(text: &str) -> Result<ParsedAddress, ApiError> {
-    let url = ServerUrl::parse(text).map_err(Error::from)?;
-    Ok(ParsedAddress { address: url.to_string(), has_secret: url.has_secret(), link: url.link().map(str::to_owned) })
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Redaction of addresses and reuse of credentials.
 
 use super::*;
+use crate::remote::parse_address;
 use crate::remote::testing::Fake;
 use onceover_backend::{ErrorKind, WriteAccess};
 
@@ -13,7 +14,7 @@ fn opener(url: ServerUrl) -> Opening {
 }
 
 fn request(address: &str, password: Option<&str>) -> OpenConnection {
-    OpenConnection { address: address.to_owned(), password: password.map(str::to_owned) }
+    OpenConnection { address: address.to_owned(), password: password.map(str::to_owned), sentinel_password: None }
 }
 
 #[test]

@@ -22,9 +22,12 @@ mod omissions;
 mod poller;
 mod queues;
 mod release;
+mod saved;
 mod why;
 
-pub use connections::{Connections, parse_address};
+pub use connections::Connections;
+pub use saved::fields::{build_address, parse_address};
+pub use saved::{Editor, Keychain, KeychainFuture};
 
 #[cfg(test)]
 pub(crate) mod testing;

@@ -3,12 +3,13 @@
 //! An action identifies what the user saw, such as a key's owner and generation, and is refused if that has changed.
 
 use super::{
-    AddsQuery, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart, JobSelection, JobsQuery, KeyRef,
-    KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook, OpenConnection, PlaygroundAction, QueueRef,
-    ReplayJob, ScheduleAct, SchedulesQuery, SetRule, StartRun, WebhookAct, WhatIfQuery,
+    AddsQuery, ConnectionDraft, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart, JobSelection,
+    JobsQuery, KeyRef, KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook, OpenConnection,
+    PlaygroundAction, QueueRef, RecentConnection, ReplayJob, ScheduleAct, SchedulesQuery, SetRule, StartRun,
+    WebhookAct, WhatIfQuery,
 };
 use crate::api::scenario::RuleSet;
-use crate::api::view::{Action, AlertCause, ConfigureQueue, JobState, SettingChange};
+use crate::api::view::{Action, AlertCause, ConfigureQueue, JobState, ServerFields, SettingChange};
 use serde::{Deserialize, Serialize};
 
 /// A read that the local broker and every remote connection answer.
@@ -215,6 +216,7 @@ pub enum ConnectionRequest {
     #[serde(rename = "watch")]
     Capture { for_ms: Option<u64> },
     /// Allows or forbids changes from this window. Without `forMs`, permission lasts until the window leaves the connection.
+    /// On a connection that is saved as production, it lasts at most 15m.
     AllowChanges { allowed: bool, for_ms: Option<u64> },
 }
 
@@ -226,11 +228,31 @@ pub enum AppRequest {
     /// Returns a `ConnectionsView`.
     #[serde(rename = "places")]
     Connections,
-    /// Opens a read-only connection and returns a `ConnectionOpened`.
+    /// Opens a connection and returns a `ConnectionOpened`. It is read-only unless it was saved to open writable.
     #[serde(rename = "openPlace")]
     OpenConnection(OpenConnection),
     /// Returns a `ParsedAddress` without connecting.
     ParseAddress(OpenConnection),
+    /// Rewrites the URL to match the other fields, and returns a `ParsedAddress` without connecting.
+    BuildAddress { server: Box<ServerFields> },
+    /// Probes a server without sending a password, and returns a `Detection`.
+    DetectServer { server: Box<ServerFields> },
+    /// Logs in and returns a `ConnectionTest`. Nothing is saved.
+    TestConnection { draft: Box<ConnectionDraft> },
+    /// Returns a `SavedConnectionsView`.
+    SavedConnections,
+    /// Adds or changes a saved connection, opens it if `connect` is set, and returns a `ConnectionSaved`.
+    SaveConnection {
+        draft: Box<ConnectionDraft>,
+        #[serde(default)]
+        connect: bool,
+    },
+    /// Deletes a saved connection with its stored password, and returns a `SavedConnectionsView`.
+    DeleteConnection { id: String },
+    /// Saves those recent connections that are not saved yet, and returns a `SavedConnectionsView`.
+    ImportConnections { connections: Vec<RecentConnection> },
+    /// Returns a `KeychainStatus`.
+    KeychainStatus,
     /// Returns the built-in scenarios as a `ScenariosView`.
     Scenarios {
         /// The system that the scenarios are written for. Defaults to Onceover.

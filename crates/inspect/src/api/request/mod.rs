@@ -5,6 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 pub(crate) mod compose;
+mod connections;
 mod envelope;
 mod groups;
 pub(crate) mod history;
@@ -16,6 +17,7 @@ pub(crate) mod webhooks;
 
 pub use crate::api::new_add::NewAdd;
 pub use compose::{ExportFormat, ExportRequest, StartRun};
+pub use connections::{ConnectionDraft, OpenConnection, RecentConnection};
 pub use envelope::{Envelope, Request};
 pub use groups::{AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery};
 pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
@@ -29,23 +31,6 @@ pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
 pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
 pub use crate::api::scenario::{Scenario, WorkerAction, WorkerSpec};
-
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
-#[serde(rename_all = "camelCase")]
-pub struct OpenConnection {
-    /// The address as typed. Empty text means localhost.
-    pub address: String,
-    /// If absent, the password in the address is used, or the one that last worked.
-    pub password: Option<String>,
-}
-
-impl std::fmt::Debug for OpenConnection {
-    /// Omits both fields, since either can contain a password.
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.debug_struct("OpenConnection").finish_non_exhaustive()
-    }
-}
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]

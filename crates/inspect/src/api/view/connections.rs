@@ -1,6 +1,6 @@
 //! Views of connections to remote servers.
 
-use super::{ActionStatus, CapabilitiesView};
+use super::{ActionStatus, CapabilitiesView, ServerFields};
 use crate::api::scenario::RuleSet;
 use serde::{Deserialize, Serialize};
 
@@ -110,6 +110,10 @@ pub struct ConnectionOpened {
     /// Identifies the connection in requests. Never contains a password.
     pub address: String,
     pub title: String,
+    /// The address as form fields, for saving the connection.
+    pub server: ServerFields,
+    /// Whether the connection was saved to open writable.
+    pub may_change: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,6 +126,7 @@ pub struct ParsedAddress {
     pub has_secret: bool,
     /// The complete URL, if the address is a link to another Onceover's web UI.
     pub link: Option<String>,
+    pub server: ServerFields,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -15,6 +15,7 @@ pub(crate) mod jobs;
 pub(crate) mod keys;
 pub(crate) mod limits;
 pub(crate) mod playground;
+mod saved_connections;
 pub(crate) mod schedules;
 pub(crate) mod settings;
 pub(crate) mod system;
@@ -48,6 +49,10 @@ pub use limits::{GroupRow, GroupsView, QueueLimits, RateLimit};
 pub use playground::{
     LaneAdd, LaneDifference, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, LaneView, PlayClock,
     PlayLine, PlayRun, PlaygroundView, RuleSetView, ScenariosView, StrategyOption,
+};
+pub use saved_connections::{
+    ConnectionSaved, ConnectionTest, Detection, Environment, FormField, FormProblem, KeychainStatus, SavedConnection,
+    SavedConnectionsView, ServerFields, ServerSummary, ServerType,
 };
 pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};
@@ -98,6 +103,11 @@ pub enum Reply {
     Connections(ConnectionsView),
     ConnectionOpened(ConnectionOpened),
     ParsedAddress(ParsedAddress),
+    Detection(Detection),
+    ConnectionTest(ConnectionTest),
+    SavedConnections(SavedConnectionsView),
+    ConnectionSaved(Box<ConnectionSaved>),
+    KeychainStatus(KeychainStatus),
     Poll(PollResult),
 }
 

@@ -1,0 +1,175 @@
+//! Finds out which protocol a server speaks, before any password is sent to it.
+//!
+//! The order of the probes keeps the server's log clean: Redis logs an HTTP request as an attack, and a broker reports a Redis command
+//! as a protocol error. Redis ignores a broker's `Hello`, so that comes first unless Redis is expected.
+
+use crate::probe::{self, Response, STEP_TIMEOUT};
+use crate::problem::{Field, Problem};
+use crate::{Protocol, ServerUrl};
+use onceover_backend::System;
+use onceover_tls::TlsOptions;
+use std::time::Duration;
+
+const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
+/// `{"cmd": "Hello"}` as a MessagePack frame.
+const HELLO: &[u8] = b"\0\0\0\x0b\x81\xa3cmd\xa5Hello";
+const REDIS_PORTS: [u16; 3] = [6379, 6380, 26379];
+/// How long `Hello` may stay unanswered before `PING` is tried as well.
+const PING_DELAY: Duration = Duration::from_millis(400);
+
+/// A server that has responded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Detected {
+    /// The address with the detected protocol, and with TLS if the server requires it.
+    pub url: ServerUrl,
+    /// `None` for a broker that identifies itself only after a login.
+    pub system: Option<System>,
+}
+
+/// What a response reveals.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Signature {
+    Redis,
+    Broker(Option<System>),
+    Http,
+    /// The connection was closed without a response, or with a request to use TLS.
+    Rejected,
+    Silent,
+    Unknown,
+}
+
+/// Probes the server without sending credentials. TLS is never turned off.
+///
+/// With `may_adapt`, the result has whichever protocol the server speaks, and TLS is turned on if the server requires it. Without it,
+/// any difference from the address is a problem. An error comes with the address as far as it was detected.
+pub async fn detect(mut url: ServerUrl, may_adapt: bool) -> Result<Detected, Box<(ServerUrl, Problem)>> {
+    let Some(port) = url.host_port().and_then(|at| at.port) else {
+        return Ok(Detected { url, system: Some(System::BullMq) });
+    };
+    let expects_redis = if may_adapt { REDIS_PORTS.contains(&port) } else { url.protocol() == Protocol::Redis };
+    let mut signature = identify(&url, expects_redis).await;
+    if signature == Ok(Signature::Rejected)
+        && url.tls().is_none()
+        && let Ok(secure) = url.clone().with_tls(Some(TlsOptions::default()))
+    {
+        let over_tls = identify(&secure, expects_redis).await;
+        if !over_tls.as_ref().is_err_and(is_failed_handshake) {
+            if !may_adapt {
+                let message = format!("{} requires TLS. Turn on TLS.", url.location());
+                return Err(Box::new((url, Problem::new(Field::Tls, message))));
+            }
+            (url, signature) = (secure, over_tls);
+        }
+    }
+    let result = match signature {
+        Ok(signature) => conclude(url.clone(), signature, may_adapt).await,
+        Err(problem) => Err(problem),
+    };
+    result.map_err(|problem| Box::new((url, problem)))
+}
+
+/// Returns whether a problem leaves open that the server speaks TLS. Any complaint about a certificate shows that it does.
+fn is_failed_handshake(problem: &Problem) -> bool {
+    !problem.message.contains("certificate")
+}
+
+async fn identify(url: &ServerUrl, expects_redis: bool) -> Result<Signature, Problem> {
+    let send = async |request| probe::send(url, request, is_complete).await.map(classify);
+    if expects_redis {
+        return send(PING).await;
+    }
+    let late_ping = async {
+        tokio::time::sleep(PING_DELAY).await;
+        send(PING).await
+    };
+    tokio::select! {
+        signature = send(HELLO) => signature,
+        // A slow broker may still respond to `Hello`, which says more.
+        Ok(Signature::Redis) = late_ping => Ok(Signature::Redis),
+    }
+}
+
+fn is_complete(response: &[u8]) -> bool {
+    match response.split_first_chunk::<4>() {
+        Some((length @ [0, ..], body)) => body.len() >= u32::from_be_bytes(*length) as usize,
+        // An HTTP server closes the connection after a malformed request.
+        Some((b"HTTP", _)) => contains(response, "\r\n\r\n") && !contains(response, "text/html"),
+        Some(_) => true,
+        None => false,
+    }
+}
+
+fn classify(response: Response) -> Signature {
+    let bytes = match response {
+        Response::Bytes(bytes) => bytes,
+        Response::Closed => return Signature::Rejected,
+        Response::TimedOut => return Signature::Silent,
+    };
+    match bytes.as_slice() {
+        [b'+', b'P', b'O', b'N', b'G', ..] | [b'-', b'A'..=b'Z', b'A'..=b'Z', ..] => Signature::Redis,
+        [0x15, 0x03, ..] => Signature::Rejected,
+        // nginx explains in plain HTTP that the port is for HTTPS.
+        [b'H', b'T', b'T', b'P', ..] if contains(&bytes, "HTTPS") => Signature::Rejected,
+        [b'H', b'T', b'T', b'P', ..] => Signature::Http,
+        // A frame that holds a MessagePack map.
+        [0, 0, _, _, 0x80..=0x8f | 0xde | 0xdf, ..] => Signature::Broker(
+            [("onceover", System::Onceover), ("bunqueue", System::Bunqueue)]
+                .into_iter()
+                .find_map(|(name, system)| contains(&bytes, name).then_some(system)),
+        ),
+        _ => Signature::Unknown,
+    }
+}
+
+async fn conclude(mut url: ServerUrl, signature: Signature, may_adapt: bool) -> Result<Detected, Problem> {
+    let at = url.location();
+    let unusable = |cause: &str| Err(Problem::new(Field::Url, format!("{at} {cause}")));
+    let (protocol, system, description) = match signature {
+        Signature::Redis => (Protocol::Redis, Some(System::BullMq), "a Redis server. Choose the type BullMQ."),
+        Signature::Broker(system) => (
+            Protocol::Broker,
+            system,
+            "the client port of a bunqueue or Onceover broker. Start the URL with bunqueue://.",
+        ),
+        // A proxy may answer the probe itself, so a link is taken at its word.
+        Signature::Http if (url.protocol() == Protocol::Http && !may_adapt) || serves_onceover(&url).await? => (
+            Protocol::Http,
+            Some(System::Onceover),
+            "the HTTP port of Onceover. Paste the link that onceoverd printed.",
+        ),
+        Signature::Silent | Signature::Rejected if url.protocol() == Protocol::Http && !may_adapt => {
+            (Protocol::Http, Some(System::Onceover), "")
+        }
+        Signature::Http => {
+            return unusable("is an HTTP server, but not Onceover. For bunqueue, use its TCP port, usually 6789.");
+        }
+        Signature::Rejected => {
+            return unusable("closed the connection without a response. Check the port and any tunnel.");
+        }
+        Signature::Silent => {
+            return unusable(&format!("did not respond within {}s. Check the port.", STEP_TIMEOUT.as_secs()));
+        }
+        Signature::Unknown => return unusable("is not a Redis, bunqueue or Onceover server. Check the port."),
+    };
+    if protocol != url.protocol() && !may_adapt {
+        return Err(Problem::new(Field::ServerType, format!("{at} is {description}")));
+    }
+    // The port is made explicit, because each protocol has another default.
+    if let Some(port) = url.host_port().and_then(|at| at.port).filter(|_| protocol != url.protocol()) {
+        url.default_port(port);
+    }
+    let url = url.with_protocol(protocol).map_err(|error| Problem::new(Field::Url, error.to_string()))?;
+    Ok(Detected { url, system })
+}
+
+/// Requests the web UI's change stream, which Onceover refuses in a recognizable way, without counting a failed login.
+async fn serves_onceover(url: &ServerUrl) -> Result<bool, Problem> {
+    const REFUSAL: &str = r#""code":"unauthorized""#;
+    let request = format!("GET /changes HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n\r\n", url.location());
+    let response = probe::send(url, request.as_bytes(), |bytes| contains(bytes, REFUSAL)).await?;
+    Ok(matches!(response, Response::Bytes(bytes) if contains(&bytes, REFUSAL)))
+}
+
+fn contains(bytes: &[u8], text: &str) -> bool {
+    bytes.windows(text.len()).any(|window| window == text.as_bytes())
+}
