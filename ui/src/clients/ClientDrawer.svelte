@@ -2,10 +2,12 @@
 <script lang="ts">
   import type { ClientProcess } from '../bindings/ClientProcess';
   import Drawer from '../components/Drawer.svelte';
+  import DrawerAnswer from '../components/DrawerAnswer.svelte';
+  import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
-  import { second, timeSince } from '../lib/clock.svelte';
-  import { age, count, plural, rate, timeLeft, visible } from '../lib/format';
+  import { second } from '../lib/clock.svelte';
+  import { count, plural, rate, timeLeft, visible } from '../lib/format';
   import { go, term } from '../lib/route.svelte';
 
   let { process, grab, onclose }: { process: ClientProcess | null; grab: boolean; onclose: () => void } = $props();
@@ -13,16 +15,19 @@
 
 <Drawer label={process ? `Client ${visible(process.label)}` : 'Client'} testid="clients" {grab} {onclose}>
   {#snippet title()}
-    <h2 class="cut">{visible(process?.label ?? 'Not connected')}</h2>
-    {#if process}<div class="t2 num">
-        {process.pid !== null ? `pid ${process.pid} · ` : ''}{plural(process.connections.length, 'connection')}
-      </div>{/if}
+    Client{process?.pid ? ` with pid ${process.pid}` : ''}
   {/snippet}
 
   {#if !process}
     <p class="note t2" role="status">This client has disconnected.</p>
   {:else}
-    <h3>Process</h3>
+    <DrawerAnswer tone="gray" icon="clients" title={visible(process.label)}>
+      <div>
+        <button class="btn" type="button" onclick={() => go('adds', { q: term('client', process.label) })}>
+          <Icon name="adds" size={16} />View adds
+        </button>
+      </div>
+    </DrawerAnswer>
     <dl class="facts-list">
       <dt>Role</dt>
       <dd>{process.roles.join(', ') || 'none yet'}</dd>
@@ -44,12 +49,6 @@
           .slice(0, 40)
           .map((n) => `#${n}`)
           .join(' ')}{process.connections.length > 40 ? ' …' : ''}
-      </dd>
-      <dt></dt>
-      <dd>
-        <button class="link" type="button" onclick={() => go('adds', { q: term('client', process.label) })}
-          >Show adds</button
-        >
       </dd>
     </dl>
     <h3>{plural(process.leases, 'active job')}</h3>
@@ -83,11 +82,11 @@
         <dt>Queues</dt>
         <dd>{worker.queues.join(', ')}</dd>
         <dt>Concurrency</dt>
-        <dd>Running {worker.active} of {worker.concurrency} jobs (self-reported)</dd>
+        <dd>{count(worker.concurrency)}</dd>
         <dt>Jobs</dt>
-        <dd>{count(worker.processed)} completed, {count(worker.failed)} failed</dd>
+        <dd>{count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed</dd>
         <dt>Last seen</dt>
-        <dd>{age(timeSince(worker.lastSeenAt) - worker.lastSeenAt)} ago</dd>
+        <dd><Moment at={worker.lastSeenAt} ago /></dd>
       </dl>
     {/each}
   {/if}

@@ -20,7 +20,7 @@
   }
 </script>
 
-<section class="problems" aria-label="Protocol errors" data-testid="clients.problems">
+<section class="problems card tone-warn" aria-label="Protocol errors" data-testid="clients.problems">
   <h2><span class="warn"><Icon name="warn" /></span> {plural(problems.length, 'protocol error')}</h2>
   <ul>
     {#each shown as problem, i (`${problem.at} ${problem.client} ${i}`)}
@@ -54,9 +54,12 @@
     flex: none;
     max-height: 45%;
     overflow: auto;
-    padding: 10px 12px;
-    border-bottom: 1px solid var(--line);
-    background: var(--bg1);
+    margin: var(--s3) var(--s4) var(--s1);
+    padding: 10px var(--s3);
+    border-color: var(--edge);
+  }
+  h2 {
+    font: 600 var(--t-md) var(--sans);
   }
   li {
     margin-top: 8px;
@@ -82,7 +85,7 @@
     padding: 6px 8px;
     border: 1px solid var(--line);
     border-radius: 6px;
-    background: var(--bg0);
+    background: var(--bg2);
   }
   .more {
     min-height: 24px;

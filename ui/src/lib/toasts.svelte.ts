@@ -44,6 +44,8 @@ class Toasts {
   list = $state<Toast[]>([]);
   /** All of them, newest first, also those that have gone. */
   past = $state<Past[]>([]);
+  /** Counts all toasts so far. A view can read it to reload after every action. */
+  shown = $state(0);
   /** The toast under the pointer or with the focus. */
   held = $state<number | null>(null);
   private nextId = 1;
@@ -82,6 +84,7 @@ class Toasts {
   }
 
   private add(toast: Pick<Toast, 'kind' | 'text' | 'offer' | 'stayMs' | 'undo' | 'target'>): void {
+    this.shown += 1;
     const last = this.past[0];
     if (last && last.kind === toast.kind && last.text === toast.text) {
       last.count += 1;

@@ -23,17 +23,25 @@
   import { go, route, setParams } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import type { Column } from '../lib/table';
+  import { monoWidth, textWidth } from '../lib/textWidth';
 
   const PAGE = 100;
   const SORTS: SchedulesSort[] = ['name', 'queue', 'next', 'executions'];
-  const COLUMNS: Column[] = [
-    { id: 'name', label: 'SCHEDULE', width: 140, grow: 1, sort: 'name' },
-    { id: 'queue', label: 'QUEUE', width: 100, grow: 0.5, sort: 'queue', drop: 2 },
-    { id: 'when', label: 'FREQUENCY', width: 150, grow: 2.6 },
-    { id: 'zone', label: 'TIME ZONE', width: 140, grow: 1, drop: 3 },
-    { id: 'next', label: 'NEXT RUN', width: 104, sort: 'next' },
-    { id: 'executions', label: 'TOTAL RUNS', width: 108, align: 'right', sort: 'executions', drop: 1 },
-    { id: 'last', label: 'LAST RUN', width: 196, drop: 4 },
+  const COLUMNS: Column<ScheduleRow>[] = [
+    { id: 'name', label: 'Schedule', width: 140, grow: 1, max: 220, fit: (row) => monoWidth(row.name), sort: 'name' },
+    { id: 'queue', label: 'Queue', width: 90, max: 140, fit: (row) => textWidth(row.queue), sort: 'queue', drop: 2 },
+    { id: 'when', label: 'Frequency', width: 150, grow: 2, max: 320, fit: (row) => textWidth(row.words) },
+    { id: 'zone', label: 'Time zone', width: 100, sparse: true, fit: (row) => textWidth(row.zone), drop: 4 },
+    { id: 'next', label: 'Next run', width: 104, sort: 'next' },
+    { id: 'executions', label: 'Total runs', width: 100, align: 'right', sort: 'executions', drop: 1 },
+    {
+      id: 'last',
+      label: 'Last run',
+      width: 150,
+      sparse: true,
+      fit: (row) => (row.lastAt === null ? 0 : textWidth(row.last) + 136),
+      drop: 3,
+    },
     { id: 'actions', label: '', title: 'Actions', width: 44, fixed: true },
   ];
   /** What a place elsewhere does not tell. */
@@ -64,7 +72,7 @@
     {
       id: 'delete',
       label: 'Delete…',
-      icon: 'cross',
+      icon: 'trash',
       key: 'Delete',
       danger: true,
       changes: true,
@@ -125,7 +133,8 @@
 </script>
 
 <div class="list">
-  <div class="bar">
+  <div class="bar ruled">
+    <h1>Schedules</h1>
     <FilterBox
       value={filter}
       placeholder="Filter by name or queue"
@@ -133,9 +142,7 @@
       problem={null}
       onchange={(q) => setParams({ q })}
     />
-    {#if view?.zoneRules}<span class="t3" title={view.zoneRules} data-testid="schedules.rules"
-        >Time zone database: {view.zoneRules.replace(/^(\d\w+).*/, 'version $1')}</span
-      >{/if}
+    <span class="grow"></span>
     <ListMenu testid="schedules" {columns} {choice} />
   </div>
   {#if pager.error && live.connected}
@@ -174,15 +181,14 @@
       oncopy={(row) => void copyText(row.name, 'the name')}
       onhold={(now) => (held = now === 'pointing' || now === 'choosing')}
     >
-      {#snippet cell(row, column)}
-        {#if column === 'name'}<Ident text={row.name} strong />
+      {#snippet cell(row, column, room)}
+        {#if column === 'name'}<Ident text={row.name} {room} strong />
         {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
         {:else if column === 'when'}
           <div class="cut" title={row.words}>{row.words}</div>
-          {#if row.pattern}<div class="cut t3" title={row.pattern}><code>{row.pattern}</code></div>{/if}
-        {:else if column === 'zone'}<span
-            class="t2 zone"
-            title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}>{row.zone}</span
+          {#if row.pattern}<div class="cut sub" title="{row.pattern} ({row.zone})"><code>{row.pattern}</code></div>{/if}
+        {:else if column === 'zone'}<span class="t2" title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}
+            >{row.zone}</span
           >
         {:else if column === 'next'}<span
             class="num"
@@ -212,12 +218,18 @@
       {#snippet empty()}
         <Empty
           what="schedules"
+          icon="stateDelayed"
+          title="No schedules"
           filtered={filter !== ''}
           hidden={view?.all ?? 0}
           partial={view?.note !== undefined}
           onclear={() => setParams({ q: '' })}
         >
-          <p>No schedules yet. Create one from a client with <code>upsertJobScheduler</code>.</p>
+          <p>
+            A schedule adds a job at an interval or by a cron pattern. Create one from a client with <code
+              >upsertJobScheduler</code
+            >.
+          </p>
         </Empty>
       {/snippet}
     </DataTable>
@@ -243,10 +255,3 @@
 >
   <p>This schedule will no longer add jobs. Existing jobs are kept. This cannot be undone.</p>
 </ConfirmDialog>
-
-<style>
-  .zone {
-    overflow-wrap: anywhere;
-    white-space: normal;
-  }
-</style>

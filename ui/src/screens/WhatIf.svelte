@@ -1,134 +1,160 @@
-<!-- @component "What if a queue used a different rule?": a rule, what it would have done to the adds of the log, and the ways to use it.
-  Queue and rule are in the address. -->
+<!-- @component The Rules screen: the active deduplication rules, and a form that tests a rule on the add log. The queue and the
+  rule under test are in the route. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { QueuesView } from '../bindings/QueuesView';
   import type { RuleOptions } from '../bindings/RuleOptions';
   import type { WhatIfView } from '../bindings/WhatIfView';
   import Banner from '../components/Banner.svelte';
+  import Icon from '../components/Icon.svelte';
+  import EmptyState from '../controls/EmptyState.svelte';
+  import Select from '../controls/Select.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { clock, plural, visible } from '../lib/format';
+  import { clock, visible } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
-  import { route, setParams } from '../lib/route.svelte';
+  import { go, route, setParams } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
+  import ActiveRules from '../whatif/ActiveRules.svelte';
   import Answer from '../whatif/Answer.svelte';
   import Groups from '../whatif/Groups.svelte';
-  import { chosenParts, readRule } from '../whatif/rule';
   import PlayMenu from '../whatif/PlayMenu.svelte';
+  import { chosenParts, readRule } from '../whatif/rule';
   import RuleCode from '../whatif/RuleCode.svelte';
   import RuleForm from '../whatif/RuleForm.svelte';
-  import RulesInForce from '../whatif/RulesInForce.svelte';
   import UseRule from '../whatif/UseRule.svelte';
 
-  const GROUPS = 50;
+  const GROUPS_PAGE = 50;
 
-  let limit = $state(GROUPS);
-  let using = $state(false);
-  let coding = $state(false);
-  const answer = new Detail<WhatIfView>();
-  const queues = new Detail<Awaited<ReturnType<typeof fetchQueues>>>();
-  const fetchQueues = () => ask({ type: 'queues' });
+  const result = new Detail<WhatIfView>();
+  const queues = new Detail<QueuesView>();
+  let limit = $state(GROUPS_PAGE);
+  let applying = $state(false);
+  let showingCode = $state(false);
+  let ttlInvalid = $state(false);
 
   const params = $derived(route.place.params);
-  const own = $derived(params.own === '1');
-  const view = $derived(answer.value);
+  const withOwn = $derived(params.own === '1');
+  const view = $derived(result.value);
+  const ruled = $derived(queues.value?.rows.filter((row) => row.rule) ?? []);
+  const queueOptions = $derived(
+    [...new Set([...(view?.queues ?? []).map(({ name }) => name), ...ruled.map(({ name }) => name), view?.queue ?? ''])]
+      .filter((name) => name !== '')
+      .map((name) => ({ value: name, label: `Queue: ${visible(name)}` })),
+  );
+  /** The result is that of an earlier rule while the form has an error. */
+  const isOutdated = $derived(ttlInvalid || result.error !== null);
 
-  function look() {
+  function simulate(): Promise<void> {
     const [queue, rule] = [params.queue || null, readRule(params.rule)];
-    return answer.load(() => ask({ type: 'whatIf', queue, rule, withOwn: own, after: 0, limit }), false);
+    return result.load(() => ask({ type: 'whatIf', queue, rule, withOwn, after: 0, limit }), false);
   }
+  const loadQueues = (): Promise<void> => queues.load(() => ask({ type: 'queues' }), false);
 
-  // Each press changes the address, and is answered.
   $effect(() => {
-    void [params.queue, params.rule, own, limit];
-    untrack(() => void look());
+    void [params.queue, params.rule, withOwn, limit];
+    untrack(() => void simulate());
   });
-  void queues.load(fetchQueues, true);
+  void loadQueues();
   followPulse(1_000, () => {
-    void queues.load(fetchQueues, false);
-    // Rows hold still under the eyes of whoever reads them; where nothing is to be read yet, the first adds are waited for.
-    if (view && view.adds < 2) void look();
+    void loadQueues();
+    // A result stays unchanged while the user reads it, unless there were too few adds to have one.
+    if (view && view.adds < 2) void simulate();
   });
 
-  const change = (rule: RuleOptions) => setParams({ queue: view?.queue ?? '', rule: JSON.stringify(rule) });
+  const change = (rule: RuleOptions): void => setParams({ queue: view?.queue ?? '', rule: JSON.stringify(rule) });
 
-  function leaveOut(parts: string[]) {
+  function exclude(fields: string[]): void {
     if (!view) return;
     const chosen = chosenParts(view.rule, view.parts);
-    const all = chosen.length > 0 ? chosen : view.parts.map((part) => part.name);
-    const same = all.filter((part) => !parts.includes(part));
+    const compared = chosen.length > 0 ? chosen : view.parts.map((field) => field.name);
+    const same = compared.filter((field) => !fields.includes(field));
     if (same.length > 0) change({ ...view.rule, same });
   }
 </script>
 
 <div class="list">
-  <div class="bar">
-    <h1>What if</h1>
-    <label class="t2">
-      <span class="sr">queue</span>
-      <select
-        class="field"
-        data-testid="whatif.queue"
-        value={view?.queue ?? ''}
-        onchange={(event) => setParams({ queue: event.currentTarget.value, rule: '', own: '' }, true)}
-      >
-        {#if view && !view.queues.some((queue) => queue.name === view.queue)}
-          <option value={view.queue}>{visible(view.queue) || 'a queue'}</option>
-        {/if}
-        {#each view?.queues ?? [] as queue (queue.name)}
-          <option value={queue.name} title={plural(queue.adds, 'add')}>{visible(queue.name)}</option>
-        {/each}
-      </select>
-    </label>
-    <span class="t2 cut question">used a different rule?</span>
-    <span class="acts">
-      {#if view && view.adds > 0}
-        <PlayMenu query={{ queue: view.queue, rule: view.rule, withOwn: own, after: 0, limit: 0 }} />
+  <div class="bar ruled">
+    <h1>Rules</h1>
+    {#if view?.queue || ruled.length > 0}<span class="t3 cut">A rule deduplicates adds without code changes.</span>{/if}
+  </div>
+  {#if queues.error && live.connected}
+    <Banner kind="bad" testid="whatif.rules.error"><span>Cannot load the active rules. {queues.error}</span></Banner>
+  {/if}
+  {#if queues.value && (view?.queue || ruled.length > 0)}
+    <ActiveRules
+      queues={ruled}
+      logged={view?.queues ?? []}
+      onedit={(queue, rule) => setParams({ queue, rule: JSON.stringify(rule), own: '' }, true)}
+    />
+  {/if}
+  {#if view?.queue}
+    <div class="bar ruled">
+      <h2>Test a rule</h2>
+      <div class="queue">
+        <Select
+          value={view.queue}
+          options={queueOptions}
+          label="Queue"
+          testid="whatif.queue"
+          onchange={(queue) => setParams({ queue, rule: '', own: '' }, true)}
+        />
+      </div>
+      <span class="grow"></span>
+      {#if view.adds > 0 && !isOutdated}
+        <PlayMenu query={{ queue: view.queue, rule: view.rule, withOwn, after: 0, limit: 0 }} />
       {/if}
       <button
-        class="btn"
+        class="btn ghost"
         type="button"
-        disabled={!view?.queue}
+        disabled={isOutdated}
         data-testid="whatif.code"
-        onclick={() => (coding = true)}>Copy as code…</button
+        onclick={() => (showingCode = true)}><Icon name="code" size={16} />Copy as code…</button
       >
       {#if !live.readOnly}
         <button
           class="btn primary"
           type="button"
-          disabled={!view?.queue}
+          disabled={isOutdated}
           data-testid="whatif.use"
-          onclick={() => (using = true)}>Apply rule…</button
+          onclick={() => (applying = true)}>Apply rule…</button
         >
       {/if}
-    </span>
-  </div>
-  {#if answer.error && live.connected}
+    </div>
+  {/if}
+  {#if result.error && live.connected}
     <Banner kind="bad" testid="whatif.error">
-      <span>{answer.error}</span>
-      <button class="btn" type="button" onclick={() => setParams({ rule: '' })}>Reset rule</button>
+      <span>{result.error}</span>
+      <button class="btn small" type="button" onclick={() => setParams({ rule: '' })}>Reset rule</button>
     </Banner>
   {/if}
-  <RulesInForce
-    queues={queues.value?.rows ?? []}
-    logged={view?.queues ?? []}
-    onchange={(queue, { rule }) => setParams({ queue, rule: JSON.stringify(rule), own: '' }, true)}
-  />
-  {#if view}
-    <div class="halves" class:dimmed={!live.connected}>
-      <RuleForm rule={view.rule} parts={view.parts} onchange={change} />
+  {#if view?.queue}
+    <div class="columns" class:dimmed={!live.connected}>
+      {#key view.queue}<RuleForm rule={view.rule} parts={view.parts} bind:ttlInvalid onchange={change} />{/key}
       <div class="result">
-        <Answer {view} {own} onleaveout={leaveOut} onown={() => setParams({ own: own ? '' : '1' })} />
-        {#if view.adds > 0}
-          <p class="as-of t3 num">
-            As of {clock(view.now, view.now, settings.times === 'utc', false)}
-            <button class="link" type="button" data-testid="whatif.again" onclick={() => void look()}>Refresh</button>
-          </p>
-          <Groups {view} onmore={() => (limit += GROUPS)} />
-        {/if}
+        <Answer {view} own={withOwn} onleaveout={exclude} onown={() => setParams({ own: withOwn ? '' : '1' })}>
+          {#if view.adds > 0}
+            <p class="sub num">
+              As of {clock(view.now, view.now, settings.times === 'utc', false)}
+              <button class="link" type="button" data-testid="whatif.again" onclick={() => void simulate()}
+                >Refresh</button
+              >
+            </p>
+          {/if}
+        </Answer>
+        {#if view.adds > 0}<Groups {view} onmore={() => (limit += GROUPS_PAGE)} />{/if}
       </div>
     </div>
-    <UseRule bind:open={using} queue={view.queue} rule={view.rule} text={view.ruleText} programs={view.programs} />
-    <RuleCode bind:open={coding} queue={view.queue} rule={view.rule} />
+    <UseRule bind:open={applying} queue={view.queue} rule={view.rule} text={view.ruleText} programs={view.programs} />
+    <RuleCode bind:open={showingCode} queue={view.queue} rule={view.rule} />
+  {:else if view && queues.value}
+    <div class="under" data-testid="whatif.empty">
+      <EmptyState icon="rules" title={ruled.length > 0 ? 'No adds to test a rule on' : 'No rules'}>
+        <p>
+          A rule deduplicates adds without code changes. Add some jobs, then test a rule on them before you enforce it.
+        </p>
+        <button class="btn" type="button" onclick={() => go('start')}>View example code</button>
+      </EmptyState>
+    </div>
   {/if}
 </div>
 
@@ -136,60 +162,35 @@
   .list {
     container-type: inline-size;
   }
-  h1 {
-    font-size: 13px;
-    line-height: 18px;
+  h2 {
+    margin-right: var(--s2);
     white-space: nowrap;
   }
-  label {
+  .queue {
     display: flex;
-    align-items: center;
-    gap: 6px;
     min-width: 0;
-    white-space: nowrap;
+    max-width: 260px;
   }
-  select {
-    min-width: 60px;
-    max-width: 220px;
-    font-weight: 600;
-    color: var(--text);
-  }
-  .acts {
-    display: flex;
-    flex: none;
-    gap: 8px;
-    margin-left: auto;
-  }
-  .halves {
+  .columns {
     flex: 1;
     display: grid;
-    grid-template-columns: 330px minmax(0, 1fr);
+    grid-template-columns: 320px minmax(0, 1fr);
     min-height: 0;
   }
   .dimmed {
     opacity: 0.6;
   }
   .result {
-    display: flex;
-    flex-direction: column;
-    min-width: 0;
     min-height: 0;
     overflow: auto;
   }
-  .as-of {
-    padding: 4px 16px;
-    font-size: 12px;
-  }
-  .as-of .link {
+  .link {
     min-height: 24px;
     margin-left: 6px;
   }
-  @container (max-width: 900px) {
-    .halves {
-      grid-template-columns: 264px minmax(0, 1fr);
-    }
-    .question {
-      display: none;
+  @container (max-width: 960px) {
+    .columns {
+      grid-template-columns: 288px minmax(0, 1fr);
     }
   }
 </style>

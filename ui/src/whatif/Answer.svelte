@@ -1,8 +1,9 @@
 <!-- @component What the rule would have done, in a sentence, a bar and what else to know. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte';
   import type { WhatIfView } from '../bindings/WhatIfView';
   import Sentence from '../components/Sentence.svelte';
-  import { count, plural } from '../lib/format';
+  import { plural } from '../lib/format';
 
   interface Props {
     view: WhatIfView;
@@ -11,39 +12,38 @@
     /** Counts adds with a key of their own, too, or not. */
     onown: () => void;
     own: boolean;
+    children: Snippet;
   }
-  let { view, onleaveout, onown, own }: Props = $props();
+  let { view, onleaveout, onown, own, children }: Props = $props();
 
   const equal = $derived(view.absorbed - view.otherData);
 </script>
 
 <div class="answer">
-  <p class="says num" role="status" data-testid="whatif.answer">
-    {#if view.absorbed > 0}
-      <span
-        >{#each view.answer.split(/(\d[\d,]*)/) as piece, i (i)}{#if i % 2 === 1}<b>{piece}</b
-            >{:else}{piece}{/if}{/each}</span
-      >
-    {:else}<Sentence text={view.answer} />{/if}
-    {#if view.data}
-      <span class={view.otherData > 0 ? 'warn' : 'good'} data-testid="whatif.data">{view.data}</span>
-    {/if}
+  <div class="vstack says" role="status" data-testid="whatif.answer">
+    <p class="text-xl"><Sentence text={view.answer} /></p>
+    {#if view.data}<p class="t2" data-testid="whatif.data"><Sentence text={view.data} /></p>{/if}
     {#if view.spoiledBy.length > 0}
       <button class="btn" type="button" data-testid="whatif.leaveOut" onclick={() => onleaveout(view.spoiledBy)}>
         Exclude {view.spoiledBy.length > 1 ? 'fields' : 'field'}
       </button>
     {/if}
-  </p>
+  </div>
   {#if view.adds > 0}
     <div class="bar-of-adds" aria-hidden="true">
-      <i style:flex={view.jobs} style:background="var(--created)"></i>
-      {#if equal > 0}<i style:flex={equal} style:background="var(--ctl)"></i>{/if}
-      {#if view.otherData > 0}<i style:flex={view.otherData} style:background="var(--warn)"></i>{/if}
+      <i class="tone-gray" style:flex={view.jobs}></i>
+      {#if equal > 0}<i class="tone-dedup" style:flex={equal}></i>{/if}
+      {#if view.otherData > 0}<i class="tone-accent" style:flex={view.otherData}></i>{/if}
     </div>
     <ul class="num">
-      <li><i style:background="var(--created)"></i>{plural(view.jobs, 'job')}</li>
-      <li><i style:background="var(--ctl)"></i>{plural(equal, 'duplicate')} with the same payload</li>
-      <li><i style:background="var(--warn)"></i>{count(view.otherData)} with a different payload</li>
+      <li><i class="dot tone-gray"></i>{plural(view.jobs, 'job')}</li>
+      {#if equal > 0}<li><i class="dot tone-dedup"></i>{plural(equal, 'duplicate')} with the same payload</li>{/if}
+      {#if view.otherData > 0}
+        <li>
+          <i class="dot tone-accent"></i>{plural(view.otherData, 'duplicate differs', 'duplicates differ')} only in ignored
+          fields
+        </li>
+      {/if}
     </ul>
   {/if}
   {#each view.notes as note (note)}<p class="note t3"><Sentence text={note} /></p>{/each}
@@ -56,6 +56,7 @@
       >
     </label>
   {/if}
+  {@render children()}
 </div>
 
 <style>
@@ -64,19 +65,24 @@
     border-bottom: 1px solid var(--line);
   }
   .says {
-    font-size: 17px;
-    line-height: 24px;
+    justify-items: start;
+    gap: var(--s1);
+    overflow-wrap: anywhere;
+  }
+  .text-xl :global(code) {
+    font-size: 0.9em;
   }
   .bar-of-adds {
     display: flex;
     gap: 2px;
-    height: 10px;
-    margin: 10px 0 8px;
+    height: 8px;
+    margin: var(--s3) 0 6px;
     border-radius: 5px;
     overflow: hidden;
   }
   .bar-of-adds i {
     min-width: 2px;
+    background: var(--f);
   }
   ul {
     display: flex;
@@ -86,11 +92,7 @@
     font-size: 12px;
   }
   li i {
-    display: inline-block;
-    width: 9px;
-    height: 9px;
     margin-right: 6px;
-    border-radius: 2px;
   }
   .note {
     display: flex;
@@ -99,17 +101,11 @@
     font-size: 12px;
   }
   .note input {
-    flex: none;
     margin-left: 0;
-    accent-color: var(--accent);
   }
-  @container (max-width: 900px) {
-    .answer {
-      padding: 8px 12px;
-    }
-    .says {
-      font-size: 15px;
-      line-height: 20px;
+  @container (max-width: 960px) {
+    .text-xl {
+      font: 600 var(--t-lg) var(--sans);
     }
   }
 </style>

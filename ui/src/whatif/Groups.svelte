@@ -1,9 +1,10 @@
-<!-- @component The adds that would have become one job each, those first that lose data. A group opens to its adds. -->
+<!-- @component The adds that would have become one job each, those with differing payloads first. A group opens to its adds. -->
 <script lang="ts">
   import type { WhatIfGroup } from '../bindings/WhatIfGroup';
   import type { WhatIfView } from '../bindings/WhatIfView';
   import Icon from '../components/Icon.svelte';
   import Moment from '../components/Moment.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import { count, plural, visible } from '../lib/format';
   import { go } from '../lib/route.svelte';
@@ -14,7 +15,7 @@
   /** The first add of the group that is open: it stays open when the rule changes. */
   let open = $state<number | null>(null);
   const seqOf = (group: WhatIfGroup) => group.first[0]?.seq ?? 0;
-  const shared = $derived(view.titledBy.map(visible).join(' · ') || 'payload');
+  const shared = $derived(view.titledBy.map(visible).join(' · ') || 'Payload');
 
   /** Up and down go from group to group, as in a table. */
   function keydown(event: KeyboardEvent & { currentTarget: HTMLElement }) {
@@ -30,8 +31,8 @@
 <!-- svelte-ignore a11y_no_static_element_interactions (the arrow keys are for those who know them; Tab reaches all) -->
 <div class="groups" onkeydown={keydown}>
   <div class="group head" aria-hidden="true">
-    <span></span><span class="cut" title={shared}>{shared.toUpperCase()}</span><span>ADDS → JOBS</span><span class="cut"
-      >PAYLOAD DIFFERENCES</span
+    <span></span><span class="cut" title={shared}>{shared}</span><span>Result</span><span class="cut"
+      >Payload differences</span
     >
   </div>
   {#each view.groups as group (seqOf(group))}
@@ -45,12 +46,9 @@
       onclick={() => (open = isOpen ? null : seqOf(group))}
     >
       <span class="t3"><Icon name={isOpen ? 'down' : 'right'} size={13} /></span>
-      <b class="cut mono" title={visible(group.title)}>{visible(group.title)}</b>
-      <span class="num">{plural(group.adds, 'add')}, <span class={group.adds > 1 ? 'good' : 't2'}>1 job</span></span>
-      <span class="cut {group.loses ? 'warn' : 't2'}" title={group.data}
-        >{#if group.loses}<Icon name="warn" size={13} />{/if}<span class:gap-left={group.loses}>{group.data}</span
-        ></span
-      >
+      <span class="cut mono medium" title={visible(group.title)}>{visible(group.title)}</span>
+      <span class="num" class:t3={group.adds === 1}>{plural(group.adds, 'add')}, 1 job</span>
+      <span class="differences" class:t3={!group.loses}><Sentence text={group.data} /></span>
     </button>
     {#if isOpen}
       {#each group.first as add (add.seq)}
@@ -65,7 +63,7 @@
           <WordMark word={CHIPS[add.chip]} />
           <span class="cut" title={add.values.map(({ part, text }) => `${part} ${text}`).join('\n')}
             >{#each add.values as { part, text, differs } (part)}<span class="value"
-                ><span class="t3">{part}</span> <span class:warn={differs}>{text}</span></span
+                ><span class="t3">{part}</span> <span class:differs>{text}</span></span
               >{/each}</span
           >
         </button>
@@ -92,26 +90,25 @@
     gap: 8px;
     align-items: center;
     width: 100%;
-    min-height: 32px;
-    padding: 0 8px;
+    min-height: 34px;
+    padding: var(--s1) var(--s4) var(--s1) var(--s3);
     border: 0;
     border-bottom: 1px solid var(--line);
     background: none;
     text-align: left;
     cursor: pointer;
   }
-  .group:hover,
+  .group:is(button):hover,
   .add:is(button):hover {
     background: var(--bg2);
   }
   .head {
     position: sticky;
     top: 0;
-    min-height: 28px;
+    min-height: 32px;
     background: var(--bg1);
     color: var(--text3);
-    font-size: 11px;
-    font-weight: 600;
+    font: 500 var(--t-sm) var(--sans);
     cursor: default;
   }
   .add {
@@ -121,7 +118,7 @@
     align-items: center;
     width: 100%;
     min-height: 26px;
-    padding: 0 8px 0 36px;
+    padding: 0 8px 0 40px;
     border: 0;
     border-bottom: 1px solid var(--line);
     background: var(--bg1);
@@ -130,6 +127,13 @@
   }
   .add:is(button) {
     cursor: pointer;
+  }
+  .differences {
+    overflow-wrap: anywhere;
+  }
+  .differs {
+    color: var(--accent);
+    font-weight: 600;
   }
   .value {
     margin-right: 12px;

@@ -34,8 +34,8 @@
 </script>
 
 <DropdownMenu.Root onOpenChange={(isOpen) => isOpen && void load()}>
-  <DropdownMenu.Trigger class="btn" title="Try the rule in the playground" data-testid="whatif.play">
-    Open in Playground <Icon name="down" size={12} />
+  <DropdownMenu.Trigger class="btn ghost" title="Try the rule in the playground" data-testid="whatif.play">
+    <Icon name="playground" size={16} />Open in Playground <Icon name="down" />
   </DropdownMenu.Trigger>
   <DropdownMenu.Portal>
     <DropdownMenu.Content class="popup menu" align="end" sideOffset={4} collisionPadding={8} loop>

@@ -2,21 +2,20 @@
 <script lang="ts">
   import type { RuleOptions } from '../bindings/RuleOptions';
   import type { WhatIfField } from '../bindings/WhatIfField';
-  import { count, plural, span, visible } from '../lib/format';
+  import { count, plural, visible } from '../lib/format';
   import { chosenParts, PARTS_MAX, REPEATS, repeatOf, withPart, withRepeat, withTtl } from './rule';
+  import TtlField from './TtlField.svelte';
 
   interface Props {
     rule: RuleOptions;
     parts: WhatIfField[];
+    /** Whether the TTL field has text that is not a duration. */
+    ttlInvalid: boolean;
     onchange: (rule: RuleOptions) => void;
   }
-  let { rule, parts, onchange }: Props = $props();
+  let { rule, parts, ttlInvalid = $bindable(), onchange }: Props = $props();
 
-  const TIMES = [30_000, 600_000, 3_600_000];
   const chosen = $derived(chosenParts(rule, parts));
-  const times = $derived(
-    rule.ttlMs === null || TIMES.includes(rule.ttlMs) ? TIMES : [...TIMES, rule.ttlMs].sort((a, b) => a - b),
-  );
   const values = (part: WhatIfField) => (part.alwaysAnother ? 'always unique' : plural(part.values, 'value'));
 </script>
 
@@ -65,7 +64,7 @@
                 }}
               />
               <code class="cut">{visible(part.name)}</code>
-              <span class="t3 num" title="Distinct values: {count(part.values)}">{values(part)}</span>
+              <span class="sub num" title="Distinct values: {count(part.values)}">{values(part)}</span>
             </label>
           </li>
         {/each}
@@ -73,23 +72,8 @@
     {/if}
   </fieldset>
   <fieldset>
-    <legend>Deduplication window</legend>
-    <div class="times">
-      {#each [...times, null] as time (time)}
-        <label class:on={rule.ttlMs === time}>
-          <input
-            class="sr"
-            type="radio"
-            name="ttl"
-            checked={rule.ttlMs === time}
-            data-testid="whatif.ttl"
-            data-ttl={time ?? 'end'}
-            onchange={() => onchange(withTtl(rule, time))}
-          />
-          {time === null ? 'no TTL' : span(time)}
-        </label>
-      {/each}
-    </div>
+    <legend>TTL</legend>
+    <TtlField value={rule.ttlMs} bind:invalid={ttlInvalid} onchange={(ttlMs) => onchange(withTtl(rule, ttlMs))} />
   </fieldset>
   <fieldset>
     <legend>On a duplicate</legend>
@@ -105,7 +89,7 @@
           data-repeat={id}
           onchange={() => onchange(withRepeat(rule, id))}
         />
-        <span>{label}<br /><span class="t3">{data}</span></span>
+        <span>{label}<br /><span class="sub">{data}</span></span>
       </label>
     {/each}
   </fieldset>
@@ -113,9 +97,9 @@
 
 <style>
   .rule {
-    padding: 4px 14px 14px;
+    padding: 0 var(--s4) var(--s4);
     border-right: 1px solid var(--line);
-    background: var(--bg1);
+    background: var(--bg2);
     overflow: auto;
   }
   fieldset {
@@ -125,32 +109,26 @@
     border: 0;
   }
   legend {
-    padding: 12px 0 4px;
-    font-size: 11px;
-    line-height: 14px;
+    padding: var(--s3) 0 var(--s1);
     font-weight: 600;
-    color: var(--text3);
   }
   .option {
     display: flex;
     align-items: flex-start;
     gap: 3px;
     margin-left: -5px;
-    padding: 3px 0;
+    padding: 2px 0;
     cursor: pointer;
   }
   .option input {
-    flex: none;
-    margin: 2px 5px;
-  }
-  input {
-    accent-color: var(--accent);
+    margin: 3px 5px;
   }
   ul {
     margin: 4px 0 0 19px;
     padding: 3px;
     border: 1px solid var(--line);
-    border-radius: 6px;
+    border-radius: var(--r2);
+    background: var(--bg1);
   }
   li label {
     display: grid;
@@ -162,45 +140,10 @@
     cursor: pointer;
   }
   li label:hover {
-    background: var(--bg2);
+    background: var(--hover);
   }
   .off code,
   .off > span {
     color: var(--text3);
-  }
-  .times {
-    display: inline-flex;
-    flex-wrap: wrap;
-    border: 1px solid var(--ctl);
-    border-radius: 6px;
-    overflow: hidden;
-  }
-  .times label {
-    min-height: 26px;
-    padding: 4px 9px;
-    border-left: 1px solid var(--line);
-    color: var(--text2);
-    white-space: nowrap;
-    cursor: pointer;
-  }
-  .times label:first-child {
-    border-left: 0;
-  }
-  .times .on {
-    background: var(--sel);
-    color: var(--text);
-    font-weight: 600;
-  }
-  .times label:focus-within {
-    outline: 2px solid var(--accent);
-    outline-offset: -2px;
-  }
-  @container (max-width: 900px) {
-    ul {
-      margin-left: 0;
-    }
-    .times label {
-      padding: 4px 6px;
-    }
   }
 </style>

@@ -26,7 +26,7 @@
     {
       mark: false,
       label: 'Enforce',
-      then: 'New adds are deduplicated. Existing jobs are not affected. You can remove the rule on the What if screen.',
+      then: 'New adds are deduplicated. Existing jobs are not affected. You can remove the rule at any time.',
     },
   ];
 
@@ -66,9 +66,6 @@
 </ConfirmDialog>
 
 <style>
-  p {
-    margin-bottom: 8px;
-  }
   .rule,
   b {
     color: var(--text);
@@ -80,8 +77,6 @@
     cursor: pointer;
   }
   input {
-    flex: none;
-    margin: 2px 8px 2px 2px;
-    accent-color: var(--accent);
+    margin: 3px 8px 3px 0;
   }
 </style>

@@ -1,0 +1,65 @@
+<!-- @component The workers of the connected clients. -->
+<script lang="ts">
+  import DataTable from '../components/DataTable.svelte';
+  import Moment from '../components/Moment.svelte';
+  import EmptyState from '../controls/EmptyState.svelte';
+  import { copyText } from '../lib/actions';
+  import { count, visible } from '../lib/format';
+  import { live } from '../lib/live.svelte';
+  import type { Column } from '../lib/table';
+  import { textWidth } from '../lib/textWidth';
+  import { workersOf, type ClientWorker, type TableProps } from './rows';
+
+  let { processes, ready, open, onopen }: TableProps = $props();
+
+  const queuesOf = (worker: ClientWorker): string => visible(worker.queues.join(', '));
+  const COLUMNS: Column<ClientWorker>[] = [
+    { id: 'name', label: 'Worker', width: 110, grow: 1, max: 240, fit: (row) => textWidth(row.name) },
+    { id: 'queues', label: 'Queues', width: 110, grow: 1, max: 240, fit: (row) => textWidth(queuesOf(row)) },
+    { id: 'client', label: 'Client', width: 100, grow: 0.5, drop: 3, fit: (row) => textWidth(row.client) },
+    { id: 'host', label: 'Host', width: 90, grow: 0.5, drop: 4, sparse: true, fit: (row) => textWidth(row.host) },
+    { id: 'seen', label: 'Last seen', width: 100, drop: 2 },
+    { id: 'concurrency', label: 'Concurrency', width: 104, align: 'right' },
+    { id: 'active', label: 'Active jobs', width: 92, align: 'right' },
+    { id: 'processed', label: 'Completed', width: 92, align: 'right', drop: 1 },
+    { id: 'failed', label: 'Failed', width: 72, align: 'right', drop: 1 },
+  ];
+
+  const workers = $derived(workersOf(processes));
+  let table = $state<ReturnType<typeof DataTable<ClientWorker>>>();
+  export const focus = (key: string): void => table?.focus(key);
+</script>
+
+<DataTable
+  bind:this={table}
+  label="Workers"
+  testid="clients"
+  columns={COLUMNS}
+  rows={workers}
+  total={workers.length}
+  rowKey={(row) => row.key}
+  rowAttrs={(row) => ({ 'data-kind': 'worker', 'data-worker': row.name })}
+  {ready}
+  dimmed={!live.connected}
+  {open}
+  onopen={(row, byKeyboard) => onopen(row.key, byKeyboard)}
+  oncopy={(row) => void copyText(row.name, 'the name')}
+  nameOf={(row) => `worker ${row.name}`}
+>
+  {#snippet cell(row, column)}
+    {#if column === 'name'}<span class="medium" title={visible(row.name)}>{visible(row.name)}</span>
+    {:else if column === 'queues'}<span title={queuesOf(row)}>{queuesOf(row)}</span>
+    {:else if column === 'client' || column === 'host'}
+      <span class="t2" title={visible(row[column])}>{visible(row[column])}</span>
+    {:else if column === 'seen'}<span class="t2"><Moment at={row.lastSeenAt} ago /></span>
+    {:else if column === 'failed'}<span class="num {row.failed > 0 ? 'bad' : 't3'}">{count(row.failed)}</span>
+    {:else if column === 'concurrency' || column === 'active' || column === 'processed'}
+      <span class="num" class:t3={row[column] === 0}>{count(row[column])}</span>
+    {/if}
+  {/snippet}
+  {#snippet empty()}
+    <EmptyState icon="clients" title="No registered workers">
+      <p>A worker appears here when its client registers it with the broker.</p>
+    </EmptyState>
+  {/snippet}
+</DataTable>
