@@ -15,7 +15,7 @@
   import Palette from './components/Palette.svelte';
   import ShortcutsDialog from './components/ShortcutsDialog.svelte';
   import Toasts from './components/Toasts.svelte';
-  import Composer from './composer/Composer.svelte';
+  import ComposerHost from './composer/ComposerHost.svelte';
   import Lazy from './controls/Lazy.svelte';
   import { supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
@@ -221,7 +221,7 @@
 <!-- Whatever can send a request belongs to one connection. -->
 {#key route.place.at}
   <Palette bind:open={palette} onshortcuts={() => (shortcuts = true)} />
-  <Composer />
+  <ComposerHost />
   <RemoteCodeDialog />
   <LeftAloneDialog />
   <AllowDialog />

@@ -1,8 +1,8 @@
 <!-- @component What closing the desktop window means: the broker inside serves clients. Asked the first time, then as
   remembered; clients are never cut off without a word. -->
 <script lang="ts">
-  import { Dialog } from 'bits-ui';
   import { onMount } from 'svelte';
+  import Modal from '../controls/Modal.svelte';
   import { plural } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { LOCAL, route } from '../lib/route.svelte';
@@ -12,6 +12,7 @@
 
   let open = $state(false);
   let canKeep = $state(false);
+  let hasTray = $state(false);
   let remember = $state(true);
   let cancel = $state<HTMLElement>();
   const shell = theHost().shell;
@@ -24,6 +25,7 @@
   async function closing() {
     const reply = await shell?.ask({ type: 'closing' }).catch(() => null);
     canKeep = reply?.canKeep ?? false;
+    hasTray = reply?.hasTray ?? false;
     const local = route.place.at ? await ask({ type: 'overview' }, LOCAL).catch(() => live.home) : live.overview;
     clients = local?.counts.clients ?? 0;
     isEphemeral = local?.clockOffsetMs !== undefined;
@@ -43,58 +45,53 @@
   }
 </script>
 
-<Dialog.Root bind:open>
-  <Dialog.Portal>
-    <Dialog.Overlay class="overlay" />
-    <Dialog.Content
-      class="popup confirm-dialog"
-      data-testid="closing"
-      onOpenAutoFocus={(event) => {
-        event.preventDefault();
-        cancel?.focus();
-      }}
+<Modal
+  bind:open
+  title={canKeep ? 'Keep the broker running?' : 'Quit Onceover?'}
+  testid="closing"
+  focus={() => cancel?.focus()}
+>
+  <p class="t2">
+    {#if clients > 0}{plural(clients, 'client')}
+      {clients === 1 ? 'is' : 'are'} connected. If you stop the broker, client requests will fail until it restarts.
+      {isEphemeral
+        ? 'This broker is temporary, so its data will be deleted.'
+        : 'Acknowledged changes are saved in the database.'}
+    {:else}No clients are connected.{/if}
+  </p>
+  {#if canKeep}
+    <p class="t2">
+      The broker can keep running in the background.
+      {hasTray
+        ? 'Use the Onceover icon in the system tray to reopen the window or to quit.'
+        : 'Start Onceover again to reopen the window.'}
+    </p>
+    <label><input type="checkbox" bind:checked={remember} /> Remember my choice (change it in Settings)</label>
+  {/if}
+  {#snippet footer()}
+    <button
+      class="btn ghost"
+      type="button"
+      data-testid="closing.cancel"
+      bind:this={cancel}
+      onclick={() => (open = false)}>Cancel</button
     >
-      <Dialog.Title level={2} class="dialog-title"
-        >{canKeep ? 'Keep the broker running?' : 'Quit Onceover?'}</Dialog.Title
+    <button class="btn danger" type="button" data-testid="closing.quit" onclick={() => decide(false)}
+      >Quit and stop the broker</button
+    >
+    {#if canKeep}
+      <button class="btn primary" type="button" data-testid="closing.keep" onclick={() => decide(true)}
+        >Keep running</button
       >
-      <Dialog.Description class="t2 closing-text">
-        {#if clients > 0}{plural(clients, 'client')}
-          {clients === 1 ? 'is' : 'are'} connected. If you stop the broker, client requests will fail until it restarts.
-          {isEphemeral
-            ? 'This broker is temporary, so its data will be deleted.'
-            : 'Acknowledged changes are saved in the database.'}
-        {:else}No clients are connected.{/if}
-        {#if canKeep}The broker can keep running in the background. Start Onceover again to reopen the window.{/if}
-      </Dialog.Description>
-      {#if canKeep}
-        <label><input type="checkbox" bind:checked={remember} /> Remember my choice (change it in Settings)</label>
-      {/if}
-      <div class="row-buttons end">
-        <button class="btn" type="button" data-testid="closing.cancel" bind:this={cancel} onclick={() => (open = false)}
-          >Cancel</button
-        >
-        <button class="btn danger" type="button" data-testid="closing.quit" onclick={() => decide(false)}
-          >Quit and stop the broker</button
-        >
-        {#if canKeep}
-          <button class="btn primary" type="button" data-testid="closing.keep" onclick={() => decide(true)}
-            >Keep running</button
-          >
-        {/if}
-      </div>
-    </Dialog.Content>
-  </Dialog.Portal>
-</Dialog.Root>
+    {/if}
+  {/snippet}
+</Modal>
 
 <style>
-  :global(.closing-text) {
-    margin: 8px 0 12px;
-  }
   label {
     display: flex;
     align-items: center;
-    gap: 6px;
-    min-height: 24px;
-    margin-bottom: 12px;
+    gap: 2px;
+    margin-left: -5px;
   }
 </style>

@@ -72,7 +72,7 @@
     overflow: hidden;
     border: 1px solid var(--ctl);
     border-radius: 6px;
-    background: var(--bg0);
+    background: var(--bg1);
   }
   .editor.fills {
     flex: 1;

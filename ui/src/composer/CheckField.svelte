@@ -10,7 +10,7 @@
   let { label, name, checked, hint = '', onchange }: Props = $props();
 </script>
 
-<label class="opt" title={hint || undefined}>
+<label class="t2" title={hint || undefined}>
   <input
     type="checkbox"
     {checked}
@@ -19,3 +19,13 @@
   />
   {label}
 </label>
+
+<style>
+  label {
+    display: flex;
+    align-items: center;
+    gap: 2px;
+    margin-left: -5px;
+    cursor: pointer;
+  }
+</style>

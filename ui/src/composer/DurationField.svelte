@@ -15,8 +15,8 @@
   wanted={expectedDuration}
 >
   {#snippet behind(wrong, text)}
-    <span class="ms t3 num" class:bad={wrong}
-      >{#if wrong}invalid{:else}{parsedDuration(text)}{/if}</span
+    <span class="sub num cut" class:bad={wrong}
+      >{#if wrong}Invalid{:else}{parsedDuration(text)}{/if}</span
     >
   {/snippet}
 </ParsedField>

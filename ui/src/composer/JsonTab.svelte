@@ -45,7 +45,7 @@
     The payload of #{composer.draft.origin} is not shown here. It is sent unchanged unless you edit it on the Form tab.
   </p>
 {/if}
-<JsonEditor bind:value={() => text, typed} label="Command JSON" testid="composer.json" fills />
+<JsonEditor bind:value={() => text, typed} label="Command JSON" testid="composer.json" />
 {#if ignored.length > 0}
   <p class="warn" data-testid="composer.ignored">Unknown options ignored: {ignored.join(', ')}</p>
 {/if}

@@ -1,8 +1,9 @@
 <!-- @component A field whose text means a number. A text that means none is a problem of the draft and keeps the last value. -->
 <script lang="ts">
-  import type { Snippet } from 'svelte';
+  import { untrack, type Snippet } from 'svelte';
   import type { HTMLInputAttributes } from 'svelte/elements';
   import { composer } from '../lib/composer.svelte';
+  import Field from './Field.svelte';
 
   interface Props {
     label: string;
@@ -18,6 +19,7 @@
     refused?: boolean;
     placeholder?: string;
     hint?: string;
+    /** In pixels. A field with a width has its label beside it. */
     width?: number;
     inputmode?: HTMLInputAttributes['inputmode'];
     onchange: (value: number | null) => void;
@@ -34,7 +36,7 @@
     refused = false,
     placeholder = '',
     hint = '',
-    width = 84,
+    width,
     inputmode,
     onchange,
     behind,
@@ -52,6 +54,12 @@
     if (!problem && meaning(text) !== value) text = value === null ? '' : print(value);
   });
 
+  // The rejected text is gone with the field, so its problem must go too.
+  $effect(() => {
+    const [problems, field] = untrack(() => [composer.problems, name] as const);
+    return () => delete problems[field];
+  });
+
   function typed(next: string) {
     text = next;
     const meant = meaning(next);
@@ -64,20 +72,19 @@
   }
 </script>
 
-<span class="entry">
-  <label for={id} title={hint || undefined}>{label}</label>
+<Field {label} {id} {hint} inline={width !== undefined}>
+  {#snippet note()}{@render behind?.(problem !== undefined, text)}{/snippet}
   <input
     {id}
-    class="num"
-    class:wrong
+    class="field num"
+    autocomplete="off"
     {inputmode}
-    style:width="{width}px"
+    style:width={width && `${width}px`}
     {placeholder}
     value={text}
     aria-invalid={wrong ? true : undefined}
-    title={problem ?? (hint || undefined)}
+    title={problem}
     data-testid="composer.{name}"
     oninput={(event) => typed(event.currentTarget.value)}
   />
-  {@render behind?.(problem !== undefined, text)}
-</span>
+</Field>

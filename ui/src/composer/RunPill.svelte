@@ -18,11 +18,11 @@
 {#if run}
   <div class="run" role="status" data-testid="composer.run" data-state={run.going ? 'going' : 'ended'}>
     <progress max={run.times} value={run.answered} aria-label="Adds sent"></progress>
-    <span class="num">{run.sentence}</span>
+    <span class="num grow">{run.sentence}</span>
     <span class="end">
       {#if run.going}
         <button
-          class="btn"
+          class="btn small"
           type="button"
           disabled={stopping || !live.canAct}
           data-testid="composer.run.stop"
@@ -31,7 +31,7 @@
           Stop
         </button>
       {/if}
-      <button class="btn" type="button" data-testid="composer.run.show" onclick={() => showRun(run.id)}
+      <button class="btn small" type="button" data-testid="composer.run.show" onclick={() => showRun(run.id)}
         >Show adds</button
       >
     </span>
@@ -44,13 +44,25 @@
     flex-wrap: wrap;
     align-items: center;
     gap: 6px 10px;
-    padding: 8px 16px;
-    border-top: 1px solid var(--line);
+    padding: 10px var(--s3) var(--s2);
   }
   progress {
     width: 100%;
-    height: 6px;
-    accent-color: var(--accent);
+    height: 4px;
+    overflow: hidden;
+    border: 0;
+    border-radius: 2px;
+    background: var(--hover);
+    appearance: none;
+  }
+  progress::-webkit-progress-bar {
+    background: var(--hover);
+  }
+  progress::-webkit-progress-value {
+    background: var(--accent-fill);
+  }
+  progress::-moz-progress-bar {
+    background: var(--accent-fill);
   }
   .end {
     display: flex;

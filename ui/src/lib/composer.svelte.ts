@@ -117,7 +117,11 @@ export function showRun(id: number): void {
 }
 
 export const composer = new Composer();
-onSwitch(() => (composer.open = false));
+// A draft belongs to one connection: its origin is an entry in that add log, and other servers accept other options.
+onSwitch(() => {
+  composer.open = false;
+  composer.set(blankAdd());
+});
 
 /**
  * Opens the composer. Without a draft the one that was left there is continued, otherwise `draft` takes its place.

@@ -20,11 +20,11 @@ const colours = HighlightStyle.define([
 ]);
 
 const look = EditorView.theme({
-  '&': { height: '100%', fontSize: '12px', backgroundColor: 'var(--bg0)', color: 'var(--text)' },
+  '&': { height: '100%', fontSize: '12px', backgroundColor: 'var(--bg1)', color: 'var(--text)' },
   '&.cm-focused': { outline: 'none' },
   '.cm-content': { fontFamily: 'var(--mono)', caretColor: 'var(--text)' },
   '.cm-cursor': { borderLeftColor: 'var(--text)' },
-  '.cm-gutters': { backgroundColor: 'var(--bg1)', color: 'var(--text3)', borderRight: '1px solid var(--line)' },
+  '.cm-gutters': { backgroundColor: 'var(--bg2)', color: 'var(--text3)', borderRight: '1px solid var(--line)' },
   '&.cm-focused .cm-selectionBackground, .cm-selectionBackground': { backgroundColor: 'var(--sel) !important' },
   '.cm-matchingBracket': { backgroundColor: 'var(--sel)', outline: 'none' },
   '.cm-panels': { backgroundColor: 'var(--bg1)', color: 'var(--text)' },
@@ -76,7 +76,7 @@ export function createEditor({ parent, text, label, readOnly, onchange }: Editor
           ...foldKeymap,
         ]),
         EditorState.readOnly.of(readOnly),
-        EditorView.contentAttributes.of({ 'aria-label': label, 'data-testid': 'editor' }),
+        EditorView.contentAttributes.of({ 'aria-label': label, 'data-testid': 'editor', tabindex: '0' }),
         EditorView.updateListener.of((update) => update.docChanged && onchange(update.state.doc.toString())),
         look,
       ],

@@ -7,6 +7,7 @@ import type { Overview } from '../bindings/Overview';
 import { HostError, theHost, type ActionRequest, type Link, type ReplyTo } from '../platform';
 import type { Request } from '../bindings/Request';
 import { brokerNow, forgetClock, learnClock } from './clock.svelte';
+import { pageUrl, reachable } from './endpoint';
 import { currentTarget, LOCAL, route, type Target } from './route.svelte';
 
 /** Least time between two looks at what has changed, in ms: what is on the screen moves in steps that can be followed. */
@@ -69,7 +70,7 @@ class Live {
 
   /** Where programs connect. */
   get address(): { host: string; port: number } {
-    return { host: this.overview?.host ?? '127.0.0.1', port: this.overview?.port ?? 6789 };
+    return this.overview ? reachable(this.overview, pageUrl()) : { host: '127.0.0.1', port: 6789 };
   }
 
   /** Whether actions are possible at all. A broker that no client can reach still runs and takes them. */

@@ -57,7 +57,7 @@ export function setSetting<K extends keyof Settings>(name: K, value: Settings[K]
 
 /** Height of a table row with one line, in px. */
 export function rowHeight(): number {
-  return settings.density === 'compact' ? 26 : 32;
+  return settings.density === 'compact' ? 28 : 34;
 }
 
 /** Sets the theme of the document; called again when the system changes its colours. */

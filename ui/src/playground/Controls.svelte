@@ -3,6 +3,7 @@
   import type { WorkerAction } from '../bindings/WorkerAction';
   import type { WorkerSpec } from '../bindings/WorkerSpec';
   import Icon from '../components/Icon.svelte';
+  import Select from '../controls/Select.svelte';
   import { visible } from '../lib/format';
   import { play } from './play.svelte';
   import { durations } from './strategies';
@@ -28,7 +29,13 @@
   ];
   const TAKES = [100, 300, 500, 800, 1_200, 1_500, 3_000, 5_000, 10_000];
   const LEASES = [2_000, 4_000, 5_000, 10_000, 30_000];
-  const FAILS = [0, 1, 2, 3, 5];
+  const FAILS = [
+    { value: 0, label: 'No failures' },
+    { value: 1, label: 'Always fail' },
+    { value: 2, label: 'Fail every 2nd' },
+    { value: 3, label: 'Fail every 3rd' },
+    { value: 5, label: 'Fail every 5th' },
+  ];
 
   const worker = $derived(play.run?.scenario.worker);
   const payloads = $derived(play.run?.scenario.payloads ?? []);
@@ -41,27 +48,28 @@
   function set(change: Partial<WorkerSpec>) {
     if (worker) void play.setWorker({ ...worker, ...change });
   }
-  const number = (event: { currentTarget: HTMLSelectElement }) => Number(event.currentTarget.value);
 </script>
 
 <div class="controls">
   <div class="group">
-    <button class="btn primary" type="button" data-testid="playground.add" onclick={onadd}>
-      <Icon name="plus" size={12} /> Add job <kbd>(Space)</kbd>
+    <button class="btn" type="button" data-testid="playground.add" onclick={onadd}>
+      <Icon name="plus" /> Add to all lanes <kbd>Space</kbd>
     </button>
     {#if payloads.length > 0}
-      <label title="Choose an earlier payload to send an identical one.">
-        payload
-        <select data-testid="playground.payload" bind:value={next.v}>
-          <option value="">next</option>
-          {#each payloads as label, i (i)}<option value={String(i + 1)}>{visible(label)}</option>{/each}
-        </select>
-      </label>
+      <Select
+        label="Payload"
+        testid="playground.payload"
+        options={[
+          { value: '', label: 'Next payload' },
+          ...payloads.map((label, index) => ({ value: String(index + 1), label: visible(label) })),
+        ]}
+        bind:value={next.v}
+      />
     {:else}
       <label title="Payload version. Reuse a number to send an identical payload.">
-        payload version
+        Payload version
         <input
-          class="v"
+          class="field v"
           inputmode="numeric"
           placeholder={String((play.run?.newestV ?? 0) + 1)}
           data-testid="playground.v"
@@ -69,9 +77,21 @@
         />
       </label>
     {/if}
-    <label>key <input placeholder={play.run?.scenario.key} data-testid="playground.key" bind:value={next.key} /></label>
+    <label
+      >Key <input
+        class="field mono"
+        placeholder={play.run?.scenario.key}
+        data-testid="playground.key"
+        bind:value={next.key}
+      /></label
+    >
     <label>
-      queue <input placeholder={play.run?.scenario.queue} data-testid="playground.queue" bind:value={next.queue} />
+      Queue <input
+        class="field mono"
+        placeholder={play.run?.scenario.queue}
+        data-testid="playground.queue"
+        bind:value={next.queue}
+      />
     </label>
   </div>
   {#if worker}
@@ -79,6 +99,7 @@
       <label title="Process jobs automatically. Turn this off to act as the worker yourself.">
         <input
           type="checkbox"
+          role="switch"
           checked={worker.auto}
           data-testid="playground.auto"
           onchange={(event) => set({ auto: event.currentTarget.checked })}
@@ -86,37 +107,29 @@
         Run jobs automatically
       </label>
       {#if worker.auto}
-        <label>
-          run time
-          <select value={String(worker.durationMs)} onchange={(event) => set({ durationMs: number(event) })}>
-            {#each durations(TAKES, worker.durationMs) as { value, label } (value)}<option {value}>{label}</option
-              >{/each}
-          </select>
-        </label>
-        <label>
-          failures
-          <select value={String(worker.failEvery)} onchange={(event) => set({ failEvery: number(event) })}>
-            {#each FAILS as every (every)}
-              <option value={String(every)}>
-                {every === 0
-                  ? 'never'
-                  : every === 1
-                    ? 'always'
-                    : `every ${every}${every === 2 ? 'nd' : every === 3 ? 'rd' : 'th'}`}
-              </option>
-            {/each}
-          </select>
-        </label>
+        <Select
+          label="Run time"
+          testid="playground.runTime"
+          options={durations(TAKES, worker.durationMs, 'Run time ')}
+          bind:value={() => worker.durationMs, (durationMs) => set({ durationMs })}
+        />
+        <Select
+          label="Failures"
+          testid="playground.failures"
+          options={FAILS}
+          placeholder="Fail 1 in {worker.failEvery}"
+          bind:value={() => worker.failEvery, (failEvery) => set({ failEvery })}
+        />
       {/if}
-      <label title="How long a job stays locked after the last heartbeat from its worker">
-        lock timeout
-        <select value={String(worker.leaseMs)} onchange={(event) => set({ leaseMs: number(event) })}>
-          {#each durations(LEASES, worker.leaseMs) as { value, label } (value)}<option {value}>{label}</option>{/each}
-        </select>
-      </label>
+      <Select
+        label="Lock timeout"
+        testid="playground.lockTimeout"
+        options={durations(LEASES, worker.leaseMs, 'Lock timeout ')}
+        bind:value={() => worker.leaseMs, (leaseMs) => set({ leaseMs })}
+      />
       <div class="group">
         <span class="t2 where" data-testid="playground.where"
-          >{play.lane === null ? 'all lanes' : `lane ${play.lane + 1}`}:</span
+          >{play.lane === null ? 'All lanes' : `Lane ${play.lane + 1}`}:</span
         >
         {#each MOVES as move (move.what)}
           <button
@@ -127,7 +140,7 @@
             disabled={!can(move.what)}
             data-testid="playground.{move.what}"
             onclick={() => play.work(move.what)}
-            >{move.label}{#if move.keys}<kbd>({move.keys})</kbd>{/if}</button
+            >{move.label}{#if move.keys}<kbd>{move.keys}</kbd>{/if}</button
           >
         {/each}
       </div>
@@ -138,61 +151,46 @@
 <style>
   .controls {
     flex: none;
-    display: flex;
-    flex-wrap: wrap;
-    gap: 6px 20px;
-    padding: 7px 12px;
+    display: grid;
+    gap: 6px;
+    padding: var(--s2) var(--s3) var(--s2) var(--s4);
     border-top: 1px solid var(--line);
+    background: var(--bg2);
   }
   .group {
     display: flex;
     flex-wrap: wrap;
     align-items: center;
-    gap: 6px 9px;
+    gap: 6px var(--s2);
+  }
+  .group .group {
+    margin-left: auto;
   }
   label {
     display: inline-flex;
     align-items: center;
-    gap: 5px;
+    gap: 6px;
     color: var(--text2);
     white-space: nowrap;
   }
-  input:not([type='checkbox']),
-  select {
-    height: 26px;
-    border: 1px solid var(--line);
-    border-radius: 6px;
-    background: var(--bg0);
-    color: var(--text);
+  label + label {
+    margin-left: var(--s1);
   }
-  input:not([type='checkbox']) {
-    width: 104px;
-    padding: 0 6px;
+  .field {
+    width: 136px;
   }
-  input.v {
-    width: 40px;
-  }
-  input[type='checkbox'] {
-    width: 16px;
-    height: 16px;
-    margin: 0;
-    accent-color: var(--accent);
-  }
-  kbd {
-    font-size: 11px;
-  }
-  .where {
-    margin-left: 4px;
+  .field.v {
+    width: 52px;
   }
   @media (max-width: 1099px) {
-    .controls .btn {
-      padding: 3px 7px;
-    }
-    kbd {
-      display: none;
+    .controls {
+      font-size: 12px;
     }
     .group {
-      gap: 6px 7px;
+      gap: 6px;
+    }
+    .group .group kbd {
+      display: none;
     }
   }
 </style>

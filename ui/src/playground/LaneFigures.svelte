@@ -11,7 +11,7 @@
 <div class="figures">
   {#if figures.lastRun !== null}
     {@const label = visible(payloadLabel(payloads, figures.lastRun))}
-    <div class="last cut" title={label} data-testid="playground.last">Ran last: <b>{label}</b></div>
+    <div class="last cut" title={label} data-testid="playground.last">Ran last: {label}</div>
   {/if}
   <div class="counts num">
     {#each countsOf(figures) as { id, name, count } (id)}
@@ -40,10 +40,8 @@
   }
   .last {
     font-size: 15px;
-    line-height: 20px;
-  }
-  .last b {
-    color: var(--accent);
+    font-weight: 600;
+    line-height: 22px;
   }
   /* At most three lines, so that a lane keeps its height. */
   p {

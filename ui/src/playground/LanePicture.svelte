@@ -29,6 +29,8 @@
     width: number;
     t: number;
     payloads: string[];
+    /** The ticks of the time axis, where grid lines are drawn. */
+    ticks: { x: number }[];
     /** The time at which this lane diverged from another. */
     divergedAt: number | undefined;
     pointed: Thing | null;
@@ -36,7 +38,7 @@
     /** Up or down was pressed. */
     onleave: (step: -1 | 1) => void;
   }
-  let { lane, at, from, to, width, t, payloads, divergedAt, pointed, onpoint, onleave }: Props = $props();
+  let { lane, at, from, to, width, t, payloads, ticks, divergedAt, pointed, onpoint, onleave }: Props = $props();
 
   let before: Picture | undefined;
   const picture = $derived.by(() => (before = steady(before, pictureOf(lane, { from, to }, width, payloads))));
@@ -95,6 +97,7 @@
       <clipPath id="past-{at}"><rect width={edge} height={LANE_PX} /></clipPath>
       <clipPath id="coming-{at}"><rect x={edge} width={Math.max(0, width - edge)} height={LANE_PX} /></clipPath>
     </defs>
+    <path class="grid" d={ticks.map(({ x }) => `M${Math.round(x) + 0.5} -4V${LANE_PX + 4}`).join('')} />
     {#if divergedAt !== undefined && divergedAt >= from}
       <rect
         class="diverged"
@@ -210,13 +213,17 @@
     /* A layer of its own: a picture in which nothing moves is not painted anew with the others. */
     will-change: transform;
   }
+  .grid {
+    stroke: var(--line);
+    pointer-events: none;
+  }
   .job rect {
-    fill: none;
+    fill: var(--bg1);
     pointer-events: all;
-    stroke: var(--text2);
+    stroke: var(--ctl);
   }
   .job rect.delayed {
-    stroke: var(--extended);
+    stroke: var(--warn);
     stroke-dasharray: 3 2;
   }
   .job rect.active {
@@ -226,19 +233,12 @@
   .job rect.lost {
     stroke: var(--accent);
   }
-  .job.completed rect,
-  .job.failed rect,
-  .job.removed rect {
-    opacity: 0.85;
-  }
-  .job.on rect {
-    opacity: 1;
-  }
   .on rect {
     stroke-width: 2.5;
   }
   text {
     font-size: 11px;
+    font-weight: 500;
     fill: var(--text);
     pointer-events: none;
   }
@@ -246,11 +246,11 @@
     fill: var(--text2);
   }
   text.active {
-    fill: var(--on-accent);
+    fill: var(--on);
   }
   .strike,
   .dead {
-    stroke: var(--rejected);
+    stroke: var(--danger);
     stroke-width: 1.5;
     fill: none;
   }
@@ -272,11 +272,11 @@
     fill: currentColor;
   }
   .diverged {
-    fill: var(--warn);
-    fill-opacity: 0.18;
+    fill: var(--warn-fill);
+    fill-opacity: 0.22;
   }
   .back {
-    fill: var(--bg0);
+    fill: var(--bg1);
     stroke: none;
   }
   .mark.on .back {
@@ -284,16 +284,16 @@
     stroke: currentColor;
   }
   .held {
-    fill: var(--moved);
-    fill-opacity: 0.55;
+    fill: var(--dedup-fill);
+    fill-opacity: 0.85;
   }
   .idle {
-    fill: var(--bg0);
+    fill: var(--bg1);
     fill-opacity: 0.55;
   }
   .tail {
     fill: none;
-    stroke: var(--moved);
+    stroke: var(--dedup-fill);
     stroke-opacity: 0.8;
     stroke-dasharray: 2 2;
   }
@@ -301,7 +301,8 @@
     fill-opacity: 1;
   }
   .now {
-    stroke: var(--warn);
+    stroke: var(--text3);
+    stroke-dasharray: 3 3;
     pointer-events: none;
   }
 </style>

@@ -30,7 +30,7 @@
 
   const LANES_MAX = 3;
   const ACTIONS: RowAction<number>[] = [
-    { id: 'code', label: 'Copy as code…', icon: 'copy', run: (at) => oncode(at) },
+    { id: 'code', label: 'Copy as code…', icon: 'code', run: (at) => oncode(at) },
     {
       id: 'use',
       label: 'Use this strategy…',
@@ -42,7 +42,7 @@
     {
       id: 'remove',
       label: 'Remove lane',
-      icon: 'close',
+      icon: 'trash',
       hidden: () => run.lanes.length === 1,
       run: (at) => play.setLanes(specs().filter((_, i) => i !== at)),
     },
@@ -93,7 +93,7 @@
       <span class="num t2" data-testid="playground.clock" data-clock={play.view?.clock}>t={(t / 1000).toFixed(1)}s</span
       >
       {#if run.lanes.length < LANES_MAX}
-        <button class="btn bare" type="button" data-testid="playground.more" onclick={addLane}>
+        <button class="btn ghost small" type="button" data-testid="playground.more" onclick={addLane}>
           <Icon name="plus" size={12} /> Add lane
         </button>
       {/if}
@@ -108,7 +108,7 @@
     <div class="tools">
       <span class="t2">Result</span>
       <button
-        class="btn bare"
+        class="btn ghost small"
         type="button"
         title="Switch between timelines and tables"
         data-testid="playground.tables"
@@ -144,6 +144,7 @@
             {width}
             {t}
             {payloads}
+            ticks={axis}
             divergedAt={divergedAt(at)}
             pointed={pointed?.lane === at ? pointed.thing : null}
             onpoint={(thing) => (pointed = thing && { lane: at, thing })}
@@ -175,10 +176,10 @@
   </span>
   {#if !table}
     <span class="legend t3" aria-hidden="true">
-      <span><i class="waiting"></i>waiting</span><span><i class="delayed"></i>delayed</span><span
-        ><i class="active"></i>active</span
-      ><span><i class="removed"></i>removed</span><span><i class="key"></i>key</span><span
-        ><i class="idle"></i>key outlives job</span
+      <span><i class="waiting"></i>Waiting</span><span><i class="delayed"></i>Delayed</span><span
+        ><i class="active"></i>Active</span
+      ><span><i class="removed"></i>Removed</span><span><i class="key"></i>Key held</span><span
+        ><i class="idle"></i>Key outlives job</span
       ><span><i class="tail"></i>TTL left</span>
     </span>
   {/if}
@@ -190,19 +191,21 @@
   }
   .lane {
     display: grid;
-    grid-template-columns: 200px minmax(0, 1fr) clamp(196px, 22%, 260px);
-    gap: 0 14px;
-    padding: 4px 12px;
+    grid-template-columns: 204px minmax(0, 1fr) clamp(196px, 21%, 260px);
+    gap: 0 var(--s3);
+    padding: 0 var(--s2) 0 var(--s4);
     border-top: 1px solid var(--line);
   }
   .lane.axis {
     align-items: center;
     border-top: 0;
+    min-height: 28px;
+    background: var(--bg2);
     font-size: 12px;
-    padding: 0 12px;
   }
   .lane.tabular {
     align-items: start;
+    padding-block: var(--s1);
   }
   .axis svg {
     width: 100%;
@@ -214,7 +217,9 @@
   }
   .paper {
     min-width: 0;
+    padding-block: var(--s1);
     overflow: hidden;
+    box-shadow: 1px 0 var(--line);
   }
   .tools {
     display: flex;
@@ -228,7 +233,7 @@
     gap: 12px;
     /* Two lines at every width: what is said must not push the buttons away from under the pointer. */
     height: 41px;
-    padding: 2px 12px;
+    padding: 2px var(--s4);
     border-top: 1px solid var(--line);
   }
   .sentence {
@@ -250,7 +255,7 @@
   }
   @media (max-width: 1099px) {
     .legend {
-      width: 290px;
+      width: 300px;
     }
   }
   .legend span {
@@ -261,11 +266,11 @@
   i {
     width: 14px;
     height: 9px;
-    border: 1px solid var(--text2);
+    border: 1px solid var(--ctl);
     border-radius: 2px;
   }
   i.delayed {
-    border: 1px dashed var(--extended);
+    border: 1px dashed var(--warn);
   }
   i.active {
     border-color: var(--accent);
@@ -274,22 +279,21 @@
   i.removed {
     height: 0;
     border: 0;
-    border-top: 1.5px solid var(--rejected);
+    border-top: 1.5px solid var(--danger);
   }
   i.key {
     height: 6px;
     border: 0;
-    background: var(--moved);
-    opacity: 0.7;
+    background: var(--dedup-fill);
   }
   i.idle {
     height: 6px;
     border: 0;
-    background: var(--moved);
-    opacity: 0.3;
+    background: var(--dedup-fill);
+    opacity: 0.4;
   }
   i.tail {
     height: 6px;
-    border: 1px dashed var(--moved);
+    border: 1px dashed var(--dedup-fill);
   }
 </style>

@@ -1,6 +1,7 @@
-<!-- @component The bar above the lanes: which scenario, its clock, and how it is shown. -->
+<!-- @component The playground's title bar: the scenario, the controls of its clock, and ways to show it to others. -->
 <script lang="ts">
   import Icon from '../components/Icon.svelte';
+  import Select from '../controls/Select.svelte';
   import { visible } from '../lib/format';
   import { route } from '../lib/route.svelte';
   import { play, present, presentation } from './play.svelte';
@@ -11,34 +12,35 @@
   }
   let { onscenario, onshare }: Props = $props();
 
-  const id = $derived(play.run?.scenario.id);
-  const isShipped = $derived(play.scenarios.some((scenario) => scenario.id === id));
-  // The select shows the chosen scenario before it has loaded. Otherwise it would jump back under the arrow keys.
-  const chosen = $derived(route.place.params.s ?? id ?? '');
-  const title = $derived(play.run?.scenario.title ?? 'Scenario');
+  const SPEEDS = [1, 2, 5].map((value) => ({ value, label: `${value}×` }));
+
+  const scenarios = $derived.by(() => {
+    const current = play.run?.scenario;
+    const isBuiltIn = !current || play.scenarios.some(({ id }) => id === current.id);
+    const all = isBuiltIn ? play.scenarios : [current, ...play.scenarios];
+    // A scenario from a file can have a built-in scenario's ID and its own title.
+    return all.map(({ id, title }) => ({ value: id, label: visible(id === current?.id ? current.title : title) }));
+  });
+  const chosen = $derived(route.place.params.s ?? play.run?.scenario.id ?? '');
   const clock = $derived(play.view?.clock);
   const runLabel = $derived(
     clock === 'running' ? 'Pause' : clock === 'paused' ? 'Resume' : clock === 'done' ? 'Run again' : 'Run',
   );
 </script>
 
-<div class="bar">
-  <!-- A select cannot wrap its text, so it lies transparently over a label that can. -->
-  <div class="scenario">
-    <span aria-hidden="true" data-testid="playground.title">{visible(title)}</span>
-    <Icon name="down" size={12} />
-    <select
-      aria-label="Scenario"
-      data-testid="playground.scenario"
-      value={chosen}
-      onchange={(event) => onscenario(event.currentTarget.value)}
-    >
-      {#if id !== undefined && !isShipped}<option value={id}>{play.run?.scenario.title}</option>{/if}
-      {#each play.scenarios as scenario (scenario.id)}<option value={scenario.id}>{scenario.title}</option>{/each}
-    </select>
+<div class="bar ruled">
+  <h1 class:sr={presentation.on}>Playground</h1>
+  <div class="scenario" data-testid="playground.title">
+    <Select
+      label="Scenario"
+      testid="playground.scenario"
+      placeholder="Scenario"
+      options={scenarios}
+      bind:value={() => chosen, onscenario}
+    />
   </div>
   <button class="btn primary run" type="button" data-testid="playground.run" onclick={() => play.toggle()}>
-    <Icon name={clock === 'running' ? 'pause' : 'live'} size={12} />
+    <Icon name={clock === 'running' ? 'pause' : 'live'} />
     {runLabel}
   </button>
   <button
@@ -50,22 +52,22 @@
     onclick={() => play.act({ do: 'step' })}>Step</button
   >
   <button
-    class="btn"
+    class="btn icon"
     type="button"
+    aria-label="Reset"
     title="Reset to the start (0)"
     data-testid="playground.reset"
-    onclick={() => play.act({ do: 'reset' })}>Reset</button
+    onclick={() => play.act({ do: 'reset' })}><Icon name="redo" size={16} /></button
   >
-  <select
-    aria-label="Speed"
-    data-testid="playground.speed"
-    value={String(play.view?.speed ?? 1)}
-    onchange={(event) => play.act({ do: 'speed', speed: Number(event.currentTarget.value) })}
-  >
-    {#each ['1', '2', '5'] as speed (speed)}<option value={speed}>{speed}x</option>{/each}
-  </select>
-  <span class="space"></span>
-  <button class="btn" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
+  <div>
+    <Select
+      label="Speed"
+      testid="playground.speed"
+      options={SPEEDS}
+      bind:value={() => play.view?.speed ?? 1, (speed) => void play.act({ do: 'speed', speed })}
+    />
+  </div>
+  <button class="btn ghost push" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
   <button
     class="btn"
     type="button"
@@ -78,51 +80,30 @@
 
 <style>
   .bar {
-    flex: none;
     height: auto;
-    min-height: 44px;
+    min-height: 48px;
     padding-block: 3px;
   }
-  select {
-    height: 26px;
-    border: 1px solid var(--ctl);
-    border-radius: 6px;
-    background: var(--bg0);
-    color: var(--text);
+  .bar > :not(.scenario) {
+    flex: none;
   }
   .scenario {
-    position: relative;
-    display: flex;
-    align-items: center;
-    gap: 8px;
     min-width: 0;
-    min-height: 26px;
-    padding: 1px 8px;
-    border: 1px solid var(--ctl);
-    border-radius: 6px;
-    font-weight: 600;
+  }
+  /* A long title wraps instead of being cut. */
+  .scenario :global(.cut) {
     line-height: 16px;
+    text-align: left;
+    white-space: normal;
     overflow-wrap: anywhere;
   }
-  .scenario:has(:focus-visible) {
-    outline: 2px solid var(--accent);
-    outline-offset: -2px;
-  }
-  .scenario select {
-    position: absolute;
-    inset: 0;
-    width: 100%;
-    height: 100%;
-    opacity: 0;
-    font-weight: 400;
-    cursor: pointer;
-  }
   .run {
-    flex: none;
-    min-width: 104px;
     justify-content: center;
+    min-width: 102px;
   }
-  .space {
-    flex: 1;
+  @media (max-width: 1099px) {
+    .bar {
+      gap: 6px;
+    }
   }
 </style>

@@ -57,7 +57,7 @@
     flex: 1 1 84px;
     min-height: 84px;
     overflow: auto;
-    padding: 0 12px 8px;
+    padding: 0 var(--s4) var(--s2);
     border-top: 1px solid var(--line);
     background: var(--bg1);
     font-size: 12px;
@@ -77,11 +77,11 @@
   }
   .entry {
     content-visibility: auto;
-    contain-intrinsic-block-size: auto 18px;
+    contain-intrinsic-block-size: auto 20px;
     display: grid;
-    grid-template-columns: 62px 150px 108px minmax(0, 1fr);
+    grid-template-columns: 62px 170px 116px minmax(0, 1fr);
     gap: 0 8px;
-    padding: 1px 0;
+    padding: 2px 0;
   }
   .note {
     color: var(--accent);

@@ -1,7 +1,9 @@
 <!-- @component Sharing: the scenario as a file, opening one, the run as an image, and a lane's add as a program. -->
 <script lang="ts">
-  import { Dialog } from 'bits-ui';
   import type { PlayRun } from '../bindings/PlayRun';
+  import JsonEditor from '../components/JsonEditor.svelte';
+  import type { Choice } from '../controls/choice';
+  import Modal from '../controls/Modal.svelte';
   import { copyText } from '../lib/actions';
   import { saveFile } from '../lib/export';
   import { readText } from '../lib/readText';
@@ -20,7 +22,11 @@
     ontext,
   }: { open?: boolean; shows: ShareTab; lane: number; run: PlayRun; ontext: (text: string) => void } = $props();
 
-  const TABS = { file: 'Scenario', image: 'Image', code: 'Client code' };
+  const TABS: Choice<ShareTab>[] = [
+    { value: 'file', label: 'Scenario' },
+    { value: 'image', label: 'Image' },
+    { value: 'code', label: 'Client code' },
+  ];
 
   let input = $state<HTMLInputElement>();
   const text = $derived(open ? scenarioText(run) : '');
@@ -38,95 +44,71 @@
   }
 </script>
 
-<Dialog.Root bind:open>
-  <Dialog.Portal>
-    <Dialog.Overlay class="overlay" />
-    <Dialog.Content class="popup dialog" data-testid="playground.share.dialog">
-      <Dialog.Title level={2} class="dialog-title">Share this scenario</Dialog.Title>
-      <Dialog.Description class="t2">
-        {#if shows === 'image'}A self-contained SVG image of the run, for slides and documents.
-        {:else if shows === 'code'}A program that sends a lane's add to that lane's system.
-        {:else}
-          {#if run.played.length > 0}Anyone who opens this file sees the same run, including your manual actions.
-          {:else}Anyone who opens this file sees the same run.{/if} To open a shared scenario, paste it over the JSON below
-          or drop its file on the playground.
-        {/if}
-      </Dialog.Description>
-      <div class="row-buttons" role="group" aria-label="Share format">
-        {#each ['file', 'image', 'code'] as const as one (one)}
-          <button
-            class="btn"
-            type="button"
-            aria-pressed={shows === one}
-            data-testid="playground.share.{one}.tab"
-            onclick={() => (shows = one)}>{TABS[one]}</button
-          >
-        {/each}
-      </div>
-      {#if shows === 'code'}<LaneCode {run} bind:at={lane} />
-      {:else if shows === 'image'}<SlidePreview {run} />
-      {:else}
-        <textarea aria-label="Scenario JSON" spellcheck="false" data-testid="playground.share.text" bind:value={written}
-        ></textarea>
+<Modal bind:open title="Share this scenario" testid="playground.share.dialog" width={720}>
+  <div class="tabs plain" role="group" aria-label="Share format">
+    {#each TABS as { value, label } (value)}
+      <button
+        class="tab"
+        type="button"
+        aria-pressed={shows === value}
+        data-testid="playground.share.{value}.tab"
+        onclick={() => (shows = value)}>{label}</button
+      >
+    {/each}
+  </div>
+  {#if shows === 'code'}
+    <p class="t2">A program that sends a lane's add to that lane's system.</p>
+    <LaneCode {run} bind:at={lane} />
+  {:else if shows === 'image'}
+    <p class="t2">A self-contained SVG image of the run, for slides and documents.</p>
+    <SlidePreview {run} />
+  {:else}
+    <p class="t2">
+      Anyone who opens this file sees the same run{run.played.length > 0 ? ', including your manual actions' : ''}. To
+      open a shared scenario, paste it over the JSON below or drop its file on the playground.
+    </p>
+    <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
+  {/if}
+  <input
+    hidden
+    type="file"
+    accept=".json,application/json"
+    data-testid="playground.share.file"
+    bind:this={input}
+    onchange={chosen}
+  />
+  {#snippet footer()}
+    {#if shows === 'file'}
+      <button class="btn" type="button" data-testid="playground.share.open" onclick={() => input?.click()}>
+        Open file…
+      </button>
+      <button
+        class="btn push"
+        type="button"
+        data-testid="playground.share.copy"
+        onclick={() => copyText(text, 'the scenario')}>Copy</button
+      >
+      <button
+        class="btn"
+        class:primary={written === text}
+        type="button"
+        data-testid="playground.share.save"
+        onclick={save}>Save as file</button
+      >
+      {#if written !== text}
+        <button class="btn primary" type="button" data-testid="playground.share.take" onclick={() => ontext(written)}
+          >Load JSON</button
+        >
       {/if}
-      <input
-        class="sr"
-        type="file"
-        accept=".json,application/json"
-        tabindex="-1"
-        aria-hidden="true"
-        data-testid="playground.share.file"
-        bind:this={input}
-        onchange={chosen}
-      />
-      <div class="row-buttons end">
-        {#if shows === 'file'}
-          {#if written !== text}
-            <button
-              class="btn primary"
-              type="button"
-              data-testid="playground.share.take"
-              onclick={() => ontext(written)}>Load JSON</button
-            >
-          {/if}
-          <button class="btn" type="button" data-testid="playground.share.open" onclick={() => input?.click()}>
-            Open file…
-          </button>
-          <button
-            class="btn"
-            type="button"
-            data-testid="playground.share.copy"
-            onclick={() => copyText(text, 'the scenario')}
-          >
-            Copy
-          </button>
-          <button class="btn primary" type="button" data-testid="playground.share.save" onclick={save}
-            >Save as file</button
-          >
-        {:else if shows === 'image' && play.hasResult}
-          <button
-            class="btn primary"
-            type="button"
-            data-testid="playground.share.svg"
-            onclick={() => saveSlide(run, play.t)}>Save as SVG</button
-          >
-        {/if}
-        <Dialog.Close class="btn">Close</Dialog.Close>
-      </div>
-    </Dialog.Content>
-  </Dialog.Portal>
-</Dialog.Root>
-
-<style>
-  textarea {
-    height: 320px;
-    padding: 8px;
-    border: 1px solid var(--line);
-    border-radius: 6px;
-    background: var(--bg0);
-    color: var(--text);
-    font-family: var(--mono);
-    font-size: 12px;
-    resize: vertical;
-  }
-</style>
+    {:else if shows === 'image' && play.hasResult}
+      <button
+        class="btn primary"
+        type="button"
+        data-testid="playground.share.svg"
+        onclick={() => saveSlide(run, play.t)}>Save as SVG</button
+      >
+    {:else}
+      <button class="btn" type="button" onclick={() => (open = false)}>Done</button>
+    {/if}
+  {/snippet}
+</Modal>

@@ -27,7 +27,7 @@
     height: 320px;
     border: 1px solid var(--line);
     border-radius: 6px;
-    background: var(--bg0);
+    background: var(--bg2);
   }
   img {
     max-width: 100%;

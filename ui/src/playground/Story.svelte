@@ -21,8 +21,8 @@
     {/each}
     <div aria-live="polite">
       {#each differences as difference (difference.lanes.join())}
-        <p class="difference" data-testid="playground.difference">
-          <span class="warn"><Icon name="warn" /></span>
+        <p class="callout tone-warn" data-testid="playground.difference">
+          <Icon name="warn" />
           <Sentence text={difference.text} />
         </p>
       {/each}
@@ -58,7 +58,7 @@
     gap: 16px;
   }
   .story:has(p, button) {
-    padding: 6px 12px 2px;
+    padding: var(--s2) var(--s3) var(--s1) var(--s4);
     border-top: 1px solid var(--line);
   }
   .text {
@@ -82,18 +82,11 @@
       display: none;
     }
   }
-  .difference {
-    display: flex;
-    gap: 8px;
-    padding: 4px 8px;
-    border: 1px solid var(--warn);
-    border-radius: 6px;
-    background: color-mix(in srgb, var(--warn) 6%, var(--bg1));
+  .callout {
+    padding-block: 6px;
   }
-  .warn {
-    display: flex;
-    align-items: center;
-    height: 18px;
+  .callout > :global(svg) {
+    margin-top: 2px;
   }
   .actions {
     display: flex;

@@ -1,6 +1,8 @@
+import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { CHIPS } from '../lib/words';
 import { playLane, playRun } from '../test/playground';
-import { slideOf } from './slide';
+import { COLORS, slideOf } from './slide';
 import { wrapped } from './svg';
 
 it('writes user text as text, without characters that XML forbids', () => {
@@ -10,6 +12,12 @@ it('writes user text as text, without characters that XML forbids', () => {
   const svg = slideOf(playRun({ lanes, explanation: [text] }, { title: text, text: [text], payloads: [text] }), 0);
   expect(svg).not.toContain('<script');
   expect(svg).toContain('&#34;/&#62;&#60;script&#62;&#38;\u2401\ufffd\ufffd');
+});
+
+it('uses the colors of the light theme, and has one for every decision', () => {
+  const [, light = ''] = readFileSync('src/styles/tokens.css', 'utf8').split("[data-theme='light']");
+  for (const [name, color] of Object.entries(COLORS)) expect(light).toContain(`--${name}: ${color};`);
+  for (const { color } of Object.values(CHIPS)) expect(COLORS).toHaveProperty(color);
 });
 
 it('grows beyond 16:9 instead of cutting long text', () => {

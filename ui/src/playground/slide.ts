@@ -23,29 +23,30 @@ const TIMELINE_X = MARGIN + HEAD_WIDTH + GAP;
 const RESULT_X = WIDTH - MARGIN - RESULT_WIDTH;
 const TIMELINE_WIDTH = (RESULT_X - GAP - TIMELINE_X) / ZOOM;
 
-const COLORS = {
-  paper: '#ffffff',
-  line: '#cdd6de',
-  text: '#18212b',
-  text2: '#46535f',
-  accent: '#0a66a3',
-  created: '#17703d',
-  returned: '#46535f',
-  extended: '#7e5200',
-  replaced: '#2250ae',
-  moved: '#7136ad',
-  rejected: '#ae241c',
-  warn: '#8f4a00',
-  warnTint: '#fbeeda',
+/** The light theme's tokens, by their names in `styles/tokens.css`. */
+export const COLORS = {
+  bg1: '#fff',
+  line2: '#d1d5dc',
+  ctl: '#7b8492',
+  text: '#14181f',
+  text2: '#434c59',
+  accent: '#0a61b8',
+  ok: '#116e3c',
+  warn: '#915000',
+  danger: '#b8231e',
+  dedup: '#6b3fc9',
+  'warn-fill': '#f2a516',
+  'dedup-fill': '#966cf0',
 };
 const SHAPES = {
-  waiting: { fill: 'none', stroke: COLORS.text2 },
-  delayed: { fill: 'none', stroke: COLORS.extended, 'stroke-dasharray': '3 2' },
+  waiting: { fill: 'none', stroke: COLORS.ctl },
+  delayed: { fill: 'none', stroke: COLORS.warn, 'stroke-dasharray': '3 2' },
   active: { fill: COLORS.accent, stroke: COLORS.accent },
   lost: { fill: COLORS.accent, 'fill-opacity': 0.2, stroke: COLORS.accent },
-  key: { fill: COLORS.moved, 'fill-opacity': 0.55 },
+  key: { fill: COLORS['dedup-fill'], 'fill-opacity': 0.85 },
 } satisfies Record<string, Attributes>;
-const RED_LINE = { stroke: COLORS.rejected, 'stroke-width': 1.5, fill: 'none' };
+const HIGHLIGHT = { fill: COLORS['warn-fill'], 'fill-opacity': 0.22 };
+const RED_LINE = { stroke: COLORS.danger, 'stroke-width': 1.5, fill: 'none' };
 
 /** Returns the SVG document for a run that has reached time `t`. */
 export function slideOf(run: PlayRun, t: number): string {
@@ -72,14 +73,14 @@ export function slideOf(run: PlayRun, t: number): string {
   const root = { xmlns: 'http://www.w3.org/2000/svg', width: WIDTH, height, viewBox: `0 0 ${WIDTH} ${height}` };
   return element(
     'svg',
-    { ...root, role: 'img', 'font-family': 'Helvetica, Arial, sans-serif' },
+    { ...root, role: 'img', 'font-family': 'Inter, Helvetica, Arial, sans-serif' },
     element('title', {}, escaped(run.scenario.title)),
-    element('rect', { width: WIDTH, height, fill: COLORS.paper }),
+    element('rect', { width: WIDTH, height, fill: COLORS.bg1 }),
     ...[...parts, rule(y), legend(run, y + 12), notes.markup],
   );
 }
 
-const rule = (y: number) => element('line', { x1: MARGIN, x2: WIDTH - MARGIN, y1: y, y2: y, stroke: COLORS.line });
+const rule = (y: number) => element('line', { x1: MARGIN, x2: WIDTH - MARGIN, y1: y, y2: y, stroke: COLORS.line2 });
 const colorOf = ({ color }: Word) => COLORS[color as keyof typeof COLORS];
 
 function axis(domain: Domain, y: number): string {
@@ -91,7 +92,7 @@ function axis(domain: Domain, y: number): string {
 function resultOf({ figures }: LaneView, payloads: string[], y: number): Column {
   const column = new Column(RESULT_X, y, RESULT_WIDTH);
   if (figures.lastRun !== null) {
-    column.add(`Ran last: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.accent, true);
+    column.add(`Ran last: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.text, true);
   }
   const counts = countsOf(figures).map(({ name, count }) => `${name}\u00a0${count}`);
   return column.add(counts.join(', '), 14, COLORS.text).add(quoted(figures.ran), 14, COLORS.text2);
@@ -102,7 +103,7 @@ function timeline(run: PlayRun, index: number, domain: Domain, t: number): strin
   const at = scale(domain, TIMELINE_WIDTH);
   const highlights = run.differences
     .filter(({ lanes }) => lanes.includes(index))
-    .map(({ t }) => element('rect', { x: at(t) - 8, width: 16, height: LANE_PX - 4, rx: 4, fill: COLORS.warnTint }));
+    .map(({ t }) => element('rect', { x: at(t) - 8, width: 16, height: LANE_PX - 4, rx: 4, ...HIGHLIGHT }));
   return [
     ...highlights,
     ...marks.map(mark),
@@ -139,7 +140,7 @@ function band(one: Band, now: number): string {
   const row = { y: one.y, height: one.h, rx: 1.5 };
   const held = element('rect', { ...extent(one, now), ...row, ...SHAPES.key });
   if (!one.idle) return held;
-  return held + element('rect', { ...extent(one.idle, now), ...row, fill: COLORS.paper, 'fill-opacity': 0.55 });
+  return held + element('rect', { ...extent(one.idle, now), ...row, fill: COLORS.bg1, 'fill-opacity': 0.55 });
 }
 
 function bar(one: Bar, now: number): string {
@@ -150,7 +151,7 @@ function bar(one: Bar, now: number): string {
   const labelPart = labelled(one, () => now);
   const [end, middle] = [one.x + extent(one, now).width, one.y + one.h / 2];
   if (labelPart) {
-    const fill = labelPart.kind === 'active' ? COLORS.paper : COLORS.text;
+    const fill = labelPart.kind === 'active' ? COLORS.bg1 : COLORS.text;
     parts.push(text(one.label, { x: labelPart.x + 4, y: middle + 4, fill }));
   }
   if (one.end === 'removed') {

@@ -4,6 +4,7 @@ import type { LaneStrategy } from '../bindings/LaneStrategy';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { RuleSetView } from '../bindings/RuleSetView';
 import type { Scenario } from '../bindings/Scenario';
+import type { Choice } from '../controls/choice';
 import { span } from '../lib/format';
 
 const NEEDS_TTL: LaneStrategy[] = ['ttl', 'extend', 'extendReplace'];
@@ -37,9 +38,9 @@ export function retainsJobId(lane: LaneSpec, ruleSet: RuleSetView | undefined): 
 }
 
 /** Choices for a duration in ms, the present one among them. */
-export function durations(choices: number[], present: number | null): { value: string; label: string }[] {
+export function durations(choices: number[], present: number | null, prefix = ''): Choice<number>[] {
   const all = present === null || choices.includes(present) ? choices : [...choices, present].sort((a, b) => a - b);
-  return all.map((ms) => ({ value: String(ms), label: span(ms) }));
+  return all.map((ms) => ({ value: ms, label: prefix + span(ms) }));
 }
 
 /** The add that a lane makes, as a draft for the composer. */

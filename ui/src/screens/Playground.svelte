@@ -18,7 +18,7 @@
 
   /** The area that a presentation scales to the window: the bar, three lanes and a few lines of text. */
   const SLIDE_WIDTH = 860;
-  const SLIDE_HEIGHT = 560;
+  const SLIDE_HEIGHT = 584;
   const OURS = /^[ s0wcf123]$/;
 
   let share = $state(false);
@@ -107,7 +107,7 @@
   /** A button that was pressed with the mouse does not keep the focus: the next Space is an add. */
   function clicked(event: MouseEvent) {
     const focused = document.activeElement;
-    if (event.detail > 0 && focused instanceof HTMLButtonElement) focused.blur();
+    if (event.detail > 0 && focused instanceof HTMLButtonElement && !focused.ariaHasPopup) focused.blur();
   }
 
   async function dropped(event: DragEvent) {
@@ -149,7 +149,6 @@
   ondragleave={() => (dropping = false)}
   ondrop={dropped}
 >
-  <h1 class="sr">Playground</h1>
   <PlayBar
     onscenario={(id) => setParams({ s: id }, true)}
     onshare={() => {
@@ -175,6 +174,7 @@
 
 <style>
   .playground {
+    position: relative;
     flex: 1;
     display: flex;
     flex-direction: column;
@@ -192,7 +192,7 @@
     display: flex;
     align-items: center;
     gap: 6px;
-    padding: 6px 12px;
+    padding: 6px var(--s4);
     color: var(--warn);
   }
 </style>

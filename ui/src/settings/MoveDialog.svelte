@@ -5,7 +5,7 @@
   import { perform } from '../lib/actions';
   import MoveReport from './MoveReport.svelte';
 
-  let { open = $bindable(), ondone }: { open: boolean; ondone: (message: string) => void } = $props();
+  let { open = $bindable(), ondone }: { open: boolean; ondone: (result: ActionResult) => void } = $props();
 
   let address = $state('');
   let queue = $state('');
@@ -30,7 +30,7 @@
     moving = true;
     const result = await send(false);
     [moving, seen] = [false, null];
-    if (result) ondone(result.message);
+    if (result) ondone(result);
   }
 </script>
 
@@ -75,7 +75,12 @@
   form {
     margin: 8px 0;
   }
+  label {
+    color: var(--text);
+    font-weight: 500;
+  }
   input {
+    font-weight: 400;
     display: block;
     width: 100%;
     margin: 4px 0 8px;

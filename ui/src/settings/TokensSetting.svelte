@@ -35,10 +35,10 @@
     {plural(view.authTokenCount, 'token')}. Tokens are hidden in read-only mode.
   </p>
 {:else}
-  <ul data-testid="settings.tokens">
+  <ul class="card" data-testid="settings.tokens">
     {#each view.authTokens as one (one)}
-      <li class="line">
-        <code class="cut">{shown ? one : '•'.repeat(Math.min(one.length, 24))}</code>
+      <li class="card-row hstack">
+        <code class="cut grow">{shown ? one : '•'.repeat(Math.min(one.length, 24))}</code>
         <CopyButton text={one} what="the token" />
         {#if !live.readOnly}
           <button class="btn" type="button" disabled={!live.canAct} onclick={() => (removing = one)}>Remove…</button>
@@ -47,29 +47,29 @@
     {/each}
   </ul>
   <button class="link" type="button" aria-pressed={shown} onclick={() => (shown = !shown)}
-    >{shown ? 'Hide' : 'Show'}</button
+    >{shown ? 'Hide tokens' : 'Show tokens'}</button
   >
 {/if}
 {#if !live.readOnly}
   <form
-    class="line"
+    class="hstack"
     onsubmit={(event) => {
       event.preventDefault();
       if (token.trim()) void add();
     }}
   >
     <input
-      class="field mono token"
+      class="field mono grow"
       type={shown ? 'text' : 'password'}
       autocomplete="off"
       spellcheck="false"
-      placeholder="new token"
+      placeholder="New token"
       aria-label="New token"
       data-testid="settings.token"
       bind:value={token}
     />
     <button class="btn" type="button" onclick={invent}>Generate</button>
-    <button class="btn" disabled={token.trim() === '' || !live.canAct} data-testid="settings.token.add"
+    <button class="btn primary" disabled={token.trim() === '' || !live.canAct} data-testid="settings.token.add"
       >Add token</button
     >
   </form>
@@ -80,7 +80,7 @@
 
 <ConfirmDialog
   bind:open={() => removing !== null, (open) => !open && (removing = null)}
-  title="Remove 1 token"
+  title="Remove token"
   verb="Remove token"
   testid="settings.token.dialog"
   run={() => set(view.authTokens.filter((one) => one !== removing))}
@@ -92,20 +92,8 @@
 </ConfirmDialog>
 
 <style>
-  .line {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
-    gap: 4px 8px;
-    min-height: 28px;
-  }
-  form {
-    margin: 6px 0;
-  }
-  .token {
-    width: 300px;
-  }
   .link {
+    justify-self: start;
     min-height: 24px;
   }
 </style>

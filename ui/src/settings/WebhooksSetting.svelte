@@ -73,13 +73,14 @@
   <p class="t2" data-testid="webhooks.none">No webhooks. Add one to send job events to a URL.</p>
 {/if}
 {#if rows.length > 0}
-  <ul data-testid="webhooks">
+  <ul class="card" data-testid="webhooks">
     {#each rows as row (row.id)}
-      <li data-webhook={row.url} data-enabled={String(row.enabled)}>
+      <li class="card-row" data-webhook={row.url} data-enabled={String(row.enabled)}>
         <div class="line whole">
           <label title={row.enabled ? 'Enabled' : 'Disabled'}>
             <input
               type="checkbox"
+              role="switch"
               aria-label="Enable webhook {visible(row.url)}"
               checked={row.enabled}
               disabled={!live.canAct}
@@ -91,7 +92,7 @@
           <CopyButton text={row.url} what="the URL" />
           {#if !live.readOnly}
             <button
-              class="btn"
+              class="btn small push"
               type="button"
               aria-label="Remove webhook {visible(row.url)}"
               disabled={!live.canAct}
@@ -100,7 +101,7 @@
             >
           {/if}
         </div>
-        <div class="t2 below">
+        <div class="sub below">
           {summary(row)} ·
           <span class="num" class:t3={row.successes === 0} data-testid="webhooks.taken"
             >{count(row.successes)} delivered</span
@@ -112,7 +113,7 @@
           {#if row.lastTriggered !== null}<span class="t3">· Last sent <Moment at={row.lastTriggered} ago /></span>{/if}
         </div>
         {#if row.lastError !== null}
-          <p class="bad below cut" title={row.lastError} data-testid="webhooks.lastError">{row.lastError}</p>
+          <p class="sub bad below cut" title={row.lastError} data-testid="webhooks.lastError">{row.lastError}</p>
         {/if}
       </li>
     {/each}
@@ -142,7 +143,7 @@
           class="field mono"
           type="text"
           spellcheck="false"
-          placeholder="queue (optional)"
+          placeholder="Queue (optional)"
           aria-label="Queue"
           data-testid="webhooks.queue"
           bind:value={queue}
@@ -151,7 +152,7 @@
           class="field mono"
           type="password"
           autocomplete="off"
-          placeholder="secret (optional)"
+          placeholder="Secret (optional)"
           aria-label="Secret"
           data-testid="webhooks.secret"
           bind:value={secret}
@@ -165,12 +166,12 @@
       {#if problem}<p class="bad" role="alert" data-testid="webhooks.problem">{problem}</p>{/if}
       <div class="line">
         <button class="btn primary" disabled={!live.canAct} data-testid="webhooks.save">Add webhook</button>
-        <button class="btn" type="button" onclick={() => ((adding = false), (problem = null))}>Cancel</button>
+        <button class="btn ghost" type="button" onclick={() => ((adding = false), (problem = null))}>Cancel</button>
       </div>
     </form>
   {:else}
     <button
-      class="btn"
+      class="btn add"
       type="button"
       disabled={!live.canAct || rows.length >= (hooks.value?.most ?? 0)}
       title={hooks.value && rows.length >= hooks.value.most
@@ -184,7 +185,7 @@
 
 <ConfirmDialog
   bind:open={() => removing !== null, (open) => !open && (removing = null)}
-  title="Remove 1 webhook"
+  title="Remove webhook"
   verb="Remove webhook"
   testid="webhooks.dialog"
   run={async () => {
@@ -192,19 +193,13 @@
   }}
 >
   <p>
-    <code class="cut">{visible(removing?.url ?? '')}</code> will no longer receive events, and its delivery counts will be
-    deleted.
+    <code>{visible(removing?.url ?? '')}</code> will no longer receive events, and its delivery counts will be deleted.
   </p>
 </ConfirmDialog>
 
 <style>
-  ul {
-    margin: 0 0 6px;
-    padding: 0;
-    list-style: none;
-  }
-  li {
-    padding: 3px 0 5px;
+  .add {
+    justify-self: start;
   }
   .line {
     display: flex;
@@ -214,7 +209,7 @@
     min-height: 26px;
   }
   .below {
-    margin: 0 0 0 24px;
+    margin: 0 0 0 40px;
     min-height: 0;
     overflow-wrap: anywhere;
   }
@@ -225,7 +220,6 @@
     flex: none;
   }
   .url {
-    align-self: baseline;
     line-height: 26px;
     overflow: hidden;
     min-width: 0;
@@ -240,7 +234,7 @@
     width: 150px;
   }
   .wide {
-    width: 240px;
+    flex: 1;
   }
   form {
     display: grid;
@@ -249,11 +243,7 @@
   label {
     display: inline-flex;
     align-items: center;
-    gap: 6px;
+    gap: 2px;
     min-height: 24px;
-  }
-  input[type='checkbox'] {
-    margin: 0;
-    accent-color: var(--accent);
   }
 </style>

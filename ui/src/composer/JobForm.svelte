@@ -1,0 +1,194 @@
+<!-- @component The fields of an add, limited to the options that the server accepts. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import JsonEditor from '../components/JsonEditor.svelte';
+  import type { Choice } from '../controls/choice';
+  import Select from '../controls/Select.svelte';
+  import { composer } from '../lib/composer.svelte';
+  import { bytes } from '../lib/format';
+  import { ask } from '../lib/live.svelte';
+  import { connectedSystem } from '../lib/system';
+  import CheckField from './CheckField.svelte';
+  import DurationField from './DurationField.svelte';
+  import Field from './Field.svelte';
+  import { formatJson } from './formatJson';
+  import LoadPayload from './LoadPayload.svelte';
+  import MoreOptions from './MoreOptions.svelte';
+  import { accepts, optionsSetIn, type AddOption } from './options';
+  import TextField from './TextField.svelte';
+
+  const STRATEGIES = [
+    { value: 'ignore', label: 'Ignore duplicates', extend: false, replace: false },
+    { value: 'extend', label: 'Extend the TTL', extend: true, replace: false },
+    { value: 'replace', label: 'Replace the job', extend: false, replace: true },
+    { value: 'extendReplace', label: 'Extend and replace', extend: true, replace: true },
+  ];
+
+  const add = $derived(composer.draft);
+  // An unsupported option that came with the draft stays visible, so that it can be removed.
+  const preset = untrack(() => optionsSetIn(add));
+  const shows = (option: AddOption): boolean => accepts(option) || preset.includes(option);
+
+  let queues = $state.raw<string[]>([]);
+  const strategy = $derived(STRATEGIES.find((one) => one.extend === add.extend && one.replace === add.replace));
+  const strategies: Choice<string>[] = $derived(
+    STRATEGIES.filter(({ extend, replace }) => (!extend || shows('extend')) && (!replace || shows('replace'))),
+  );
+  const strategyHint = $derived(
+    `Extend resets the TTL with each duplicate. Replace swaps the job for the duplicate if it ${
+      connectedSystem() === 'bullmq' ? 'is delayed' : 'has not started'
+    }.`,
+  );
+  const dataBytes = $derived(composer.dry?.dataBytes ?? null);
+
+  void ask({ type: 'queues' }).then(
+    ({ rows }) => (queues = rows.map(({ name }) => name)),
+    // The names are only suggestions.
+    () => (queues = []),
+  );
+
+  function setStrategy(value: string): void {
+    const { extend = false, replace = false } = STRATEGIES.find((one) => one.value === value) ?? {};
+    Object.assign(add, { extend, replace });
+  }
+
+  /** The key that was typed before the hash took its place. */
+  let typedKey: string | null = null;
+
+  function setHash(on: boolean): void {
+    if (on) typedKey = add.dedupId;
+    add.dedupId = on ? null : (add.dedupId ?? typedKey);
+    add.dedupHash = on;
+  }
+</script>
+
+<div class="row">
+  <TextField label="Queue" name="queue" value={add.queue} options={queues} onchange={(text) => (add.queue = text)} />
+  <TextField
+    label="Job name"
+    name="name"
+    value={add.name}
+    placeholder="default"
+    onchange={(text) => (add.name = text)}
+  />
+  {#if shows('jobId')}
+    <TextField
+      label="Job ID"
+      name="jobId"
+      value={add.jobId ?? ''}
+      placeholder="generated"
+      onchange={(text) => (add.jobId = text || null)}
+    />
+  {/if}
+</div>
+
+<Field label="Payload">
+  {#snippet note()}
+    {#if add.dataText !== null}
+      <span class="sub num" class:bad={composer.wrong === 'data'} data-testid="composer.dataState">
+        {#if composer.wrong === 'data'}Invalid{:else if dataBytes !== null}{bytes(dataBytes)} encoded{:else}JSON{/if}
+      </span>
+      <button
+        class="btn ghost small push"
+        type="button"
+        data-testid="composer.format"
+        onclick={() => (add.dataText = formatJson(add.dataText ?? '') ?? add.dataText)}>Format</button
+      >
+    {/if}
+  {/snippet}
+  {#if add.dataText === null}
+    <p class="card card-row hstack">
+      <span class="t2 grow" data-testid="composer.untouched">
+        Original payload of #{add.origin} ({bytes(composer.originBytes)})
+      </span>
+      <LoadPayload label="Edit payload" />
+    </p>
+  {:else}
+    <div class="editor">
+      <JsonEditor
+        bind:value={() => add.dataText ?? '', (text) => (add.dataText = text)}
+        label="Payload"
+        testid="composer.data"
+        fills
+      />
+    </div>
+  {/if}
+</Field>
+
+{#if shows('dedupId')}
+  <div class="vstack">
+    <div class="row">
+      <TextField
+        label="Deduplication key"
+        name="dedup.key"
+        value={add.dedupId ?? ''}
+        placeholder={add.dedupHash ? 'payload hash' : 'none'}
+        disabled={add.dedupHash && add.dedupId === null}
+        onchange={(text) => (add.dedupId = text || null)}
+      />
+      {#if strategies.length > 1}
+        <Field label="Strategy" hint={strategyHint}>
+          <Select
+            label="Strategy"
+            testid="composer.strategy"
+            options={strategies}
+            value={strategy?.value ?? 'ignore'}
+            onchange={setStrategy}
+          />
+        </Field>
+      {/if}
+      {#if shows('ttlMs')}
+        <DurationField
+          label="TTL"
+          name="dedup.ttl"
+          value={add.ttlMs}
+          placeholder="none"
+          hint="How long the key is held. Without a TTL, it is held until the job finishes."
+          onchange={(ms) => (add.ttlMs = ms)}
+        />
+      {/if}
+    </div>
+    {#if shows('dedupHash') || shows('keepLastIfActive')}
+      <div class="checks">
+        {#if shows('dedupHash')}
+          <CheckField
+            label="Use a payload hash as the key"
+            name="key.hash"
+            checked={add.dedupHash}
+            onchange={setHash}
+          />
+        {/if}
+        {#if shows('keepLastIfActive')}
+          <CheckField
+            label="Defer duplicates while the job is active"
+            name="keepLastIfActive"
+            hint="keepLastIfActive: the newest duplicate runs after the active job"
+            checked={add.keepLastIfActive}
+            onchange={(on) => (add.keepLastIfActive = on)}
+          />
+        {/if}
+      </div>
+    {/if}
+  </div>
+{/if}
+
+<MoreOptions {shows} {preset} />
+
+<style>
+  .row {
+    display: grid;
+    grid-auto-columns: minmax(0, 1fr);
+    grid-auto-flow: column;
+    gap: var(--s2);
+  }
+  .editor {
+    display: flex;
+    height: clamp(72px, 100vh - 524px, 168px);
+  }
+  .checks {
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 var(--s4);
+    margin: -2px 0 calc(-1 * var(--s2));
+  }
+</style>

@@ -1,0 +1,125 @@
+<!-- @component Predicts the decision for the draft. It is refreshed while the dialog is open, because keys expire. -->
+<script lang="ts">
+  import type { Chip } from '../bindings/Chip';
+  import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import { composer } from '../lib/composer.svelte';
+  import { decisionReason } from '../lib/decisionReason';
+  import { capitalized } from '../lib/format';
+  import { ask, live } from '../lib/live.svelte';
+  import { route } from '../lib/route.svelte';
+  import { CHIPS } from '../lib/words';
+
+  const HEADLINES: Record<Chip, string> = {
+    created: 'This add will create a job.',
+    returned: 'This add will be deduplicated.',
+    extended: 'This add will be deduplicated and reset the TTL.',
+    replaced: 'This add will replace a job.',
+    moved: 'This add will create a job and take over the key.',
+    held: 'This add will be deferred.',
+    rejected: 'This add will be rejected.',
+  };
+  const DEBOUNCE_MS = 150;
+  /** A remote prediction sends commands to the server, so it is refreshed less often. */
+  const REFRESH_MS = route.place.at ? 5_000 : 1_000;
+  /** A slow prediction, as for a large payload, is followed by a pause of this many times its duration. */
+  const PAUSE_FACTOR = 10;
+
+  let error = $state('');
+  let isBusy = false;
+  let isOutdated = false;
+  let isMounted = true;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+
+  const problem = $derived(Object.values(composer.problems)[0]);
+  const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
+
+  function schedule(delayMs: number): void {
+    clearTimeout(timer);
+    if (isMounted) timer = setTimeout(() => void predict(), delayMs);
+  }
+
+  async function predict(): Promise<void> {
+    isOutdated = isBusy;
+    if (isBusy) return;
+    if (composer.draft.queue === '') {
+      composer.dry = null;
+      error = '';
+      return;
+    }
+    isBusy = true;
+    const { edition } = composer;
+    const startedAt = performance.now();
+    try {
+      const result = await ask({ type: 'dryRun', ...$state.snapshot(composer.draft) });
+      if (edition === composer.edition) composer.dry = result;
+      error = '';
+    } catch (reason) {
+      error = reason instanceof Error ? reason.message : String(reason);
+    }
+    isBusy = false;
+    schedule(isOutdated ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
+  }
+
+  $effect(() => {
+    void [composer.edition, ...Object.values(composer.draft)];
+    schedule(DEBOUNCE_MS);
+  });
+  $effect(() => () => {
+    isMounted = false;
+    clearTimeout(timer);
+  });
+
+  const isCertain = $derived(!problem && !error && dry !== null && !dry.uncertain);
+  const word = $derived(dry && isCertain ? CHIPS[dry.chip] : null);
+  const tone = $derived(problem ? 'danger' : dry?.warn && word?.color === 'ok' ? 'warn' : (word?.color ?? 'gray'));
+  const notes = $derived([...(problem || error ? [] : (dry?.notes ?? [])), ...composer.notes]);
+</script>
+
+<!-- svelte-ignore a11y_no_noninteractive_tabindex (it can scroll, so the keyboard must reach it) -->
+<div
+  class="callout tone-{tone}"
+  role="group"
+  aria-label="Prediction"
+  tabindex="0"
+  data-testid="composer.ifSent"
+  data-decision={isCertain ? dry?.decision : undefined}
+>
+  <Icon name={problem ? 'warn' : (word?.icon ?? 'info')} size={16} />
+  <div class="grow">
+    {#if problem}
+      <p class="bad" role="alert" data-testid="composer.problem">{problem}</p>
+    {:else if error}
+      <p><b>Cannot predict the decision.</b></p>
+      <p class="t2" role="alert"><Sentence text={live.connected ? error : 'The server is not connected.'} /></p>
+    {:else if dry}
+      <div data-testid="composer.why">
+        <p><b>{isCertain ? HEADLINES[dry.chip] : 'The decision cannot be predicted.'}</b></p>
+        <p class="t2"><Sentence text={isCertain ? decisionReason(dry.why) : dry.why} /></p>
+      </div>
+      {#each dry.facts as fact (fact.label)}
+        <p class="detail {fact.warn ? 'warn' : 't2'}">
+          <b>{capitalized(fact.label)}.</b>
+          <Sentence text={fact.text} />
+        </p>
+      {/each}
+    {:else}
+      <p class="t2">{composer.draft.queue ? 'Checking…' : 'Enter a queue name to see what this add will do.'}</p>
+    {/if}
+    {#each notes as note, index (index)}<p class="detail t2" data-testid="composer.note">
+        <Sentence text={note} />
+      </p>{/each}
+  </div>
+</div>
+
+<style>
+  .callout {
+    min-height: 62px;
+    max-height: 20vh;
+    overflow: auto;
+  }
+  .detail {
+    margin-top: 2px;
+    font: var(--t-sm) var(--sans);
+  }
+</style>

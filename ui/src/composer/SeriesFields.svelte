@@ -1,0 +1,57 @@
+<!-- @component How many times the add is sent, how far apart, and over how many connections. -->
+<script lang="ts">
+  import { composer } from '../lib/composer.svelte';
+  import DurationField from './DurationField.svelte';
+  import NumberField from './NumberField.svelte';
+
+  const MAX_INTERVAL_MS = 60_000;
+
+  function setGap(ms: number | null): void {
+    if ((ms ?? 0) > MAX_INTERVAL_MS) composer.problems.gap = 'Interval: must be at most 1m';
+    else composer.gapMs = ms ?? 0;
+  }
+
+  $effect(() => {
+    // A refused series can be tried again once anything about it has changed.
+    void [composer.times, composer.gapMs, composer.connections, ...Object.values(composer.draft)];
+    delete composer.problems.run;
+  });
+</script>
+
+<div class="hstack">
+  <NumberField
+    label="Times to send"
+    name="times"
+    value={composer.times}
+    min={1}
+    max={1000}
+    width={64}
+    onchange={(times) => (composer.times = times ?? 1)}
+  />
+  {#if composer.times > 1}
+    <DurationField
+      label="Interval"
+      name="gap"
+      value={composer.gapMs || null}
+      placeholder="none"
+      width={72}
+      onchange={setGap}
+    />
+    <NumberField
+      label="Connections"
+      name="connections"
+      value={composer.connections}
+      min={1}
+      max={16}
+      width={48}
+      hint="Number of TCP connections to open to the broker (1 to 16)"
+      onchange={(connections) => (composer.connections = connections ?? 1)}
+    />
+  {/if}
+</div>
+
+<style>
+  .hstack {
+    gap: var(--s4);
+  }
+</style>

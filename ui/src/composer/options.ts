@@ -1,0 +1,19 @@
+// Which options of an add the form shows on the current connection.
+import type { NewAdd } from '../bindings/NewAdd';
+import { supports } from '../lib/capabilities';
+import { live } from '../lib/live.svelte';
+
+export type AddOption = keyof NewAdd;
+
+/** Returns the options that differ from their defaults. */
+export function optionsSetIn(add: NewAdd): AddOption[] {
+  const isSet = (value: unknown): boolean =>
+    Array.isArray(value) ? value.length > 0 : value !== null && value !== false;
+  return (Object.keys(add) as AddOption[]).filter((option) => isSet(add[option]));
+}
+
+/** Returns whether the server accepts an option. Generated code can have every option, even if no job can be added. */
+export function accepts(option: AddOption): boolean {
+  const server = live.overview?.place;
+  return !server || !supports('addJobs') || server.addOptions.includes(option);
+}

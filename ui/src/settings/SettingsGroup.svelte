@@ -1,0 +1,18 @@
+<!-- @component A card of related settings, with a heading. -->
+<script lang="ts">
+  import type { Snippet } from 'svelte';
+
+  let { title, danger = false, children }: { title: string; danger?: boolean; children: Snippet } = $props();
+</script>
+
+<h3 class:bad={danger}>{title}</h3>
+<div class="card" class:tone-danger={danger}>{@render children()}</div>
+
+<style>
+  h3 {
+    margin-top: 6px;
+  }
+  .tone-danger {
+    border-color: var(--edge);
+  }
+</style>

@@ -1,0 +1,63 @@
+<!-- @component Takes a Redis URL and opens the Connections dialog with it. -->
+<script lang="ts">
+  import Icon from '../components/Icon.svelte';
+  import { openConnectionDialog } from '../connections/dialog.svelte';
+
+  const EXAMPLE_URL = 'redis://localhost:6379';
+  const FEATURES = [
+    'Find and release stuck keys',
+    'See which job IDs block new jobs',
+    'Retry failed jobs',
+    'Pause, resume and clean queues',
+  ];
+
+  let url = $state('');
+
+  function connect(event: SubmitEvent): void {
+    event.preventDefault();
+    openConnectionDialog(url.trim());
+    // The URL may contain a password.
+    url = '';
+  }
+</script>
+
+<section class="card" aria-labelledby="connect-title">
+  <h2 id="connect-title">Connect to your BullMQ</h2>
+  <p class="t2">Paste the Redis URL that your app uses.</p>
+  <form class="hstack" onsubmit={connect}>
+    <input
+      class="field mono grow"
+      aria-label="Redis URL"
+      placeholder={EXAMPLE_URL}
+      autocomplete="off"
+      spellcheck="false"
+      data-testid="start.url"
+      bind:value={url}
+    />
+    <button class="btn" data-testid="start.elsewhere">Connect</button>
+  </form>
+  <p class="hstack sub"><Icon name="lock" />Connections are read-only by default.</p>
+  <ul class="vstack">
+    {#each FEATURES as feature (feature)}
+      <li class="hstack t2"><span class="hstack good"><Icon name="check" size={16} /></span>{feature}</li>
+    {/each}
+  </ul>
+  <p class="sub">Bull, bunqueue and other Onceover servers work too.</p>
+</section>
+
+<style>
+  section {
+    display: flex;
+    flex-direction: column;
+    padding: var(--s4);
+  }
+  form {
+    margin: 14px 0 var(--s2);
+  }
+  ul {
+    flex: 1;
+    margin: var(--s4) 0 var(--s3);
+    padding-top: var(--s4);
+    border-top: 1px solid var(--line);
+  }
+</style>
