@@ -10,7 +10,8 @@ FROM docker.io/library/rust:1.95-bookworm AS program
 WORKDIR /source
 COPY . .
 COPY --from=page /ui/dist ui/dist
-RUN cargo install --locked --path crates/headless --root /installed && mkdir /data
+# The build script rebuilds a UI that is older than its sources, which a cached stage can be. This stage has no npm.
+RUN touch ui/dist/index.html && cargo install --locked --path crates/headless --root /installed && mkdir /data
 
 # No shell, no package manager: the C library, certificates and time zones.
 FROM gcr.io/distroless/cc-debian12:nonroot
