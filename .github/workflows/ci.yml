@@ -1,0 +1,71 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ['v*']
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    # The tests need Debian's packages (Ubuntu's Chromium is a snap), permission to create namespaces, and IPv6 loopback.
+    container:
+      image: rust:1.95-bookworm
+      options: --init --privileged --shm-size 1g --sysctl net.ipv6.conf.lo.disable_ipv6=0
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - name: Let Git read the checkout, which belongs to another user
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: make test
+        run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs
+          path: |
+            target/stages
+            target/looks
+
+  package:
+    if: github.ref_type == 'tag'
+    needs: test
+    strategy:
+      fail-fast: false
+      matrix:
+        # Linux packages need at least the glibc that they were built with, so they are built on the oldest supported system.
+        os: [ubuntu-22.04, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - name: Keep the line endings of shell scripts
+        run: git config --global core.autocrlf false
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - name: Install the toolchain in rust-toolchain.toml
+        run: rustup toolchain install
+      - if: runner.os == 'Windows'
+        run: choco install make --no-progress
+      - run: make package
+      - uses: actions/upload-artifact@v4
+        with:
+          name: onceover-${{ github.ref_name }}-${{ runner.os }}-${{ runner.arch }}
+          if-no-files-found: error
+          path: |
+            target/release/bundle/deb/*.deb
+            target/release/bundle/*.tar.gz
+            target/release/bundle/dmg/*.dmg
+            target/release/bundle/msi/*.msi
+            target/release/bundle/npm/*.tgz
