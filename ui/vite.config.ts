@@ -1,13 +1,37 @@
 // Build and test of the window's front end. Everything ends in one bundle that the desktop program and the HTTP door embed.
 /// <reference types="vitest/config" />
 import { svelte } from '@sveltejs/vite-plugin-svelte';
-import { defineConfig } from 'vite';
+import { fileURLToPath } from 'node:url';
+import { defineConfig, normalizePath, type Plugin } from 'vite';
 
 /** These tests need a page. */
 const PAGES = ['src/test/*.test.ts', 'src/platform/*.test.ts', 'src/playground/playground.test.ts'];
 
+/** Imports each bits-ui component from its own folder. The package's index makes every build and test file load all 40 components. */
+function importBitsDirectly(): Plugin {
+  const folder = normalizePath(fileURLToPath(new URL('node_modules/bits-ui/dist/bits', import.meta.url)));
+  const direct = (name: string): string =>
+    `import { ${name} } from ${JSON.stringify(`${folder}/${name.replace(/\B[A-Z]/g, '-$&').toLowerCase()}/index.js`)};`;
+  return {
+    name: 'import-bits-directly',
+    apply: (_, { command, mode }) => command === 'build' || mode === 'test',
+    transform: {
+      filter: { id: /\.svelte$/, code: 'bits-ui' },
+      handler: (code) => ({
+        code: code.replace(/import \{([\w, ]+)\} from ['"]bits-ui['"];/, (_, names: string) =>
+          names
+            .split(',')
+            .map((name) => direct(name.trim()))
+            .join(' '),
+        ),
+        map: null,
+      }),
+    },
+  };
+}
+
 export default defineConfig({
-  plugins: [svelte()],
+  plugins: [svelte(), importBitsDirectly()],
   base: './',
   // Tests run the browser build of Svelte; without this Node would get the server build.
   resolve: process.env.VITEST ? { conditions: ['browser'] } : undefined,
