@@ -2,12 +2,13 @@
 <script lang="ts">
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Icon from '../components/Icon.svelte';
+  import Segmented from '../controls/Segmented.svelte';
   import { duration } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { here, isProduction, nameOf, stillLeft, watchClosely } from '../lib/places.svelte';
 
   const MINUTE_MS = 60_000;
-  const CHOICES = [1, 5, 30];
+  const CHOICES = [1, 5, 30].map((value) => ({ value, label: `${value}m` }));
 
   let asks = $state(false);
   let minutes = $state(5);
@@ -17,22 +18,22 @@
 </script>
 
 {#if place && left !== null}
-  <p class="line closely" role="status" data-testid="adds.closely">
+  <p class="callout tone-dedup" role="status" data-testid="adds.closely">
     <Icon name="eye" />
     <span>
       <b>Live capture is on:</b> showing clients and payloads. This slows the server for all clients.
       <span class="num">{duration(left)} left</span>
     </span>
-    <button class="btn" type="button" data-testid="adds.closely.stop" onclick={() => void watchClosely(null)}
+    <button class="btn small push" type="button" data-testid="adds.closely.stop" onclick={() => void watchClosely(null)}
       >Stop</button
     >
   </p>
 {:else if place && at && (place.unknown || place.closely)}
-  <p class="line" data-testid="adds.unknown">
+  <p class="line t2" data-testid="adds.unknown">
     <span class:warn={place.closely?.trouble}>{place.closely?.trouble ?? place.unknown}</span>
     {#if place.closely}
       <button
-        class="btn"
+        class="btn small push"
         type="button"
         aria-disabled={isProduction(at)}
         title={isProduction(at)
@@ -59,11 +60,9 @@
       the server runs, including other applications' data. The capture stops when the time is up or this window is
       hidden.
     </p>
-    <p class="gap choices">
-      {#each CHOICES as choice (choice)}
-        <label><input type="radio" name="minutes" value={choice} bind:group={minutes} /> {choice}m</label>
-      {/each}
-    </p>
+    <div class="gap">
+      <Segmented bind:value={minutes} options={CHOICES} label="Duration" testid="adds.closely.minutes" />
+    </div>
   </ConfirmDialog>
 {/if}
 
@@ -72,22 +71,16 @@
     display: flex;
     align-items: center;
     gap: 10px;
-    min-height: 32px;
-    padding: 3px 12px;
+    min-height: 36px;
+    padding: var(--s1) var(--s4);
     border-bottom: 1px solid var(--line);
-    color: var(--text2);
+    background: var(--bg2);
+    font: var(--t-sm) var(--sans);
   }
-  .line .btn {
+  .callout {
+    margin: var(--s3) var(--s4) var(--s1);
+  }
+  .btn {
     flex: none;
-    margin-left: auto;
-  }
-  .closely {
-    border-left: 3px solid var(--moved);
-    background: var(--bg1);
-    color: var(--text);
-  }
-  .choices {
-    display: flex;
-    gap: 16px;
   }
 </style>

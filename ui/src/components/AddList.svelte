@@ -1,54 +1,60 @@
 <!-- @component Adds as a short list: decision, time, sentence. Each opens in the log. -->
 <script lang="ts">
   import type { AddRow } from '../bindings/AddRow';
-  import { go } from '../lib/route.svelte';
+  import { isOrdinary, leadingWord, toneOf } from '../adds/decision';
+  import { visible } from '../lib/format';
+  import { hrefTo } from '../lib/links';
   import { CHIPS } from '../lib/words';
+  import Icon from './Icon.svelte';
   import Moment from './Moment.svelte';
   import Sentence from './Sentence.svelte';
-  import WordMark from './WordMark.svelte';
-  import { visible } from '../lib/format';
 
   let { rows }: { rows: AddRow[] } = $props();
 </script>
 
-<ul>
+<ul class="card">
   {#each rows as add (add.seq)}
-    <li data-testid="adds.short" data-decision={add.decision} data-seq={add.seq}>
-      <button type="button" onclick={() => go('adds', { open: String(add.seq) })}>
-        <span class="line">
-          <WordMark word={CHIPS[add.chip]} warn={add.warn} />
-          <span class="t3"><Moment at={add.at} log /></span>
-          <span class="t3 cut">{visible(add.client)}</span>
+    {@const word = leadingWord(add.short)}
+    <li
+      class="tone-{isOrdinary(add) ? 'gray' : toneOf(add)}"
+      data-testid="adds.short"
+      data-decision={add.decision}
+      data-seq={add.seq}
+    >
+      <a href={hrefTo('adds', { open: String(add.seq) })}>
+        <Icon name={CHIPS[add.chip].icon} size={16} />
+        <span class="grow">
+          <span class="toned medium">{word}</span><Sentence text={add.short.slice(word.length)} />
+          <span class="sub source"><Moment at={add.at} log />{add.client ? ` · ${visible(add.client)}` : ''}</span>
         </span>
-        <span class="t2 why"><Sentence text={add.why} /></span>
-      </button>
+      </a>
     </li>
   {/each}
 </ul>
 
 <style>
   ul {
-    border-left: 2px solid var(--line);
+    overflow: hidden;
   }
-  button {
-    display: block;
-    width: 100%;
-    padding: 4px 6px 4px 10px;
-    border: 0;
-    border-radius: 0 6px 6px 0;
-    background: none;
-    text-align: left;
-    cursor: pointer;
+  li + li {
+    border-top: 1px solid var(--line);
   }
-  button:hover {
-    background: var(--bg2);
-  }
-  .line {
+  a {
     display: flex;
-    gap: 8px;
-  }
-  .why {
-    display: block;
+    gap: 10px;
+    padding: var(--s2) var(--s3);
+    color: var(--text2);
     overflow-wrap: anywhere;
+  }
+  a:hover {
+    background: var(--hover);
+    text-decoration: none;
+  }
+  a > :global(svg) {
+    margin-top: 2px;
+    color: var(--c);
+  }
+  .source {
+    display: block;
   }
 </style>

@@ -1,56 +1,77 @@
-<!-- @component Two payloads line by line: what the owner has, and what came. -->
+<!-- @component Compares two payloads line by line. Long runs of equal lines are collapsed. -->
 <script lang="ts">
-  import { DIFF_LINES_MAX, diffLines } from '../lib/diff';
+  import { collapse, DIFF_LINES_MAX, diffLines } from '../lib/diff';
+  import { plural } from '../lib/format';
 
-  let { left, right, leftName, rightName }: { left: string; right: string; leftName: string; rightName: string } =
-    $props();
+  interface Props {
+    removed: string;
+    added: string;
+    removedLabel: string;
+    addedLabel: string;
+    /** Lists added lines before the removed lines that they replace. */
+    addedFirst?: boolean;
+  }
+  let { removed, added, removedLabel, addedLabel, addedFirst = false }: Props = $props();
 
-  const lines = $derived(diffLines(left, right));
-  const SIGN = { same: ' ', left: '−', right: '+' } as const;
+  const lines = $derived(addedFirst ? diffLines(added, removed) : diffLines(removed, added));
+  const shown = $derived(collapse(lines ?? []));
 </script>
 
 {#if lines}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
-  <div class="diff mono" tabindex="0" role="group" aria-label="Payload diff" data-testid="adds.diff">
-    {#each lines as line, i (i)}
-      <div class={line.kind}>
-        <span aria-hidden="true">{SIGN[line.kind]}</span>
-        {#if line.kind !== 'same'}<span class="sr">{line.kind === 'left' ? leftName : rightName}: </span>{/if}
-        <span class="text">{line.text}</span>
-      </div>
+  <div class="diff card mono" tabindex="0" role="group" aria-label="Payload diff" data-testid="adds.diff">
+    {#each shown as line, at (at)}
+      {#if typeof line === 'number'}
+        <div class="sub skipped">{plural(line, 'equal line')}</div>
+      {:else if line.kind === 'same'}
+        <div class="t2"><span class="sign"></span><span class="text">{line.text}</span></div>
+      {:else}
+        {@const isAdded = (line.kind === 'left') === addedFirst}
+        {@const previous = shown[at - 1]}
+        <div class="changed toned tone-{isAdded ? 'ok' : 'danger'}">
+          <span class="sign" aria-hidden="true">{isAdded ? '+' : '-'}</span><span class="text">{line.text}</span>
+          <span class="label" class:sr={typeof previous === 'object' && previous.kind === line.kind}
+            >{isAdded ? addedLabel : removedLabel}</span
+          >
+        </div>
+      {/if}
     {/each}
   </div>
-  <p class="t3">− {leftName} &nbsp; + {rightName}</p>
 {:else}
   <p class="t2">The payloads are too long to compare (more than {DIFF_LINES_MAX} lines).</p>
 {/if}
 
 <style>
   .diff {
+    position: relative;
     max-height: 320px;
-    overflow: auto;
     padding: 6px 0;
-    border: 1px solid var(--line);
-    border-radius: 6px;
-    background: var(--bg0);
+    overflow: auto;
   }
   .diff > div {
     display: flex;
-    gap: 8px;
-    padding: 0 8px;
+    padding: 0 var(--s3);
+  }
+  .sign {
+    flex: none;
+    width: 1ch;
   }
   .text {
+    flex: 1;
     white-space: pre-wrap;
     overflow-wrap: anywhere;
   }
-  .left {
-    color: var(--rejected);
+  .changed {
+    background: var(--tint);
   }
-  .right {
-    color: var(--created);
+  .label,
+  .skipped {
+    font: 500 12px/20px var(--sans);
   }
-  p {
-    margin-top: 4px;
-    font-size: 11px;
+  .label {
+    padding-left: var(--s2);
+  }
+  .skipped {
+    justify-content: center;
   }
 </style>

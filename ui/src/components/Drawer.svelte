@@ -11,14 +11,16 @@
     children: Snippet;
     /** Where to put the focus when the drawer opens. */
     grab?: boolean;
+    /** Whether the item no longer exists. The drawer then takes over the focus from the buttons that were removed. */
+    gone?: boolean;
     onclose: () => void;
   }
-  let { label, testid, title, children, grab = false, onclose }: Props = $props();
+  let { label, testid, title, children, grab = false, gone = false, onclose }: Props = $props();
 
   let panel = $state<HTMLElement>();
 
   $effect(() => {
-    if (grab) panel?.focus();
+    if (grab || (gone && document.activeElement === document.body)) panel?.focus();
   });
 
   function keydown(event: KeyboardEvent) {
@@ -78,6 +80,7 @@
   .title {
     flex: 1;
     min-width: 0;
+    padding: 6px 0;
     color: var(--text3);
     overflow-wrap: anywhere;
   }
@@ -96,5 +99,8 @@
   }
   .content :global(.tabs) {
     margin: var(--s3) calc(-1 * var(--s4)) var(--s4);
+  }
+  .content :global(.notice) {
+    margin-bottom: var(--s3);
   }
 </style>

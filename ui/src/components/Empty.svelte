@@ -16,13 +16,15 @@
     partial?: boolean;
     /** Why the filter cannot match. */
     hint?: string | undefined;
+    /** Buttons that change the filter so that it may match. */
+    fixes?: Snippet;
     /** The icon and headline of a list that has no rows even without the filter. */
     icon?: IconName | undefined;
     title?: string | undefined;
     onclear: () => void;
     children: Snippet;
   }
-  let { what, filtered, hidden, partial = false, hint, icon, title, onclear, children }: Props = $props();
+  let { what, filtered, hidden, partial = false, hint, fixes, icon, title, onclear, children }: Props = $props();
 
   const incomplete = $derived(partial || incompleteNote(what) !== undefined);
 </script>
@@ -31,7 +33,11 @@
   <EmptyState icon="search" title="No {what} match{incomplete ? ' in the part that was read' : ''}">
     {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
     {#if hidden > 0}<p>{`${count(hidden)} ${hidden === 1 ? 'is' : 'are'}`} hidden by the filter.</p>{/if}
-    <button class="btn" type="button" data-testid="filter.clear" onclick={onclear}>Clear filter</button>
+    <div class="row-buttons fixes">
+      {@render fixes?.()}<button class="btn" type="button" data-testid="filter.clear" onclick={onclear}
+        >Clear filter</button
+      >
+    </div>
   </EmptyState>
 {:else if incomplete}
   <p>No {what} in the part that was read.</p>
@@ -40,3 +46,9 @@
 {:else}
   {@render children()}
 {/if}
+
+<style>
+  .fixes {
+    justify-content: center;
+  }
+</style>

@@ -13,8 +13,10 @@
       const left = row.runAt - timeUntil(row.runAt);
       return left > 0 ? `runs in ${timeLeft(left)}` : 'due now';
     }
-    if (row.state === 'active' && row.startedAt !== null)
-      return live.connected ? `running ${age(timeSince(row.startedAt) - row.startedAt)}` : '?';
+    if (row.state === 'active' && row.startedAt !== null) {
+      const elapsed = age(timeSince(row.startedAt) - row.startedAt);
+      return !live.connected ? '?' : elapsed === 'now' ? 'just started' : `running ${elapsed}`;
+    }
     if (row.finishedAt !== null && row.startedAt !== null) {
       const took = row.finishedAt - row.startedAt;
       return `took ${duration(took)}`;

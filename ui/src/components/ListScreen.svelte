@@ -6,6 +6,7 @@
   import { second } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import type { FilterField } from '../lib/filter';
+  import { noMatchHint } from '../lib/filterInput';
   import { count } from '../lib/format';
   import { followPulse, live, renewalPause } from '../lib/live.svelte';
   import type { ListPage, Pager } from '../lib/pager.svelte';
@@ -68,6 +69,10 @@
     gap?: string | undefined;
     /** Whether the page's total is all that match. */
     counted?: boolean;
+    /** Whether the tabs' counts already reflect the `narrowing` parameters. */
+    countsNarrowed?: boolean;
+    /** Whether a row can stand for several items, so that the number of rows is not comparable with the tabs' counts. */
+    rowsAreGroups?: boolean;
     /** Parameters besides filter and chip that hide rows, cleared with them. */
     narrowing?: string[];
     /** See DataTable. */
@@ -117,8 +122,15 @@
   const page = $derived(p.pager.last);
   const narrowed = $derived((p.narrowing ?? []).some((name) => (params[name] ?? '') !== ''));
 
-  // In an incomplete list, a count of zero is not a fact.
-  const chips = $derived(incompleteNote(screen) ? p.chips.map((one) => ({ ...one, n: one.n || undefined })) : p.chips);
+  const chips = $derived(p.chips.map(withCount));
+  const hint = $derived(
+    page?.total === 0 && !p.pager.error
+      ? noMatchHint(
+          filter,
+          (p.fields ?? []).map((field) => field.name),
+        )
+      : null,
+  );
   const loaded = $derived(p.reasonOf ? standing.rows : p.pager.rows);
   const grouped = $derived(p.sectionOf && groupRows(loaded, p.sectionOf, page?.total ?? 0));
   const rows = $derived(grouped?.rows ?? loaded);
@@ -147,6 +159,20 @@
     const fresh = p.pager.rows;
     untrack(() => p.reasonOf && settleRows(fresh));
   });
+
+  /** The server's counts ignore the filter, so only the selected tab has a count while one is set: that of its matches. */
+  function withCount(tab: QuickFilter): QuickFilter {
+    // In an incomplete list, a count of zero is not a fact.
+    const n = incompleteNote(screen) ? tab.n || undefined : tab.n;
+    if (!page || (filter === '' && !narrowed) || (filter === '' && p.countsNarrowed)) return { ...tab, n };
+    if (tab.id !== chip || p.pager.error) return { ...tab, n: undefined };
+    return {
+      ...tab,
+      n: page.total,
+      of: p.rowsAreGroups ? undefined : n,
+      isMinimum: p.counted === false || p.pager.note !== null,
+    };
+  }
 
   function settleRows(fresh: Row[]) {
     const [now, last] = [Date.now(), page];
@@ -330,8 +356,25 @@
           filtered={filter !== '' || (chip !== '' && !p.explainsTabs) || narrowed}
           hidden={page?.hidden ?? 0}
           partial={route.place.at !== undefined && p.pager.note !== null}
+          hint={hint?.reason}
           onclear={clearFilter}
         >
+          {#snippet fixes()}
+            {#if hint}
+              <button
+                class="btn primary"
+                type="button"
+                title={hint.filter}
+                data-testid="filter.fix"
+                onclick={() => setParams({ q: hint.filter })}>Use suggested filter</button
+              >
+            {/if}
+            {#if chip !== '' && filter !== ''}
+              <button class="btn" type="button" data-testid="filter.all" onclick={() => setParams({ [chipParam]: '' })}
+                >Search all {p.what}</button
+              >
+            {/if}
+          {/snippet}
           {@render p.nothing()}
         </Empty>
       {/snippet}

@@ -19,8 +19,10 @@
   const [PADDING, GAP, MORE] = [14, 23, 68];
   let width = $state(0);
 
-  const countOf = ({ n, of }: QuickFilter, format: (n: number) => string) =>
-    n === undefined ? '' : of === undefined || of === n ? format(n) : `${format(n)} of ${format(of)}`;
+  function countOf({ n, of, isMinimum }: QuickFilter, format: (n: number) => string): string {
+    if (n === undefined) return '';
+    return `${format(n)}${isMinimum ? '+' : ''}${of === undefined || of < n ? '' : ` of ${format(of)}`}`;
+  }
   const widthOf = (tab: QuickFilter) => textWidth(tab.label + countOf(tab, brief)) + GAP;
 
   const shown = $derived.by(() => {

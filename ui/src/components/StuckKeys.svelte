@@ -11,25 +11,25 @@
   const place = $derived(live.overview?.place);
   const stuck = $derived(place?.stuck);
   const can = $derived(place?.can.find((one) => one.action === 'release'));
-  const shown = $derived(route.place.params.chip === 'attention');
+  const shown = $derived(['attention', 'stuck'].includes(route.place.params.chip ?? ''));
 </script>
 
 {#if place && stuck}
-  <div class="finding" role="status" data-testid="keys.stuck" data-keys={stuck.keys}>
-    <Icon name="warn" size={20} />
-    <div class="text">
+  <div class="callout tone-danger" role="status" data-testid="keys.stuck" data-keys={stuck.keys}>
+    <Icon name="warn" size={16} />
+    <div class="grow">
       <b>{stuck.title}</b>
-      <div class="t2">
+      <div class="t2 detail">
         {stuck.text}
         {#each place.warnings as warning (warning)}<Sentence text={` ${warning}`} />{/each}
       </div>
     </div>
-    {#if !shown && (stuck.keys > 1 || stuck.releasable === 0)}
+    {#if !shown && stuck.releasable === 0}
       <button class="btn" type="button" data-testid="keys.stuck.show" onclick={() => setParams({ chip: 'attention' })}
         >Show stuck</button
       >
     {/if}
-    {#if stuck.releasable > 0}<button
+    {#if stuck.releasable > 0 && !live.readOnly}<button
         class="btn danger"
         type="button"
         aria-disabled={!live.canAct || can?.allowed === false}
@@ -64,32 +64,23 @@
 {/if}
 
 <style>
-  .finding {
-    display: flex;
+  .callout {
     align-items: center;
-    gap: 12px;
-    padding: 9px 12px;
-    border-bottom: 1px solid var(--line);
-    border-left: 3px solid var(--rejected);
-    background: var(--bg1);
+    margin: var(--s3) var(--s4) var(--s1);
   }
-  .finding > :global(svg) {
-    flex: none;
-    color: var(--rejected);
+  .callout > :global(svg) {
+    margin: 0;
   }
-  .text {
-    flex: 1;
-    min-width: 0;
-  }
-  .text b {
-    font-size: 14px;
+  .detail {
+    font: var(--t-sm) var(--sans);
   }
   .line {
     display: flex;
     align-items: center;
     gap: 10px;
     min-height: 28px;
-    padding: 4px 12px;
+    padding: var(--s1) var(--s4);
+    background: var(--bg2);
     border-bottom: 1px solid var(--line);
     color: var(--text2);
     font-size: 12px;

@@ -1,10 +1,11 @@
 <!-- @component Time left of a window: ring and text, ticking by themselves. At zero it says "expiring…" until the broker
   says that the key is gone: the window never decides expiry. Without a link to the broker it says "?". -->
 <script lang="ts">
-  import { quarter, timeUntil } from '../lib/clock.svelte';
+  import { brokerNow, minute, second } from '../lib/clock.svelte';
   import { span, timeLeft } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { RING_LENGTH, ringState } from '../lib/ring';
+  import Icon from './Icon.svelte';
 
   interface Props {
     expiresAt: number | null;
@@ -17,58 +18,69 @@
   }
   let { expiresAt, ttlMs, held = true, stuck = false, brief = false }: Props = $props();
 
+  const MINUTE_MS = 60_000;
+  /** Longer times are shown in whole minutes, so that their rows rarely need repainting. */
+  const SECONDS_BELOW_MS = 10 * MINUTE_MS;
+  const RING_STEPS = 32;
+
   const left = $derived.by(() => {
     if (expiresAt === null) return null;
-    const coarse = expiresAt - timeUntil(expiresAt);
-    // Answers travel, so this clock is a little behind: a window that has just begun is never longer than it was asked for.
-    return coarse < 10_000 ? expiresAt - quarter() : Math.min(coarse, ttlMs ?? coarse);
+    const exact = expiresAt - (expiresAt - brokerNow() < SECONDS_BELOW_MS + MINUTE_MS ? second() : minute());
+    // This clock is slightly behind the server's, which must not make a new TTL look longer than it is.
+    const capped = Math.min(exact, ttlMs ?? exact);
+    return capped > SECONDS_BELOW_MS ? Math.round(capped / MINUTE_MS) * MINUTE_MS : capped;
   });
   const ring = $derived(ringState(left, ttlMs));
+  const offset = $derived(RING_LENGTH * (1 - Math.ceil(ring.fraction * RING_STEPS) / RING_STEPS));
   const text = $derived.by(() => {
-    if (!held) return 'not held';
-    if (left === null) return stuck ? 'never expires' : 'no TTL';
+    if (!held) return 'Not held';
+    if (left === null) return stuck ? 'Never' : 'No TTL';
     if (!live.connected) return '?';
-    return left <= 0 ? 'expiring…' : timeLeft(left);
+    return left <= 0 ? 'Expiring…' : timeLeft(left);
   });
   const spoken = $derived(left === null || !held ? text : `${timeLeft(left)} left${ttlMs ? ` of ${span(ttlMs)}` : ''}`);
 </script>
 
-<span class="left num" title={brief ? spoken : undefined}>
-  <svg class="ring" viewBox="0 0 18 18" aria-hidden="true">
-    <circle cx="9" cy="9" r="7" stroke="var(--line)" stroke-dasharray={ring.kind === 'none' ? '3 3' : undefined} />
-    {#if ring.kind !== 'none' && held}
-      <circle
-        cx="9"
-        cy="9"
-        r="7"
-        stroke="var(--{ring.kind === 'low' ? 'warn' : 'accent'})"
-        stroke-dasharray={RING_LENGTH}
-        stroke-dashoffset={RING_LENGTH * (1 - ring.fraction)}
-        transform="rotate(-90 9 9)"
-      />
-    {/if}
-  </svg>
-  {#if !brief}
-    <span aria-hidden="true" class:warn={ring.kind === 'low' && live.connected} class:t3={!held} class:bad={stuck}
-      >{text}</span
-    >
+<span
+  class="left num"
+  class:bad={stuck && left === null}
+  class:t3={!stuck && left === null}
+  title={brief ? spoken : undefined}
+>
+  {#if stuck && left === null}<Icon name="stateGone" size={16} />
+  {:else}
+    <svg class="ring" viewBox="0 0 18 18" aria-hidden="true">
+      <circle cx="9" cy="9" r="7" stroke="var(--line2)" stroke-dasharray={ring.kind === 'none' ? '3 2.5' : undefined} />
+      {#if ring.kind !== 'none' && held}
+        <circle
+          cx="9"
+          cy="9"
+          r="7"
+          stroke="var(--{stuck || ring.kind === 'low' ? 'warn' : 'accent'}-fill)"
+          stroke-dasharray={RING_LENGTH}
+          stroke-dashoffset={offset}
+          transform="rotate(-90 9 9)"
+        />
+      {/if}
+    </svg>
   {/if}
-  <span class="sr">{spoken}</span>
+  {#if brief}<span class="sr">{spoken}</span>{:else}{text}{/if}
 </span>
 
 <style>
   .left {
     display: inline-flex;
     align-items: center;
-    gap: 6px;
-    height: 18px;
+    gap: var(--s2);
+    height: 20px;
     vertical-align: top;
     white-space: nowrap;
   }
   .ring {
-    width: 18px;
-    height: 18px;
     flex: none;
+    width: 16px;
+    height: 16px;
+    padding: 1px;
   }
   .ring circle {
     fill: none;

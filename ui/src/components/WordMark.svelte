@@ -3,12 +3,18 @@
   import type { Word } from '../lib/words';
   import Icon from './Icon.svelte';
 
-  let { word, warn = false }: { word: Word; warn?: boolean } = $props();
+  interface Props {
+    word: Word;
+    warn?: boolean;
+    /** Colors only the icon. */
+    quiet?: boolean;
+  }
+  let { word, warn = false, quiet = false }: Props = $props();
 </script>
 
 <span class="word" style:color="var(--{word.color})">
   <Icon name={word.icon} />
-  <span class="cut" title={word.text.includes(' ') ? word.text : undefined}>{word.text}</span>
+  <span class="cut" class:t2={quiet} title={word.text.includes(' ') ? word.text : undefined}>{word.text}</span>
   {#if warn}<span class="warn"><Icon name="warn" size={13} /></span>{/if}
 </span>
 

@@ -61,7 +61,7 @@
     </p>
   {/if}
   {#if reviewing}
-    <Diff left={before} right={text} leftName="current" rightName="new" />
+    <Diff removed={before} added={text} removedLabel="Current" addedLabel="New" />
   {:else}
     <JsonEditor bind:value={text} label="Job payload" testid="jobs.editor" />
     {#if problem}<p class="bad" role="status" data-testid="jobs.editor.problem">{problem}</p>{/if}

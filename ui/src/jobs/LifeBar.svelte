@@ -4,16 +4,21 @@
   import Sentence from '../components/Sentence.svelte';
   import { timeSince } from '../lib/clock.svelte';
   import { took, visible } from '../lib/format';
+  import { plainText } from '../lib/textWidth';
   import { STATES } from '../lib/words';
 
   let { life }: { life: LifeSpan[] } = $props();
 
   const length = ({ from, to }: LifeSpan) => Math.max(0, to === null ? timeSince(from) - from : to - from);
-  const color = (span: LifeSpan) => `var(--${STATES[span.state].color})`;
+  const color = ({ state }: LifeSpan) =>
+    STATES[state].color === 'text2' ? 'var(--ctl)' : `var(--${STATES[state].color}-fill)`;
 </script>
 
 <div class="pieces" aria-hidden="true">
-  {#each life as span, at (at)}<i style:flex-grow={length(span) + 1} style:background={color(span)} title={span.text}
+  {#each life as span, at (at)}<i
+      style:flex-grow={length(span) + 1}
+      style:background={color(span)}
+      title={plainText(span.text)}
     ></i>{/each}
 </div>
 <ul>
@@ -32,7 +37,7 @@
   .pieces {
     display: flex;
     gap: 2px;
-    height: 12px;
+    height: 8px;
     margin-bottom: 6px;
   }
   i {

@@ -5,6 +5,8 @@ import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { showJobAsCode } from '../code/remoteAdd.svelte';
 import { perform, replay } from '../lib/actions';
+import { supports } from '../lib/capabilities';
+import { listFilter } from '../lib/listFilter';
 import { ask, live } from '../lib/live.svelte';
 import { connectionState, exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
@@ -12,6 +14,7 @@ import type { Selection } from '../lib/selection.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
+import { replayJob } from './remoteReplay';
 
 /** What the drawer of a job has open besides itself, and of which job. */
 export type Asking = 'retry' | 'promote' | 'remove' | 'fail' | 'edit' | null;
@@ -35,9 +38,14 @@ function only(states: JobState[], what: string): (row: JobRow) => string | null 
   return (row) => (isOneOf(row, states) ? null : `The job is ${STATES[row.state].text}. Only ${what}.`);
 }
 
+const whyNotEditable = only(
+  ['waiting', 'prioritized', 'delayed', 'waiting-children'],
+  'jobs that have not started can be edited',
+);
+
 /** Opens the drawer of a job with a question or the editor in it. */
 function openWith(row: JobRow, what: Asking) {
-  setParams(what === 'edit' ? { open: row.id, tab: 'Data' } : { open: row.id }, true);
+  setParams(what === 'edit' ? { open: row.id, tab: '' } : { open: row.id }, true);
   Object.assign(asking, { what, id: row.id });
 }
 
@@ -50,9 +58,15 @@ async function replayOf(row: JobRow) {
 
 function chosen(selection: Selection<JobRow>): JobSelection {
   if (!selection.all) return { by: 'ids', ids: selection.rows.map((row) => row.id) };
-  const { q = '', queue, state } = route.place.params;
+  const { queue, state } = route.place.params;
   const exactly = exactlyOf(route.place.params);
-  return { by: 'matching', queue: queue || null, state: (state || null) as JobState | null, filter: q, exactly };
+  return {
+    by: 'matching',
+    queue: queue || null,
+    state: (state || null) as JobState | null,
+    filter: listFilter(),
+    exactly,
+  };
 }
 
 function many(action: Action, label: (count: string) => string): NonNullable<RowAction<JobRow>['bulk']> {
@@ -65,8 +79,8 @@ function many(action: Action, label: (count: string) => string): NonNullable<Row
 export const JOB_ACTIONS: RowAction<JobRow>[] = [
   {
     id: 'retry',
-    label: 'Retry…',
-    icon: 'extend',
+    label: 'Retry job…',
+    icon: 'redo',
     key: 'R',
     changes: true,
     can: 'retry',
@@ -88,14 +102,13 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
   {
     id: 'edit',
     label: 'Edit payload…',
-    icon: 'adds',
+    icon: 'edit',
     key: 'E',
     changes: true,
     can: 'edit',
-    blocked: only(
-      ['waiting', 'prioritized', 'delayed', 'waiting-children'],
-      'jobs that have not started can be edited',
-    ),
+    needs: 'editData',
+    // Servers differ in which states can be edited, and say so in the job's details.
+    blocked: (row) => (live.overview?.place ? null : whyNotEditable(row)),
     run: (row) => openWith(row, 'edit'),
   },
   {
@@ -104,6 +117,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     icon: 'return',
     changes: true,
     can: 'return',
+    needs: 'failJobs',
     hidden: (row) => row.state !== 'active',
     blocked: (row) => (row.holder?.goneSince === null ? 'The worker is still connected.' : null),
     run: (row) => void perform({ type: 'returnJob', id: row.id }),
@@ -114,17 +128,29 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     icon: 'plus',
     changes: true,
     can: 'replay',
+    hidden: () => !supports('addLog'),
     run: (row) => void replayOf(row),
+  },
+  {
+    id: 'remoteReplay',
+    label: 'Edit and replay…',
+    icon: 'plus',
+    changes: true,
+    can: 'replay',
+    needs: 'replay',
+    hidden: () => supports('addLog'),
+    run: (row) => void replayJob(row.id),
   },
   {
     id: 'code',
     label: 'Copy as code…',
-    icon: 'copy',
+    icon: 'code',
     hidden: () => connectedSystem() !== 'bullmq',
     run: (row) => void showJobAsCode(row.id),
   },
   {
     id: 'key',
+    group: 1,
     label: 'Show key',
     icon: 'keys',
     key: 'O',
@@ -133,24 +159,28 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
   },
   {
     id: 'adds',
+    group: 1,
     label: 'Show adds',
     icon: 'adds',
     run: (row) => go('adds', { job: row.id }),
   },
   {
     id: 'fail',
+    group: 2,
     label: 'Fail permanently…',
     icon: 'cross',
     danger: true,
     changes: true,
     can: 'fail',
+    needs: 'failJobs',
     blocked: only(['waiting', 'prioritized', 'delayed', 'active'], 'waiting and active jobs can be failed'),
     run: (row) => openWith(row, 'fail'),
   },
   {
     id: 'remove',
-    label: 'Remove…',
-    icon: 'close',
+    group: 2,
+    label: 'Remove job…',
+    icon: 'trash',
     key: 'Delete',
     danger: true,
     changes: true,

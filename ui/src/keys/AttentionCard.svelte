@@ -9,9 +9,7 @@
   import Sentence from '../components/Sentence.svelte';
   import { second } from '../lib/clock.svelte';
   import { timeLeft } from '../lib/format';
-  import type { RowAction } from '../lib/rowActions.svelte';
-  import { SEVERITY_COLOR } from '../lib/words';
-  import { OFFERS, offersForMany } from './offers';
+  import { OFFERS } from './offers';
 
   interface Props {
     item: KeyAlert;
@@ -21,74 +19,47 @@
     testid: string;
     /** Ids of actions to leave out, because they have buttons beside the card. */
     without?: string[];
-    /** Whether the card stands for several keys, of which `row` is one. */
-    many?: boolean;
-    /** Runs before an action. */
-    onrun?: () => void;
   }
-  let { item, row, can, testid, without = [], many = false, onrun }: Props = $props();
+  let { item, row, can, testid, without = [] }: Props = $props();
 
-  const offers = $derived(
-    (many ? offersForMany(item.code) : OFFERS[item.code])
-      .filter((offer) => !without.includes(offer.id))
-      .map(
-        (offer): RowAction<KeyRow> => ({
-          ...offer,
-          run: (row) => {
-            onrun?.();
-            offer.run?.(row);
-          },
-        }),
-      ),
-  );
+  const TONES = { info: 'gray', warn: 'warn', error: 'danger' };
+  const offers = $derived(OFFERS[item.code].filter((offer) => !without.includes(offer.id)));
   const left = $derived(item.healsAt === null ? null : item.healsAt - second());
 </script>
 
-<div
-  class="card"
-  style:--c="var(--{SEVERITY_COLOR[item.severity]})"
-  data-testid="{testid}.attention"
-  data-code={item.code}
->
-  <div class="head">
-    <b><Icon name={item.severity === 'info' ? 'info' : 'warn'} /> <Sentence text={item.title} /></b>
-    {#if item.since !== null}<span class="t3 since"><Moment at={item.since} ago /></span>{/if}
-  </div>
-  <div class="t2"><Sentence text={item.text} /></div>
-  {#if left !== null}
-    <div class="t2 num" data-testid="{testid}.heals">
-      {left > 0 ? `Resolves automatically in ${timeLeft(left)}.` : 'Resolves shortly.'}
+<div class="callout gap tone-{TONES[item.severity]}" data-testid="{testid}.attention" data-code={item.code}>
+  <Icon name={item.severity === 'info' ? 'info' : 'warn'} />
+  <div class="grow">
+    <div class="head">
+      <b class="grow"><Sentence text={item.title} /></b>
+      {#if item.since !== null}<span class="t2 since"><Moment at={item.since} ago /></span>{/if}
     </div>
-  {/if}
-  {#if offers.length > 0}
-    <div class="row-buttons offers"><ActionButtons testid="attention" actions={offers} {row} {can} /></div>
-  {/if}
+    <div class="t2"><Sentence text={item.text} /></div>
+    {#if left !== null}
+      <div class="t2 num" data-testid="{testid}.heals">
+        {left > 0 ? `Resolves automatically in ${timeLeft(left)}.` : 'Resolves shortly.'}
+      </div>
+    {/if}
+    {#if offers.length > 0}
+      <div class="row-buttons offers"><ActionButtons testid="attention" actions={offers} {row} {can} /></div>
+    {/if}
+  </div>
 </div>
 
 <style>
-  .card {
-    margin-top: 10px;
-    padding: 8px 10px;
-    border: 1px solid var(--c);
-    border-radius: 8px;
-    overflow-wrap: anywhere;
-  }
   .head {
     display: flex;
-    gap: 8px;
+    gap: var(--s2);
     align-items: baseline;
   }
-  b {
-    flex: 1;
-    color: var(--c);
-  }
-  /* As wide as the longest age under an hour. If the width followed the text, the title would rewrap and move every button below. */
+  /* As wide as the longest age under an hour. If the width followed the text, the title would rewrap and move the buttons. */
   .since {
     min-width: 8ch;
+    font-size: 12px;
     text-align: right;
     white-space: nowrap;
   }
   .offers {
-    margin-top: 7px;
+    margin-top: var(--s2);
   }
 </style>

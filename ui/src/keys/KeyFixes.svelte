@@ -1,93 +1,104 @@
 <!-- @component The fixes for a key or job ID that blocks adds, each with its effect, and the changes that prevent the problem. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte';
   import type { Diagnosis } from '../bindings/Diagnosis';
+  import type { Fix } from '../bindings/Fix';
   import type { KeyDetail } from '../bindings/KeyDetail';
-  import ConfirmPopover from '../components/ConfirmPopover.svelte';
   import CopyButton from '../components/CopyButton.svelte';
-  import ReleasePopover from '../components/ReleasePopover.svelte';
+  import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import Highlighted from '../controls/Highlighted.svelte';
   import { live } from '../lib/live.svelte';
+  import { here, isLookingOnly, nameOf } from '../lib/places.svelte';
   import { asking } from './keyActions.svelte';
 
-  let { detail, diagnosis }: { detail: KeyDetail; diagnosis: Diagnosis } = $props();
+  interface Props {
+    detail: KeyDetail;
+    diagnosis: Diagnosis;
+    /** The menu with the key's other actions. */
+    menu: Snippet;
+  }
+  let { detail, diagnosis, menu }: Props = $props();
 
-  const JOB_FIXES = {
-    remove: { verb: 'Remove job', request: 'removeJob', testid: 'keys.removeJob' },
-    retry: { verb: 'Retry job', request: 'retryJob', testid: 'keys.retryJob' },
-    'retry-child': { verb: 'Retry child', request: 'retryJob', testid: 'keys.retryChild' },
+  const BUTTONS = {
+    release: { verb: 'Release key', icon: 'unlock', testid: 'keys.release' },
+    remove: { verb: 'Remove job', icon: 'trash', testid: 'keys.removeJob' },
+    retry: { verb: 'Retry job', icon: 'redo', testid: 'keys.retryJob' },
+    'retry-child': { verb: 'Retry child', icon: 'redo', testid: 'keys.retryChild' },
   } as const;
+
+  /** Removing a job destroys data, so it is offered last. */
+  const fixes = $derived(
+    [...diagnosis.fixes].sort((a, b) => Number(a.action === 'remove') - Number(b.action === 'remove')),
+  );
+  const connection = $derived(here());
+
+  function refusalOf({ action }: Fix): string | null {
+    if (action === 'release') return detail.release.allowed ? null : detail.release.reason;
+    const status = detail.can.find((one) => one.action === action);
+    return status?.allowed === false ? status.reason : null;
+  }
 </script>
 
-{#if diagnosis.fixes.length > 0}
-  <ul class="fixes" data-testid="keys.fixes">
-    {#each diagnosis.fixes as fix (fix.action)}
-      <li data-action={fix.action}>
-        {#if fix.action === 'release'}
-          <ReleasePopover
-            row={detail.row}
-            preview={detail.release}
-            bind:open={() => asking.what === 'release', (open) => (asking.what = open ? 'release' : null)}
-          />
-        {:else if !live.readOnly}
-          {@const { verb, request, testid } = JOB_FIXES[fix.action]}
-          {@const action = fix.action}
-          <ConfirmPopover
-            label="{verb}…"
-            title={verb}
-            {verb}
-            {testid}
-            danger={action === 'remove'}
-            can={action === 'retry-child' ? undefined : detail.can.find((one) => one.action === action)}
-            bind:open={() => asking.what === action, (open) => (asking.what = open ? action : null)}
-            run={(send) => send({ type: request, id: fix.job })}
-          >
-            <p><Sentence text={fix.effect} /></p>
-          </ConfirmPopover>
-        {:else}<b>{JOB_FIXES[fix.action].verb}</b>{/if}
+{#if fixes.length > 0}
+  <ul class="card" data-testid="keys.fixes">
+    {#each fixes as fix, at (fix.action)}
+      {@const { verb, icon, testid } = BUTTONS[fix.action]}
+      {@const refusal = refusalOf(fix)}
+      <li class="card-row vstack" data-action={fix.action}>
+        <div class="hstack">
+          {#if live.canAct && !refusal}
+            <button
+              class="btn"
+              class:primary={at === 0 && fix.action !== 'remove'}
+              class:danger={fix.action === 'remove'}
+              type="button"
+              data-testid={testid}
+              onclick={() => (asking.what = fix.action)}><Icon name={icon} size={16} />{verb}…</button
+            >
+          {:else}<b>{verb}</b>{/if}
+          {#if at === 0}{@render menu()}{/if}
+        </div>
         <p class="t2" data-testid={fix.action === 'release' ? 'keys.preview' : undefined}>
           <Sentence text={fix.effect} />
         </p>
+        {#if refusal}<p class="warn"><Sentence text={refusal} /></p>{/if}
       </li>
     {/each}
   </ul>
-{/if}
+  {#if connection && isLookingOnly() && live.canAct}
+    <p class="sub read-only">
+      <Icon name="lock" size={16} />{nameOf(connection)} is read-only. You will be asked to allow changes first.
+    </p>
+  {/if}
+{:else}{@render menu()}{/if}
 {#if diagnosis.prevention.length > 0}
   <h3>Prevention</h3>
-  {#each diagnosis.prevention as change (change.code)}
-    <div data-testid="keys.prevention">
-      <p class="t2"><Sentence text={change.text} /></p>
-      <div class="code"><code>{change.code}</code><CopyButton text={change.code} what="the change" /></div>
-    </div>
-  {/each}
+  <div class="vstack">
+    {#each diagnosis.prevention as change (change.code)}
+      <div data-testid="keys.prevention">
+        <p class="t2"><Sentence text={change.text} /></p>
+        <div class="card hstack change">
+          <span class="mono grow"><Highlighted text={change.code} language="typescript" /></span>
+          <CopyButton text={change.code} what="the change" />
+        </div>
+      </div>
+    {/each}
+  </div>
 {/if}
 
 <style>
-  .fixes {
-    margin-top: 10px;
-    border: 1px solid var(--line);
-    border-radius: 8px;
-  }
-  li {
-    padding: 8px 10px;
-  }
-  li + li {
-    border-top: 1px solid var(--line);
-  }
-  li > p {
-    margin-top: 6px;
-  }
   p,
-  code {
+  .change {
     overflow-wrap: anywhere;
   }
-  .code {
+  .read-only {
     display: flex;
-    align-items: center;
-    justify-content: space-between;
-    gap: 8px;
-    margin: 4px 0 8px;
-    padding-left: 8px;
-    border-radius: 6px;
-    background: var(--bg2);
+    gap: 10px;
+    margin-top: 10px;
+  }
+  .change {
+    margin-top: 6px;
+    padding: 2px var(--s1) 2px var(--s3);
   }
 </style>

@@ -45,13 +45,13 @@
   });
   followPulse(REFRESH_MS, () => void load());
 
-  const color = ({ stuck, blocked }: Diagnosis) => (stuck ? 'rejected' : blocked ? 'warn' : 'created');
+  const toneOf = ({ stuck, blocked }: Diagnosis) => (stuck ? 'danger' : blocked ? 'warn' : 'ok');
 </script>
 
 {#each rows as { diagnosis, id } (id)}
-  <div class="answer" style:--c="var(--{color(diagnosis)})" data-testid="keys.why" data-blocked={diagnosis.blocked}>
-    <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked ? 'info' : 'check'} size={20} />
-    <div class="text">
+  <div class="callout tone-{toneOf(diagnosis)}" data-testid="keys.why" data-blocked={diagnosis.blocked}>
+    <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked ? 'info' : 'check'} />
+    <div class="grow">
       <b>{diagnosis.title}</b>
       <div class="t2"><Sentence text={diagnosis.explanation} /></div>
     </div>
@@ -66,29 +66,15 @@
   </div>
 {/each}
 {#if result?.note && (isListEmpty || rows.length > 0)}
-  <p class="answer t2" data-testid="keys.why.note"><Sentence text={result.note} /></p>
+  <p class="callout tone-gray t2" data-testid="keys.why.note"><Sentence text={result.note} /></p>
 {/if}
 
 <style>
-  .answer {
-    display: flex;
-    align-items: center;
-    gap: 12px;
-    padding: 9px 12px;
-    border-bottom: 1px solid var(--line);
-    border-left: 3px solid var(--c, var(--line));
-    background: var(--bg1);
-    overflow-wrap: anywhere;
-  }
-  .answer > :global(svg) {
-    flex: none;
-    color: var(--c);
-  }
-  .text {
-    flex: 1;
-    min-width: 0;
+  .callout {
+    margin: var(--s3) var(--s4) var(--s1);
   }
   button {
     flex: none;
+    align-self: center;
   }
 </style>

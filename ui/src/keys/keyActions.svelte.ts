@@ -7,13 +7,16 @@ import type { KeysPage } from '../bindings/KeysPage';
 import type { KeySelection } from '../bindings/KeySelection';
 import { askForMany } from '../jobs/jobActions.svelte';
 import { copyText, perform, replay } from '../lib/actions';
+import { supports } from '../lib/capabilities';
 import { count } from '../lib/format';
+import { listFilter } from '../lib/listFilter';
 import { ask } from '../lib/live.svelte';
 import { connectionState, go, route } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
+import { hasFinished } from './keyStatus';
 import { rowId } from './why';
 
 /** What the drawer of a key has open besides itself. */
@@ -31,7 +34,6 @@ export function refOf(row: KeyRow): KeyRef {
   return { queue: row.queue, key: row.key, ownerId: row.ownerId, generation: row.generation };
 }
 
-const isLive = (row: KeyRow) => !['completed', 'failed', 'gone'].includes(row.ownerState);
 const has = (row: KeyRow, code: string) => row.attention.some((item) => item.code === code);
 
 /** Opens the drawer of a key with a question in it. */
@@ -49,7 +51,7 @@ async function replayLast(row: KeyRow) {
 
 function chosen(selection: Selection<KeyRow>): KeySelection {
   if (!selection.all) return { by: 'refs', keys: selection.rows.filter((row) => !isJobId(row)).map(refOf) };
-  return { by: 'matching', filter: route.place.params.q ?? '', chip: (route.place.params.chip || 'all') as KeysChip };
+  return { by: 'matching', filter: listFilter(), chip: (route.place.params.chip || 'all') as KeysChip };
 }
 
 /** Most jobs that one action on many takes. */
@@ -59,7 +61,7 @@ const PAGE_ROWS = 200;
 /** Jobs are not found by whether their id is a custom one, so all that match are read first. */
 async function jobIds(selection: Selection<KeyRow>): Promise<{ ids: string[]; more: boolean }> {
   if (!selection.all) return { ids: selection.rows.map((row) => row.ownerId), more: false };
-  const filter = route.place.params.q ?? '';
+  const filter = listFilter();
   const ids: string[] = [];
   let after: string | null = null;
   do {
@@ -84,7 +86,7 @@ async function removeMany(selection: Selection<KeyRow>) {
 const RELEASE: RowAction<KeyRow> = {
   id: 'release',
   label: 'Release key…',
-  icon: 'keys',
+  icon: 'unlock',
   key: 'X',
   danger: true,
   changes: true,
@@ -98,7 +100,7 @@ const RELEASE: RowAction<KeyRow> = {
 const REMOVE_JOB: RowAction<KeyRow> = {
   id: 'removeJob',
   label: 'Remove job…',
-  icon: 'close',
+  icon: 'trash',
   key: 'X',
   danger: true,
   changes: true,
@@ -116,6 +118,7 @@ const COMMON: RowAction<KeyRow>[] = [
     key: 'T',
     changes: true,
     can: 'window',
+    needs: 'keyTtl',
     hidden: isJobId,
     run: (row) => openWith(row, 'window'),
   },
@@ -125,6 +128,7 @@ const COMMON: RowAction<KeyRow>[] = [
     icon: 'return',
     changes: true,
     can: 'return',
+    needs: 'failJobs',
     hidden: (row) => row.ownerState !== 'active',
     blocked: (row) => (isJobId(row) || has(row, 'worker_gone') ? null : 'The worker is still connected.'),
     run: (row) => void perform({ type: 'returnJob', id: row.ownerId }),
@@ -132,10 +136,10 @@ const COMMON: RowAction<KeyRow>[] = [
   {
     id: 'retryOwner',
     label: 'Retry job',
-    icon: 'extend',
+    icon: 'redo',
     changes: true,
     can: 'retry',
-    hidden: (row) => isLive(row) || row.ownerState === 'gone',
+    hidden: (row) => !hasFinished(row) || row.ownerState === 'gone',
     run: (row) => (isJobId(row) ? openWith(row, 'retry') : void perform({ type: 'retryJob', id: row.ownerId })),
   },
   {
@@ -145,10 +149,12 @@ const COMMON: RowAction<KeyRow>[] = [
     key: 'R',
     changes: true,
     can: 'replay',
+    hidden: () => !supports('addLog'),
     run: (row) => void replayLast(row),
   },
   {
     id: 'owner',
+    group: 1,
     label: 'Show owner',
     icon: 'jobs',
     key: 'O',
@@ -157,15 +163,17 @@ const COMMON: RowAction<KeyRow>[] = [
   },
   {
     id: 'adds',
+    group: 1,
     label: 'Show adds',
     icon: 'adds',
     run: (row) => go('adds', isJobId(row) ? { job: row.ownerId } : { key: idOf(row) }),
   },
-  { id: 'copy', label: 'Copy key', icon: 'copy', run: (row) => void copyText(row.key, 'the key') },
+  { id: 'copy', group: 1, label: 'Copy key', icon: 'copy', run: (row) => void copyText(row.key, 'the key') },
   {
     id: 'removeOwner',
+    group: 2,
     label: 'Remove job…',
-    icon: 'close',
+    icon: 'trash',
     danger: true,
     changes: true,
     can: 'remove',

@@ -44,3 +44,23 @@ function longestCommon(a: string[], b: string[]): number[][] {
   }
   return table;
 }
+
+/** The number of equal lines that are shown on each side of a difference. */
+const CONTEXT_LINES = 3;
+
+/** Replaces each run of equal lines that is far from any difference with its length. */
+export function collapse(lines: DiffLine[]): (DiffLine | number)[] {
+  const isNear = (at: number) =>
+    lines.slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1).some((line) => line.kind !== 'same');
+  const shown: (DiffLine | number)[] = [];
+  let far: DiffLine[] = [];
+  const flush = () => shown.push(...(far.length > CONTEXT_LINES ? [far.length] : far));
+  lines.forEach((line, at) => {
+    if (!isNear(at)) return void far.push(line);
+    flush();
+    far = [];
+    shown.push(line);
+  });
+  flush();
+  return shown;
+}

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ADDS_FIELDS, hasWords, KEYS_FIELDS, partAt, suggest, wrongPart } from './filter';
+import { ADDS_FIELDS, KEYS_FIELDS, partAt, suggest, wrongPart } from './filter';
 
 const texts = (text: string, fields = KEYS_FIELDS) => suggest(text, text.length, fields).map((one) => one.text);
 
@@ -20,11 +20,6 @@ it('looks at the part under the cursor only, and not inside quotes for its end',
   expect(partAt('key:"a \\" b" c', 5)).toEqual({ start: 0, end: 12 });
   expect(partAt('queue:"a b" key', 15)).toEqual({ start: 12, end: 15 });
   expect(suggest('st key:x', 2, KEYS_FIELDS).map((one) => one.text)).toEqual(['state:', 'strategy:']);
-});
-
-it('tells words from fields', () => {
-  expect(['Lisbon', 'queue:a Lisbon', '"a: b"', '10:30'].filter(hasWords)).toHaveLength(4);
-  expect(['', 'queue:a', '-Lisbon', 'key:"a b"'].filter(hasWords)).toEqual([]);
 });
 
 it('finds the part that a complaint is about', () => {

@@ -67,11 +67,6 @@ export function suggest(text: string, cursor: number, fields: FilterField[]): Su
   return values.slice(0, SUGGESTIONS_MAX).map((value) => ({ text: `${minus}${before}${value}`, hint: '' }));
 }
 
-/** Whether the filter looks for words that may stand anywhere. */
-export function hasWords(text: string): boolean {
-  return parts(text).some(({ start, end }) => !/^(-|[a-z._]+:)/i.test(text.slice(start, end)));
-}
-
 /** The part of the filter that a complaint of the broker is about; null when it cannot be told. */
 export function wrongPart(text: string, problem: string): Part | null {
   if (problem.includes('Missing closing quote')) return { start: text.lastIndexOf('"'), end: text.length };

@@ -50,6 +50,8 @@ export interface QuickFilter {
   n?: number | undefined;
   /** The count without the filter text, shown as "200 of 212". */
   of?: number | undefined;
+  /** Whether `n` is only a lower bound. */
+  isMinimum?: boolean;
   warn?: boolean;
 }
 

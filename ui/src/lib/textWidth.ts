@@ -38,6 +38,12 @@ export function sentenceWidth(sentence: string): number {
   return sentence.split('`').reduce((sum, part, at) => sum + (at % 2 === 1 ? monoWidth(part) : textWidth(part)), 0);
 }
 
+/** Removes the backticks that mark code in a sentence, for a tooltip. A single one belongs to the text. */
+export function plainText(sentence: string): string {
+  const parts = sentence.split('`');
+  return parts.length % 2 === 1 ? parts.join('') : sentence;
+}
+
 /** Returns the number of lines that a sentence wraps to in `width` px. */
 export function lineCount(sentence: string, width: number): number {
   if (sentenceWidth(sentence) <= width) return 1;

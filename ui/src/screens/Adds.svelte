@@ -4,9 +4,12 @@
   import type { AddsChip } from '../bindings/AddsChip';
   import type { AddsPage } from '../bindings/AddsPage';
   import type { AddsQuery } from '../bindings/AddsQuery';
+  import { ADD_ACTIONS, uncut } from '../adds/addActions';
+  import AddDetails from '../adds/AddDetails.svelte';
+  import { extraHeight, isOrdinary, toneOf } from '../adds/decision';
+  import DecisionCell from '../adds/DecisionCell.svelte';
   import ElsewhereNote from '../adds/ElsewhereNote.svelte';
-  import WhatHappened from '../adds/WhatHappened.svelte';
-  import { showAddAsCode } from '../code/remoteAdd.svelte';
+  import GroupDetails from '../adds/GroupDetails.svelte';
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -14,114 +17,53 @@
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { copyAsCode, replay, replayMany } from '../lib/actions';
+  import ReplayDialog from '../jobs/ReplayDialog.svelte';
   import { supports } from '../lib/capabilities';
+  import { brokerNow, minute } from '../lib/clock.svelte';
   import { openComposer } from '../lib/composer.svelte';
   import { address } from '../lib/broker';
   import { exportAdds } from '../lib/export';
-  import { brief, bytes, clock, count, daysOf, visible } from '../lib/format';
+  import { brief, bytes, clock, count, daysOf, momentTitle, visible } from '../lib/format';
   import { ADDS_FIELDS } from '../lib/filter';
+  import { listFilter } from '../lib/listFilter';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
-  import { exactlyOf, go, joinKey, route, setParams } from '../lib/route.svelte';
-  import type { RowAction } from '../lib/rowActions.svelte';
+  import { exactlyOf, go, route, setParams } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
+  import { monoWidth, sentenceWidth, textWidth } from '../lib/textWidth';
   import { CHIPS } from '../lib/words';
   import { settings } from '../lib/settings.svelte';
-  import { connectedSystem } from '../lib/system';
-  import AddDrawer from './AddDrawer.svelte';
-  import GroupDrawer from './GroupDrawer.svelte';
 
-  const PAGE_ROWS = 100;
-  const COLUMNS: Column[] = [
-    { id: 'when', label: 'TIME / CLIENT', width: 126 },
-    { id: 'key', label: 'KEY / QUEUE', width: 180, grow: 0.36 },
-    { id: 'what', label: 'DECISION AND REASON', width: 200, grow: 1 },
-    { id: 'client', label: 'CLIENT', width: 104, drop: 3, off: true },
-    { id: 'queue', label: 'QUEUE', width: 110, drop: 4, off: true },
-    { id: 'name', label: 'NAME', width: 110, drop: 5, off: true },
-    { id: 'decision', label: 'DECISION', width: 140, drop: 1, off: true },
-    { id: 'job', label: 'JOB', width: 84, drop: 2, off: true },
-    { id: 'data', label: 'PAYLOAD', width: 150, grow: 0.4, drop: 6, off: true },
-    { id: 'size', label: 'SIZE', width: 76, align: 'right', drop: 7, off: true },
-    { id: 'took', label: 'LATENCY', width: 84, align: 'right', drop: 8, off: true },
-  ];
-  const ACTIONS: RowAction<AddRow>[] = [
+  const PAGE_ROWS = 50;
+  /** The width of a group's count beside its key, in px. */
+  const COUNT_PX = 56;
+  const isGroup = (row: AddRow) => (row.group?.count ?? 0) > 1;
+  const timeOf = (row: AddRow, now: number) => clock(row.at, now, settings.times === 'utc', false);
+  const COLUMNS: Column<AddRow>[] = [
+    { id: 'when', label: 'Time', width: 70, fit: (row) => timeOf(row, brokerNow()).length * 7 },
+    { id: 'client', label: 'Client', width: 60, fit: (row) => textWidth(row.client), max: 170, sparse: true, drop: 4 },
+    { id: 'queue', label: 'Queue', width: 64, fit: (row) => textWidth(row.queue), max: 150, drop: 1 },
+    { id: 'name', label: 'Job name', width: 76, fit: (row) => textWidth(row.name), max: 150, drop: 6, off: true },
     {
-      id: 'edit',
-      label: 'Edit and replay…',
-      icon: 'return',
-      key: 'E',
-      changes: true,
-      can: 'replay',
-      run: (row) => void replay(row.seq),
+      id: 'key',
+      label: 'Key',
+      width: 120,
+      fit: (row) => monoWidth(row.idText) + (isGroup(row) ? COUNT_PX : 0),
+      max: 320,
     },
-    {
-      id: 'replay',
-      label: 'Replay…',
-      icon: 'return',
-      key: 'R',
-      changes: true,
-      can: 'replay',
-      run: (row) => void replay(row.seq, true),
-    },
-    {
-      id: 'replayMany',
-      label: 'Replay multiple times…',
-      icon: 'return',
-      key: 'Shift R',
-      changes: true,
-      can: 'replay',
-      run: (row) => void replayMany(row.seq),
-    },
-    {
-      id: 'code',
-      label: 'Copy as code…',
-      icon: 'copy',
-      key: 'C',
-      can: 'replay',
-      run: (row) => void copyAsCode(row.seq),
-    },
-    {
-      id: 'bullmqCode',
-      label: 'Copy as code…',
-      icon: 'copy',
-      key: 'C',
-      hidden: () => connectedSystem() !== 'bullmq',
-      run: (row) => void showAddAsCode(row),
-    },
-    {
-      id: 'whatif',
-      label: 'Try a rule on this queue',
-      icon: 'whatif',
-      hidden: (row) => row.queue === '',
-      run: (row) => go('whatif', { queue: row.queue }),
-    },
-    {
-      id: 'showKey',
-      label: 'Show key',
-      icon: 'keys',
-      key: 'O',
-      hidden: (row) => !hasKey(row),
-      run: (row) => void whole(row).then(({ queue, idText }) => go('keys', { open: joinKey(queue, idText) })),
-    },
-    {
-      id: 'showJob',
-      label: 'Show job',
-      icon: 'jobs',
-      hidden: (row) => row.jobId === null,
-      run: (row) => void whole(row).then(({ jobId }) => jobId !== null && go('jobs', { open: jobId })),
-    },
+    { id: 'what', label: 'Decision', width: 270, fit: (row) => sentenceWidth(row.short) + 4, max: 340, grow: 1 },
+    { id: 'decision', label: 'Outcome', width: 130, drop: 2, off: true },
+    { id: 'job', label: 'Job', width: 84, drop: 3, off: true },
+    { id: 'data', label: 'Payload', width: 190, grow: 1, drop: 5 },
+    { id: 'size', label: 'Size', width: 76, align: 'right', drop: 7, off: true },
+    { id: 'took', label: 'Latency', width: 76, align: 'right', drop: 8, off: true },
   ];
 
   /** The queue that the filter names, if it names one; else What if takes the one with the most adds. */
   const queueOf = (filter: string) =>
     /(?:^|\s)queue:=?("[^"]*"|[^\s,*]+)(?=\s|$)/.exec(filter)?.[1]?.replace(/^"|"$/g, '') ?? '';
 
-  /** The row with its ids in full; the list cuts long ones. */
-  const whole = async (row: AddRow) => (row.cut ? (await ask({ type: 'add', seq: row.seq })).row : row);
   const took = (us: number) => (us < 1000 ? `${us}µs` : `${(us / 1000).toFixed(1)}ms`);
-  const hasKey = (row: AddRow) => row.idKind === 'key' || row.idKind === 'hash';
   let clearing = $state(false);
   const hasLog = $derived(supports('addLog'));
   const compact = $derived(settings.density === 'compact');
@@ -144,7 +86,7 @@
 
   function exported(format: 'ndjson' | 'csv') {
     return exportAdds(
-      { filter: params.q ?? '', exactly: exactlyOf(params), chip: (params.chip || 'all') as AddsChip },
+      { filter: listFilter(), exactly: exactlyOf(params), chip: (params.chip || 'all') as AddsChip },
       format,
     );
   }
@@ -154,7 +96,7 @@
     const [first] = pager.rows;
     return {
       type: 'adds',
-      filter: params.q ?? '',
+      filter: listFilter(),
       exactly: exactlyOf(params),
       chip,
       after,
@@ -178,7 +120,10 @@
   {pager}
   everyMs={0}
   columns={COLUMNS}
-  placeholder="Filter, e.g. queue:orders"
+  placeholder="Filter by key or queue"
+  icon="adds"
+  emptyTitle="No adds yet"
+  rowsAreGroups={grouped}
   fields={ADDS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
@@ -186,10 +131,10 @@
     ...(!hasLog
       ? []
       : [
-          { id: 'rejected', label: 'Rejected', n: counts?.rejected },
           { id: 'dataDiffers', label: 'Payload discarded', n: counts?.dataDiffers },
-          { id: 'replays', label: 'Replays', n: counts?.replays },
+          { id: 'rejected', label: 'Rejected', n: counts?.rejected },
         ]),
+    ...(counts?.replays || params.chip === 'replays' ? [{ id: 'replays', label: 'Replays', n: counts?.replays }] : []),
     ...(counts?.mayRunTwice || params.chip === 'mayRunTwice'
       ? [{ id: 'mayRunTwice', label: 'May run twice', n: counts?.mayRunTwice }]
       : []),
@@ -208,35 +153,35 @@
   })}
   nameOf={(row) => `add #${row.seq}`}
   copies={async (row) => {
-    const { idText, jobId, seq } = await whole(row);
+    const { idText, jobId, seq } = await uncut(row);
     return [idText || jobId || String(seq), 'the ID'];
   }}
-  actions={ACTIONS}
+  actions={ADD_ACTIONS}
   entries={!hasLog
     ? []
     : [
         {
           id: 'whatif',
-          label: 'Try a deduplication rule',
-          icon: 'whatif',
+          label: 'Test a rule',
+          icon: 'rules',
           run: () => go('whatif', { queue: queueOf(params.q ?? '') }),
         },
-        { id: 'ndjson', label: 'Export as NDJSON', icon: 'external', run: () => void exported('ndjson') },
-        { id: 'csv', label: 'Export as CSV', icon: 'external', run: () => void exported('csv') },
+        { id: 'ndjson', label: 'Export as NDJSON', icon: 'download', run: () => void exported('ndjson') },
+        { id: 'csv', label: 'Export as CSV', icon: 'download', run: () => void exported('csv') },
         ...(live.readOnly
           ? []
-          : [{ id: 'clear', label: 'Clear log…', icon: 'cross' as const, danger: true, run: () => (clearing = true) }]),
+          : [{ id: 'clear', label: 'Clear log…', icon: 'trash' as const, danger: true, run: () => (clearing = true) }]),
       ]}
   toggle={!hasLog
     ? undefined
     : {
         id: 'group',
-        label: 'Group similar',
+        label: 'Group similar adds',
         title: 'Combine adds with the same queue, key and decision within 10s into one row',
         on: grouped,
         set: (on) => setParams({ group: on ? '1' : '0' }),
       }}
-  rowHeight={compact ? 28 : 44}
+  extraHeight={(row, widthOf) => (compact || widthOf('what') === 0 ? 0 : extraHeight(row, widthOf('what')))}
   gap={page?.gap}
   countNewer={async () => (await ask(query(null, 0))).newer}
 >
@@ -250,36 +195,36 @@
         data-testid="adds.within"
         onclick={() => setParams({ within: '' })}
       >
-        one group of adds <Icon name="close" size={12} />
+        One group of adds <Icon name="close" size={12} />
       </button>
     {/if}
   {/snippet}
   {#snippet mark(row)}
-    {#if row.warn && !compact}<span class="warn"><Icon name="warn" size={13} /></span>{/if}
+    <span class="pair {isOrdinary(row) ? 't3' : `toned tone-${toneOf(row)}`}"
+      ><Icon name={CHIPS[row.chip].icon} size={16} /></span
+    >
   {/snippet}
-  {#snippet cell(row, column)}
+  {#snippet cell(row, column, width)}
     {#if column === 'when'}
-      <div class="cut t2"><Moment at={row.at} log /></div>
-      {#if !compact}<div class="cut t3 below" title={visible(row.client)}>{visible(row.client)}</div>{/if}
+      {#if settings.times === 'relative'}<span class="time"><Moment at={row.at} ago /></span>
+      {:else}<span class="time" title={momentTitle(row.at)}>{timeOf(row, minute())}</span>{/if}
     {:else if column === 'key'}
-      <div class="pair">
-        {#if row.idKind === 'none'}<span class="t3">no key</span>
-        {:else if row.idKind === 'unknown'}<span class="t3">unknown</span>
-        {:else}<Ident text={row.idText} strong />{/if}
-        {#if row.group && row.group.count > 1}
-          <b class="num times" title="{count(row.group.count)} adds within 10s">×{brief(row.group.count)}</b>
+      <div class="pair key" class:t2={isOrdinary(row)}>
+        {#if row.idKind === 'none'}<span class="t3">No key</span>
+        {:else if row.idKind === 'unknown'}<span class="t3">Unknown</span>
+        {:else}<Ident text={row.idText} room={width - (isGroup(row) ? COUNT_PX : 0)} strong={!isOrdinary(row)} />{/if}
+        {#if row.group && isGroup(row)}
+          <span class="badge tone-gray push" title="{count(row.group.count)} adds within 10s"
+            >×{brief(row.group.count)}</span
+          >
         {/if}
       </div>
-      {#if !compact}
-        {@const place = row.name ? `${row.queue} · ${visible(row.name)}` : row.queue}
-        <div class="cut t3 below" title={place}>{place}</div>
-      {/if}
-    {:else if column === 'what'}<WhatHappened {row} {compact} />
-    {:else if column === 'client'}<span class="t2" title={visible(row.client)}>{visible(row.client)}</span>
-    {:else if column === 'queue'}<span title={row.queue}>{row.queue}</span>
-    {:else if column === 'name'}<span title={visible(row.name)}>{visible(row.name)}</span>
+    {:else if column === 'what'}<DecisionCell {row} {width} {compact} />
+    {:else if column === 'client'}<span class="t3" title={visible(row.client)}>{visible(row.client)}</span>
+    {:else if column === 'queue'}<span class:t3={isOrdinary(row)} title={row.queue}>{row.queue}</span>
+    {:else if column === 'name'}<span class:t3={isOrdinary(row)} title={visible(row.name)}>{visible(row.name)}</span>
     {:else if column === 'decision'}<WordMark word={CHIPS[row.chip]} />
-    {:else if column === 'job'}{#if row.jobId}<Ident text={row.jobId} id />{/if}
+    {:else if column === 'job'}{#if row.jobId}<Ident text={row.jobId} id room={width} />{/if}
     {:else if column === 'size'}<span class="t2">{bytes(row.sizeBytes)}</span>
     {:else if column === 'took'}<span class="t2">{took(row.tookUs)}</span>
     {:else if column === 'data'}<code class="t3" title={row.dataPreview}>{row.dataPreview}</code>
@@ -289,7 +234,7 @@
   {#snippet nothing()}
     {@const overview = live.overview}
     {#if !hasLog}
-      <p>No adds yet. New adds appear here as they happen.</p>
+      <p>New adds appear here as they happen.</p>
     {:else if overview && overview.counts.adds > 0}
       <p>The add log was cleared. Jobs and keys were not changed. New adds will appear here.</p>
     {:else if overview && overview.counts.jobs + overview.counts.keys > 0}
@@ -298,30 +243,28 @@
         The add log is saved only on a clean shutdown. Jobs and keys are always saved.
       </p>
     {:else}
-      <p>No adds yet. Connect a client to <code>{address(overview)}</code> and add a job to see it here.</p>
+      <p>Connect a client to <code>{address(overview)}</code> and add a job to see it here.</p>
     {/if}
-    {#if supports('addJobs')}
-      <div class="gap row-buttons center">
-        <button class="btn primary" type="button" onclick={() => go('start')}>Get started</button>
+    {#if hasLog && !live.readOnly}
+      <div class="row-buttons">
+        <button class="btn" type="button" onclick={() => go('start')}>Get started</button>
         <button
           class="btn"
           type="button"
-          onclick={() => openComposer({ queue: 'emails', name: 'test', dataText: '{}' })}
+          onclick={() => openComposer({ queue: 'emails', name: 'test', dataText: '{}' })}>Add a test job…</button
         >
-          Add a test job
-        </button>
-        <button class="btn" type="button" onclick={() => go('playground')}>Open Playground</button>
       </div>
     {/if}
   {/snippet}
   {#snippet drawer(open, grab, close)}
     {#if open.startsWith('g')}
-      <GroupDrawer group={Number(open.slice(1))} {grab} onclose={close} />
+      <GroupDetails group={Number(open.slice(1))} {grab} onclose={close} />
     {:else}
-      <AddDrawer seq={Number(open)} {grab} actions={ACTIONS} onclose={close} />
+      <AddDetails seq={Number(open)} {grab} onclose={close} />
     {/if}
   {/snippet}
 </ListScreen>
+<ReplayDialog />
 <ConfirmDialog
   bind:open={clearing}
   title="Clear the add log"
@@ -333,13 +276,11 @@
 </ConfirmDialog>
 
 <style>
-  .times {
-    margin-left: auto;
-  }
-  .below {
+  .time {
+    color: var(--text3);
     font-size: 12px;
   }
-  .center {
-    justify-content: center;
+  .key {
+    height: 20px;
   }
 </style>

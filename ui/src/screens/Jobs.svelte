@@ -12,60 +12,94 @@
   import OnlyThis from '../components/OnlyThis.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import Unknown from '../components/Unknown.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import { JOB_ACTIONS, byState } from '../jobs/jobActions.svelte';
+  import JobDetails from '../jobs/JobDetails.svelte';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
-  import { bytes, plural, visible } from '../lib/format';
-  import { hasWords, JOBS_FIELDS } from '../lib/filter';
+  import ReplayDialog from '../jobs/ReplayDialog.svelte';
+  import { bytes, capitalized, plural, shortId, visible } from '../lib/format';
+  import { JOBS_FIELDS } from '../lib/filter';
+  import { listFilter } from '../lib/listFilter';
   import { ask } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
+  import { lineCount, monoWidth, textWidth } from '../lib/textWidth';
   import { REASONS, STATES } from '../lib/words';
   import QueueStrip from '../queues/QueueStrip.svelte';
-  import JobDrawer from './JobDrawer.svelte';
 
   const PAGE_ROWS = 100;
-  const COLUMNS: Column[] = [
-    { id: 'id', label: 'ID', width: 120, grow: 0.6 },
-    { id: 'name', label: 'NAME', width: 90, grow: 0.7, drop: 3 },
-    { id: 'queue', label: 'QUEUE', width: 100, drop: 5 },
-    { id: 'state', label: 'STATE', width: 112 },
-    { id: 'key', label: 'KEY', width: 170, grow: 1.6, drop: 1 },
-    {
-      id: 'attempts',
-      label: 'ATTEMPTS',
-      title: 'Attempts made / maximum, and stalls',
-      width: 84,
+  /** Sizes in px: an icon with the space beside it, and the second line of an error. */
+  const [ICON_PX, LINE_PX] = [22, 20];
+  const COLUMNS: Record<string, Omit<Column<JobRow>, 'id'>> = {
+    id: { label: 'ID', width: 76, fit: (row) => monoWidth(shortId(plainId(row.id))), max: 240, grow: 0.2 },
+    name: { label: 'Name', width: 64, fit: (row) => textWidth(row.name), max: 170, sparse: true, grow: 0.4, drop: 2 },
+    queue: { label: 'Queue', width: 64, fit: (row) => textWidth(row.queue), max: 150, grow: 0.4, drop: 3 },
+    state: { label: 'State', width: 100, fit: (row) => textWidth(STATES[row.state].text) + ICON_PX },
+    key: {
+      label: 'Key',
+      width: 90,
+      fit: (row) => (row.key ? monoWidth(row.key.key) + ICON_PX : 0),
+      max: 260,
+      sparse: true,
+      grow: 0.6,
+      drop: 4,
+    },
+    found: {
+      label: 'Match',
+      title: 'Where the search term was found',
+      width: 150,
+      fit: (row) => (row.found ? 220 : 0),
+      sparse: true,
+      grow: 1,
+    },
+    error: {
+      label: 'Error',
+      width: 150,
+      fit: (row) => textWidth(row.error ?? ''),
+      max: 300,
+      sparse: true,
+      grow: 1,
+      drop: 5,
+    },
+    worker: {
+      label: 'Worker',
+      title: 'Worker that is processing the job',
+      width: 80,
+      fit: (row) => (row.holder ? textWidth(workerOf(row)) : 0),
+      max: 200,
+      sparse: true,
+      drop: 1,
+    },
+    lease: { label: 'Lock expires', width: 92, fit: (row) => (row.holder ? 1 : 0), sparse: true, drop: 4 },
+    attempts: { label: 'Attempts', title: 'Attempts made / maximum, and stalls', width: 76, align: 'right', drop: 7 },
+    when: {
+      label: 'Timing',
+      width: 124,
       align: 'right',
+      fit: (row) => (row.startedAt !== null || row.state === 'delayed' ? 1 : 0),
+      sparse: true,
       drop: 6,
     },
-  ];
-  const CREATED: Column = { id: 'created', label: 'CREATED', width: 96, drop: 7 };
-  const WHEN: Column = { id: 'when', label: 'TIMING', width: 128, drop: 2 };
-  const WORKER: Column = {
-    id: 'worker',
-    label: 'WORKER',
-    title: 'Worker that is processing the job',
-    width: 120,
-    grow: 0.5,
+    entered: { label: 'Failed', width: 100, align: 'right', drop: 5 },
+    reason: { label: 'Reason', title: 'Failure reason', width: 150, off: true, drop: 9 },
+    created: { label: 'Created', width: 100, align: 'right', drop: 8 },
+    size: {
+      label: 'Payload',
+      title: 'Size of a large payload, which is loaded on request',
+      width: 84,
+      align: 'right',
+      fit: (row) => (row.largeBytes === null ? 0 : 1),
+      sparse: true,
+    },
   };
-  const LEASE: Column = { id: 'lease', label: 'LOCK EXPIRES', width: 116 };
-  const REASON: Column = { id: 'reason', label: 'REASON', title: 'Failure reason', width: 136, off: true };
-  const FOUND: Column = { id: 'found', label: 'MATCH', title: 'Where the search term was found', width: 150, grow: 2 };
-  const SIZE: Column = {
-    id: 'size',
-    label: 'PAYLOAD',
-    title: 'Size of a large payload, which is loaded on request',
-    width: 84,
-    align: 'right',
+  const LAYOUTS: Partial<Record<JobState | '', string>> = {
+    active: 'id name queue key found worker lease attempts when created size',
+    failed: 'id name queue key found error reason attempts entered created size',
   };
-  const ENTERED: Column = { id: 'entered', label: 'FAILED', width: 96, drop: 3 };
-  const ERROR: Column = { id: 'error', label: 'ERROR', width: 104, grow: 1, drop: 8 };
-
-  /** All of them have the state; why they failed is what differs. */
-  const FAILED = COLUMNS.filter((column) => column.id !== 'state');
+  const DEFAULT_LAYOUT = 'id name queue state key found error attempts when created size';
 
   /** Rare ones stand last and only while they count something, so that the others keep their places. */
   const CHIPS: { state: JobState; count: keyof JobCounts; label: string; rare?: boolean }[] = [
@@ -78,41 +112,28 @@
     { state: 'waiting-children', count: 'waitingChildren', label: 'Waiting for children', rare: true },
   ];
   const NOTHING: Partial<Record<JobState, string>> = {
-    failed: 'No failed jobs.',
-    completed: 'No completed jobs. Jobs added with `removeOnComplete` are deleted as soon as they complete.',
-    active: 'No active jobs.',
-    delayed: 'No delayed jobs.',
+    failed: 'Jobs appear here after their last attempt fails.',
+    completed: 'Jobs added with `removeOnComplete` are deleted as soon as they complete.',
+    active: 'Jobs appear here while a worker runs them.',
+    delayed: 'Jobs appear here while they wait for a delay or a backoff.',
   };
 
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
   const jobState = $derived((params.state ?? '') as JobState | '');
-  /** Stays set once a job with large data was listed, so that the columns do not change while scrolling. */
-  let hasLargeData = $state(false);
-  /** Stays set likewise: "waiting for children" needs a wider state column. */
-  let hasParents = $state(false);
-  const columns = $derived(
-    [
-      ...(hasWords(params.q ?? '') ? withFound(columnsOf(jobState)) : columnsOf(jobState)),
-      ...(hasLargeData ? [SIZE] : []),
-    ].map((column) => (column.id === 'state' && hasParents ? { ...column, width: 160 } : column)),
-  );
+  const columns = $derived(columnsOf(jobState));
 
   const pager: Pager<JobRow, JobsPage> = new Pager<JobRow, JobsPage>((after) =>
     ask({
       type: 'jobs',
       queue: queue || null,
       state: jobState || null,
-      filter: params.q ?? '',
+      filter: listFilter(),
       exactly: exactlyOf(params),
       after,
       limit: PAGE_ROWS,
     }),
   );
-  $effect(() => {
-    if (pager.last?.rows.some((row) => row.largeBytes !== null)) hasLargeData = true;
-    if (pager.last?.rows.some((row) => row.state === 'waiting-children')) hasParents = true;
-  });
   const counts = $derived(pager.last?.countsUnknown ? undefined : pager.last?.counts);
   const chips = $derived([
     { id: '', label: 'All', n: counts?.all },
@@ -127,17 +148,19 @@
 
   let clearSelection = $state(0);
 
-  function columnsOf(state: JobState | ''): Column[] {
-    if (state === 'active') return [...COLUMNS, WORKER, LEASE, WHEN, CREATED];
-    if (state === 'failed') return [...FAILED, { ...ERROR, grow: 2, drop: 2 }, ENTERED, REASON, CREATED];
-    return [...COLUMNS, CREATED, WHEN, ERROR, { ...WORKER, off: true }, { ...LEASE, off: true }];
+  function columnsOf(state: JobState | ''): Column<JobRow>[] {
+    return (LAYOUTS[state] ?? DEFAULT_LAYOUT).split(' ').map((id) => {
+      const { drop, ...column } = COLUMNS[id]!;
+      const isEssential = (id === 'error' && state === 'failed') || (id === 'when' && state === 'delayed');
+      return { id, ...column, ...(!isEssential && drop !== undefined && { drop }) };
+    });
   }
 
-  /** While words are searched, where they stand is worth more than what else there is. */
-  function withFound(columns: Column[]): Column[] {
-    const rest = columns.filter((column) => column.id !== 'error');
-    return rest.map((column) => (column.id === 'key' ? FOUND : column));
+  function workerOf({ holder }: JobRow): string {
+    return holder ? visible(holder.name) + (holder.goneSince === null ? '' : ' (offline)') : '';
   }
+
+  const wraps = (row: JobRow, width: number) => width > 0 && lineCount(row.error ?? '', width) > 1;
 </script>
 
 <ListScreen
@@ -147,7 +170,12 @@
   question="{queue} {params.key} {params.job} {clearSelection}"
   everyMs={400}
   {columns}
-  placeholder="Filter, e.g. error:timeout*"
+  placeholder="Filter by ID, name or error"
+  icon="jobs"
+  emptyTitle={jobState === 'waiting-children' ? 'No jobs are waiting for children' : `No ${jobState} jobs`}
+  explainsTabs
+  countsNarrowed={!params.key && !params.job}
+  extraHeight={(row, widthOf) => (wraps(row, widthOf('error')) ? LINE_PX : 0)}
   fields={JOBS_FIELDS}
   {chips}
   chipParam="state"
@@ -175,23 +203,28 @@
         data-testid="jobs.queue"
         onclick={() => setParams({ queue: '' })}
       >
-        queue <code class="cut name">{queue}</code>
+        Queue <code class="cut name">{queue}</code>
         <Icon name="close" size={12} />
       </button>
     {/if}
   {/snippet}
   {#snippet notes()}{#if queue}{#key queue}<QueueStrip {queue} />{/key}{/if}{/snippet}
-  {#snippet cell(row, column)}
-    {#if column === 'id'}<Ident text={row.id} id strong />
+  {#snippet cell(row, column, width)}
+    {#if column === 'id'}<Ident text={row.id} id room={width} strong />
     {:else if column === 'name'}<span title={visible(row.name)}>{visible(row.name)}</span>
     {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
-    {:else if column === 'state'}<WordMark word={STATES[row.state]} />
+    {:else if column === 'state'}<WordMark
+        word={{ ...STATES[row.state], text: capitalized(STATES[row.state].text) }}
+        quiet={row.state !== 'failed'}
+      />
     {:else if column === 'key'}
       {#if row.key}
-        <span class="pair">
-          {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />{/if}
-          <Ident text={row.key.key} />
-          {#if !row.key.held}<span class="t3" title="This job no longer holds the key">(no longer held)</span>{/if}
+        <span class="pair key {row.key.held ? 't2' : 't3'}">
+          {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />
+          {:else}<span class="pair" title="This job no longer holds the key"
+              ><Icon name="unlock" size={16} /><span class="sr">No longer held:</span></span
+            >{/if}
+          <Ident text={row.key.key} room={width - ICON_PX} />
         </span>
       {/if}
     {:else if column === 'found'}
@@ -209,16 +242,16 @@
           ><Icon name="warn" size={12} /><span class="num">{row.stalls}</span></span
         >{/if}
       {#if row.attemptsUnknown}<Unknown />
-      {:else}<span class="t2 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span
+      {:else}<span class="t3 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span
         >{/if}
-    {:else if column === 'created'}<span class="t2"
+    {:else if column === 'created'}<span class="t3"
         >{#if row.createdAt !== null}<Moment at={row.createdAt} ago />{/if}</span
       >
-    {:else if column === 'when'}<span class="t2"><JobWhen {row} /></span>
+    {:else if column === 'when'}<span class="t3"><JobWhen {row} /></span>
     {:else if column === 'worker'}
       {#if row.holder}
         <span class:warn={row.holder.goneSince !== null} title={visible(row.holder.client ?? 'Connection closed')}
-          >{visible(row.holder.name)}{row.holder.goneSince !== null ? ' (offline)' : ''}</span
+          >{workerOf(row)}</span
         >
       {/if}
     {:else if column === 'lease'}{#if row.holder}<LeaseLeft holder={row.holder} />{/if}
@@ -226,24 +259,49 @@
       {#if row.reason}<span class="t2" title={row.reason}>{REASONS[row.reason] ?? row.reason}</span>{/if}
     {:else if column === 'entered'}
       {#if row.finishedAt !== null}<span class="t2"><Moment at={row.finishedAt} ago /></span>{/if}
-    {:else if column === 'error'}{#if row.error}<span class="bad" title={visible(row.error)}>{visible(row.error)}</span
-        >{/if}
+    {:else if column === 'error' && row.error}
+      <p
+        class="error {row.state === 'failed' ? 'bad' : 't2'}"
+        class:wraps={wraps(row, width)}
+        title={visible(row.error)}
+      >
+        {visible(row.error)}
+      </p>
     {/if}
   {/snippet}
   {#snippet nothing()}
-    <p>
-      {#if jobState !== ''}{NOTHING[jobState] ?? `No jobs are ${STATES[jobState].text}.`}
-      {:else}No jobs yet. Jobs appear here when clients add them.{/if}
-    </p>
+    {#if jobState === ''}<p>Jobs appear here when clients add them.</p>
+    {:else}
+      {#if NOTHING[jobState]}<p><Sentence text={NOTHING[jobState] ?? ''} /></p>{/if}
+      <button class="btn" type="button" data-testid="jobs.showAll" onclick={() => setParams({ state: '' })}
+        >Show all jobs</button
+      >
+    {/if}
   {/snippet}
   {#snippet drawer(open, grab, close)}
-    <JobDrawer id={open} {grab} onclose={close} />
+    <JobDetails id={open} {grab} onclose={close} />
   {/snippet}
 </ListScreen>
+<ReplayDialog />
 <JobBulkDialog ondone={() => (clearSelection += 1)} />
 
 <style>
   .name {
-    max-width: 160px;
+    max-width: 120px;
+  }
+  .key {
+    height: 20px;
+  }
+  .error {
+    overflow: hidden;
+    text-overflow: ellipsis;
+  }
+  .wraps {
+    display: -webkit-box;
+    white-space: normal;
+    overflow-wrap: anywhere;
+    -webkit-box-orient: vertical;
+    -webkit-line-clamp: 2;
+    line-clamp: 2;
   }
 </style>

@@ -8,71 +8,97 @@
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import ListScreen from '../components/ListScreen.svelte';
-  import Sentence from '../components/Sentence.svelte';
   import StuckKeys from '../components/StuckKeys.svelte';
   import Moment from '../components/Moment.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
-  import WordMark from '../components/WordMark.svelte';
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import KeyBulkDialog from '../keys/KeyBulkDialog.svelte';
   import { actionsFor, byOwnerState, idOf } from '../keys/keyActions.svelte';
+  import KeyDetails from '../keys/KeyDetails.svelte';
+  import { isRetained, markOf, ownerText, sectionOf, warningOf } from '../keys/keyStatus';
   import WhyAnswers from '../keys/WhyAnswers.svelte';
   import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
-  import { count, visible } from '../lib/format';
+  import { capitalized, count, visible } from '../lib/format';
   import { KEYS_FIELDS } from '../lib/filter';
+  import { listFilter } from '../lib/listFilter';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { here } from '../lib/places.svelte';
   import { go, route } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
-  import { CHIPS, SEVERITY_COLOR, STATES, STRATEGIES } from '../lib/words';
-  import KeyDrawer from './KeyDrawer.svelte';
+  import { lineCount, monoWidth, plainText, sentenceWidth, textWidth } from '../lib/textWidth';
+  import { CHIPS, STRATEGIES } from '../lib/words';
 
   const PAGE_ROWS = 100;
-  const COLUMNS: Column[] = [
-    { id: 'mark', label: '', title: 'Needs attention', width: 32, fixed: true },
-    { id: 'key', label: 'KEY', width: 104, grow: 1, sort: 'key' },
-    { id: 'queue', label: 'QUEUE', width: 88, grow: 0.35, sort: 'queue', drop: 2 },
-    { id: 'left', label: 'TIME LEFT', width: 108, sort: 'timeLeft' },
-    { id: 'owner', label: 'OWNER', width: 162, grow: 0.9, sort: 'owner' },
-    { id: 'collapsed', label: 'DUPLICATES', width: 106, align: 'right', sort: 'collapsed' },
-    { id: 'last', label: 'LAST DECISION', width: 178, grow: 0.6, sort: 'lastDecision', drop: 1 },
-    { id: 'strategy', label: 'STRATEGY', width: 92, sort: 'strategy', off: true, drop: 3 },
+  /** How often an unchanged list is reloaded, in seconds. Time alone changes its counts and alerts. */
+  const RELOAD_EVERY_S = 10;
+  /** Sizes in px: a further line of the owner, a warning below it, and the "job ID" tag. */
+  const [LINE_PX, WARNING_PX, TAG_PX] = [20, 18, 44];
+  const keyText = (row: KeyRow) => (row.kind === 'hash' ? `hash:${row.key}` : row.key);
+  const isTagged = (row: KeyRow) => row.kind === 'jobId' && chip !== 'jobIds' && !isGrouped;
+  const COLUMNS: Column<KeyRow>[] = [
+    {
+      id: 'key',
+      label: 'Key or job ID',
+      width: 130,
+      fit: (row) => monoWidth(keyText(row)) + (isTagged(row) ? TAG_PX : 0),
+      max: 300,
+      grow: 1,
+      sort: 'key',
+    },
+    {
+      id: 'queue',
+      label: 'Queue',
+      width: 68,
+      fit: (row) => textWidth(row.queue),
+      max: 150,
+      grow: 0.3,
+      sort: 'queue',
+      drop: 2,
+    },
+    {
+      id: 'owner',
+      label: 'Owner',
+      width: 180,
+      fit: (row) => Math.max(sentenceWidth(ownerText(row)), sentenceWidth(warningOf(row))),
+      max: 210,
+      grow: 1,
+      sort: 'owner',
+    },
+    { id: 'left', label: 'Expires', width: 100, sort: 'timeLeft' },
+    { id: 'collapsed', label: 'Duplicates', width: 88, align: 'right', sort: 'collapsed', drop: 1 },
+    { id: 'last', label: 'Last decision', width: 190, align: 'right', sort: 'lastDecision', drop: 3 },
+    { id: 'strategy', label: 'Strategy', width: 116, sort: 'strategy', off: true, drop: 4 },
     {
       id: 'age',
-      label: 'AGE',
+      label: 'Age',
       title: 'How long the current owner has held the key',
       width: 76,
       sort: 'age',
       off: true,
       drop: 4,
     },
-    { id: 'generation', label: 'GENERATION', width: 92, align: 'right', off: true, drop: 7 },
-    { id: 'extended', label: 'EXTENDED', width: 84, align: 'right', sort: 'extended', off: true, drop: 5 },
-    { id: 'replaced', label: 'REPLACED', width: 84, align: 'right', sort: 'replaced', off: true, drop: 6 },
-    { id: 'client', label: 'CLIENT', title: 'Client that sent the last add', width: 110, off: true, drop: 8 },
+    { id: 'generation', label: 'Generation', width: 84, align: 'right', off: true, drop: 7 },
+    { id: 'extended', label: 'Extended', width: 84, align: 'right', sort: 'extended', off: true, drop: 5 },
+    { id: 'replaced', label: 'Replaced', width: 84, align: 'right', sort: 'replaced', off: true, drop: 6 },
+    { id: 'client', label: 'Client', title: 'Client that sent the last add', width: 130, off: true, drop: 8 },
   ];
-  /** At a place elsewhere, where the last decision is not kept with the key, and a sentence tells what holds it. */
-  const ELSEWHERE = ['mark', 'key', 'queue', 'holder', 'left', 'collapsed', 'strategy', 'age', 'extended', 'replaced'];
-  const HOLDER: Column = { id: 'holder', label: 'STATUS', width: 248, grow: 1.6, sort: 'owner' };
-  /** Wider than on the local broker, to fit "never expires". */
-  const REMOTE_LEFT: Column = { id: 'left', label: 'TIME LEFT', width: 140, sort: 'timeLeft' };
+  /** Remote servers do not report these. */
+  const LOCAL_ONLY = ['last', 'generation', 'client'];
   const hasAlerts = $derived(supports('keyAlerts'));
-  const columns = $derived(
-    !hasAlerts
-      ? ELSEWHERE.map((id) => [REMOTE_LEFT, ...COLUMNS].find((column) => column.id === id) ?? HOLDER)
-      : COLUMNS,
-  );
+  const columns = $derived(COLUMNS.filter((column) => hasAlerts || !LOCAL_ONLY.includes(column.id)));
   const params = $derived(route.place.params);
   const chip = $derived((params.chip || 'all') as KeysChip);
+
+  const isGrouped = $derived(!params.sort && !params.rev);
 
   let clearSelection = $state(0);
 
   const pager: Pager<KeyRow, KeysPage> = new Pager<KeyRow, KeysPage>((after) =>
     ask({
       type: 'keys',
-      filter: params.q ?? '',
+      filter: listFilter(),
       chip,
       sort: (params.sort || 'attention') as KeysSort,
       reverse: params.rev === '1',
@@ -83,7 +109,18 @@
   const counts = $derived(pager.last?.counts);
   const actions = $derived(actionsFor(chip === 'jobIds'));
 
-  const isRetained = (row: KeyRow) => row.kind === 'jobId' && route.place.at !== undefined;
+  function isDue(now: number): boolean {
+    const connection = live.overview?.place;
+    // A remote server's visible keys are reread only when the list is requested.
+    if (connection && !connection.idle) return true;
+    const hasExpired = pager.rows.some((row) => row.expiresAt !== null && row.expiresAt <= now);
+    const hasEnded = (pager.last?.ended.length ?? 0) > 0;
+    return hasExpired || hasEnded || Math.floor(now / 1000) % RELOAD_EVERY_S === 0;
+  }
+
+  function extraHeight(row: KeyRow, width: number): number {
+    return width === 0 ? 0 : (lineCount(ownerText(row), width) - 1) * LINE_PX + (warningOf(row) ? WARNING_PX : 0);
+  }
 
   function reasonOf(row: KeyRow, page: KeysPage): string | undefined {
     const isIt = (key: ReleasedKey) =>
@@ -99,19 +136,21 @@
   question={String(clearSelection)}
   everyMs={500}
   {columns}
-  placeholder="Filter, e.g. key:user-*"
+  placeholder="Filter by key or queue"
+  icon="keys"
+  emptyTitle={chip === 'jobIds' ? 'No job IDs' : 'No keys'}
+  explainsTabs={chip === 'jobIds'}
   fields={KEYS_FIELDS}
   chips={[
     { id: '', label: 'All', n: counts?.all },
     // A remote connection has no other alerts, so there the two chips would be the same.
-    { id: hasAlerts ? 'stuck' : 'attention', label: 'Stuck', n: counts?.stuck, icon: 'warn', warn: true },
-    ...(hasAlerts ? [{ id: 'attention', label: 'Alerts', n: counts?.attention, warn: true }] : []),
+    { id: hasAlerts || chip === 'stuck' ? 'stuck' : 'attention', label: 'Stuck', n: counts?.stuck, warn: true },
+    ...(hasAlerts ? [{ id: 'attention', label: 'Flagged', n: counts?.attention }] : []),
+    { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
     { id: 'expiring', label: 'Expiring soon', n: counts?.expiring },
     { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
     ...(hasAlerts ? [{ id: 'hot', label: 'Many duplicates', n: counts?.hot }] : []),
-    { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
   ]}
-  chipsWidth={hasAlerts ? 1_000 : 900}
   rowKey={idOf}
   rowAttrs={(row) => ({
     'data-key': row.key,
@@ -129,42 +168,44 @@
   describe={byOwnerState}
   sortDefault="attention"
   {reasonOf}
-  ticking
+  {isDue}
+  sectionOf={isGrouped ? sectionOf : undefined}
+  extraHeight={(row, widthOf) => extraHeight(row, widthOf('owner'))}
 >
   {#snippet notes()}
     <StuckKeys />
     <WhyAnswers filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
   {/snippet}
-  {#snippet cell(row, column, _width, ended)}
-    {#if column === 'mark'}
-      {@const worst = row.attention[0]}
-      {#if worst}
-        <span style:color="var(--{SEVERITY_COLOR[worst.severity]})" title={worst.title}>
-          <Icon name={worst.severity === 'info' ? 'info' : 'warn'} /><span class="sr">{worst.title}</span>
-        </span>
-      {/if}
-    {:else if column === 'key' && row.kind === 'jobId' && chip !== 'jobIds'}
-      <span class="pair"><Ident text={row.key} strong /><span class="tag t3">job ID</span></span>
-    {:else if column === 'left' && isRetained(row) && !ended}<span class={row.stuck ? 'bad' : 't2'}>until removed</span>
-    {:else if column === 'key'}<Ident text={row.kind === 'hash' ? `hash:${row.key}` : row.key} strong />
+  {#snippet mark(row)}
+    {@const { icon, tone } = markOf(row)}
+    {@const title = plainText(row.attention[0]?.title ?? '')}
+    <span class="pair {tone === 'gray' ? 't3' : `toned tone-${tone}`}">
+      <Icon name={icon} size={16} />{#if title}<span class="sr">{title}</span>{/if}
+    </span>
+  {/snippet}
+  {#snippet cell(row, column, width, ended)}
+    {#if column === 'key'}
+      <span class="pair key">
+        <Ident text={keyText(row)} room={width - (isTagged(row) ? TAG_PX : 0)} strong />
+        {#if isTagged(row)}<span class="sub">job ID</span>{/if}
+      </span>
     {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
-    {:else if column === 'left'}{#if ended}<span class="t2" data-testid="keys.ended">{ended}</span>{:else}<TimeLeft
-          expiresAt={row.expiresAt}
-          ttlMs={row.ttlMs}
-          held={row.ownerId !== ''}
-          stuck={row.stuck}
-        />{/if}
-    {:else if column === 'holder'}<span title={row.holder}
-        ><span class={row.stuck ? 'bad' : 't2'}><Sentence text={row.holder ?? ''} /></span></span
-      >
+    {:else if column === 'left'}
+      {#if ended}<span class="t2" title={ended} data-testid="keys.ended">{ended}</span>
+      {:else if isRetained(row) && !row.stuck}<span class="hstack t3"><Icon name="stateGone" size={16} />Never</span>
+      {:else}<TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={row.stuck} />{/if}
     {:else if column === 'owner'}
-      <span class="pair"
-        ><span class="t2"><Ident text={row.ownerId} id max={9} /></span><WordMark word={STATES[row.ownerState]} /></span
-      >
+      {@const warning = warningOf(row)}
+      <p class="t2 owner" title={plainText(row.holder ?? row.attention[0]?.title ?? '') || undefined}>
+        {plainText(ownerText(row))}
+      </p>
+      {#if warning}<p class="warn cut warning" title={plainText(warning)}>{plainText(warning)}</p>{/if}
     {:else if column === 'collapsed' && row.collapsed === 0 && here()}
-      <span class="t3" title="The server does not count duplicates, and Onceover has not seen any">none seen</span>
+      <span class="t3" title="The server does not count duplicates, and Onceover has not seen any">None seen</span>
     {:else if column === 'collapsed'}
-      <span title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
+      <span
+        class:t3={row.collapsed === 0}
+        title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
         >{count(row.collapsed)}</span
       >
     {:else if column === 'strategy'}<span class="t2">{STRATEGIES[row.strategy]}</span>
@@ -179,9 +220,9 @@
       >
     {:else if column === 'last'}
       {#if row.lastDecision}
-        <span class="pair" title="by {visible(row.lastDecision.client)}">
-          <WordMark word={CHIPS[row.lastDecision.chip]} />
-          <span class="t3"><Moment at={row.lastDecision.at} ago /></span>
+        <span class="t3" title="By {visible(row.lastDecision.client)}">
+          {capitalized(CHIPS[row.lastDecision.chip].text)}
+          <Moment at={row.lastDecision.at} ago />
         </span>
       {/if}
     {/if}
@@ -191,42 +232,45 @@
       <p>No retained job is known to have blocked an add. To check one job ID, type it into the filter.</p>
     {:else if chip === 'jobIds'}
       <p>
-        No custom job IDs are in use. An ID appears here when a job is added with <code>jobId</code> and remains until the
-        job finishes.
+        An ID appears here when a job is added with <code>jobId</code> and remains until the job finishes.
       </p>
     {:else if route.place.at}
       <p>{live.overview?.place?.pass.text ?? 'Scanning for keys…'}</p>
     {:else}
       <p>
-        No keys are held. Keys appear when you add jobs with <code>deduplication</code>. A key is held until its TTL
-        expires. Without a TTL, it is held until its job finishes. You can also release it yourself.
+        Keys appear when you add jobs with <code>deduplication</code>. A key is held until its TTL expires. Without a
+        TTL, it is held until its job finishes. You can also release it yourself.
       </p>
-      <div class="gap row-buttons center">
+      <div class="row-buttons">
         <button
-          class="btn primary"
+          class="btn"
           type="button"
           onclick={() =>
             openComposer({ queue: 'sync', name: 'test', dataText: '{}', dedupId: 'my-key', ttlMs: 60_000 })}
         >
-          Add a job with a key
+          Add a job with a key…
         </button>
         <button class="btn" type="button" onclick={() => go('playground')}>Open Playground</button>
       </div>
     {/if}
   {/snippet}
   {#snippet drawer(open, grab, close)}
-    <KeyDrawer joined={open} {grab} onclose={close} />
+    <KeyDetails joined={open} {grab} onclose={close} />
   {/snippet}
 </ListScreen>
 <KeyBulkDialog ondone={() => (clearSelection += 1)} />
 <JobBulkDialog ondone={() => (clearSelection += 1)} />
 
 <style>
-  .tag {
-    flex: none;
-    font-size: 11px;
+  .key {
+    height: 20px;
   }
-  .center {
-    justify-content: center;
+  .owner {
+    white-space: normal;
+    overflow-wrap: anywhere;
+  }
+  .warning {
+    font-size: 12px;
+    line-height: 18px;
   }
 </style>

@@ -1,16 +1,17 @@
-<!-- @component The first part of a job's drawer: its times, who has it, its attempts and family, and its key. -->
+<!-- @component The facts about a job: its worker, lifecycle, times, options, related jobs and key. -->
 <script lang="ts">
   import type { JobDetail } from '../bindings/JobDetail';
   import type { Relative } from '../bindings/Relative';
   import Ident from '../components/Ident.svelte';
-  import JobWhen from '../components/JobWhen.svelte';
   import Moment from '../components/Moment.svelte';
   import Sentence from '../components/Sentence.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import WordMark from '../components/WordMark.svelte';
-  import { plural, span, visible } from '../lib/format';
+  import { capitalized, plural, span, visible } from '../lib/format';
+  import { hrefTo } from '../lib/links';
+  import { here } from '../lib/places.svelte';
   import { go, joinKey } from '../lib/route.svelte';
-  import { REASONS, STATES, STRATEGIES } from '../lib/words';
+  import { STATES, STRATEGIES } from '../lib/words';
   import LeaseLeft from './LeaseLeft.svelte';
   import LifeBar from './LifeBar.svelte';
 
@@ -35,8 +36,6 @@
     </dd>
   {/if}
 {/snippet}
-
-{#if job.note}<p class="warn reason" data-testid="jobs.job.note"><Sentence text={job.note} /></p>{/if}
 
 {#if row.holder}
   {@const holder = row.holder}
@@ -67,13 +66,6 @@
   <h3>Lifecycle</h3>
   <LifeBar life={job.life} />
 {/if}
-<h3>Timestamps</h3>
-<dl class="facts-list">
-  {#each job.times as time (time.label)}<dt>{time.label}</dt>
-    <dd><Moment at={time.at} log /></dd>{/each}
-  {#if row.startedAt !== null || row.runAt !== null}<dt></dt>
-    <dd class="t2"><JobWhen {row} /></dd>{/if}
-</dl>
 {#if family.note || family.parent || family.children.length > 0}
   <h3>Related jobs</h3>
   {#if family.note}<p class="t2 note" data-testid="jobs.family.note"><Sentence text={family.note} /></p>{/if}
@@ -83,23 +75,27 @@
     {@render jobs('Depends on', family.waitsFor, 0, 'after')}
   </dl>
 {/if}
-<h3>Job</h3>
+<hr />
 <dl class="facts-list">
+  <dt>Queue</dt>
+  <dd><a href={hrefTo('jobs', { queue: row.queue })}>{row.queue}</a></dd>
+  {#if row.name}<dt>Job name</dt>
+    <dd>{visible(row.name)}</dd>{/if}
+  {#each job.times as time (time.label)}<dt>{capitalized(time.label)}</dt>
+    <dd><Moment at={time.at} log /></dd>{/each}
   <dt>Attempts</dt>
   <dd data-testid="jobs.attempts">
     {row.attemptsUnknown ? 'unknown' : row.attemptsMade}{row.attemptsMax === null ? '' : ` of ${row.attemptsMax}`}
   </dd>
-  <dt>Stalls</dt>
-  <dd class:warn={row.stalls > 0} data-testid="jobs.stalls">
-    {row.stalls === 0 ? 'none' : `lost its worker or lock ${plural(row.stalls, 'time')}`}
-  </dd>
-  {#if row.reason}<dt>Failure reason</dt>
-    <dd title={row.reason}>{REASONS[row.reason] ?? row.reason}</dd>{/if}
-  <dt>Priority</dt>
-  <dd>{job.priority}</dd>
+  {#if row.stalls > 0}<dt>Stalls</dt>
+    <dd class="warn" data-testid="jobs.stalls">Lost its worker or lock {plural(row.stalls, 'time')}</dd>{/if}
+  {#if job.priority !== 0}<dt>Priority</dt>
+    <dd>{job.priority}</dd>{/if}
   {#if job.progress}<dt>Progress</dt>
     <dd>{visible(job.progress)}</dd>{/if}
-  {#each job.options as option (option.name)}<dt><code>{option.name}</code></dt>
+  {#each job.options.filter((one) => one.name !== 'priority' || job.priority === 0) as option (option.name)}<dt>
+      <code>{option.name}</code>
+    </dt>
     <dd><code>{visible(option.value)}</code></dd>{/each}
 </dl>
 {#if row.key}
@@ -114,22 +110,25 @@
     </dd>
     <dt>Holds key</dt>
     <dd class="line">
-      {#if key.held}yes, <TimeLeft expiresAt={key.expiresAt} ttlMs={key.ttlMs} />
+      {#if key.held}Yes <TimeLeft expiresAt={key.expiresAt} ttlMs={key.ttlMs} />
       {:else if key.holderId}
         {@const holder = key.holderId}
-        no, held by
+        No, held by
         <button class="link" type="button" onclick={() => go('jobs', { open: holder })}
           ><Ident text={holder} id max={20} /></button
         >
-      {:else}no, the key is free{/if}
+      {:else}No, the key is free{/if}
     </dd>
     <dt>Strategy</dt>
     <dd>{STRATEGIES[key.strategy]}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : ', no TTL'}</dd>
-    <dt>Deduplicated</dt>
-    <dd>
-      {plural(key.absorbed, 'add')}
+    <dt>Duplicates</dt>
+    <dd class="line" data-testid="jobs.duplicates">
+      {#if !here()}{plural(key.absorbed, 'add')}
+      {:else if key.absorbed > 0}{plural(key.absorbed, 'add')} seen
+      {:else}<span class="t3" title="The server does not count duplicates">{key.held ? 'None seen' : 'Unknown'}</span
+        >{/if}
       <button
-        class="link gap-left"
+        class="link"
         type="button"
         data-testid="jobs.showAdds"
         onclick={() => go('adds', { key: joinKey(row.queue, key.key) })}
@@ -150,9 +149,6 @@
   /* Keeps links in neighbouring lines 24 px apart, so that each is easy to hit. */
   .line + .line {
     margin-top: 6px;
-  }
-  .reason {
-    margin-top: 10px;
   }
   .note {
     margin-bottom: 3px;

@@ -5,13 +5,14 @@
   import type { AddsPage } from '../bindings/AddsPage';
   import AddList from '../components/AddList.svelte';
   import Drawer from '../components/Drawer.svelte';
+  import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Ident from '../components/Ident.svelte';
-  import WordMark from '../components/WordMark.svelte';
-  import { count, plural, span } from '../lib/format';
+  import { capitalized, plural, span } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { setParams } from '../lib/route.svelte';
   import { CHIPS } from '../lib/words';
+  import { toneOf } from './decision';
 
   let { group, grab, onclose }: { group: number; grab: boolean; onclose: () => void } = $props();
 
@@ -43,54 +44,35 @@
 </script>
 
 <Drawer label="Grouped adds" testid="adds" {grab} {onclose}>
-  {#snippet title()}
-    <h2 class="head">
-      {#if newest}<WordMark word={CHIPS[newest.chip]} warn={newest.warn} />{/if}
-      <span class="num" data-testid="adds.group.count">×{count(total)}</span>
-    </h2>
-    {#if newest}
-      <div class="t2 cut">
-        queue <code>{newest.queue}</code>
-        {#if newest.idText}<Ident text={newest.idText} max={30} />{/if}
-      </div>
-    {/if}
-  {/snippet}
+  {#snippet title()}Grouped adds{/snippet}
   {#if newest}
     {@const oldest = rows.at(-1) ?? newest}
-    <p class="t2 note">
-      {plural(total, 'add')} with the same decision{rows.length === total && newest.at > oldest.at
-        ? ` within ${span(newest.at - oldest.at)}`
-        : ''}.
-    </p>
-    <div class="row-buttons">
-      <button
-        class="btn"
-        type="button"
-        data-testid="adds.group.list"
-        onclick={() => setParams({ within: String(group), open: '' }, true)}>Show as list</button
-      >
-    </div>
+    <DrawerAnswer tone={toneOf(newest)} icon={CHIPS[newest.chip].icon} title={capitalized(CHIPS[newest.chip].text)}>
+      <p>
+        <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to {newest.queue}
+        {#if newest.idText}with <Ident text={newest.idText} max={40} />{/if}
+        had the same decision{rows.length === total && newest.at > oldest.at
+          ? ` within ${span(newest.at - oldest.at)}`
+          : ''}.
+      </p>
+    </DrawerAnswer>
+    <button
+      class="btn primary"
+      type="button"
+      data-testid="adds.group.list"
+      onclick={() => setParams({ within: String(group), open: '' }, true)}>Show as list</button
+    >
+    <hr />
     <h3>Individual adds</h3>
     <AddList {rows} />
     {#if pager.more}
-      <div class="row-buttons note">
+      <div class="gap">
         <button class="btn" type="button" onclick={() => pager.grow()}>Load more</button>
       </div>
     {/if}
   {:else if pager.ready}
-    <p class="t2 note">These adds are no longer in the add log.</p>
+    <p class="t2">These adds are no longer in the add log.</p>
   {:else if pager.error && live.connected}
-    <p class="bad note">{pager.error.message}</p>
+    <p class="bad">{pager.error.message}</p>
   {/if}
 </Drawer>
-
-<style>
-  .head {
-    display: flex;
-    align-items: center;
-    gap: 10px;
-  }
-  .note {
-    margin: 10px 0 8px;
-  }
-</style>

@@ -1,0 +1,149 @@
+<!-- @component The drawer of an add: the decision and its reason, what was discarded, and the request and response. -->
+<script lang="ts">
+  import { Tabs } from 'bits-ui';
+  import type { AddDetail } from '../bindings/AddDetail';
+  import type { AddRow } from '../bindings/AddRow';
+  import type { JobDetail } from '../bindings/JobDetail';
+  import Drawer from '../components/Drawer.svelte';
+  import DrawerActions from '../components/DrawerActions.svelte';
+  import DrawerAnswer from '../components/DrawerAnswer.svelte';
+  import Moment from '../components/Moment.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import Highlighted from '../controls/Highlighted.svelte';
+  import { openReplay, replayRefusal } from '../jobs/remoteReplay';
+  import { supports } from '../lib/capabilities';
+  import { Detail } from '../lib/detail.svelte';
+  import { capitalized, count, shortId, visible } from '../lib/format';
+  import { hrefTo } from '../lib/links';
+  import { ask, followPulse } from '../lib/live.svelte';
+  import { joinKey, plainId } from '../lib/route.svelte';
+  import type { RowAction } from '../lib/rowActions.svelte';
+  import { CHIPS } from '../lib/words';
+  import { ADD_ACTIONS, hasKey } from './addActions';
+  import AddFacts from './AddFacts.svelte';
+  import AddPayload from './AddPayload.svelte';
+  import AddWarnings from './AddWarnings.svelte';
+  import { explanation, toneOf } from './decision';
+
+  let { seq, grab, onclose }: { seq: number; grab: boolean; onclose: () => void } = $props();
+
+  const detail = new Detail<AddDetail>();
+  const fetchAdd = () => ask({ type: 'add', seq });
+  const add = $derived(detail.value);
+  const hasLog = $derived(supports('addLog'));
+  let tab = $state('decision');
+
+  $effect(() => {
+    void seq;
+    void detail.load(fetchAdd, true);
+  });
+  // The decision is final, but the payloads that replay and the diff need can be evicted.
+  followPulse(1000, () => void detail.load(fetchAdd, false));
+
+  /** A remote add is replayed with the options of its job. */
+  const job = new Detail<JobDetail>();
+  const replayedId = $derived(!hasLog && supports('replay') && add?.data?.complete ? add.row.jobId : null);
+  $effect(() => {
+    const id = replayedId;
+    if (id) void job.load(() => ask({ type: 'job', id }), true);
+  });
+
+  const REMOTE_REPLAY: RowAction<AddRow> = {
+    id: 'remoteReplay',
+    label: 'Replay…',
+    icon: 'redo',
+    changes: true,
+    needs: 'replay',
+    hidden: () => hasLog,
+    blocked: () => {
+      if (!replayedId) return 'The payload of this add is not available.';
+      if (job.gone) return 'The job whose options the add would use no longer exists.';
+      return job.value ? replayRefusal(job.value) : (job.error ?? 'The job is still loading.');
+    },
+    run: (row) => replayedId && openReplay(replayedId, add?.data?.text ?? '', row.decision === 'created'),
+  };
+
+  function linksOf(row: AddRow): Map<string, string> {
+    const job = row.jobId === null ? [] : [shortId(plainId(row.jobId)), plainId(row.jobId)];
+    const links = new Map(job.map((text) => [text, hrefTo('jobs', { open: row.jobId ?? '' })]));
+    return hasKey(row) ? links.set(row.idText, hrefTo('keys', { open: joinKey(row.queue, row.idText) })) : links;
+  }
+
+  const isCompared = $derived(!!add?.data && !!add.ownerData && add.data.text !== add.ownerData.text);
+</script>
+
+<Drawer label="Add {seq}" testid="adds" {grab} {onclose}>
+  {#snippet title()}
+    {#if add}Add · <Moment at={add.row.at} log />{:else}Add #{seq}{/if}
+  {/snippet}
+
+  {#if detail.gone}
+    <p class="callout tone-gray notice" data-testid="adds.gone">This add is no longer in the add log.</p>
+  {:else if detail.error}
+    <p class="callout tone-danger notice" role="alert">{detail.error}</p>
+  {/if}
+  {#if add}
+    {@const row = add.row}
+    <DrawerAnswer
+      tone={toneOf(row)}
+      icon={CHIPS[row.chip].icon}
+      title={capitalized(CHIPS[row.chip].text)}
+      testid="adds.why"
+    >
+      <p><Sentence text={explanation(row)} links={linksOf(row)} /></p>
+    </DrawerAnswer>
+    <DrawerActions
+      testid="adds"
+      actions={[REMOTE_REPLAY, ...ADD_ACTIONS]}
+      prefer={['replay', 'remoteReplay', ...(replayedId && !job.value && !job.gone && !job.error ? [] : ['showJob'])]}
+      {row}
+      can={add.can}
+    />
+    <hr />
+    <AddWarnings {add} {isCompared} />
+    {#if !isCompared || (!hasLog && !(add.data?.complete && add.ownerData?.complete))}
+      <h3>Payload</h3>
+      <AddPayload {add} />
+    {/if}
+
+    {#if hasLog}
+      <Tabs.Root bind:value={tab}>
+        <Tabs.List class="tabs" aria-label="Add details">
+          {#each ['decision', 'request', 'response'] as name (name)}
+            <Tabs.Trigger value={name} class="tab" data-testid="adds.tab.{name}">{capitalized(name)}</Tabs.Trigger>
+          {/each}
+        </Tabs.List>
+        <Tabs.Content value="decision"><AddFacts {add} /></Tabs.Content>
+        <Tabs.Content value="request">
+          <div class="vstack">
+            <dl class="facts-list" data-testid="adds.asked">
+              {#each add.asked as option (option.name)}
+                <dt><code>{option.name}</code></dt>
+                <dd><code>{visible(option.value)}</code></dd>
+              {/each}
+            </dl>
+            {#if add.asked.length === 0}<p class="t2">No options were recorded for this add.</p>{/if}
+            {#if isCompared}<AddPayload {add} />{/if}
+          </div>
+        </Tabs.Content>
+        <Tabs.Content value="response">
+          <div class="vstack" data-testid="adds.answered">
+            <pre class="card card-row"><Highlighted text={add.answered} /></pre>
+            <p class="sub num">Sent after {count(row.tookUs)}µs</p>
+          </div>
+        </Tabs.Content>
+      </Tabs.Root>
+    {:else}
+      <hr />
+      <AddFacts {add} />
+    {/if}
+  {/if}
+</Drawer>
+
+<style>
+  pre {
+    line-height: 19px;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+  }
+</style>

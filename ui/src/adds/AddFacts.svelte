@@ -1,0 +1,109 @@
+<!-- @component The steps that led to an add's decision, its origin, and its effect on the key. -->
+<script lang="ts">
+  import type { AddDetail } from '../bindings/AddDetail';
+  import type { KeySnapshot } from '../bindings/KeySnapshot';
+  import Ident from '../components/Ident.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import { supports } from '../lib/capabilities';
+  import { brokerNow } from '../lib/clock.svelte';
+  import { clock, span, visible } from '../lib/format';
+  import { hrefTo } from '../lib/links';
+  import { joinKey } from '../lib/route.svelte';
+  import { settings } from '../lib/settings.svelte';
+  import { STATES } from '../lib/words';
+  import { hasKey } from './addActions';
+
+  let { add }: { add: AddDetail } = $props();
+
+  const row = $derived(add.row);
+  const hasLog = $derived(supports('addLog'));
+  const notes = $derived(row.facts.filter((fact) => !fact.warn && !fact.label.startsWith('replay of')));
+  const changedKey = $derived(add.keyBefore !== null && JSON.stringify(add.keyBefore) !== JSON.stringify(add.keyAfter));
+</script>
+
+{#snippet snapshot(label: string, key: KeySnapshot | null, testid: string)}
+  <dt>{label}</dt>
+  <dd data-testid={testid} data-owner={key?.ownerId} data-state={key?.ownerState}>
+    {#if key}
+      <Ident text={key.ownerId} id max={18} /> ({STATES[key.ownerState].text})
+      <div class="t2">
+        {#if key.expiresAt === null}No TTL
+        {:else}Until {clock(key.expiresAt, brokerNow(), settings.times === 'utc', false)}{key.ttlMs === null
+            ? ''
+            : `, TTL ${span(key.ttlMs)}`}{/if}
+      </div>
+    {:else}None{/if}
+  </dd>
+{/snippet}
+
+{#if add.steps.length > 0}
+  <ol class="vstack" data-testid="adds.steps">
+    {#each add.steps as step, at (at)}<li><Sentence text={step} /></li>{/each}
+  </ol>
+{/if}
+<dl class="facts-list">
+  {#if row.queue}
+    <dt>Queue</dt>
+    <dd><a href={hrefTo('jobs', { queue: row.queue })}>{row.queue}</a></dd>
+  {/if}
+  {#if row.name}
+    <dt>Job name</dt>
+    <dd>{visible(row.name)}</dd>
+  {/if}
+  {#if hasKey(row)}
+    <dt>Key</dt>
+    <dd><a href={hrefTo('keys', { open: joinKey(row.queue, row.idText) })}><code>{visible(row.idText)}</code></a></dd>
+  {:else if row.idKind === 'jobId'}
+    <dt>Job ID</dt>
+    <dd data-testid="adds.jobId"><code>{visible(row.idText)}</code></dd>
+  {/if}
+  {#if changedKey}
+    {@render snapshot('Owner before', add.keyBefore, 'adds.keyBefore')}
+    {@render snapshot('Owner after', add.keyAfter, 'adds.keyAfter')}
+  {:else if add.keyAfter}
+    {@render snapshot('Key owner', add.keyAfter, 'adds.keyAfter')}
+  {/if}
+  {#if row.client}
+    <dt>Client</dt>
+    <dd>{visible(row.client)}</dd>
+  {/if}
+  {#if hasLog}
+    <dt>Add number</dt>
+    <dd>#{row.seq}</dd>
+  {/if}
+  {#if row.replayOf !== null}
+    <dt>Replay of</dt>
+    <dd><a href={hrefTo('adds', { open: String(row.replayOf) })}>#{row.replayOf}</a></dd>
+  {/if}
+  {#each notes as note (note.label)}
+    <dt>Note</dt>
+    <dd data-testid="adds.note"><Sentence text={note.text} /></dd>
+  {/each}
+</dl>
+
+<style>
+  ol {
+    margin-bottom: 14px;
+    padding-bottom: 14px;
+    border-bottom: 1px solid var(--line);
+    list-style: none;
+    counter-reset: step;
+  }
+  li {
+    display: flex;
+    gap: 10px;
+    overflow-wrap: anywhere;
+    counter-increment: step;
+  }
+  li::before {
+    content: counter(step);
+    flex: none;
+    width: 20px;
+    height: 20px;
+    border-radius: 50%;
+    background: var(--hover);
+    color: var(--text2);
+    font-size: 11px;
+    text-align: center;
+  }
+</style>

@@ -1,0 +1,63 @@
+<!-- @component What an add lost or risks, each stated once. A discarded payload is compared with the one that was kept. -->
+<script lang="ts">
+  import type { AddDetail } from '../bindings/AddDetail';
+  import Diff from '../components/Diff.svelte';
+  import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import { supports } from '../lib/capabilities';
+  import { capitalized } from '../lib/format';
+  import { hrefTo } from '../lib/links';
+
+  interface Props {
+    add: AddDetail;
+    /** Whether both payloads are available and differ. */
+    isCompared: boolean;
+  }
+  let { add, isCompared }: Props = $props();
+
+  /** Must match `facts` in crates/inspect/src/text/decision/details.rs. */
+  const DISCARDED = 'payload discarded';
+  const hasLog = $derived(supports('addLog'));
+  const warnings = $derived(add.row.facts.filter((fact) => fact.warn));
+  /** The local broker does not warn if the payloads differ only in fields that a rule ignores. */
+  const isLoss = $derived(!hasLog || warnings.some((fact) => fact.label === DISCARDED));
+</script>
+
+{#snippet warning(label: string, text: string)}
+  <div class="warning" data-testid="adds.fact">
+    <h3 class="hstack warn"><Icon name="warn" size={16} />{capitalized(label)}</h3>
+    <p class="t2"><Sentence {text} /></p>
+  </div>
+{/snippet}
+
+{#if isCompared && add.data && add.ownerData}
+  {#if isLoss}{@render warning(DISCARDED, 'The existing job keeps its own payload.')}
+  {:else}<h3>Payload differences</h3>{/if}
+  {#if hasLog || (add.data.complete && add.ownerData.complete)}
+    <Diff removed={add.data.text} added={add.ownerData.text} removedLabel="Discarded" addedLabel="Kept" addedFirst />
+  {:else}
+    <p class="t2" data-testid="adds.notCompared">The payloads are too large to compare.</p>
+  {/if}
+  {#if isLoss && add.row.idKind === 'key'}
+    <p class="t2 gap">
+      To run the newest payload, add with <code>replace: true</code>.
+      <a class="compare" href={hrefTo('playground', { s: 'search-as-you-type' })}>Compare in Playground</a>
+    </p>
+  {/if}
+{/if}
+{#each warnings.filter((fact) => !isCompared || fact.label !== DISCARDED) as fact (fact.label)}
+  {@render warning(fact.label, fact.text)}
+{/each}
+
+<style>
+  .warning {
+    margin-bottom: 10px;
+    overflow-wrap: anywhere;
+  }
+  .warning h3.hstack {
+    margin-bottom: 0;
+  }
+  .compare {
+    display: table;
+  }
+</style>

@@ -1,0 +1,99 @@
+// The actions on a logged add, for its shortcuts, its menus, its drawer and the palette.
+import type { AddRow } from '../bindings/AddRow';
+import { showAddAsCode } from '../code/remoteAdd.svelte';
+import { asking } from '../keys/keyActions.svelte';
+import { copyAsCode, replay, replayMany } from '../lib/actions';
+import { supports } from '../lib/capabilities';
+import { ask } from '../lib/live.svelte';
+import { go, joinKey } from '../lib/route.svelte';
+import type { RowAction } from '../lib/rowActions.svelte';
+import { connectedSystem } from '../lib/system';
+
+export const hasKey = (row: AddRow): boolean => row.idKind === 'key' || row.idKind === 'hash';
+
+/** Returns the row with its key and job ID in full. Lists shorten long ones. */
+export async function uncut(row: AddRow): Promise<AddRow> {
+  return row.cut ? (await ask({ type: 'add', seq: row.seq })).row : row;
+}
+
+async function showKey(row: AddRow): Promise<void> {
+  const { queue, idText } = await uncut(row);
+  go('keys', { open: joinKey(queue, idText) });
+}
+
+/** Only the local broker's add log can replay an add by its number. */
+const FROM_LOG = { can: 'replay', hidden: () => !supports('addLog') } as const;
+
+export const ADD_ACTIONS: RowAction<AddRow>[] = [
+  {
+    ...FROM_LOG,
+    id: 'replay',
+    label: 'Replay…',
+    icon: 'redo',
+    key: 'R',
+    changes: true,
+    run: (row) => void replay(row.seq, true),
+  },
+  {
+    ...FROM_LOG,
+    id: 'edit',
+    label: 'Edit and replay…',
+    icon: 'edit',
+    key: 'E',
+    changes: true,
+    run: (row) => void replay(row.seq),
+  },
+  {
+    ...FROM_LOG,
+    id: 'replayMany',
+    label: 'Replay many times…',
+    icon: 'redo',
+    key: 'Shift R',
+    changes: true,
+    run: (row) => void replayMany(row.seq),
+  },
+  { ...FROM_LOG, id: 'code', label: 'Copy as code…', icon: 'code', key: 'C', run: (row) => void copyAsCode(row.seq) },
+  {
+    id: 'bullmqCode',
+    label: 'Copy as code…',
+    icon: 'code',
+    key: 'C',
+    hidden: () => connectedSystem() !== 'bullmq',
+    run: (row) => void showAddAsCode(row),
+  },
+  {
+    id: 'whatif',
+    label: 'Test a rule on this queue',
+    icon: 'rules',
+    needs: 'rules',
+    hidden: (row) => row.queue === '',
+    run: (row) => go('whatif', { queue: row.queue }),
+  },
+  {
+    id: 'showJob',
+    label: 'Show job',
+    icon: 'jobs',
+    group: 1,
+    hidden: (row) => row.jobId === null,
+    run: (row) => void uncut(row).then(({ jobId }) => jobId !== null && go('jobs', { open: jobId })),
+  },
+  {
+    id: 'showKey',
+    label: 'Show key',
+    icon: 'keys',
+    key: 'O',
+    group: 1,
+    hidden: (row) => !hasKey(row),
+    run: (row) => void showKey(row),
+  },
+  {
+    id: 'release',
+    label: 'Release key…',
+    icon: 'unlock',
+    group: 1,
+    changes: true,
+    needs: 'release',
+    hidden: (row) => !hasKey(row) || row.chip === 'created',
+    run: (row) => void showKey(row).then(() => (asking.what = 'release')),
+  },
+];

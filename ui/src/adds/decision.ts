@@ -1,0 +1,57 @@
+// How the decision for an add is presented in its row and its drawer.
+import type { AddRow } from '../bindings/AddRow';
+import type { Tone } from '../lib/table';
+import { capitalized } from '../lib/format';
+import { lineCount } from '../lib/textWidth';
+import { CHIPS } from '../lib/words';
+
+/** Must match `describe` in crates/inspect/src/adds/lost.rs. */
+const WHOLE_ADD = 'the entire add';
+/** Heights in px of a further line of the sentence, and of the warning below it. */
+const [LINE_PX, WARNING_PX] = [20, 18];
+/** Allows for the bold first word and for errors in the estimate, in px. */
+const MARGIN_PX = 4;
+const LINES_MAX = 4;
+
+/** Returns whether an add simply created a job, so that its row is gray. */
+export function isOrdinary(row: AddRow): boolean {
+  return (row.decision === 'created' || row.decision === 'created.freed') && !row.warn && !row.fault;
+}
+
+export function toneOf(row: AddRow): Tone {
+  return row.chip === 'created' && row.warn ? 'warn' : (CHIPS[row.chip].color as Tone);
+}
+
+/** Returns the name of the decision that a sentence starts with, including its colon. */
+export function leadingWord(sentence: string): string {
+  return /^(Key transferred|\w+( again)?):?/.exec(sentence)?.[0] ?? '';
+}
+
+/** Returns the explanation of a decision without the decision's name, which the drawer's headline already shows. */
+export function explanation(row: AddRow): string {
+  const reason = capitalizedRest(row.why, capitalized(CHIPS[row.chip].text));
+  return row.chip === 'returned' || row.chip === 'extended' ? `No job was created. ${reason}` : reason;
+}
+
+function capitalizedRest(sentence: string, name: string): string {
+  return sentence.startsWith(`${name}: `) ? capitalized(sentence.slice(name.length + 2)) : sentence;
+}
+
+/** Returns what an add lost or risks, or an empty string. */
+export function warningOf(row: AddRow): string {
+  if (row.lost === WHOLE_ADD) return row.chip === 'rejected' ? '' : 'No job was created';
+  if (row.lost !== null) return `Payload discarded: ${row.lost}`;
+  const labels = row.facts.filter((fact) => fact.warn).map((fact) => fact.label);
+  return capitalized(labels.join(', '));
+}
+
+/** Returns the number of lines that a row's sentence takes in `width` px. */
+export function sentenceLines(row: AddRow, width: number): number {
+  const text = row.fault ? `Fault: ${row.fault} .. ${row.short}` : row.short;
+  return Math.min(lineCount(text, Math.max(width - MARGIN_PX, 1)), LINES_MAX);
+}
+
+/** Returns the height that a row needs beyond its first line, in px. */
+export function extraHeight(row: AddRow, width: number): number {
+  return (sentenceLines(row, width) - 1) * LINE_PX + (warningOf(row) ? WARNING_PX : 0);
+}

@@ -1,0 +1,55 @@
+<!-- @component The error of one attempt, with its stack trace. -->
+<script lang="ts">
+  import type { JobError } from '../bindings/JobError';
+  import CopyButton from '../components/CopyButton.svelte';
+  import Moment from '../components/Moment.svelte';
+  import { visibleLines } from '../lib/format';
+
+  interface Props {
+    error: JobError;
+    attemptsMax: number | null;
+    /** Shows the stack trace from the start. */
+    expanded?: boolean;
+  }
+  let { error, attemptsMax, expanded = false }: Props = $props();
+</script>
+
+<div class="card card-row">
+  <div class="hstack sub">
+    <span class="grow num">
+      Error on attempt {error.attempt}{attemptsMax !== null && error.attempt <= attemptsMax ? ` of ${attemptsMax}` : ''}
+      {#if error.at !== null}· <Moment at={error.at} log />{/if}
+    </span>
+    <CopyButton text={error.stack ? `${error.message}\n${error.stack}` : error.message} what="the error" />
+  </div>
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
+  <pre class="bad" tabindex="0" data-testid="jobs.failure">{visibleLines(error.message)}</pre>
+  {#if error.stack}
+    <details open={expanded}>
+      <summary class="sub">Stack trace</summary>
+      <!-- svelte-ignore a11y_no_noninteractive_tabindex (as above) -->
+      <pre class="t2" tabindex="0" data-testid="jobs.stack">{visibleLines(error.stack)}</pre>
+    </details>
+  {/if}
+</div>
+
+<style>
+  .card {
+    padding-top: var(--s1);
+  }
+  .hstack {
+    margin-right: -8px;
+  }
+  pre {
+    max-height: 190px;
+    overflow: auto;
+    line-height: 19px;
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
+    outline-offset: 2px;
+  }
+  summary {
+    padding: var(--s1) 0;
+    cursor: pointer;
+  }
+</style>

@@ -1,0 +1,71 @@
+<!-- @component The confirmations for the actions that change or end one job. -->
+<script lang="ts">
+  import type { Action } from '../bindings/Action';
+  import type { JobDetail } from '../bindings/JobDetail';
+  import ActionDialog from '../components/ActionDialog.svelte';
+  import Ident from '../components/Ident.svelte';
+  import { middle, shortId } from '../lib/format';
+  import { plainId } from '../lib/route.svelte';
+  import { STATES } from '../lib/words';
+  import { asking } from './jobActions.svelte';
+
+  let { job }: { job: JobDetail } = $props();
+
+  const row = $derived(job.row);
+  const id = $derived(row.id);
+  const name = $derived(middle(shortId(plainId(id)), 34));
+  const propsOf = (action: Action) => ({
+    open: asking.what === action && asking.id === id,
+    can: job.can.find((one) => one.action === action),
+    testid: `jobs.${action}`,
+    onclose: () => (asking.what = null),
+  });
+</script>
+
+<ActionDialog
+  {...propsOf('retry')}
+  title="Retry job {name}?"
+  verb="Retry job"
+  run={(send) => send({ type: 'retryJob', id })}
+>
+  <p>The job returns to waiting with the same ID and payload. Deduplication is skipped.</p>
+</ActionDialog>
+<ActionDialog
+  {...propsOf('promote')}
+  title="Run job {name} now?"
+  verb="Run now"
+  run={(send) => send({ type: 'promoteJob', id })}
+>
+  <p>The job skips its remaining delay and runs as soon as a worker is available.</p>
+</ActionDialog>
+<ActionDialog
+  {...propsOf('fail')}
+  title="Fail job {name} permanently?"
+  verb="Fail job"
+  danger
+  risky={row.state === 'active'}
+  run={(send) => send({ type: 'failJob', id })}
+>
+  <p>
+    The job moves to the dead-letter queue after {row.attemptsMade} of {row.attemptsMax} attempts. You can retry it later.
+  </p>
+  {#if row.state === 'active'}<p>The worker keeps running the job, but its result will be rejected.</p>{/if}
+</ActionDialog>
+<ActionDialog
+  {...propsOf('remove')}
+  title="Remove job {name}?"
+  verb="Remove job"
+  danger
+  risky={row.state === 'active'}
+  run={(send) => send({ type: 'removeJob', id })}
+>
+  <dl class="facts-list">
+    <dt>Will be deleted</dt>
+    <dd>The job ({STATES[row.state].text}), its payload, its result and its logs.</dd>
+    {#if row.key?.held}
+      <dt>Will be released</dt>
+      <dd>The key <Ident text={row.key.key} max={40} /></dd>
+    {/if}
+  </dl>
+  <p>This cannot be undone{job.addSeq === null ? '' : ', but you can replay its add from the add log'}.</p>
+</ActionDialog>

@@ -1,0 +1,49 @@
+// The headline and first sentence of a job's drawer.
+import type { JobRow } from '../bindings/JobRow';
+import { timeSince, timeUntil } from '../lib/clock.svelte';
+import { age, plural, timeLeft, took, visible } from '../lib/format';
+import { live } from '../lib/live.svelte';
+import type { Tone } from '../lib/table';
+import { REASONS, STATES } from '../lib/words';
+
+export function toneOfJob(row: JobRow): Tone {
+  const color = STATES[row.state].color;
+  return color === 'text2' ? 'gray' : (color as Tone);
+}
+
+/** Returns " 3m ago", or an empty string if the time is unknown. */
+function ago(at: number | null): string {
+  if (at === null) return '';
+  const text = age(timeSince(at) - at);
+  return text === 'now' ? ' just now' : ` ${text} ago`;
+}
+
+/** Describes a job's state. Times in the text tick when it is used in a component. */
+export function summarize(row: JobRow): string {
+  const { startedAt, finishedAt, runAt } = row;
+  const attempts = row.attemptsUnknown || row.attemptsMade === 0 ? '' : ` after ${plural(row.attemptsMade, 'attempt')}`;
+  switch (row.state) {
+    case 'failed':
+      return `The job failed${ago(finishedAt)}${attempts}${row.reason ? ` (${REASONS[row.reason] ?? row.reason})` : ''}.`;
+    case 'completed': {
+      const runTime = startedAt !== null && finishedAt !== null ? ` and took ${took(finishedAt - startedAt)}` : '';
+      return `The job completed${ago(finishedAt)}${runTime}.`;
+    }
+    case 'active':
+      return `${row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker'} started the job${ago(startedAt)}.`;
+    case 'delayed': {
+      if (runAt === null || !live.connected) return 'The job is waiting for its delay to end.';
+      const left = runAt - timeUntil(runAt);
+      return left > 0 ? `The job is due in ${timeLeft(left)}.` : 'The job is due now.';
+    }
+    case 'waiting-children':
+      return 'The job runs when the jobs that it depends on have completed.';
+    case 'gone':
+      return 'The server does not list this job in any state.';
+    case 'waiting':
+    case 'prioritized':
+      return row.createdAt === null
+        ? 'The job is waiting to run.'
+        : `The job was added${ago(row.createdAt)} and is waiting to run.`;
+  }
+}

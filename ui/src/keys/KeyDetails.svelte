@@ -1,0 +1,191 @@
+<!-- @component The drawer of a key or job ID: what holds it, how to free it, and its recent adds. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import type { JobDetail } from '../bindings/JobDetail';
+  import type { KeyDetail } from '../bindings/KeyDetail';
+  import type { KeyRow } from '../bindings/KeyRow';
+  import AddList from '../components/AddList.svelte';
+  import CopyButton from '../components/CopyButton.svelte';
+  import Drawer from '../components/Drawer.svelte';
+  import DrawerActions from '../components/DrawerActions.svelte';
+  import DrawerAnswer from '../components/DrawerAnswer.svelte';
+  import Ident from '../components/Ident.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import ErrorCard from '../jobs/ErrorCard.svelte';
+  import { second } from '../lib/clock.svelte';
+  import { Detail } from '../lib/detail.svelte';
+  import { shortId, visible } from '../lib/format';
+  import { hrefTo } from '../lib/links';
+  import { ask, followPulse, live } from '../lib/live.svelte';
+  import { plainId, splitKey } from '../lib/route.svelte';
+  import AttentionCard from './AttentionCard.svelte';
+  import { actionsFor, asking } from './keyActions.svelte';
+  import KeyDialogs from './KeyDialogs.svelte';
+  import KeyFacts from './KeyFacts.svelte';
+  import KeyFixes from './KeyFixes.svelte';
+  import { headline, markOf, ownerVerb } from './keyStatus';
+  import { isJobIdRow } from './why';
+
+  interface Props {
+    /** The queue and the key, as in the URL. */
+    joined: string;
+    grab: boolean;
+    onclose: () => void;
+  }
+  let { joined, grab, onclose }: Props = $props();
+
+  /** The IDs of the row actions that a fix replaces. */
+  const FIX_ACTIONS = {
+    release: ['release'],
+    remove: ['removeJob', 'removeOwner'],
+    retry: ['retryOwner'],
+    'retry-child': [],
+  };
+
+  const name = $derived(splitKey(joined));
+  const detail = new Detail<KeyDetail>();
+  const fetchKey = () =>
+    ask({ type: 'key', queue: name.queue, key: name.key, ...(isJobIdRow(joined) && { jobId: true }) });
+
+  const key = $derived(detail.value);
+  const isJobId = $derived(key ? key.row.kind === 'jobId' : isJobIdRow(joined));
+  const noun = $derived(isJobId ? 'job ID' : 'key');
+  const diagnosis = $derived(key?.diagnosis);
+  /** The diagnosis replaces the first alert of a stuck key. */
+  const alerts = $derived(key?.row.attention.slice(diagnosis?.stuck ? 1 : 0) ?? []);
+  const actions = $derived.by(() => {
+    const replaced = diagnosis?.fixes.flatMap((fix) => FIX_ACTIONS[fix.action]) ?? [];
+    return actionsFor(isJobId).filter((action) => !replaced.includes(action.id));
+  });
+
+  $effect(() => {
+    void joined;
+    void detail.load(fetchKey, true);
+  });
+  followPulse(500, () => void detail.load(fetchKey, false));
+  // A dialog that was requested for a key that is gone must not open for the next key.
+  $effect(() => {
+    if (detail.gone && !key) asking.what = null;
+  });
+  $effect(() => () => (asking.what = null));
+
+  // Alerts and diagnoses count seconds in their text, so they are reloaded while they are shown.
+  const hasTimedText = $derived(alerts.length > 0 || diagnosis !== undefined);
+  $effect(() => {
+    if (!hasTimedText) return;
+    void second();
+    untrack(() => {
+      if (!live.paused && live.connected) void detail.load(fetchKey, false);
+    });
+  });
+
+  /** The job that blocks adds. Its error and payload help to choose between retrying and removing it. */
+  const owner = new Detail<JobDetail>();
+  const blockerId = $derived(key && diagnosis && key.row.ownerState !== 'gone' ? key.row.ownerId : '');
+  const blocker = $derived(owner.value?.row.id === blockerId ? owner.value : null);
+  $effect(() => {
+    const id = blockerId;
+    if (id) void owner.load(() => ask({ type: 'job', id }), true);
+  });
+
+  function explain(row: KeyRow): string {
+    const id = shortId(plainId(row.ownerId));
+    const job = `Job ${id === visible(plainId(row.ownerId)) ? `\`${plainId(row.ownerId)}\`` : id} ${ownerVerb(row)}`;
+    if (row.kind === 'jobId') return `${job}. Adds with this ID are deduplicated until the job finishes.`;
+    return `${job}. It holds this key until ${row.expiresAt === null ? 'it finishes' : 'the TTL expires'}.`;
+  }
+
+  function linksOf({ ownerId }: KeyRow): Map<string, string> {
+    const href = hrefTo('jobs', { open: ownerId });
+    return new Map([shortId(plainId(ownerId)), plainId(ownerId)].map((text) => [text, href]));
+  }
+</script>
+
+<Drawer label="{isJobId ? 'Job ID' : 'Key'} {visible(name.key)}" testid="keys" {grab} gone={detail.gone} {onclose}>
+  {#snippet title()}
+    <div class="pair">
+      <span>
+        {isJobId ? 'Job ID' : key?.row.kind === 'hash' ? 'Payload hash' : 'Key'}
+        <span class="subject"><Ident text={name.key} max={72} strong /></span>
+      </span>
+      <CopyButton text={name.key} what="the {noun}" />
+    </div>
+  {/snippet}
+
+  {#if detail.gone}
+    <p class="callout tone-gray notice" data-testid="keys.gone" role="status">
+      This {noun} is no longer held. The next add with this {noun} creates a job.{key
+        ? ' Its last known state is shown below.'
+        : ''}
+    </p>
+  {:else if detail.error}
+    <p class="callout tone-danger notice" role="alert">{detail.error}</p>
+  {/if}
+  {#if key}
+    {@const row = key.row}
+    {#snippet menu()}
+      <DrawerActions
+        testid="keys"
+        {actions}
+        prefer={diagnosis?.fixes.length ? [] : isJobId ? ['owner'] : ['release']}
+        {row}
+        can={key.can}
+      />
+    {/snippet}
+    <div class:past={detail.gone || !live.connected}>
+      <DrawerAnswer
+        {...diagnosis ? markOf(row) : { icon: 'keys' as const, tone: 'gray' as const }}
+        title={diagnosis?.title ?? headline(row)}
+        testid="keys.answer"
+      >
+        <p class="num"><Sentence text={diagnosis?.explanation ?? row.holder ?? explain(row)} links={linksOf(row)} /></p>
+        {#if blocker?.errors[0] && row.ownerState === 'failed'}
+          <ErrorCard error={blocker.errors[0]} attemptsMax={blocker.row.attemptsMax} />
+        {/if}
+      </DrawerAnswer>
+      {#if detail.gone}<!-- Nothing can be done with it. -->
+      {:else if diagnosis}<KeyFixes detail={key} {diagnosis} {menu} />
+      {:else}
+        {@render menu()}
+        <hr />
+      {/if}
+
+      {#each alerts as item (item.code)}
+        <AttentionCard {item} {row} can={key.can} testid="keys" without={['release', 'window']} />
+      {/each}
+      {#if !diagnosis && !detail.gone}
+        <h3>{isJobId ? 'A job ID cannot be released' : 'If you release the key now'}</h3>
+        <p class="t2" data-testid="keys.preview"><Sentence text={key.release.text} /></p>
+      {/if}
+      <hr />
+      <KeyFacts {key} job={blocker} />
+
+      <div class="hstack recent">
+        <h3 class="grow">Recent adds</h3>
+        {#if key.lastAdds.length > 0}
+          <a href={hrefTo('adds', isJobId ? { job: row.ownerId } : { key: joined })} data-testid="keys.showAdds"
+            >Show all</a
+          >
+        {/if}
+      </div>
+      {#if key.lastAdds.length > 0}<AddList rows={key.lastAdds} />
+      {:else}<p class="t2">The add log has no adds with this {noun}.</p>{/if}
+    </div>
+    <KeyDialogs {key} />
+  {/if}
+</Drawer>
+
+<style>
+  .subject {
+    color: var(--text);
+  }
+  .past {
+    opacity: 0.6;
+  }
+  .recent {
+    align-items: baseline;
+  }
+  p {
+    overflow-wrap: anywhere;
+  }
+</style>

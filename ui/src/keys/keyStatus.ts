@@ -1,0 +1,64 @@
+// How a key's status is worded and grouped in the list and the drawer.
+import type { KeyAlert } from '../bindings/KeyAlert';
+import type { KeyRow } from '../bindings/KeyRow';
+import { capitalized, middle, shortId } from '../lib/format';
+import type { IconName } from '../lib/icons';
+import { plainId } from '../lib/route.svelte';
+import type { Section } from '../lib/sections';
+import type { Tone } from '../lib/table';
+import { STATES } from '../lib/words';
+
+const SECTIONS = {
+  stuck: { rank: 0, title: 'Stuck keys', hint: 'The key has no TTL, and its job will not release it' },
+  retained: { rank: 1, title: 'Blocked job IDs', hint: 'A retained job holds the ID until the job is removed' },
+  blocked: { rank: 2, title: 'Blocked by a flow', hint: 'The job waits for a child that will not complete' },
+  renewed: { rank: 3, title: 'Held by renewals', hint: '`extend` keeps resetting the TTL of a finished job' },
+  held: { rank: 4, title: 'Held', hint: 'These keys are released automatically', isRest: true },
+} satisfies Record<string, Section>;
+
+const hasAlert = (row: KeyRow, code: KeyAlert['code']) => row.attention.some((alert) => alert.code === code);
+export const hasFinished = (row: KeyRow): boolean => ['completed', 'failed', 'gone'].includes(row.ownerState);
+
+/** Returns whether a finished job still holds its ID. */
+export const isRetained = (row: KeyRow): boolean => row.kind === 'jobId' && hasFinished(row);
+
+export function sectionOf(row: KeyRow): Section {
+  if (isRetained(row)) return SECTIONS.retained;
+  if (!row.stuck) return SECTIONS.held;
+  if (hasAlert(row, 'renewed')) return SECTIONS.renewed;
+  return hasAlert(row, 'blocked') ? SECTIONS.blocked : SECTIONS.stuck;
+}
+
+export function markOf(row: KeyRow): { icon: IconName; tone: Tone } {
+  const [worst] = row.attention;
+  if (sectionOf(row) === SECTIONS.renewed) return { icon: 'redo', tone: 'warn' };
+  if (row.stuck || worst?.severity === 'error') return { icon: 'warn', tone: 'danger' };
+  if (worst?.severity === 'warn') return { icon: 'warn', tone: 'warn' };
+  return { icon: worst || isRetained(row) ? 'info' : 'keys', tone: 'gray' };
+}
+
+/** Returns the title of an alert that the row's section and columns do not already state, or an empty string. */
+export function warningOf(row: KeyRow): string {
+  return row.stuck ? '' : (row.attention.find((alert) => alert.severity !== 'info')?.title ?? '');
+}
+
+/** Returns "is waiting", "has completed" or "no longer exists". */
+export function ownerVerb(row: KeyRow): string {
+  if (row.ownerState === 'gone') return STATES.gone.text;
+  return `${hasFinished(row) ? 'has' : 'is'} ${STATES[row.ownerState].text}`;
+}
+
+/** Describes a key's owner in a few words. */
+export function ownerText(row: KeyRow): string {
+  // On a remote server, `gone` also covers a job that exists but has no state, or belongs to another key.
+  if (row.ownerState === 'gone' && row.holder) return capitalized(row.holder.replace(/^Stuck: |\.( .*)?$/g, ''));
+  return `Job ${row.kind === 'jobId' ? '' : `${middle(shortId(plainId(row.ownerId)), 20)} `}${ownerVerb(row)}`;
+}
+
+/** Returns the drawer's headline for a key that does not need a fix. */
+export function headline(row: KeyRow): string {
+  if (row.ownerId === '') return 'Not held';
+  if (hasFinished(row)) return row.expiresAt === null ? 'Held by a finished job' : 'Held until its TTL expires';
+  if (row.ownerState === 'waiting-children') return 'Held by a parent job';
+  return `Held by ${row.ownerState === 'active' ? 'an' : 'a'} ${STATES[row.ownerState].text} job`;
+}
