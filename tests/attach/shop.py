@@ -1,4 +1,5 @@
 """The queues of a shop in Redis, for pictures: filled by a real BullMQ program, with keys that are stuck, and a page that looks at them."""
+from kit.connections import connect
 
 HOUR = 3_600_000
 
@@ -30,13 +31,9 @@ def fill(redis, program):
 
 def look(stage, redis, screen="keys"):
     """Brings a page there."""
-    stage.see("header.places")
-    stage.press("Control+o")
-    stage.at("connect.address").fill(f"127.0.0.1:{redis.port}")
-    stage.click("connect.look")
+    is_saved = stage.broker.rpc({"type": "savedConnections"})["connections"]
+    connect(stage, redis.url, name=None if is_saved else "Shop production")
     stage.see("keys.stuck", keys="8")
-    if stage.at("production.yes").count():
-        stage.click("production.yes")
     if screen != "keys":
         stage.click(f"nav.{screen}")
     stage.see(f"{screen}.row")
@@ -59,10 +56,12 @@ def history(stage, redis):
     stage.see("history.key")
 
 
-def connect(stage, _):
-    stage.see("header.places")
-    stage.press("Control+o")
-    stage.see("connect.address")
+def connections(stage, redis):
+    look(stage, redis, "queues")
+    stage.click("header.places")
+    stage.click("places.manage")
+    stage.click("connect.test")
+    stage.see("connect.success")
 
 
 SCENES = {
@@ -70,6 +69,6 @@ SCENES = {
     "attach-key": opened("keys.row"),
     "attach-release": opened("keys.stuck.release"),
     "attach-history": history,
-    "attach-connect": connect,
+    "attach-connect": connections,
     **{f"attach-{screen}": lambda stage, redis, screen=screen: look(stage, redis, screen) for screen in ("adds", "jobs", "queues")},
 }

@@ -148,9 +148,10 @@ def web_ui():
 
         def connect(address):
             stage.at("connect.address").fill(address)
-            with stage.page.expect_response(lambda response: "openPlace" in (response.request.post_data or "")):
-                stage.click("connect.look")
+            stage.at("connect.error").wait_for(state="detached")
+            stage.press("Enter")
             stage.see("connect.error")
+            stage.page.locator('[data-testid="connect.look"][aria-disabled="false"]').wait_for()
             assert SECRET not in stage.page.evaluate("document.body.innerText + JSON.stringify(localStorage) + location.href")
 
         for form in REJECTED:

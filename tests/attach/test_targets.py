@@ -12,6 +12,7 @@ from servers import Redis  # noqa: E402
 
 from kit.broker import Broker  # noqa: E402
 from kit.checks import Checks, contains, same, until  # noqa: E402
+from kit.connections import connect  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
 
 checks = Checks("targets")
@@ -27,10 +28,7 @@ class Servers:
         redis("HSET", "bull:mail:meta", "version", "bullmq:5.0.0")
         redis("SET", "bull:mail:id", "1")
         self.reset()
-        stage.go("connect")
-        stage.at("connect.address").fill(redis.url)
-        stage.click("connect.look")
-        stage.click("production.yes")
+        connect(stage, redis.url)
 
     def reset(self):
         self.redis("SET", KEY, "1")

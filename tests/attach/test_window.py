@@ -10,6 +10,7 @@ from playwright.sync_api import sync_playwright
 from servers import HERE, Program, Redis, make
 from kit.broker import Broker
 from kit.checks import Checks, contains, same, until
+from kit.connections import connect
 from kit.scenes import CHROMIUM, FLAGS, Stage
 
 checks = Checks("window")
@@ -21,12 +22,8 @@ STUCK = {scenario["queue"] for scenario in SCENARIOS if scenario["verdict"] == "
 class Window(Stage):
     """A page that looks at a Redis server."""
 
-    def connect(self, redis, login=""):
-        self.see("header.places")
-        self.page.keyboard.press("Control+o")
-        self.at("connect.address").fill(f"redis://{login}127.0.0.1:{redis.port}")
-        self.click("connect.look")
-        self.see("header.place")
+    def connect(self, redis, login="", environment=None):
+        connect(self, f"redis://{login}127.0.0.1:{redis.port}", environment=environment)
         until("all keys are there", lambda: self.page.get_by_test_id("keys.row").count() == len(SCENARIOS))
         # The banner comes from a separate request, so it can briefly lag behind the list.
         self.see("keys.stuck", keys=str(len(STUCK)))
@@ -49,7 +46,7 @@ def connects(fresh):
     window.connect(redis, login="ada:s3cret%2Fword@")
     contains(window.text("header.place"), str(redis.port))
     contains(window.text("footer.place"), "Connected to Redis 7")
-    contains(window.page.title(), "Production")
+    same(window.text("header.environment"), "Production")
     same(window.at("header.changes").get_attribute("data-allowed"), "no")
     kept = window.page.evaluate("JSON.stringify(localStorage) + location.href")
     contains(kept, f"ada@127.0.0.1:{redis.port}")
@@ -92,8 +89,8 @@ def watches_closely(fresh):
     window.connect(redis)
     window.click("nav.adds")
     same(window.at("adds.closely.ask").get_attribute("aria-disabled"), "true")
-    window.click("production.no")
-    window.click("adds.closely.ask")
+    for testid in ("header.places", "places.manage", "connect.environment.staging", "connect.save", "adds.closely.ask"):
+        window.click(testid)
     window.click("adds.closely.dialog.confirm")
     window.see("adds.closely")
     until("the server is watched", lambda: "cmd=monitor" in redis("CLIENT", "LIST"))
@@ -108,10 +105,9 @@ def watches_closely(fresh):
 def permission_ends(fresh):
     """write permission belongs to one tab, and ends when the tab reloads or leaves the connection"""
     window, redis, _ = fresh()
-    window.connect(redis)
-    window.click("production.no")
+    window.connect(redis, environment="development")
     other = window.page.context.new_page()
-    for leave in (window.page.reload, lambda: (window.page.keyboard.press("Control+o"), window.page.go_back())):
+    for leave in (window.page.reload, lambda: (window.click("header.places"), window.click("places.home"), window.page.go_back())):
         window.click("header.changes")
         window.click("allow.confirm")
         window.see("header.changes", allowed="yes")
@@ -127,10 +123,7 @@ def denied_scan(fresh):
     """lists that cannot be read say so, instead of looking empty"""
     window, redis, _ = fresh()
     redis("ACL", "SETUSER", "ada", "on", ">word", "~*", "+@all", "-scan")
-    window.see("header.places")
-    window.page.keyboard.press("Control+o")
-    window.at("connect.address").fill(f"redis://ada:word@127.0.0.1:{redis.port}")
-    window.click("connect.look")
+    connect(window, f"redis://ada:word@127.0.0.1:{redis.port}")
     for screen, noun in (("keys", "key"), ("queues", "queue"), ("adds", "add")):
         window.click(f"nav.{screen}")
         window.page.get_by_test_id("banner.incomplete").filter(has_text=f"The {noun} list is incomplete").wait_for()
@@ -145,7 +138,7 @@ def goes_on(fresh):
     saved = redis.saved("")
     redis.stop()
     window.see("banner.away")
-    contains(window.text("banner.away"), "Not connected to Production since", "Showing the last known state", "connection refused")
+    contains(window.text("banner.away"), f"Not connected to 127.0.0.1:{redis.port} since", "Showing the last known state", "connection refused")
     same(window.page.get_by_test_id("keys.row").count(), len(SCENARIOS))
     redis.start()
     redis.restore("", saved)

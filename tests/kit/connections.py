@@ -4,7 +4,7 @@ from typing import Any
 
 
 def connect(stage: Any, address: str, name: str | None = None, environment: str | None = None, password: str | None = None) -> None:
-    """Saves a new connection and waits until it is open."""
+    """Saves a new connection and waits until it is open. Without a name, an address that is already saved is just opened."""
     stage.see("header.places")
     stage.press("Control+o")
     stage.at("connect.address").fill(address)

@@ -16,21 +16,25 @@
   import ShortcutsDialog from './components/ShortcutsDialog.svelte';
   import Toasts from './components/Toasts.svelte';
   import ComposerHost from './composer/ComposerHost.svelte';
+  import ConnectionDialogs from './connections/ConnectionDialogs.svelte';
+  import ConnectRoute from './connections/ConnectRoute.svelte';
+  import { connectionDialogs, openConnectionDialog } from './connections/dialog.svelte';
+  import NotConnected from './connections/NotConnected.svelte';
+  import { startConnections } from './connections/open.svelte';
+  import UnavailableScreen from './connections/UnavailableScreen.svelte';
   import Lazy from './controls/Lazy.svelte';
-  import { supports } from './lib/capabilities';
+  import { hasScreen, SCREEN_LETTERS, supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
   import { attention } from './lib/attention.svelte';
   import { guardTextDirection } from './lib/bidi';
-  import { ask, live } from './lib/live.svelte';
-  import { colorOf, here, nameOf, places, redactSaved, visit } from './lib/places.svelte';
-  import { go, goAt, parsePlace, route, setParams, startRoute, SCREENS, type Screen } from './lib/route.svelte';
+  import { live } from './lib/live.svelte';
+  import { colorOf, here, nameOf, places } from './lib/places.svelte';
+  import { go, parsePlace, route, setParams, startRoute, SCREENS, type Screen } from './lib/route.svelte';
   import { settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
   import { toasts } from './lib/toasts.svelte';
-  import { theHost } from './platform';
   import { presentation } from './playground/play.svelte';
   import Adds from './screens/Adds.svelte';
-  import Connect from './screens/Connect.svelte';
   import Jobs from './screens/Jobs.svelte';
   import Keys from './screens/Keys.svelte';
   import Queues from './screens/Queues.svelte';
@@ -40,7 +44,7 @@
     keys: Keys,
     jobs: Jobs,
     queues: Queues,
-    connect: Connect,
+    connect: ConnectRoute,
   };
   const LAZY_VIEWS: Partial<Record<Screen, () => Promise<{ default: Component }>>> = {
     start: () => import('./screens/Start.svelte'),
@@ -50,18 +54,6 @@
     whatif: () => import('./screens/WhatIf.svelte'),
     playground: () => import('./screens/Playground.svelte'),
     settings: () => import('./screens/Settings.svelte'),
-  };
-  /** Letters that open a screen when pressed after `g`. */
-  const LETTERS: Record<string, Screen> = {
-    a: 'adds',
-    k: 'keys',
-    j: 'jobs',
-    q: 'queues',
-    s: 'schedules',
-    c: 'clients',
-    h: 'history',
-    w: 'whatif',
-    p: 'playground',
   };
   /** Screens that need no broker. */
   const BROKERLESS: Screen[] = ['settings', 'playground', 'connect'];
@@ -84,25 +76,13 @@
     const last = SCREENS.find((screen) => screen === settings.lastScreen);
     const hasRoute = parsePlace(location.hash) !== null;
     const stops = [startRoute(last ?? 'start'), live.start(), guardTextDirection(document.documentElement)];
-    void lookElsewhere(hasRoute);
-    void redactSaved();
+    void startConnections(hasRoute);
     // A second start of the program with the address of a place.
-    const onAddress = () => void lookElsewhere(false);
+    const onAddress = () => void startConnections(false);
     addEventListener('onceover-place', onAddress);
     stops.push(() => removeEventListener('onceover-place', onAddress));
     return () => stops.forEach((stop) => stop());
   });
-
-  /** Places elsewhere can be looked at, unless the program says no. It may have been started with the address of one. */
-  async function lookElsewhere(hasRoute: boolean) {
-    const view = await ask({ type: 'places' }).catch(() => null);
-    places.allowed = view?.allowed ?? false;
-    if (!view?.asked) return;
-    const isWebUi = !theHost().shell;
-    if (isWebUi) places.home = view.asked;
-    // The web UI receives its startup server on every load, but a reload must keep the current view.
-    if (!isWebUi || !hasRoute || route.place.at === view.asked) await visit(view.asked);
-  }
 
   $effect.pre(() => {
     void at;
@@ -130,12 +110,17 @@
     const ctrl = event.ctrlKey || event.metaKey;
     if (ctrl && event.key.toLowerCase() === 'k') palette = !palette;
     else if (ctrl && event.key === ',') go('settings');
-    else if (ctrl && event.key.toLowerCase() === 'o' && places.allowed) goAt('', 'connect');
+    else if (ctrl && event.key.toLowerCase() === 'o' && places.allowed) connect();
     else if (palette || shortcuts || composer.open || event.defaultPrevented || inDialog(event.target)) return;
     else if (event.key === 'Escape' && !isTyping(event.target) && route.place.params.open)
       setParams({ open: '' }, true);
     else if (!singleKey(event) || !pressSingle(event.key)) return;
     event.preventDefault();
+  }
+
+  function connect() {
+    palette = false;
+    if (!connectionDialogs.editor) openConnectionDialog();
   }
 
   /** Dialogs, menus and popovers handle their own key presses. */
@@ -155,8 +140,8 @@
   function pressSingle(key: string): boolean {
     if (inChord()) {
       endChord();
-      const screen = LETTERS[key.toLowerCase()];
-      if (screen) go(screen);
+      const screen = SCREEN_LETTERS[key.toLowerCase()];
+      if (screen && hasScreen(screen)) go(screen);
       return screen !== undefined;
     }
     switch (key) {
@@ -210,7 +195,8 @@
     <Banners />
     <div class="screen" data-testid="screen" data-screen={route.place.screen}>
       {#if failed}<FailedPage message={failed.message} remedy={failed.remedy} />
-      {:else if live.closed}<Connect address={route.place.at} />
+      {:else if live.closed && at && route.place.screen !== 'connect'}{#key at}<NotConnected address={at} />{/key}
+      {:else if !hasScreen(route.place.screen)}<UnavailableScreen />
       {:else}
         {#key at}{#if load}<Lazy {load} />{:else}<View />{/if}{/key}
       {/if}
@@ -227,6 +213,7 @@
   <AllowDialog />
   <AttentionPanel />
 {/key}
+<ConnectionDialogs />
 <ShortcutsDialog bind:open={shortcuts} />
 <ClosingDialog />
 <Toasts />

@@ -1,24 +1,26 @@
-<!-- @component Asks whether changes are allowed at a place elsewhere, before the first one or when the header's state is pressed. -->
+<!-- @component Asks to allow changes on a read-only connection, before the first change or from the header. -->
 <script lang="ts">
+  import { shortAddress } from '../connections/labels';
+  import { visible } from '../lib/format';
   import { here, isProduction, leave, nameOf } from '../lib/places.svelte';
   import ConfirmDialog from './ConfirmDialog.svelte';
 
   const place = $derived(here());
-  const verb = $derived(place && isProduction(place) ? 'Allow for 15 minutes' : 'Allow');
+  const verb = $derived(place && isProduction(place) ? 'Allow for 15m' : 'Allow changes');
 </script>
 
 {#if place}
   <ConfirmDialog
     bind:open={() => leave.answer !== null, (open) => !open && leave.answer?.(false)}
-    title="Allow changes on {nameOf(place)}?"
+    title="Allow changes on {visible(nameOf(place))}?"
     {verb}
+    danger={isProduction(place)}
     permission
     testid="allow"
     run={() => Promise.resolve(leave.answer?.(true))}
   >
-    You will be able to release keys and to retry, run or remove jobs on <code>{place.address}</code>. Each action still
-    requires confirmation.{isProduction(place)
-      ? ' The connection returns to read-only after 15 minutes, or when you leave it.'
-      : ' The connection returns to read-only when you leave it.'}
+    This connection is read-only. If you allow changes, you can change the queues, jobs and keys on
+    <code>{visible(shortAddress(place.address))}</code>. The connection returns to read-only
+    {isProduction(place) ? 'after 15m, or when you leave it' : 'when you leave it'}.
   </ConfirmDialog>
 {/if}

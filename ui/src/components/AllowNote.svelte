@@ -10,9 +10,7 @@
   <p class="allow" data-testid="allow.note">
     <Icon name="lock" />
     <span>
-      This connection is read-only. Confirming allows changes on {nameOf(place)}{isProduction(place)
-        ? ' for 15 minutes'
-        : ''}.
+      This connection is read-only. Confirming allows changes on {nameOf(place)}{isProduction(place) ? ' for 15m' : ''}.
     </span>
   </p>
 {/if}

@@ -1,102 +1,29 @@
 <!-- @component Search or run a command. Text that is no command can be looked up as a job id or as a filter. -->
 <script lang="ts">
   import { Command, Dialog } from 'bits-ui';
+  import { openConnectionDialog } from '../connections/dialog.svelte';
   import { idOf, openWith } from '../keys/keyActions.svelte';
   import { rowsOf } from '../keys/why';
-  import { copyText } from '../lib/actions';
-  import { supports } from '../lib/capabilities';
-  import { composer, openComposer } from '../lib/composer.svelte';
-  import { attention } from '../lib/attention.svelte';
-  import { count, visible, type TimesMode } from '../lib/format';
+  import { hasScreen, supports } from '../lib/capabilities';
+  import { paletteCommands, type PaletteCommand } from '../lib/commands';
+  import { count, visible } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
-  import { goHome, places } from '../lib/places.svelte';
-  import { go, goAt, quoted, route } from '../lib/route.svelte';
-  import { focused } from '../lib/rowActions.svelte';
-  import { setSetting, settings, TIMES_LABEL, type Density, type Theme } from '../lib/settings.svelte';
-  import { connectedSystem } from '../lib/system';
+  import { places } from '../lib/places.svelte';
+  import { go, quoted } from '../lib/route.svelte';
   import { STATES } from '../lib/words';
-  import { toasts } from '../lib/toasts.svelte';
-  import { address } from '../lib/broker';
-  import { isLink, visitLink } from '../platform';
+  import Icon from './Icon.svelte';
+  import Sentence from './Sentence.svelte';
 
   let { open = $bindable(false), onshortcuts }: { open?: boolean; onshortcuts: () => void } = $props();
-
-  interface Entry {
-    id: string;
-    label: string;
-    hint: string;
-    run: () => void;
-  }
 
   let text = $state('');
   const LOOK_AFTER_MS = 120;
   const FOUND_MAX = 5;
-  const themes: Theme[] = ['system', 'dark', 'light'];
-  const densities: Density[] = ['normal', 'compact'];
-  const times = Object.keys(TIMES_LABEL) as TimesMode[];
-  const entries: Entry[] = [
-    { id: 'adds', label: 'Adds', hint: 'G A', run: () => go('adds') },
-    { id: 'keys', label: 'Keys', hint: 'G K', run: () => go('keys') },
-    { id: 'jobs', label: 'Jobs', hint: 'G J', run: () => go('jobs') },
-    { id: 'queues', label: 'Queues', hint: 'G Q', run: () => go('queues') },
-    { id: 'schedules', label: 'Schedules', hint: 'G S', run: () => go('schedules') },
-    { id: 'clients', label: 'Clients', hint: 'G C', run: () => go('clients') },
-    { id: 'history', label: 'History and alerts', hint: 'G H', run: () => go('history') },
-    { id: 'whatif', label: 'What if: try a deduplication rule', hint: 'G W', run: () => go('whatif') },
-    { id: 'playground', label: 'Playground', hint: 'G P', run: () => go('playground') },
-    { id: 'start', label: 'Start: connect a client', hint: '', run: () => go('start') },
-    { id: 'settings', label: 'Settings', hint: 'Ctrl ,', run: () => go('settings') },
-    { id: 'attention', label: 'Deduplication alerts', hint: '!', run: () => (attention.open = true) },
-    { id: 'failed', label: 'Failed jobs', hint: '', run: () => go('jobs', { state: 'failed' }) },
-    { id: 'add', label: 'Add job', hint: 'N', run: () => openComposer() },
-    // A replay's draft refers to the local add log, so it cannot be continued on another connection.
-    {
-      id: 'code',
-      label: 'Write an add as code',
-      hint: '',
-      run: () => openComposer(composer.draft.origin === null ? undefined : {}),
-    },
-    { id: 'copy', label: 'Copy address', hint: '', run: () => void copyText(address(live.overview), 'the address') },
-    { id: 'pause', label: 'Pause or resume live updates', hint: 'L', run: () => live.setPaused(!live.paused) },
-    ...themes.map((theme) => ({
-      id: `theme-${theme}`,
-      label: `Theme: ${theme}`,
-      hint: '',
-      run: () => setSetting('theme', theme),
-    })),
-    ...densities.map((density) => ({
-      id: `density-${density}`,
-      label: `Rows: ${density}`,
-      hint: '',
-      run: () => setSetting('density', density),
-    })),
-    ...times.map((mode) => ({
-      id: `times-${mode}`,
-      label: `Times: ${TIMES_LABEL[mode]}`,
-      hint: '',
-      run: () => setSetting('times', mode),
-    })),
-    {
-      id: 'singleKeys',
-      label: 'Toggle single-key shortcuts',
-      hint: '',
-      run: () => setSetting('singleKeys', !settings.singleKeys),
-    },
-    { id: 'elsewhere', label: 'Connect to a server…', hint: 'Ctrl O', run: () => goAt('', 'connect') },
-    { id: 'home', label: 'Back to local broker', hint: '', run: () => goHome() },
-    { id: 'shortcuts', label: 'Keyboard shortcuts', hint: '?', run: () => onshortcuts() },
-  ];
-  /** What only the own broker has. */
-  const AT_HOME = ['clients', 'start', 'copy'];
-  const offered = $derived(
-    entries.filter(({ id }) => {
-      if (id === 'elsewhere') return places.allowed;
-      if (id === 'add') return supports('addJobs');
-      if (id === 'code') return !supports('addJobs') && connectedSystem() !== null;
-      if (id === 'attention') return supports('keyAlerts');
-      return id === 'home' ? route.place.at !== undefined : !route.place.at || !AT_HOME.includes(id);
-    }),
-  );
+
+  const isAddress = $derived(places.allowed && /\b(https?|rediss?|bunqueues?|unix):\/\//i.test(text));
+  /** An address with credentials is neither repeated in the list nor sent to the current server as a search. */
+  const query = $derived(/:\/\/.*(@|token=|password=)/i.test(text) ? '' : text.trim());
+  const commands = $derived(open ? paletteCommands(onshortcuts) : []);
 
   /** What the broker has that is called so: asked for a moment after the last letter. */
   let found = $state.raw<Found[]>([]);
@@ -127,7 +54,7 @@
   }
 
   $effect(() => {
-    const wanted = text.trim();
+    const wanted = query;
     clearTimeout(timer);
     asked += 1;
     searches = SEARCHES;
@@ -153,21 +80,23 @@
   async function countAll(wanted: string, mine: number) {
     const [filter, after] = [quoted(wanted), null];
     const jobs = ask({ type: 'jobs', queue: null, state: null, filter, exactly: null, after, limit: 0 });
-    const adds = ask({
-      type: 'adds',
-      filter,
-      exactly: null,
-      chip: 'all',
-      after,
-      limit: 0,
-      since: null,
-      grouped: false,
-      within: null,
-    });
+    const adds = !hasScreen('adds')
+      ? null
+      : ask({
+          type: 'adds',
+          filter,
+          exactly: null,
+          chip: 'all',
+          after,
+          limit: 0,
+          since: null,
+          grouped: false,
+          within: null,
+        });
     const keys = ask({ type: 'keys', filter, chip: 'all', sort: 'timeLeft', reverse: false, after, limit: 0 });
     const counts = await Promise.all([
       jobs.then((page) => ({ n: page.total, all: page.counted })),
-      adds.then((page) => ({ n: page.total, all: !page.note })),
+      adds?.then((page) => ({ n: page.total, all: !page.note })) ?? { n: 0, all: true },
       keys.then((page) => ({ n: page.total, all: true })),
     ]).catch(() => null);
     if (mine !== asked || !counts) return;
@@ -220,7 +149,7 @@
           run: () => go('keys', { q: quoted(wanted), open: id }),
         })),
       ),
-      ...(live.canAct ? (keys?.rows ?? []) : [])
+      ...(live.canAct && supports('release') ? (keys?.rows ?? []) : [])
         .filter((row) => row.kind !== 'jobId')
         .map((row) => ({
           id: `release ${row.queue} ${row.key}`,
@@ -230,13 +159,6 @@
           run: () => openWith(row, 'release'),
         })),
     ];
-  }
-
-  /** Without the token. */
-  const placeOf = (link: string) => link.trim().replace(/[/?#]*#.*$/, '');
-
-  async function visit(link: string) {
-    await visitLink(link).catch((reason: unknown) => toasts.error((reason as Error).message));
   }
 
   /** Like `run`, with the text as it stands now: closing empties it. */
@@ -252,42 +174,50 @@
   }
 </script>
 
+{#snippet command({ id, label, detail, hint, tone, reason, run: action }: PaletteCommand)}
+  <Command.Item
+    class="palette-item"
+    value="{label} {detail ?? ''}"
+    disabled={reason !== null}
+    data-testid={reason === null ? 'palette.item' : 'palette.unavailable'}
+    data-key={id}
+    onSelect={() => run(action)}
+  >
+    <span class="hstack" class:t3={reason !== null}>
+      {#if tone}<i class="dot tone-{tone}"></i>{/if}
+      <span class="cut">{visible(label)} <span class="t3">{visible(detail ?? '')}</span></span>
+    </span>
+    {#if reason !== null}<span class="sub reason"><Sentence text={reason} /></span>
+    {:else if hint}<kbd>{hint}</kbd>{/if}
+  </Command.Item>
+{/snippet}
+
 <Dialog.Root bind:open onOpenChange={(now) => !now && (text = '')}>
   <Dialog.Portal>
     <Dialog.Overlay class="overlay" />
     <Dialog.Content class="popup palette-box" data-testid="palette">
       <Dialog.Title class="sr">Search or run a command</Dialog.Title>
       <Command.Root label="Commands" loop>
-        <Command.Input
-          class="palette-input"
-          placeholder="Command, job ID, key…"
-          data-testid="palette.input"
-          bind:value={text}
-        />
+        <div class="search hstack t3">
+          <Icon name="search" size={16} />
+          <Command.Input
+            class="palette-input"
+            placeholder="Command, connection, queue, job ID or key"
+            data-testid="palette.input"
+            bind:value={text}
+          />
+        </div>
         <Command.List class="palette-list" tabindex={0}>
           <Command.Viewport>
-            {#each focused.actions() as action (action.id)}
-              <Command.Item
-                class="palette-item"
-                value="{action.label} {focused.what}"
-                data-testid="palette.item"
-                data-key="row.{action.id}"
-                onSelect={() => run(action.run)}
-              >
-                <span class="cut">{action.label} <span class="t2">{visible(focused.what)}</span></span>
-                <kbd class="t3">{action.key}</kbd>
-              </Command.Item>
-            {/each}
-            {#if isLink(text)}
+            {#if isAddress}
               <Command.Item
                 forceMount
                 class="palette-item"
-                value="visit"
+                value="connect"
                 data-testid="palette.visit"
-                onSelect={() => runWith((link) => void visit(link))}
+                onSelect={() => runWith(openConnectionDialog)}
               >
-                <span class="cut">Open the Onceover server at <code>{visible(placeOf(text))}</code></span>
-                <span class="t3">with the link's permissions</span>
+                Connect to this server…
               </Command.Item>
             {/if}
             {#each found as item (item.id)}
@@ -303,19 +233,12 @@
                 >
               </Command.Item>
             {/each}
-            {#each offered as entry (entry.id)}
-              <Command.Item
-                class="palette-item"
-                value={entry.label}
-                data-testid="palette.item"
-                data-key={entry.id}
-                onSelect={() => run(entry.run)}
-              >
-                <span>{entry.label}</span><kbd class="t3">{entry.hint}</kbd>
-              </Command.Item>
+            <!-- An unavailable command is listed only when it is searched for, to give the reason. -->
+            {#each commands.filter(({ reason }) => reason === null || query) as entry (entry.id)}
+              {@render command(entry)}
             {/each}
-            {#if text.trim()}
-              {#each searches as search (search.id)}
+            {#if query}
+              {#each searches.filter(({ id }) => hasScreen(id)) as search (search.id)}
                 <Command.Item
                   forceMount
                   class="palette-item"
@@ -345,21 +268,25 @@
     transform: translateX(-50%);
     overflow: hidden;
   }
+  .search {
+    padding: 0 var(--s4);
+    border-bottom: 1px solid var(--line);
+  }
+  .reason {
+    flex: 0 1 55%;
+    text-align: right;
+  }
   :global(.palette-input) {
     width: 100%;
-    height: 40px;
-    padding: 0 14px;
+    height: 44px;
+    padding: 0;
     border: 0;
-    border-bottom: 1px solid var(--line);
+    color: var(--text);
     background: none;
     outline: none;
   }
   :global(.palette-input:focus-visible) {
     outline: none;
-  }
-  :global(.palette-input::placeholder) {
-    color: var(--text3);
-    opacity: 1;
   }
   :global(.palette-list) {
     max-height: min(420px, calc(100vh - 160px));
@@ -368,6 +295,7 @@
   }
   :global(.palette-item) {
     display: flex;
+    align-items: center;
     justify-content: space-between;
     gap: 12px;
     padding: 6px 10px;

@@ -29,8 +29,8 @@
 <span class="spark" title={text}>
   {#if most > 0}
     <svg {width} height={HEIGHT} viewBox="0 0 {width} {HEIGHT}" aria-hidden="true">
-      <path d={linePath(made, most, width, HEIGHT)} stroke="var(--accent)" />
-      <path d={linePath(done, most, width, HEIGHT)} stroke="var(--created)" stroke-dasharray="3 2" />
+      <path d={linePath(made, most, width, HEIGHT)} stroke="var(--accent-fill)" />
+      <path d={linePath(done, most, width, HEIGHT)} stroke="var(--ok-fill)" stroke-dasharray="3 2" />
     </svg>
   {/if}
   <span class="sr">{text}</span>
@@ -44,6 +44,7 @@
   }
   path {
     fill: none;
-    stroke-width: 1.5;
+    stroke-width: 1.3;
+    stroke-linejoin: round;
   }
 </style>

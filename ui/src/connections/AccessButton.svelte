@@ -1,67 +1,42 @@
-<!-- @component Whether the window only looks at a place elsewhere, in the header. One press allows changes or takes that back. -->
+<!-- @component Shows in the header whether changes are allowed. A click allows them, or returns to read-only. -->
 <script lang="ts">
+  import Icon from '../components/Icon.svelte';
   import { span } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { lookOnly, mayChange, stillLeft } from '../lib/places.svelte';
-  import Icon from '../components/Icon.svelte';
+  import { toasts } from '../lib/toasts.svelte';
+  import { messageOf } from './open.svelte';
 
   const MINUTE_MS = 60_000;
-  const place = $derived(live.overview?.place);
-  const left = $derived.by(() => {
-    const ms = stillLeft(place?.changeMsLeft);
-    return ms === null ? null : span(Math.max(1, Math.ceil(ms / MINUTE_MS)) * MINUTE_MS);
+
+  const connection = $derived(live.overview?.place);
+  const isAllowed = $derived(connection?.mayChange ?? false);
+  const timeLeft = $derived.by(() => {
+    const ms = stillLeft(connection?.changeMsLeft);
+    return ms === null ? '' : ` · ${span(Math.max(1, Math.ceil(ms / MINUTE_MS)) * MINUTE_MS)}`;
   });
+
+  function toggle(): void {
+    (isAllowed ? lookOnly() : mayChange()).catch((error: unknown) => toasts.error(messageOf(error)));
+  }
 </script>
 
-{#if place && !live.readOnly}
-  {#if place.mayChange}
-    <button
-      class="state warn"
-      type="button"
-      title="Switch back to read-only"
-      data-testid="header.changes"
-      data-allowed="yes"
-      onclick={() => void lookOnly()}
-    >
-      Changes allowed{#if left}<span class="num long">&nbsp;· {left}</span>{/if}
-    </button>
-  {:else}
-    <button
-      class="state"
-      type="button"
-      title="This connection is read-only. Click to allow changes"
-      data-testid="header.changes"
-      data-allowed="no"
-      onclick={() => void mayChange()}
-    >
-      <Icon name="lock" size={13} /> read-only
-    </button>
-  {/if}
+{#if live.readOnly}
+  <span class="badge tone-gray" title="Changes are disabled in read-only mode" data-testid="header.readOnly">
+    <Icon name="lock" size={13} /> Read-only
+  </span>
+{:else if connection}
+  <button
+    class="btn small num"
+    class:tinted={isAllowed}
+    class:tone-warn={isAllowed}
+    type="button"
+    title={isAllowed ? 'Switch back to read-only' : 'Allow changes…'}
+    data-testid="header.changes"
+    data-allowed={isAllowed ? 'yes' : 'no'}
+    onclick={toggle}
+  >
+    <Icon name={isAllowed ? 'unlock' : 'lock'} />
+    {isAllowed ? `Changes allowed${timeLeft}` : 'Read-only'}
+  </button>
 {/if}
-
-<style>
-  .state {
-    display: inline-flex;
-    align-items: center;
-    gap: 6px;
-    flex: none;
-    min-height: 26px;
-    padding: 1px 10px;
-    border: 1px solid var(--ctl);
-    border-radius: 13px;
-    background: none;
-    white-space: nowrap;
-    cursor: pointer;
-  }
-  .state:hover {
-    background: var(--bg2);
-  }
-  .state:not(.warn) {
-    color: var(--text2);
-  }
-  @media (max-width: 1099px) {
-    .long {
-      display: none;
-    }
-  }
-</style>

@@ -3,7 +3,7 @@ import type { ActionResult } from '../bindings/ActionResult';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { RefusalCode } from '../bindings/RefusalCode';
 import type { ActionRequest } from '../platform';
-import { blankAdd, openLogged } from './composer.svelte';
+import { openLogged } from './composer.svelte';
 import { showLeftAlone } from './leftAlone.svelte';
 import { act, SWITCHED } from './live.svelte';
 import { allowChanges, isLookingOnly, mayChange, withPermission } from './places.svelte';
@@ -75,19 +75,6 @@ async function said(work: Promise<void>): Promise<void> {
 
 export function sendAdd(add: NewAdd): Promise<ActionResult | null> {
   return perform({ type: 'sendAdd', ...add });
-}
-
-/** The same add twice, for those who have no program at hand. Answers the numbers of both in the log. */
-export async function sendTestAdds(): Promise<number[]> {
-  const add = { queue: 'test', name: 'hello', dataText: '{"from": "Onceover"}', dedupId: 'hello', ttlMs: 60_000 };
-  const seqs: number[] = [];
-  for (let n = 0; n < 2; n += 1) {
-    // What came of them is shown beside the button.
-    const result = await perform({ type: 'sendAdd', ...blankAdd(), ...add }, true);
-    if (result?.seq != null) seqs.push(result.seq);
-    else if (result && !result.ok) toasts.error(result.message);
-  }
-  return seqs;
 }
 
 /** Copies a text; must be called from a click or a key press. */

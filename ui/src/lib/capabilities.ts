@@ -20,10 +20,24 @@ export const SCREEN_LABELS: Record<Screen, string> = {
   connect: 'Connections',
 };
 
+/** Screens that open when their letter is pressed after `g`. */
+export const SCREEN_LETTERS: Record<string, Screen> = {
+  a: 'adds',
+  k: 'keys',
+  j: 'jobs',
+  q: 'queues',
+  s: 'schedules',
+  c: 'clients',
+  h: 'history',
+  r: 'whatif',
+  w: 'whatif',
+  p: 'playground',
+};
+
+/** The capability that a screen needs, besides the list that it shows. */
+const SCREEN_NEEDS: Partial<Record<Screen, Capability>> = { clients: 'clients', whatif: 'rules' };
 /** Screens that every connection has. */
 const UNIVERSAL_SCREENS: Screen[] = ['keys', 'history', 'playground', 'settings', 'connect'];
-const LOCAL_SCREENS: Screen[] = ['start', 'clients', 'whatif'];
-const LOCAL_ONLY = 'This is available only on the local broker.';
 const NOT_CONNECTED = 'The server has not responded yet.';
 
 /** Returns whether the current connection has a capability. A remote connection has none until its overview arrives. */
@@ -47,7 +61,9 @@ export function hasScreen(screen: Screen): boolean {
 /** Returns why the current connection cannot show a screen, or null if it can. */
 export function whyNoScreen(screen: Screen): string | null {
   if (!route.place.at || UNIVERSAL_SCREENS.includes(screen)) return null;
-  if (LOCAL_SCREENS.includes(screen)) return LOCAL_ONLY;
+  if (screen === 'start') return 'This is available only on the local broker.';
+  const capability = SCREEN_NEEDS[screen];
+  if (capability) return whyUnsupported(capability);
   const lists = live.overview?.place?.lists;
   // Assumed until the overview arrives, so that the navigation does not jump.
   if (!lists || lists.some((list) => list === screen)) return null;

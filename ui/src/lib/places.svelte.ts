@@ -1,33 +1,23 @@
-// The remote connections that this window has opened, with their names and whether they are production.
-// Addresses are kept without passwords; these never leave the program's memory.
-import type { ParsedAddress } from '../bindings/ParsedAddress';
-import { HostError, theHost, visitLink } from '../platform';
+// The current connection: its name and environment, and whether this window may change it.
+import type { Environment } from '../bindings/Environment';
+import type { SavedConnection } from '../bindings/SavedConnection';
+import { ENVIRONMENTS, shortAddress } from '../connections/labels';
 import { second } from './clock.svelte';
 import { act, ask, live } from './live.svelte';
-import { currentTarget, goAt, onSwitch, replaceTarget, route, type Screen, type Target } from './route.svelte';
+import { currentTarget, goAt, onSwitch, route, type Screen, type Target } from './route.svelte';
 
 export interface Place {
   /** Without a password. */
   address: string;
-  /** What it is and where. */
-  title: string;
-  /** Null until somebody said so. */
-  production: boolean | null;
+  name: string;
+  environment: Environment;
 }
 
-const STORAGE_KEY = 'onceover.places';
-const RECENT_MAX = 10;
 /** How long changes are allowed in production, in ms. */
 export const ALLOWED_MS = 15 * 60_000;
 
-/** `home` is the server that `onceoverd ADDRESS` serves this UI for. */
-export const places = $state<{ recent: Place[]; allowed: boolean; home: string | null }>({
-  recent: load(),
-  allowed: false,
-  home: null,
-});
-/** The last attempt to open a place: its address without a password, and what came of it. */
-export const attempt = $state({ address: '', busy: false, code: '', message: '' });
+/** `allowed` is whether this UI may connect to servers. `loaded` is set once `allowed` and `saved` are known. */
+export const places = $state({ saved: [] as SavedConnection[], allowed: false, loaded: false });
 /** The question whether changes are allowed here, while it is open. */
 export const leave = $state<{ answer: ((yes: boolean) => void) | null }>({ answer: null });
 onSwitch(() => leave.answer?.(false));
@@ -42,8 +32,9 @@ function endPermission(): void {
   allowedOn = null;
 }
 
-/** If this request is lost, the permission expires on the server. */
+/** Connections that are saved as writable stay so. If this request is lost, the permission expires on the server. */
 async function revoke(target: Target): Promise<void> {
+  if (savedConnection(target)?.readOnly === false) return;
   await ask({ type: 'allowChanges', allowed: false, forMs: null }, target).catch(() => null);
 }
 
@@ -54,118 +45,26 @@ export async function withPermission(target: Target, change: () => Promise<unkno
   await revoke(target);
 }
 
-function load(): Place[] {
-  try {
-    return JSON.parse(localStorage.getItem(STORAGE_KEY) ?? '[]') as Place[];
-  } catch {
-    return [];
-  }
-}
+export const savedConnection = (address: Target) => places.saved.find((one) => one.address === address);
 
-function keep(place: Place): void {
-  const others = places.recent.filter((one) => one.address !== place.address);
-  places.recent = [place, ...others].slice(0, RECENT_MAX);
-  save();
-}
-
-function save(): void {
-  try {
-    localStorage.setItem(STORAGE_KEY, JSON.stringify(places.recent));
-  } catch {
-    // Without storage they are known as long as the window.
-  }
-}
-
-export function forget(address: string): void {
-  places.recent = places.recent.filter((one) => one.address !== address);
-  save();
-}
-
-/** The place that is looked at; null for the own broker. */
+/** Returns the current connection, or null for the local broker. */
 export const here = () => placeOf(route.place.at ?? '');
 
-/** Returns the connection that a target names, or null for the local broker. */
+/** Returns the connection that a target names, or null for the local broker. An unsaved one is treated as production. */
 export function placeOf(address: Target): Place | null {
   if (!address) return null;
-  const known = places.recent.find((one) => one.address === address);
-  return known ?? { address, title: '', production: null };
+  return savedConnection(address) ?? { address, name: shortAddress(address), environment: 'production' };
 }
 
-/** Whether it has to be treated as production: until somebody says No, every place is. */
-export const isProduction = (place: Place) => place.production !== false;
+export const isProduction = (place: Place) => place.environment === 'production';
 
-/** What the window calls it. */
-export const nameOf = (place: Place) => (isProduction(place) ? 'Production' : place.address);
+export const nameOf = (place: Place) => place.name;
 
-export const colorOf = (place: Place) => (isProduction(place) ? 'danger' : 'accent');
-
-/** Has the program parse an address. The UI has no address rules of its own, so it cannot change what an address means. */
-export function parseAddress(text: string): Promise<ParsedAddress> {
-  return theHost().rpc({ type: 'parseAddress', address: text, password: null });
-}
-
-/** Removes passwords that earlier versions left in bookmarks and saved addresses, such as `?password=`. */
-export async function redactSaved(): Promise<void> {
-  const target = currentTarget();
-  const current = target ? await parseAddress(target).catch(() => null) : null;
-  if (current?.hasSecret && target === currentTarget()) replaceTarget(current.address);
-  for (const { address } of places.recent) {
-    const parsed = await parseAddress(address).catch((reason: unknown) => {
-      // An invalid address cannot be opened, and its options may contain a password.
-      if (reason instanceof HostError && reason.code === 'notFound' && address.includes('=')) forget(address);
-      return null;
-    });
-    if (!parsed?.hasSecret) continue;
-    const others = places.recent.filter((one) => one.address !== parsed.address);
-    places.recent = others.map((one) => (one.address === address ? { ...one, address: parsed.address } : one));
-    save();
-  }
-}
-
-/**
- * Opens a place and goes there; a distant Onceover has a page of its own, which opens in a window of its own. What does not work is
- * shown where it can be mended.
- */
-export async function visit(text: string, password: string | null = null): Promise<void> {
-  if (attempt.busy) return;
-  const isSaved = places.recent.some((one) => one.address === text);
-  Object.assign(attempt, { address: isSaved ? text : '', busy: true, code: '', message: '' });
-  try {
-    // Opening reports what is wrong with an invalid address.
-    const parsed = await parseAddress(text).catch(() => null);
-    attempt.address = parsed?.address ?? '';
-    await (parsed?.link && text !== places.home ? visitLink(parsed.link) : open(text, password));
-  } catch (reason) {
-    attempt.code = reason instanceof HostError ? reason.code : 'internal';
-    attempt.message = reason instanceof Error ? reason.message : String(reason);
-    if (route.place.at !== text && route.place.screen !== 'connect') goAt('', 'connect');
-  }
-  attempt.busy = false;
-}
-
-async function open(address: string, password: string | null): Promise<void> {
-  const opened = await theHost().rpc({ type: 'openPlace', address, password });
-  // A saved connection may be spelled differently, or contain a password, if an earlier version saved it.
-  const before = [opened.address, address]
-    .map((name) => places.recent.find((one) => one.address === name))
-    .find(Boolean);
-  forget(address);
-  const place = { production: null, ...before, ...opened };
-  keep(place);
-  const stays = route.place.at === opened.address && route.place.screen !== 'connect';
-  if (stays) live.opened();
-  else goAt(opened.address, 'keys');
-}
+export const colorOf = (place: Place) => ENVIRONMENTS[place.environment].tone;
 
 /** Goes back to the own broker, whose clients noticed nothing. */
 export function goHome(screen: Screen = 'adds'): void {
   goAt('', screen);
-}
-
-/** Says whether the present place is production. */
-export function setProduction(production: boolean): void {
-  const place = here();
-  if (place) keep({ ...place, production });
 }
 
 /** What is left of a time that the overview told, in ms: it counts down until the next one. */

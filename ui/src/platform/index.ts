@@ -10,28 +10,8 @@ let host: Host | null = null;
 
 /** The host of this window. */
 export function theHost(): Host {
-  host ??= isProgramsOwn() ? tauriHost() : httpHost();
+  host ??= '__TAURI_INTERNALS__' in window ? tauriHost() : httpHost();
   return host;
-}
-
-/** A window on a distant broker is the program's, too, but its page is served by that broker. */
-function isProgramsOwn(): boolean {
-  const { __TAURI_INTERNALS__: program } = window as { __TAURI_INTERNALS__?: { metadata?: Metadata } };
-  return program !== undefined && !program.metadata?.currentWindow?.label.startsWith('visit-');
-}
-
-interface Metadata {
-  currentWindow?: { label: string };
-}
-
-/** Whether a text is meant to be the link that a distant Onceover printed. */
-export const isLink = (text: string) => /^\s*https?:\/\//i.test(text);
-
-/** Opens the page that such a link leads to. Rejects with an `Error` that says why it cannot be reached. */
-export async function visitLink(link: string): Promise<void> {
-  const { shell } = theHost();
-  if (shell) await shell.ask({ type: 'visit', link });
-  else window.open(link.trim(), '_blank', 'noopener');
 }
 
 /** Puts another host in place; tests bring their own. */

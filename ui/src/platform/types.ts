@@ -28,6 +28,12 @@ import type { Overview } from '../bindings/Overview';
 import type { ParsedAddress } from '../bindings/ParsedAddress';
 import type { ConnectionOpened } from '../bindings/ConnectionOpened';
 import type { ConnectionsView } from '../bindings/ConnectionsView';
+import type { SavedConnectionsView } from '../bindings/SavedConnectionsView';
+import type { KeychainStatus } from '../bindings/KeychainStatus';
+import type { Detection } from '../bindings/Detection';
+import type { ConnectionTest } from '../bindings/ConnectionTest';
+import type { ConnectionSaved } from '../bindings/ConnectionSaved';
+import type { CleanPreview } from '../bindings/CleanPreview';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { QueuesView } from '../bindings/QueuesView';
 import type { ReleasePreview } from '../bindings/ReleasePreview';
@@ -77,6 +83,15 @@ interface Reads {
   places: ConnectionsView;
   openPlace: ConnectionOpened;
   parseAddress: ParsedAddress;
+  savedConnections: SavedConnectionsView;
+  deleteConnection: SavedConnectionsView;
+  importConnections: SavedConnectionsView;
+  keychainStatus: KeychainStatus;
+  buildAddress: ParsedAddress;
+  detectServer: Detection;
+  testConnection: ConnectionTest;
+  saveConnection: ConnectionSaved;
+  cleanPreview: CleanPreview;
   look: PollResult;
 }
 
@@ -104,8 +119,6 @@ export type ShellRequest =
   /** Starts a broker that ended. */
   | { type: 'restart' }
   | { type: 'log' }
-  /** Opens the page of a distant Onceover in a window of its own. */
-  | { type: 'visit'; link: string }
   /** Shows the system's Open dialog. `start` is the path at which it begins. */
   | { type: 'chooseFile'; title: string; filter?: FileFilter; start?: string }
   /** Shows the system's Save dialog, with `name` as the suggested file name. */

@@ -106,7 +106,10 @@
   {#if wrong}<p class="bad" role="status">{wrong}</p>{/if}
   {#if groups.value?.rows.length}
     <table class="num" data-testid="{TESTID}.groups">
-      <thead><tr><th>GROUP</th><th>WAITING</th><th>ACTIVE</th><th>LIMITS</th><th></th></tr></thead>
+      <thead
+        ><tr><th>Group</th><th>Waiting</th><th>Active</th><th>Limits</th><th><span class="sr">Actions</span></th></tr
+        ></thead
+      >
       <tbody>
         {#each groups.value.rows as row (row.name)}
           <tr data-group={row.name}>
@@ -118,7 +121,7 @@
               {#if live.readOnly}{row.paused ? 'paused' : ''}
               {:else}
                 <button
-                  class="btn"
+                  class="btn small"
                   type="button"
                   disabled={!live.canAct}
                   aria-label="{row.paused ? 'Resume' : 'Pause'} group {visible(row.name)}"
@@ -153,7 +156,7 @@
   }
   th {
     color: var(--text3);
-    font-size: 11px;
+    font: 500 var(--t-sm) var(--sans);
   }
   :is(th, td):last-child {
     padding-right: 0;

@@ -87,7 +87,8 @@
   {#each PARTS as [title, id, label, rows] (id)}
     <h3>{title}</h3>
     <label class="row"
-      ><input type="checkbox" bind:checked={draft[id]} data-testid="queues.settings.{id}" /> {label}</label
+      ><input type="checkbox" role="switch" bind:checked={draft[id]} data-testid="queues.settings.{id}" />
+      {label}</label
     >
     {#each rows as [row, text, kind] (row)}
       <label class="row">
@@ -115,15 +116,13 @@
 <style>
   h3 {
     margin: 8px 0 4px;
+    color: var(--text);
   }
   .row {
     display: flex;
     align-items: center;
     gap: 8px;
     min-height: 32px;
-  }
-  .row input[type='checkbox'] {
-    margin-left: 0;
   }
   p {
     margin-top: 8px;

@@ -1,14 +1,15 @@
 <!-- @component A queue in one line above its jobs: what is wrong with it, its figures and its actions. -->
 <script lang="ts">
-  import Icon from '../components/Icon.svelte';
   import MoreMenu from '../components/MoreMenu.svelte';
   import Sparkline from '../components/Sparkline.svelte';
   import { timeSince } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { age, count, plural } from '../lib/format';
+  import { age, count, plural, visible } from '../lib/format';
   import { ask, followPulse } from '../lib/live.svelte';
   import QueueDialogs from './QueueDialogs.svelte';
-  import { QUEUE_ACTIONS, rateOf } from './queueActions.svelte';
+  import { QUEUE_ACTIONS } from './queueActions.svelte';
+  import { rateOf, statusOf } from './status';
+  import StatusBadge from './StatusBadge.svelte';
 
   let { queue }: { queue: string } = $props();
 
@@ -23,26 +24,24 @@
 
 {#if row}
   <div class="strip num" data-testid="jobs.queueStrip">
-    <b class="cut" title={row.name}>{row.name}</b>
+    <b class="cut" title={visible(row.name)}>{visible(row.name)}</b>
     <div class="facts chips">
-      {#if row.paused}<span><Icon name="pause" size={12} /> paused</span>
-      {:else if row.note}<span class="warn" title={row.throttle}><Icon name="warn" size={13} /> {row.note}</span>{/if}
+      <StatusBadge {row} />
       {#if row.limits.concurrency !== null}<span class="t2"
           >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}
-      {#if rateOf(row)}<span class="t2">rate limit: {rateOf(row)}</span>{/if}
+      {#if rateOf(row) && !statusOf(row).label.includes(rateOf(row, true))}<span class="t2"
+          >rate limit: {rateOf(row)}</span
+        >{/if}
       {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>
       {:else}<span class="t3">workers unknown</span>{/if}
-      {#if row.unknown?.includes('paused')}<span class="t3">paused state unknown</span>{/if}
       <span class="t2">{row.unknown?.includes('keys') ? 'at least ' : ''}{plural(row.keys, 'key')} held</span>
       {#if row.oldestWaitingAt !== null}<span class="t2"
           >oldest waiting job: {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
         >{/if}
       <Sparkline at={queues.value?.now ?? 0} added={row.added} ended={row.ended} />
     </div>
-    {#if row.can.length > 0}
-      <MoreMenu testid="queues" label="Actions for queue {row.name}" actions={ACTIONS} {row} can={row.can} />
-    {/if}
+    <MoreMenu testid="queues" label="Actions for queue {visible(row.name)}" actions={ACTIONS} {row} />
   </div>
 {/if}
 <QueueDialogs />
@@ -52,15 +51,18 @@
     display: flex;
     align-items: center;
     gap: 16px;
-    min-height: 32px;
-    padding: 0 12px;
+    min-height: 36px;
+    padding: 0 var(--s3) 0 var(--s4);
     border-bottom: 1px solid var(--line);
-    background: var(--bg1);
+    background: var(--bg2);
     white-space: nowrap;
   }
   b {
     flex: 0 1 auto;
     max-width: 240px;
+  }
+  .facts > :global(*) {
+    flex: none;
   }
   .facts {
     flex: 1;

@@ -1,12 +1,13 @@
 // What can be done with a queue: one list for its row, its menu, its strip above the jobs and the palette.
 import type { QueueRow } from '../bindings/QueueRow';
 import { perform } from '../lib/actions';
+import { hasScreen } from '../lib/capabilities';
 import { openComposer } from '../lib/composer.svelte';
-import { perPeriod } from '../lib/format';
-import { connectionState, go, term } from '../lib/route.svelte';
+import { connectionState, currentTarget, go, LOCAL, term } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
+import { isKnown } from './status';
 
-type Asked = 'settings' | 'drain' | 'clean' | 'obliterate' | 'limits';
+type Asked = 'pause' | 'settings' | 'drain' | 'clean' | 'obliterate' | 'limits';
 
 /** The question that is open, and about which queue. */
 export const queueAsking = connectionState<{ what: Asked | null; queue: string }>({
@@ -29,83 +30,86 @@ function said(action: 'pause' | 'resume' | 'drain' | 'clean' | 'obliterate') {
   };
 }
 
-export const QUEUE_ACTIONS: RowAction<QueueRow>[] = [
-  { id: 'jobs', label: 'Show jobs', icon: 'jobs', run: (row) => go('jobs', { queue: row.name }) },
-  { id: 'adds', label: 'Show adds', icon: 'adds', run: (row) => go('adds', { q: term('queue', row.name, '=') }) },
-  { id: 'keys', label: 'Show keys', icon: 'keys', run: (row) => go('keys', { q: term('queue', row.name, '=') }) },
-  { id: 'history', label: 'Show history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
-  {
-    id: 'whatif',
-    label: 'Try a deduplication rule',
-    icon: 'whatif',
-    run: (row) => go('whatif', { queue: row.name }),
-  },
+/** Pausing a server's queue needs a confirmation. On the local broker it has an undo instead. */
+function pause(row: QueueRow) {
+  if (currentTarget() === LOCAL) void perform({ type: 'pauseQueue', queue: row.name });
+  else asks('pause')(row);
+}
+
+const CONTROL: RowAction<QueueRow>[] = [
   {
     id: 'add',
-    label: 'Add a job…',
+    label: 'Add job…',
     icon: 'plus',
-    changes: true,
+    key: 'N',
+    needs: 'addJobs',
     run: (row) => openComposer({ queue: row.name }),
   },
   {
     id: 'pause',
-    label: 'Pause',
+    get label() {
+      return currentTarget() === LOCAL ? 'Pause queue' : 'Pause queue…';
+    },
     icon: 'pause',
-    changes: true,
-    can: 'pause',
+    needs: 'pause',
     hidden: (row) => row.paused,
-    run: (row) => void perform({ type: 'pauseQueue', queue: row.name }),
+    blocked: said('pause'),
+    run: pause,
   },
   {
     id: 'resume',
-    label: 'Resume',
+    label: 'Resume queue',
     icon: 'live',
-    changes: true,
-    can: 'resume',
-    hidden: (row) => !row.paused,
+    needs: 'pause',
+    hidden: (row) => !row.paused && isKnown(row, 'paused'),
+    blocked: said('resume'),
     run: (row) => void perform({ type: 'resumeQueue', queue: row.name }),
   },
-  { id: 'limits', label: 'Limits and groups…', icon: 'lock', changes: true, run: asks('limits') },
+];
+
+const VIEW: RowAction<QueueRow>[] = [
+  { id: 'jobs', label: 'View jobs', icon: 'jobs', run: (row) => go('jobs', { queue: row.name }) },
+  {
+    id: 'adds',
+    label: 'View adds',
+    icon: 'adds',
+    hidden: () => !hasScreen('adds'),
+    run: (row) => go('adds', { q: term('queue', row.name, '=') }),
+  },
+  {
+    id: 'keys',
+    label: 'View keys',
+    icon: 'keys',
+    needs: 'keys',
+    run: (row) => go('keys', { q: term('queue', row.name, '=') }),
+  },
+  { id: 'history', label: 'View history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
+  {
+    id: 'whatif',
+    label: 'Try a deduplication rule',
+    icon: 'rules',
+    needs: 'rules',
+    run: (row) => go('whatif', { queue: row.name }),
+  },
+];
+
+const CONFIGURE: RowAction<QueueRow>[] = [
+  { id: 'limits', label: 'Limits and groups…', icon: 'stateDelayed', needs: 'limits', run: asks('limits') },
   {
     id: 'settings',
     label: 'Stalls and dead letters…',
     icon: 'settings',
-    changes: true,
+    needs: 'queueSettings',
     run: asks('settings'),
-  },
-  {
-    id: 'drain',
-    label: 'Drain…',
-    icon: 'down',
-    danger: true,
-    changes: true,
-    can: 'drain',
-    blocked: said('drain'),
-    run: asks('drain'),
-  },
-  {
-    id: 'clean',
-    label: 'Clean…',
-    icon: 'check',
-    danger: true,
-    changes: true,
-    can: 'clean',
-    blocked: said('clean'),
-    run: asks('clean'),
-  },
-  {
-    id: 'obliterate',
-    label: 'Obliterate…',
-    icon: 'cross',
-    danger: true,
-    changes: true,
-    can: 'obliterate',
-    run: asks('obliterate'),
   },
 ];
 
-/** A queue's rate in words, such as `5 per second`, or `5/s` if `short`; empty without one. */
-export function rateOf({ limits }: QueueRow, short = false): string {
-  const rate = limits.temporaryRate ?? limits.rate;
-  return rate ? perPeriod(rate.max, rate.durationMs, short) : '';
-}
+const DELETE: RowAction<QueueRow>[] = [
+  { id: 'clean', label: 'Clean jobs…', icon: 'trash', needs: 'clean', blocked: said('clean'), run: asks('clean') },
+  { id: 'drain', label: 'Drain queue…', icon: 'download', needs: 'drain', blocked: said('drain'), run: asks('drain') },
+  { id: 'obliterate', label: 'Obliterate queue…', icon: 'cross', needs: 'obliterate', run: asks('obliterate') },
+];
+
+export const QUEUE_ACTIONS: RowAction<QueueRow>[] = [CONTROL, VIEW, CONFIGURE, DELETE].flatMap((actions, group) =>
+  actions.map((action) => Object.assign(action, { group, changes: actions !== VIEW, danger: actions === DELETE })),
+);

@@ -1,103 +1,75 @@
-<!-- @component All queues, with what is wrong and what can be done. A queue's page is Jobs with that queue. -->
+<!-- @component All queues, with their status, counts and actions. Opening a queue shows its jobs. -->
 <script lang="ts">
   import type { QueueRow } from '../bindings/QueueRow';
+  import type { QueuesView } from '../bindings/QueuesView';
+  import AddJobButton from '../components/AddJobButton.svelte';
   import Banner from '../components/Banner.svelte';
   import DataTable from '../components/DataTable.svelte';
   import Empty from '../components/Empty.svelte';
   import FilterBox from '../components/FilterBox.svelte';
-  import Icon from '../components/Icon.svelte';
-  import Ident from '../components/Ident.svelte';
   import ListMenu from '../components/ListMenu.svelte';
-  import MoreMenu from '../components/MoreMenu.svelte';
-  import Sparkline from '../components/Sparkline.svelte';
+  import QuickTabs from '../components/QuickTabs.svelte';
   import Unknown from '../components/Unknown.svelte';
   import { copyText } from '../lib/actions';
   import { supports } from '../lib/capabilities';
-  import { secondsSince, timeSince } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { age, brief, count } from '../lib/format';
   import { ask, followPulse, live } from '../lib/live.svelte';
+  import { incompleteNote } from '../lib/places.svelte';
   import { go, route, setParams } from '../lib/route.svelte';
-  import { sum } from '../lib/spark';
-  import type { Column } from '../lib/table';
+  import { rowHeight } from '../lib/settings.svelte';
+  import { COLUMNS, DETAIL_COLUMNS, isCount, TABS, totalOf } from '../queues/columns';
+  import QueueCell from '../queues/QueueCell.svelte';
   import QueueDialogs from '../queues/QueueDialogs.svelte';
-  import { QUEUE_ACTIONS, rateOf } from '../queues/queueActions.svelte';
+  import { QUEUE_ACTIONS } from '../queues/queueActions.svelte';
+  import { isKnown } from '../queues/status';
 
-  const COLUMNS: Column[] = [
-    { id: 'name', label: 'QUEUE', width: 124, grow: 1, sort: 'name' },
-    { id: 'waiting', label: 'WAITING', width: 84, align: 'right', sort: 'waiting' },
-    { id: 'active', label: 'ACTIVE', width: 76, align: 'right', sort: 'active' },
-    { id: 'delayed', label: 'DELAYED', width: 84, align: 'right', sort: 'delayed' },
-    { id: 'failed', label: 'FAILED', width: 76, align: 'right', sort: 'failed' },
-    { id: 'keys', label: 'KEYS', title: 'Keys held', width: 66, align: 'right', sort: 'keys', drop: 4 },
-    {
-      id: 'collapsed',
-      label: 'DUPLICATES',
-      title: 'Percentage of adds in the last minute that did not create a job',
-      width: 96,
-      align: 'right',
-      drop: 3,
-    },
-    {
-      id: 'spark',
-      label: 'ACTIVITY',
-      title: 'Jobs added and finished per second in the last minute',
-      width: 124,
-      drop: 2,
-    },
-    {
-      id: 'oldest',
-      label: 'OLDEST',
-      title: 'Wait time of the oldest waiting job',
-      width: 84,
-      align: 'right',
-      drop: 5,
-    },
-    { id: 'workers', label: 'WORKERS', width: 84, align: 'right', sort: 'workers', drop: 1 },
-    { id: 'note', label: 'STATE', width: 194, grow: 0.5 },
-    { id: 'actions', label: '', title: 'Actions', width: 44, fixed: true },
-  ];
-  /** What a place elsewhere does not tell. */
-  const AT_HOME = ['collapsed', 'spark', 'oldest', 'actions'];
-  const columns = $derived(supports('queueDetails') ? COLUMNS : COLUMNS.filter(({ id }) => !AT_HOME.includes(id)));
-  type SortBy = 'waiting' | 'active' | 'delayed' | 'failed' | 'keys' | 'workers';
+  /** Rows are higher than in other lists, to leave room for their badges and menu buttons. In px. */
+  const EXTRA_HEIGHT = 6;
 
-  const queues = new Detail<Awaited<ReturnType<typeof fetchQueues>>>();
+  const queues = new Detail<QueuesView>();
   const fetchQueues = () => ask({ type: 'queues' });
   const choice = new ColumnChoice('queues');
-  let held = false;
+  /** The order of the rows while the user points at them. Their values keep updating. */
+  let pinned = $state.raw<string[] | null>(null);
 
+  const columns = $derived(COLUMNS.filter(({ id }) => supports('queueDetails') || !DETAIL_COLUMNS.includes(id)));
   const params = $derived(route.place.params);
   const filter = $derived((params.q ?? '').toLowerCase());
+  const tab = $derived(TABS.find(({ id }) => id === params.chip));
   const sort = $derived(params.sort ?? 'name');
   const reverse = $derived(params.rev === '1');
   const all = $derived(queues.value?.rows ?? []);
-  const rows = $derived(ordered(all.filter((row) => row.name.toLowerCase().includes(filter))));
+  const named = $derived(all.filter((row) => row.name.toLowerCase().includes(filter)));
+  const rows = $derived.by(() => {
+    if (!pinned) return ordered(named.filter((row) => tab?.matches(row) ?? true));
+    const byName = new Map(all.map((row) => [row.name, row]));
+    return pinned.flatMap((name) => byName.get(name) ?? []);
+  });
+  const tabs = $derived(
+    TABS.map(({ id, label, matches, needs }) => {
+      const n = named.filter(matches).length;
+      const isComplete = queues.value && !incompleteNote('queues') && named.every((row) => isKnown(row, needs ?? ''));
+      return { id, label, n: n > 0 || isComplete ? n : undefined };
+    }),
+  );
 
   void queues.load(fetchQueues, true);
-  followPulse(500, () => {
-    if (!held) void queues.load(fetchQueues, false);
+  followPulse(500, () => void queues.load(fetchQueues, false));
+  $effect(() => {
+    void params;
+    pinned = null;
   });
 
-  /** By name, or most first. */
+  /** Sorts by name, or by a count with the largest first. */
   function ordered(list: QueueRow[]): QueueRow[] {
-    const by = (row: QueueRow) => row[sort as SortBy] ?? 0;
-    const sorted =
-      sort === 'name' ? [...list] : [...list].sort((a, b) => by(b) - by(a) || a.name.localeCompare(b.name));
+    const by = (row: QueueRow) => (isCount(sort) && isKnown(row, sort) ? (row[sort] ?? 0) : -1);
+    const sorted = isCount(sort) ? list.sort((a, b) => by(b) - by(a) || a.name.localeCompare(b.name)) : list;
     return reverse ? sorted.reverse() : sorted;
   }
 
-  /** Share of the adds of the last minute; nothing without adds. */
-  function absorbed(row: QueueRow): string {
-    if (sum(row.added) + sum(row.collapsed) === 0) return '';
-    const passed = secondsSince(queues.value?.now ?? 0);
-    const [made, none] = [sum(row.added.slice(passed)), sum(row.collapsed.slice(passed))];
-    return made + none > 0 ? `${Math.round((100 * none) / (made + none))}%` : '';
-  }
-
   function stateOf(row: QueueRow): string {
-    if (row.unknown?.includes('paused')) return 'unknown';
+    if (!isKnown(row, 'paused')) return 'unknown';
     return row.paused ? 'paused' : 'running';
   }
 
@@ -109,6 +81,7 @@
 
 <div class="list">
   <div class="bar">
+    <h1>Queues</h1>
     <FilterBox
       value={params.q ?? ''}
       placeholder="Filter by name"
@@ -116,8 +89,11 @@
       problem={null}
       onchange={(q) => setParams({ q })}
     />
+    <span class="grow"></span>
     <ListMenu testid="queues" {columns} {choice} />
+    <AddJobButton testid="queues.addJob" />
   </div>
+  <QuickTabs {tabs} on={tab?.id ?? ''} testid="queues" onpick={(chip) => setParams({ chip })} />
   {#if queues.error && live.connected}
     <Banner kind="bad" testid="queues.error">
       <span>Cannot load queues. {queues.error}</span>
@@ -131,6 +107,7 @@
       {columns}
       {rows}
       total={rows.length}
+      rowHeight={rowHeight() + EXTRA_HEIGHT}
       rowKey={(row) => row.name}
       rowAttrs={(row) => ({ 'data-queue': row.name, 'data-state': stateOf(row) })}
       nameOf={(row) => `queue ${row.name}`}
@@ -143,56 +120,29 @@
       onsort={toggleSort}
       onopen={(row) => go('jobs', { queue: row.name })}
       oncopy={(row) => void copyText(row.name, 'the queue name')}
-      onhold={(now) => (held = now === 'pointing' || now === 'choosing')}
+      onhold={(now) => (pinned = now === 'pointing' || now === 'choosing' ? rows.map(({ name }) => name) : null)}
     >
-      {#snippet cell(row, column)}
-        {#if column === 'name'}<Ident text={row.name} strong />
-        {:else if row.unknown?.includes(column) || (column === 'workers' && row.workers === null)}<Unknown />
-        {:else if column === 'waiting'}<span title={count(row.waiting)}>{brief(row.waiting)}</span>
-        {:else if column === 'active'}<span class:t3={row.active === 0}
-            >{brief(row.active)}{#if row.limits.concurrency !== null}<span class="t3" title="Concurrency limit"
-                >&nbsp;/&nbsp;{brief(row.limits.concurrency)}</span
-              >{/if}</span
-          >
-        {:else if column === 'delayed'}<span class:t3={row.delayed === 0}>{brief(row.delayed)}</span>
-        {:else if column === 'failed'}<span class:t3={row.failed === 0} class:bad={row.failed > 0}
-            >{brief(row.failed)}</span
-          >
-        {:else if column === 'keys'}<span class:t3={row.keys === 0}>{brief(row.keys)}</span>
-        {:else if column === 'collapsed'}
-          <span class="t2">{absorbed(row)}</span>
-        {:else if column === 'spark'}<Sparkline at={queues.value?.now ?? 0} added={row.added} ended={row.ended} />
-        {:else if column === 'oldest'}<span class="t2"
-            >{row.oldestWaitingAt === null ? '' : age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
-          >
-        {:else if column === 'workers'}<span class:t3={row.workers === 0}>{row.workers}</span>
-        {:else if column === 'note'}
-          {#if row.paused}<span class="t2"><Icon name="pause" size={12} /> paused</span>
-          {:else if row.note}<span
-              class="warn"
-              title={row.throttle ?? 'Jobs are waiting, but no worker is pulling them'}
-              ><Icon name="warn" size={13} /> {row.note}</span
-            >{/if}
-          {#if row.unknown?.includes('paused')}<span class="t3">paused state unknown</span>{/if}
-          {#if row.rule}<span class="t2" title={row.rule.text.replaceAll('`', '')}
-              ><Icon name="whatif" size={12} /> rule enabled</span
-            >{/if}
-          {#if rateOf(row)}<span class="t2" title="Rate limit: {rateOf(row)}"
-              ><Icon name="lock" size={12} /> {rateOf(row, true)}</span
-            >{/if}
-        {:else if column === 'actions'}
-          <MoreMenu testid="queues" label="Actions for queue {row.name}" actions={QUEUE_ACTIONS} {row} can={row.can} />
+      {#snippet cell(row, column, width)}
+        <QueueCell {row} {column} {width} now={queues.value?.now ?? 0} />
+      {/snippet}
+      {#snippet footer(column)}
+        {#if column === 'name'}Total
+        {:else if isCount(column)}
+          {@const total = totalOf(rows, column)}
+          {#if total === null}<Unknown />{:else}{total}{/if}
         {/if}
       {/snippet}
       {#snippet empty()}
+        {@const isSearching = live.overview?.place?.pass.done === false}
         <Empty
           what="queues"
-          filtered={filter !== ''}
+          icon="queues"
+          title={isSearching ? 'Searching for queues…' : 'No queues yet'}
+          filtered={filter !== '' || Boolean(tab?.id)}
           hidden={all.length - rows.length}
-          onclear={() => setParams({ q: '' })}
+          onclear={() => setParams({ q: '', chip: '' })}
         >
-          {#if live.overview?.place?.pass.done === false}<p>Searching for queues…</p>
-          {:else}<p>No queues yet. A queue is created when its first job is added.</p>{/if}
+          <p>A queue is created when its first job is added.</p>
         </Empty>
       {/snippet}
     </DataTable>

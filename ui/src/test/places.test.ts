@@ -3,8 +3,12 @@ import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
 import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
+import type { SavedConnection } from '../bindings/SavedConnection';
+import type { ServerFields } from '../bindings/ServerFields';
+import { connectionDialogs } from '../connections/dialog.svelte';
+import { startConnections } from '../connections/open.svelte';
 import { live } from '../lib/live.svelte';
-import { places, redactSaved } from '../lib/places.svelte';
+import { places } from '../lib/places.svelte';
 import { route } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
@@ -23,22 +27,56 @@ const stuck = keyRow({
   lastDecision: null,
   attention: [{ code: 'owner_missing', severity: 'error', title: 'Stuck', text: '', since: null, healsAt: null }],
 });
+const SERVER: ServerFields = {
+  url: ADDRESS,
+  serverType: 'bullmq',
+  tls: false,
+  caFile: null,
+  certFile: null,
+  keyFile: null,
+  serverName: null,
+  insecure: false,
+  fingerprint: null,
+};
+const SHOP: SavedConnection = {
+  id: 'shop',
+  name: 'Shop',
+  environment: 'production',
+  readOnly: true,
+  address: ADDRESS,
+  location: 'shop:6380',
+  label: 'BullMQ',
+  server: SERVER,
+  inKeychain: false,
+};
+let saved: SavedConnection[];
 let host: FakeHost;
 /** What the place says of itself. */
 let there = placeView();
 /** Whether a request is for the place. */
 const isThere = (request: object) => 'at' in request && request.at === ADDRESS;
 
+const opened = () => ({ address: ADDRESS, title: there.title, server: SERVER, mayChange: false });
+
 beforeEach(() => {
   localStorage.clear();
-  places.recent = [];
+  saved = [SHOP];
+  Object.assign(places, { saved: [], allowed: false, loaded: false });
+  Object.assign(connectionDialogs, { editor: null, passwordFor: null });
   location.hash = '#/keys';
   there = placeView({ stuck: { keys: 1, releasable: 1, title: '1 key is stuck.', text: '' } });
   host = new FakeHost({
     overview: (request) => overview(isThere(request) ? { place: there, staleAt: there.idle ? 0 : null } : {}),
     places: () => ({ asked: null, allowed: true }),
-    parseAddress: ({ address }) => ({ address: ADDRESS, hasSecret: address.includes('s3cret'), link: null }),
-    openPlace: () => ({ address: ADDRESS, title: there.title }),
+    savedConnections: () => ({ connections: saved, warning: null, persistent: true }),
+    parseAddress: ({ address }) => ({
+      address: ADDRESS,
+      hasSecret: address.includes('s3cret'),
+      link: null,
+      server: SERVER,
+    }),
+    buildAddress: ({ server }) => ({ address: ADDRESS, hasSecret: false, link: null, server }),
+    openPlace: opened,
     look: () => ({ revision: 2, now: 0, againMs: 60_000 }),
     keys: (request) => keysPage(isThere(request) ? [stuck] : [keyRow()]),
     key: () => keyDetail(stuck, { release: releasePreview(stuck, { undoable: false }), lastAdds: [] }),
@@ -55,38 +93,60 @@ afterEach(() => {
   for (const toast of [...toasts.list]) toasts.close(toast.id);
 });
 
-async function connect() {
+async function start() {
   const user = userEvent.setup();
   render(App);
-  await waitFor(() => expect(places.allowed).toBe(true));
-  await user.keyboard('{Control>}o{/Control}');
-  await user.click(await screen.findByTestId('connect.address'));
-  await user.paste('redis://:s3cret@shop:6380');
-  await user.click(screen.getByTestId('connect.look'));
+  await waitFor(() => expect(places.loaded).toBe(true));
+  return user;
+}
+
+async function connect() {
+  const user = await start();
+  await user.keyboard('{Control>}k{/Control}');
+  await user.click(await screen.findByText('Connect to Shop'));
   await waitFor(() => expect(live.overview?.place).toBeTruthy());
   return user;
 }
 
-it('removes a password from a saved address and keeps its other settings', async () => {
-  places.recent = [{ address: `${ADDRESS}?password=s3cret`, title: '', production: false }];
-  await redactSaved();
-  expect(JSON.parse(localStorage.getItem('onceover.places') ?? '')).toMatchObject([
-    { address: ADDRESS, production: false },
-  ]);
+async function paste(address: string) {
+  const user = await start();
+  await user.keyboard('{Control>}o{/Control}');
+  await user.click(await screen.findByTestId('connect.address', {}, { timeout: 30_000 }));
+  await user.paste(address);
+  await screen.findByTestId('connect.concealed');
+  return user;
+}
+
+it('keeps the old list in the browser until the host has stored it', async () => {
+  localStorage.setItem('onceover.places', JSON.stringify([{ address: ADDRESS, title: '', production: false }, null]));
+  host.handlers.importConnections = () => ({ connections: saved, warning: null, persistent: false });
+  await startConnections(true);
+  expect(host.sent('importConnections')[0]?.connections).toEqual([{ address: ADDRESS, title: '', production: false }]);
+  expect(localStorage.getItem('onceover.places')).toContain(ADDRESS);
 });
 
 it('removes a password from a bookmarked address', async () => {
   route.place = { at: `${ADDRESS}?password=s3cret`, screen: 'keys', params: {} };
-  await redactSaved();
+  await startConnections(true);
   expect(location.hash).toBe(`#/at/${encodeURIComponent(ADDRESS)}/keys`);
 });
 
 it('goes there, says so everywhere, and keeps no password', async () => {
-  await connect();
-  expect(host.sent('openPlace')).toEqual([{ type: 'openPlace', address: 'redis://:s3cret@shop:6380', password: null }]);
+  saved = [];
+  host.handlers.saveConnection = () => {
+    saved = [SHOP];
+    return { connection: SHOP, opened: opened(), problem: null, warning: null };
+  };
+  const user = await paste('redis://:s3cret@shop:6380');
+  expect(screen.getByTestId<HTMLInputElement>('connect.address').value).toBe(ADDRESS);
+  await user.click(screen.getByTestId('connect.look'));
+  await waitFor(() => expect(live.overview?.place).toBeTruthy());
+  expect(host.sent('saveConnection')).toMatchObject([
+    { connect: true, draft: { pasted: 'redis://:s3cret@shop:6380', environment: 'production', readOnly: true } },
+  ]);
   expect(location.hash).toBe(`#/at/${encodeURIComponent(ADDRESS)}/keys`);
-  expect(document.title).toBe('Production · Onceover');
-  expect(screen.getByTestId('header.place').textContent).toBe(ADDRESS);
+  expect(document.title).toBe('Shop · Onceover');
+  expect(screen.getByTestId('header.place').textContent).toBe('Shop');
   expect(JSON.stringify(localStorage) + location.href).not.toContain('s3cret');
   expect((await screen.findByTestId('keys.stuck')).textContent).toContain('1 key is stuck.');
   expect(screen.queryByTestId('nav.clients')).toBeNull();
@@ -119,7 +179,7 @@ it('keeps what was seen while nobody answers there', async () => {
   await screen.findByTestId('keys.row');
   there = { ...there, trouble: { since: 0, text: 'Nothing listens there.', away: true, password: false } };
   live.refreshAll();
-  expect((await screen.findByTestId('banner.away')).textContent).toContain('Not connected to Production');
+  expect((await screen.findByTestId('banner.away')).textContent).toContain('Not connected to Shop');
   expect(live.canAct).toBe(false);
   expect(screen.getAllByTestId('keys.row')).toHaveLength(1);
   there = { ...there, trouble: null };
@@ -127,27 +187,36 @@ it('keeps what was seen while nobody answers there', async () => {
   await waitFor(() => expect(screen.queryByTestId('banner.away')).toBeNull());
 });
 
-it('asks for a password where one is wanted', async () => {
+it('asks only for the password of a saved connection, and stays where it is until then', async () => {
   host.handlers.openPlace = ({ password }) => {
-    if (password !== 'right') throw new HostError('password', 'The server wants a password.');
-    return { address: ADDRESS, title: there.title };
+    if (password !== 'right') throw new HostError('password', 'The server requires a password.');
+    return opened();
   };
-  await connectTo('shop:6380');
-  expect((await screen.findByTestId('connect.error')).textContent).toContain('wants a password');
-  const user = userEvent.setup();
-  await user.type(await screen.findByTestId('connect.password'), 'right');
-  await user.click(screen.getByTestId('connect.look'));
+  const user = await start();
+  await user.keyboard('{Control>}k{/Control}');
+  await user.click(await screen.findByText('Connect to Shop'));
+  await user.type(await screen.findByTestId('password.input'), 'right');
+  expect(location.hash).toBe('#/keys');
+  await user.click(screen.getByTestId('password.confirm'));
   await waitFor(() => expect(live.overview?.place).toBeTruthy());
 });
 
-async function connectTo(address: string) {
-  const user = userEvent.setup();
-  location.hash = '#/connect';
-  render(App);
-  await user.click(await screen.findByTestId('connect.address'));
-  await user.paste(address);
-  await user.click(screen.getByTestId('connect.look'));
-}
+it('offers the keychain and a file picker in the desktop app', async () => {
+  saved = [];
+  const ask = () => Promise.resolve({ canKeep: false, log: [], path: '/etc/ca.pem' });
+  Object.assign(host, { shell: { ask, onClosing: () => () => undefined } });
+  host.handlers.keychainStatus = () => ({ supported: true, available: true, reason: null });
+  host.handlers.parseAddress = () => {
+    return { address: ADDRESS, hasSecret: true, link: null, server: { ...SERVER, tls: true, caFile: 'old.pem' } };
+  };
+  host.handlers.testConnection = ({ draft }) => ({ server: draft.server, success: null, problem: null });
+  const user = await paste('rediss://:s3cret@shop:6380?cacert=old.pem');
+  await user.click(screen.getByTestId('connect.keychain'));
+  await user.click(screen.getByLabelText('Browse for CA file'));
+  await user.click(screen.getByTestId('connect.test'));
+  await waitFor(() => expect(host.sent('testConnection')).toHaveLength(1));
+  expect(host.sent('testConnection')[0]?.draft).toMatchObject({ useKeychain: true, server: { caFile: '/etc/ca.pem' } });
+});
 
 it('does not refresh the screen of an idle connection until asked to', async () => {
   there = { ...there, idle: true };
@@ -160,12 +229,4 @@ it('does not refresh the screen of an idle connection until asked to', async () 
   expect(live.pulse).toBe(pulse);
   live.refreshAll();
   expect(live.pulse).toBe(pulse + 1);
-});
-
-it('treats a place as production until somebody says No', async () => {
-  const user = await connect();
-  await user.click(await screen.findByTestId('production.no'));
-  expect(document.title).toBe(`${ADDRESS} · Onceover`);
-  expect(screen.queryByTestId('banner.production')).toBeNull();
-  expect(JSON.parse(localStorage.getItem('onceover.places') ?? '')).toMatchObject([{ production: false }]);
 });

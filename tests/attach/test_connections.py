@@ -1,0 +1,276 @@
+#!/usr/bin/env python3
+"""Saved connections in Chromium: every type of server goes through the same steps, from connecting to reading the activity log."""
+import contextlib
+import json
+import sys
+import tempfile
+from pathlib import Path
+from urllib.parse import quote
+
+from playwright.sync_api import expect, sync_playwright
+
+sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("", "conformance")]
+from driver_bull import Bull  # noqa: E402
+from drivers import BullMq, Bunqueue, Onceover, OnceoverLink  # noqa: E402
+from servers import Redis  # noqa: E402
+
+from kit.broker import Broker, closed_port, free_port  # noqa: E402
+from kit.certificates import authority  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.connections import connect  # noqa: E402
+from kit.controls import choose  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+
+checks = Checks("connections")
+expect.set_options(timeout=PATIENCE_S * 1000)
+QUEUE = "orders"
+
+
+def saved(stage):
+    return {one["name"]: one for one in stage.broker.rpc({"type": "savedConnections"})["connections"]}
+
+
+def queue_action(stage, action):
+    stage.at("queues.row", queue=QUEUE).get_by_test_id("queues.actions").click()
+    stage.click(f"queues.{action}")
+
+
+def write_json(stage, testid, value):
+    stage.at(testid).get_by_test_id("editor").click()
+    stage.press("Control+a")
+    stage.page.keyboard.insert_text(json.dumps(value))
+
+
+def is_paused(server):
+    if isinstance(server, BullMq):
+        return bool(server.redis("HEXISTS", f"bull:{QUEUE}:meta", "paused") or server.redis("EXISTS", f"bull:{QUEUE}:meta-paused"))
+    return server.wire.call("IsPaused", queue=QUEUE)["paused"]
+
+
+def is_refused(stage, server, name):
+    """Declining the prompt changes nothing, and the host refuses a request that skips it."""
+    queue_action(stage, "pause")
+    expect(stage.at("allow.note")).to_contain_text("This connection is read-only")
+    expect(stage.at("dialog.connection")).to_have_text(name)
+    stage.click("queues.pause.dialog.cancel")
+    with stage.page.expect_request(lambda request: '"at"' in (request.post_data or "")) as sent:
+        stage.click("nav.keys")
+    pause = {"type": "pauseQueue", "queue": QUEUE, "at": saved(stage)[name]["address"]}
+    response = stage.page.request.post(sent.value.url, headers=sent.value.headers, data=pause)
+    same((response.json()["code"], is_paused(server)), ("lookingOnly", False))
+    stage.click("nav.queues")
+
+
+def pause_and_resume(stage, server):
+    queue_action(stage, "pause")
+    stage.click("queues.pause.dialog.confirm")
+    stage.see("queues.row", queue=QUEUE, state="paused")
+    same(is_paused(server), True)
+    queue_action(stage, "resume")
+    stage.see("queues.row", queue=QUEUE, state="running")
+    same(is_paused(server), False)
+
+
+def clean(stage, server, completed, failed):
+    queue_action(stage, "clean")
+    expect(stage.at("queues.clean.dialog.confirm")).to_have_text("Delete 0 jobs")
+    choose(stage.page, "queues.clean.age", 0)
+    expect(stage.at("queues.clean.dialog.confirm")).to_have_text("Delete 2 jobs")
+    stage.click("queues.clean.dialog.confirm")
+    until("the completed jobs are deleted", lambda: not any(server.state(QUEUE, job) for job in completed))
+    same(server.state(QUEUE, failed), "failed")
+    stage.at("queues.clean.dialog").wait_for(state="detached")
+
+
+def add_and_edit(stage, server):
+    queue_action(stage, "add")
+    write_json(stage, "composer.data", {"order": 7})
+    with stage.page.expect_response(lambda response: '"sendAdd"' in (response.request.post_data or "")) as added:
+        stage.click("composer.send")
+    job = added.value.json()["jobId"].split("/")[-1]
+    same((server.state(QUEUE, job), server.data(QUEUE, job)), ("waiting", {"order": 7}))
+    stage.press("Escape")
+    stage.click("nav.jobs")
+    stage.click("jobs.row", state="waiting")
+    stage.click("jobs.edit")
+    write_json(stage, "jobs.editor", {"order": 8})
+    stage.click("jobs.editor.review")
+    stage.click("jobs.editor.save")
+    until("the payload is changed", lambda: server.data(QUEUE, job) == {"order": 8})
+    stage.at("jobs.editor.save").wait_for(state="detached")
+
+
+def read_activity(stage, name):
+    stage.click("header.alerts")
+    stage.click("alerts.tab.activity")
+    expect(stage.at("activity.row", action="edit")).to_contain_text(name)
+    rows = stage.page.get_by_test_id("activity.row").evaluate_all("rows => rows.map(row => `${row.dataset.action} ${row.dataset.outcome}`)")
+    same(rows[::-1], ["pause readOnly", *(f"{action} done" for action in ("allow-changes", "pause", "resume", "clean", "add", "edit"))])
+    stage.click("alerts.close")
+
+
+def walk_through(stage, server, label):
+    name = f"Shop on {type(server).__name__}"
+    completed = [server.add_in_state(QUEUE, "completed") for _ in range(2)]
+    failed = server.add_in_state(QUEUE, "failed")
+    connect(stage, server.address(), name=name)
+    same((stage.at("header.place").inner_text(), stage.at("header.environment").inner_text()), (name, "Production"))
+    same(saved(stage)[name]["label"], label)
+    stage.click("nav.queues")
+    is_refused(stage, server, name)
+    stage.click("header.changes", allowed="no")
+    stage.click("allow.confirm")
+    expect(stage.at("header.changes")).to_contain_text("Changes allowed · 1")
+    pause_and_resume(stage, server)
+    clean(stage, server, completed, failed)
+    add_and_edit(stage, server)
+    read_activity(stage, name)
+    stored = stage.page.evaluate("JSON.stringify([localStorage, sessionStorage, location.href])").encode()
+    stored += b"".join(file.read_bytes() for file in Path(stage.broker.data).rglob("*") if file.is_file())
+    same([form for form in (server.secret, quote(server.secret)) if form.encode() in stored], [])
+
+
+@checks
+def bullmq(stage, stack):
+    """BullMQ: connect, be refused, allow changes, act, and read the activity log"""
+    walk_through(stage, BullMq(stack, "bullmq5"), "BullMQ")
+
+
+@checks
+def bull(stage, stack):
+    """Bull: the same steps"""
+    walk_through(stage, Bull(stack, "bull4"), "Bull")
+
+
+@checks
+def bunqueue(stage, stack):
+    """bunqueue: the same steps"""
+    walk_through(stage, Bunqueue(stack), "bunqueue")
+
+
+@checks
+def onceover_address(stage, stack):
+    """Onceover by its TCP address: the same steps"""
+    walk_through(stage, Onceover(stack), "Onceover")
+
+
+@checks
+def onceover_link(stage, stack):
+    """Onceover by its link: the same steps, and no local screen or command is offered"""
+    walk_through(stage, OnceoverLink(stack), "Onceover")
+    same([screen for screen in ("start", "clients", "whatif") if stage.at(f"nav.{screen}").count()], [])
+    stage.press("Control+k")
+    stage.see("palette.item", key="home")
+    same([key for key in ("start", "clients", "whatif", "copy") if stage.at("palette.item", key=key).count()], [])
+    stage.at("palette.input").fill("Rules")
+    expect(stage.at("palette.unavailable", key="whatif")).to_contain_text("local broker")
+    stage.press("Escape")
+    stage.page.evaluate("location.hash = location.hash.replace(/jobs.*$/, 'whatif')")
+    expect(stage.at("screen.unavailable")).to_contain_text("local broker")
+
+
+@checks
+def test_connection(stage, stack):
+    """Test connection names what is wrong, host:port is detected, and the current connection stays open meanwhile"""
+    folder = stack.enter_context(tempfile.TemporaryDirectory())
+    ca, certificate, key = authority(folder, "redis")
+    tls_port = free_port()
+    tls = {"tls_port": tls_port, "tls_cert_file": certificate, "tls_key_file": key, "tls_auth_clients": "no"}
+    redis = stack.enter_context(Redis(requirepass="s3cret", **tls))
+    redis("HSET", f"bull:{QUEUE}:meta", "version", "bullmq:5.0.0")
+    redis("SET", f"bull:{QUEUE}:id", "1")
+    connect(stage, redis.url, password="s3cret")
+    route = stage.page.url
+    stage.press("Control+o")
+
+    def fails(field, *words):
+        stage.click("connect.test")
+        contains(stage.at("connect.error", field=field).inner_text(), *words)
+
+    stage.at("connect.address").fill("redis+tls://shop")
+    fails("url", "scheme")
+    stage.at("connect.address").fill(f"127.0.0.1:{stack.enter_context(closed_port())}")
+    fails("url", "refused")
+    stage.at("connect.address").fill(f"127.0.0.1:{stack.enter_context(Broker()).port}")
+    stage.press("Tab")
+    stage.see("connect.type", value="onceover")
+    stage.at("connect.address").fill(f"rediss://localhost:{tls_port}")
+    fails("caFile", "trusted")
+    choose(stage.page, "connect.trust", "custom")
+    stage.at("connect.caFile").fill(ca)
+    fails("password", "password")
+    stage.at("connect.password").fill("s3cret")
+    stage.click("connect.test")
+    expect(stage.at("connect.success")).to_contain_text("1 BullMQ queue")
+    stage.click("connect.cancel")
+    same((stage.page.url, stage.at("header.place").inner_text()), (route, f"127.0.0.1:{redis.port}"))
+
+
+@checks
+def edit_restart_delete(stage, stack):
+    """a connection is renamed, survives a restart, then asks only for its password, and is deleted"""
+    redis = stack.enter_context(Redis(requirepass="s3cret"))
+    connect(stage, f"redis://:s3cret@127.0.0.1:{redis.port}", name="Mailer")
+    stage.click("header.places")
+    stage.click("places.manage")
+    stage.at("connect.name").fill("Mailer staging")
+    stage.click("connect.environment.staging")
+    stage.click("connect.save")
+    expect(stage.at("header.environment")).to_have_text("Staging")
+    same(stage.page.title(), "Mailer staging · Onceover")
+
+    stage.broker.stop()
+    stage.broker.start()
+    stage.page.goto(f"{stage.broker.url}/#token={stage.broker.token}")
+    stage.see("header.places")
+    stage.go(f"at/{quote(redis.url, safe='')}/queues")
+    stage.at("password.input").fill("wrong")
+    stage.press("Enter")
+    stage.see("password.error")
+    stage.at("password.input").fill("s3cret")
+    stage.press("Enter")
+    stage.see("queues.empty")
+    same((stage.at("header.place").inner_text(), stage.at("header.changes").inner_text().strip()), ("Mailer staging", "Read-only"))
+
+    stage.click("header.places")
+    stage.click("places.manage")
+    for testid in ("connect.actions", "connect.delete", "connect.delete.confirm"):
+        stage.click(testid)
+    stage.see("header.address")
+    stage.click("connect.cancel")
+    same("Mailer staging" in saved(stage), False)
+
+
+@checks
+def migration(stage, stack):
+    """the browser's old list becomes saved connections, without passwords, and an unsaved link needs a click"""
+    redis = stack.enter_context(Redis())
+    old = [
+        {"address": f"{redis.url}/1", "title": "Redis 7", "production": False},
+        {"address": f"{redis.url}/2?password=s3cret", "title": "Redis 7", "production": True},
+        {"address": f"{redis.url}/3", "title": "Redis 7", "production": None},
+    ]
+    stage.page.evaluate("old => localStorage.setItem('onceover.places', JSON.stringify(old))", old)
+    stage.go("connect")
+    stage.see("connect.recent", address=f"{redis.url}/3")
+    environments = {one["address"]: one["environment"] for one in saved(stage).values()}
+    same([environments[f"{redis.url}/{database}"] == "production" for database in (1, 2, 3)], [False, True, True])
+    same(stage.page.evaluate("localStorage.getItem('onceover.places')"), None)
+
+    before = redis("INFO", "stats").split("total_connections_received:")[1].split()[0]
+    stage.go(f"at/{quote(f'{redis.url}/4', safe='')}/queues")
+    stage.see("closed.connect")
+    contains(redis("INFO", "stats"), f"total_connections_received:{before}\r")
+    stage.click("closed.connect")
+    stage.see("queues.empty")
+    same(stage.at("header.environment").inner_text(), "Production")
+
+
+def main():
+    with Broker() as broker, sync_playwright() as playwright, contextlib.ExitStack() as stack:
+        stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "light")
+        return broker.judge(checks.run(stage, stack))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,96 @@
+<!-- @component Deletes a queue's jobs by state and age, after showing how many match. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import type { CleanPreview } from '../bindings/CleanPreview';
+  import type { JobState } from '../bindings/JobState';
+  import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import type { Choice } from '../controls/choice';
+  import Segmented from '../controls/Segmented.svelte';
+  import Select from '../controls/Select.svelte';
+  import type { Perform } from '../lib/actions';
+  import { Detail } from '../lib/detail.svelte';
+  import { capitalized, plural, visible } from '../lib/format';
+  import { ask } from '../lib/live.svelte';
+
+  let { queue, close }: { queue: string; close: (open: boolean) => void } = $props();
+
+  const HOUR_MS = 3_600_000;
+  const AGES: Choice<number>[] = [
+    { value: 0, label: 'Any age' },
+    { value: 60_000, label: 'Older than 1m' },
+    { value: HOUR_MS, label: 'Older than 1h' },
+    { value: 24 * HOUR_MS, label: 'Older than 1d' },
+    { value: 7 * 24 * HOUR_MS, label: 'Older than 7d' },
+    { value: 30 * 24 * HOUR_MS, label: 'Older than 30d' },
+  ];
+
+  const preview = new Detail<CleanPreview>();
+  let jobState = $state<JobState>('completed');
+  let olderThanMs = $state(HOUR_MS);
+  /** Kept while the next preview loads. */
+  let states = $state.raw<CleanPreview['states']>([{ state: 'completed', allowed: true, reason: null, jobs: null }]);
+
+  const choices = $derived(
+    states.filter(({ allowed }) => allowed).map(({ state }) => ({ value: state, label: capitalized(state) })),
+  );
+  const error = $derived(preview.gone ? 'This queue no longer exists.' : preview.error);
+  const blocked = $derived.by(() => {
+    if (!preview.value) return error ?? 'Counting…';
+    return preview.value.exact && preview.value.matching === 0 ? 'No jobs match.' : null;
+  });
+
+  // The preview fixes the cutoff time, so it is not refreshed: jobs that age while the dialog is open are kept.
+  $effect(() => {
+    const request = { type: 'cleanPreview', queue, state: jobState, olderThanMs } as const;
+    untrack(() => void preview.load(() => ask(request), true).then(() => (states = preview.value?.states ?? states)));
+  });
+
+  async function clean(send: Perform): Promise<void> {
+    if (!preview.value) return;
+    await send({ type: 'cleanQueue', queue, state: jobState, olderThanMs, until: preview.value.until });
+  }
+</script>
+
+<ConfirmDialog
+  bind:open={() => true, close}
+  title="Clean jobs in {visible(queue)}"
+  verb={preview.value?.exact ? `Delete ${plural(preview.value.matching, 'job')}` : 'Delete jobs'}
+  off={blocked}
+  testid="queues.clean.dialog"
+  run={clean}
+>
+  <div class="vstack">
+    <div class="row-buttons">
+      <Segmented label="State" testid="queues.clean.state" options={choices} bind:value={jobState} />
+      <Select label="Age" testid="queues.clean.age" options={AGES} bind:value={olderThanMs} />
+    </div>
+    <p class="sub">
+      Age is measured from when a job {jobState === 'completed' || jobState === 'failed' ? 'finished' : 'was added'}.
+      Deleting cannot be undone.
+    </p>
+    <hr />
+    <div class="preview" role="status" data-testid="queues.clean.preview">
+      {#if preview.value}
+        <dl class="facts-list">
+          <dt>Will be deleted</dt>
+          <dd><Sentence text={preview.value.deleted} /></dd>
+          <dt>Will be kept</dt>
+          <dd><Sentence text={preview.value.kept} /></dd>
+        </dl>
+      {:else if error}<p class="bad"><Sentence text={error} /></p>
+      {:else}<p>Counting…</p>{/if}
+    </div>
+  </div>
+</ConfirmDialog>
+
+<style>
+  /* The controls stay in place while the preview loads. */
+  .preview {
+    min-height: 66px;
+    padding-top: var(--s1);
+  }
+  dd {
+    color: var(--text);
+  }
+</style>
