@@ -84,7 +84,7 @@ STAGES = [
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
           attach("keys", "adds", "stuck", "reads", "bull", "large_values"), ("build",)),
     Stage("attach-ui", "The web UI connected to Redis", attach("window", "history", "addresses", "targets"), ("build",)),
-    Stage("attach-setup", "Connecting to Redis with ACLs, TLS, a cluster or a Sentinel", attach("server", "tls", "topology"), ("build",)),
+    Stage("attach-setup", "Saved connections, and connecting to Redis with ACLs, TLS, a cluster or a Sentinel", attach("server", "tls", "topology", "saved_connections"), ("build",)),
     Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
           [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers", [
@@ -152,7 +152,7 @@ STAGES = [
     Stage("sentences", "Every decision has an explanation", [python("tests/browser/test_sentences.py")], ("build",)),
     Stage("keyboard", "The UI is fully usable with a keyboard", [python("tests/browser/test_keyboard.py")], ("build",)),
     Stage("window", "The desktop app on a virtual display", [python("tests/window/test_window.py")], ("build",)),
-    Stage("desktop", "Single-instance handling and desktop notifications for alerts", [python("tests/window/test_desktop.py")], ("build",)),
+    Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", [python("tests/window/test_desktop.py")], ("build",)),
     Stage("ends", "Quitting by any method does not cost an active job an attempt", [python("tests/window/test_ends.py")], ("build",)),
     Stage("growth", "List queries use the same number of instructions with 1,000 and 20,000 jobs", [python("tests/budget/growth.py")], ("build",)),
     Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",

@@ -32,7 +32,7 @@ LOOKED_UP = {"node_modules/svelte-toolbelt": "MIT"}
 # Licences under which code may be part of a program under MIT; MPL-2.0 asks only that its own files, which we do not change, stay open.
 LICENCES = {
     "0BSD", "Apache-2.0", "Apache-2.0 WITH LLVM-exception", "BSD-2-Clause", "BSD-3-Clause", "BSL-1.0", "BlueOak-1.0.0", "CC0-1.0", "CDLA-Permissive-2.0",
-    "ISC", "MIT", "MIT-0", "MPL-2.0", "Unicode-3.0", "Unlicense", "Zlib",
+    "ISC", "MIT", "MIT-0", "MPL-2.0", "OFL-1.1", "Unicode-3.0", "Unlicense", "Zlib",
 }
 
 

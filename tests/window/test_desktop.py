@@ -1,29 +1,24 @@
 #!/usr/bin/env python3
-"""The app on a desktop with a session bus: a second start finds the first, and an alarm becomes a notification."""
-import contextlib
+"""The app on a desktop with a session bus: a second start, notifications, the keychain, file dialogs and the tray icon."""
 import json
 import os
 import pathlib
 import subprocess
 import sys
 import tempfile
+from unittest import mock
 
-from test_window import App
-from kit.broker import free_port, program
+from test_ends import takes_job, waits
+from test_window import App, at
+import desktop_session as session
+from desktop_session import running
+from kit.broker import Broker, free_port, program
 from kit.checks import PATIENCE_S, Checks, contains, same, until
-from webdriver import SILENT, Display, end
+from kit.drafts import draft
+from webdriver import Display
 
 checks = Checks("desktop")
 NO_DISPLAY = {"DISPLAY": "", "GDK_BACKEND": "x11"}
-
-
-@contextlib.contextmanager
-def running(*command, **options):
-    process = subprocess.Popen(command, **{**SILENT, **options})
-    try:
-        yield process
-    finally:
-        end(process)
 
 
 def run_to_its_end(display, data, *args, **env):
@@ -106,10 +101,125 @@ def notification(display, data):
     contains(log.read_text(), 'string "Onceover"', 'string "New adds keep postponing 1 job in search')
 
 
+@checks
+def keychain(display, data):
+    """a password is stored on request, used only by the window and for its own server, and deleted with its connection"""
+    token, folder = "s3cret-token", os.path.join(data, "keychain")
+    with Broker(env={"AUTH_TOKENS": token}) as remote, tempfile.TemporaryDirectory() as home, App(display, folder, free_port()) as app:
+        url = f"bunqueue://127.0.0.1:{remote.port}"
+
+        def rpc(kind, **fields):
+            reply = app.window.invoke("rpc", {"type": kind, **fields})
+            assert token not in json.dumps(reply), reply
+            return reply
+
+        def save(address=url, **fields):
+            return rpc("saveConnection", draft=draft(address, **{"useKeychain": True, **fields}))
+
+        def open_error():
+            return app.window.start("rpc", {"type": "openPlace", "address": url})()["error"]
+
+        app.show("adds")
+        contains(rpc("keychainStatus")["reason"], "No system keychain")
+        first = save(password=token)
+        contains(first["warning"], "password was not saved", "No system keychain")
+        id_ = first["connection"]["id"]
+        with session.keyring(display, home):
+            same(rpc("keychainStatus"), {"supported": True, "available": True, "reason": None})
+            same((save(id=id_, password=token)["connection"]["inKeychain"], session.keyring_entries()), (True, 1))
+            file = pathlib.Path(folder, "connections.json")
+            assert token not in file.read_text()
+            same(rpc("testConnection", draft=draft(url, id=id_))["problem"], None)
+            # The same broker under another name would accept the token.
+            moved = url.replace("127.0.0.1", "localhost")
+            contains(rpc("testConnection", draft=draft(moved, id=id_))["problem"]["message"], "requires a token")
+            contents = file.read_text()
+            file.write_text(contents.replace(url, moved))
+            contains(rpc("testConnection", draft=draft(moved, id=id_))["problem"]["message"], "requires a token")
+            file.write_text(contents)
+            web_ui = Broker(data=folder)
+            web_ui.url, web_ui.token = rpc("settings")["pageLink"].split("/#token=")
+            contains(web_ui.rpc({"type": "testConnection", "draft": draft(url, id=id_)})["problem"]["message"], "requires a token")
+            contains(save(moved, id=id_)["warning"], "stored password was removed")
+            same(session.keyring_entries(), 0)
+
+            save(id=id_, password=token)
+            same(rpc("openPlace", address=url)["address"], url)
+            same((save(id=id_, useKeychain=False)["connection"]["inKeychain"], session.keyring_entries()), (False, 0))
+            same((save(id=id_)["connection"]["inKeychain"], session.keyring_entries()), (True, 1))
+            same((rpc("deleteConnection", id=id_)["warning"], session.keyring_entries()), (None, 0))
+
+            save(password=token)
+            session.lock_keyring()
+            contains(rpc("keychainStatus")["reason"], "locked")
+            error = open_error()
+            same(error["code"], "password")
+            contains(error["message"], "stored password", "locked")
+            same(rpc("openPlace", address=url, password=token)["address"], url)
+
+
+@checks
+def dialogs_and_tray(display, data):
+    """native dialogs choose files or are canceled, and the tray icon shows the hidden window and quits cleanly"""
+    with session.tray_host(), tempfile.TemporaryDirectory() as folder:
+        with App(display, folder, free_port()) as app:
+            job = takes_job(app.connect())
+            app.show("adds")
+
+            def choose(kind, answer):
+                outcome = app.window.start("shell", {"type": kind, "title": "Choose", "name": "a.csv", "start": folder})
+                session.answer_dialog(display, "Choose", answer)
+                return outcome()["reply"]["path"]
+
+            path = os.path.join(folder, "export.csv")
+            write = {"type": "save", "name": "a.csv", "text": "seq", "first": True, "last": True, "path": path}
+            same(choose("chooseSavePath", None), None)
+            contains(app.window.start("shell", write)()["error"], "not chosen")
+            same(choose("chooseSavePath", path), path)
+            same((app.window.invoke("shell", write)["saved"], pathlib.Path(path).read_text()), (path, "seq"))
+            same(choose("chooseFile", path), path)
+            app.show("settings")
+            app.window.click(at("settings.backUp"))
+            backup = pathlib.Path(folder, "my backup.db")
+            session.answer_dialog(display, "Back up the database", str(backup))
+            contains(app.window.text(at("settings.backup.done")), backup.name)
+            same(backup.read_bytes()[:15], b"SQLite format 3")
+
+            same(app.window.invoke("shell", {"type": "closing"})["hasTray"], True)
+            icon = session.TrayIcon()
+            for label, is_shown in (("Show Onceover", True), ("Quit", False)):
+                app.window.invoke("shell", {"type": "leave", "keep": True})
+                until("the icon replaces the window", lambda: icon.is_visible() and not session.visible_window(display, "Onceover"))
+                icon.choose(label)
+                if is_shown:
+                    until("the window replaces the icon", lambda: session.visible_window(display, "Onceover") and not icon.is_visible())
+            until("the app has exited", lambda: icon.service not in session.bus_names())
+        waits(folder, job)
+
+
+@checks
+def without_a_tray(display, data):
+    """without a tray or its library, the broker keeps running when the window is hidden, and a second start shows it"""
+    with tempfile.TemporaryDirectory() as libraries:
+        for name in ("libayatana-appindicator3.so", "libappindicator3.so"):
+            for suffix in ("", ".1"):
+                pathlib.Path(libraries, name + suffix).touch()
+        with mock.patch.dict(os.environ, LD_LIBRARY_PATH=libraries), App(display, data, free_port()) as app:
+            app.show("adds")
+            same(app.window.invoke("shell", {"type": "closing"})["hasTray"], False)
+            with session.tray_host():
+                reply = app.window.invoke("shell", {"type": "closing"})
+            same((reply["hasTray"], reply["canKeep"]), (False, True))
+            app.window.invoke("shell", {"type": "leave", "keep": True})
+            until("the window is hidden", lambda: not session.visible_window(display, "Onceover"))
+            same(app.connect().call("Ping")["ok"], True)
+            same(run_to_its_end(display, data).returncode, 0)
+            until("the window is back", lambda: session.visible_window(display, "Onceover"))
+
+
 def main():
     with Display() as display, tempfile.TemporaryDirectory(prefix="onceover-desktop-") as data:
-        with running("dbus-daemon", "--session", "--print-address", stdout=subprocess.PIPE, text=True, env=display.environment(data)) as bus:
-            os.environ["DBUS_SESSION_BUS_ADDRESS"] = bus.stdout.readline().strip()
+        with session.session_bus(data):
             return checks.run(display, data)
 
 

@@ -130,12 +130,11 @@ def second_start_keeps_everything(display, data):
 
 @checks
 def http_interface(display, data):
-    """the address on the Start screen takes an add from any program; the settings close it and open it again"""
+    """the address in Settings takes an add from any program; the settings close it and open it again"""
     with App(display, data, free_port()) as app:
         app.connect()
-        app.show("start")
-        url = app.window.text(at("start.http"))
-        contains(app.window.run("return document.body.innerText"), url)
+        app.show("settings")
+        url = app.window.text(at("settings.http"))
 
         def add():
             body = json.dumps({"data": 1, "deduplication": {"id": "by-http", "ttl": 60000}}).encode()
@@ -147,7 +146,6 @@ def http_interface(display, data):
                 return None
 
         same([add(), add()], ["created", "existing.key"])
-        app.show("settings")
         app.window.click(at("settings.http.on"))
         until("it is closed", lambda: add() is None)
         app.window.find(at("settings.http.closed"))

@@ -17,7 +17,7 @@ import time
 import urllib.error
 import urllib.request
 
-from kit.checks import PATIENCE_S
+from kit.checks import PATIENCE_S, until
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 # What the protocol calls keys that write no character.
@@ -122,6 +122,26 @@ class Window:
     def run(self, script, *args):
         """Runs the body of a function in the page and returns its value."""
         return self._ask("POST", self.session + "/execute/sync", {"script": script, "args": list(args)})
+
+    def start(self, command, request):
+        """Sends a request to the app as the UI does, and returns a function that waits for `{"reply": …}` or `{"error": …}`."""
+        self.run("""
+            window.outcome = null;
+            __TAURI_INTERNALS__.invoke(arguments[0], { request: arguments[1] })
+                .then((reply) => (window.outcome = { reply }), (error) => (window.outcome = { error }));
+        """, command, request)
+        return lambda: until(f"the app responds to {request['type']}", lambda: self.run("return window.outcome"))
+
+    def invoke(self, command, request):
+        """Sends a request to the app and returns its reply."""
+        outcome = self.start(command, request)()
+        assert "reply" in outcome, outcome
+        return outcome["reply"]
+
+    def fill(self, selector, text):
+        """Types into a field."""
+        self.click(selector)
+        self._ask("POST", f"{self.session}/element/{self.find(selector)}/value", {"text": text})
 
     def find(self, selector, seconds=PATIENCE_S):
         """The first element that matches and has been drawn."""

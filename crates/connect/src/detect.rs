@@ -34,6 +34,8 @@ enum Signature {
     Http,
     /// The connection was closed without a response, or with a request to use TLS.
     Rejected,
+    /// The server does not respond to a TLS handshake.
+    NoTls,
     Silent,
     Unknown,
 }
@@ -53,7 +55,8 @@ pub async fn detect(mut url: ServerUrl, may_adapt: bool) -> Result<Detected, Box
         && let Ok(secure) = url.clone().with_tls(Some(TlsOptions::default()))
     {
         let over_tls = identify(&secure, expects_redis).await;
-        if !over_tls.as_ref().is_err_and(is_failed_handshake) {
+        // A complaint about a certificate also shows that the server speaks TLS.
+        if !matches!(over_tls, Ok(Signature::NoTls) | Err(Problem { field: Field::Url, .. })) {
             if !may_adapt {
                 let message = format!("{} requires TLS. Turn on TLS.", url.location());
                 return Err(Box::new((url, Problem::new(Field::Tls, message))));
@@ -68,11 +71,6 @@ pub async fn detect(mut url: ServerUrl, may_adapt: bool) -> Result<Detected, Box
     result.map_err(|problem| Box::new((url, problem)))
 }
 
-/// Returns whether a problem leaves open that the server speaks TLS. Any complaint about a certificate shows that it does.
-fn is_failed_handshake(problem: &Problem) -> bool {
-    !problem.message.contains("certificate")
-}
-
 async fn identify(url: &ServerUrl, expects_redis: bool) -> Result<Signature, Problem> {
     let send = async |request| probe::send(url, request, is_complete).await.map(classify);
     if expects_redis {
@@ -83,7 +81,11 @@ async fn identify(url: &ServerUrl, expects_redis: bool) -> Result<Signature, Pro
         send(PING).await
     };
     tokio::select! {
-        signature = send(HELLO) => signature,
+        signature = send(HELLO) => match signature {
+            // Some Redis proxies close the connection on input that they cannot parse.
+            Ok(Signature::Rejected) => send(PING).await,
+            signature => signature,
+        },
         // A slow broker may still respond to `Hello`, which says more.
         Ok(Signature::Redis) = late_ping => Ok(Signature::Redis),
     }
@@ -103,6 +105,7 @@ fn classify(response: Response) -> Signature {
     let bytes = match response {
         Response::Bytes(bytes) => bytes,
         Response::Closed => return Signature::Rejected,
+        Response::NoHandshake => return Signature::NoTls,
         Response::TimedOut => return Signature::Silent,
     };
     match bytes.as_slice() {
@@ -148,6 +151,11 @@ async fn conclude(mut url: ServerUrl, signature: Signature, may_adapt: bool) -> 
         }
         Signature::Silent => {
             return unusable(&format!("did not respond within {}s. Check the port.", STEP_TIMEOUT.as_secs()));
+        }
+        Signature::NoTls => {
+            let message =
+                format!("{at} did not complete a TLS handshake. If the server does not use TLS, turn TLS off.");
+            return Err(Problem::new(Field::Tls, message));
         }
         Signature::Unknown => return unusable("is not a Redis, bunqueue or Onceover server. Check the port."),
     };

@@ -21,6 +21,8 @@ const ADDRESSES_MAX: usize = 4;
 pub enum Response {
     Bytes(Vec<u8>),
     Closed,
+    /// The server closed the connection, was silent or sent something other than TLS.
+    NoHandshake,
     TimedOut,
 }
 
@@ -41,10 +43,7 @@ pub async fn send(url: &ServerUrl, request: &[u8], is_complete: fn(&[u8]) -> boo
         Err(error) => Err(match error.get_ref().and_then(|cause| cause.downcast_ref()) {
             Some(rustls::Error::InvalidCertificate(cause)) => Problem::of_certificate(url, cause),
             _ if wants_certificate() => Problem::of_client_certificate(url),
-            Some(rustls::Error::InvalidMessage(_)) | None => Problem::new(
-                Field::Tls,
-                format!("{at} did not complete a TLS handshake. If the server does not use TLS, turn TLS off."),
-            ),
+            Some(rustls::Error::InvalidMessage(_)) | None => return Ok(Response::NoHandshake),
             Some(cause) => Problem::new(Field::Tls, format!("The TLS handshake with {at} failed: {cause}.")),
         }),
     }

@@ -41,7 +41,7 @@ impl Problem {
         let message = match (url.protocol(), has_password) {
             (Protocol::Http, false) => {
                 format!(
-                    "{at} requires a token. Paste the full link that onceoverd printed, or enter its token as the password."
+                    "The link to {at} needs a token. Paste the full link that onceoverd printed, or enter its token as the password."
                 )
             }
             _ if error.kind != ErrorKind::Unauthenticated => return Problem::new(Field::Url, &error.message),

@@ -1,4 +1,4 @@
-//! Takes a brief look at an open connection, for "Test connection".
+//! Reads the version, latency and number of queues of an open connection.
 
 use onceover_backend::{Backend, Result, System};
 use std::time::{Duration, Instant};

@@ -206,7 +206,7 @@ impl Connections {
         let startup = self.startup_login(&redacted).and_then(Result::ok);
         let pinned = startup.iter().chain(saved.as_ref().map(Record::url)).find_map(ServerUrl::fingerprint);
         let url = url.or_fingerprint(pinned);
-        let login = if !entered.is_empty() || url.has_secret() {
+        let login = if !entered.is_empty() || !url.secrets().is_empty() {
             let secrets = url.secrets().or(entered);
             Login { url: url.with_secrets(secrets), is_private: true }
         } else {

@@ -6,7 +6,7 @@ use crate::remote::saved::Editor;
 use crate::remote::saved::fields::{FormAddress, problem, read_form, to_fields};
 use crate::text::words::plural;
 use onceover_backend::{Guarded, System};
-use onceover_connect::{Detected, Problem, ServerUrl, Survey};
+use onceover_connect::{Detected, Problem, ServerUrl, Survey, TlsOptions};
 use std::time::Duration;
 
 /// How long a test counts queues. A large Redis database takes longer to scan.
@@ -47,9 +47,13 @@ impl Editor<'_> {
     /// Reads the form, and checks that this UI may use the files that it names.
     pub(super) fn read(&self, fields: &ServerFields) -> Result<FormAddress, FormProblem> {
         let address = read_form(fields)?;
-        self.connections.check_files(&address.url.to_string()).map_err(|error| {
-            let has_identity = address.url.tls().is_some_and(|tls| tls.cert.is_some() || tls.key.is_some());
-            problem(if has_identity { FormField::CertFile } else { FormField::CaFile }, error.message)
+        let check = |url: &ServerUrl, field| {
+            self.connections.check_files(&url.to_string()).map_err(|error| problem(field, error.message))
+        };
+        check(&address.url, FormField::CertFile).or_else(|refused| {
+            let only_ca = address.url.tls().map(|tls| TlsOptions { cert: None, key: None, ..tls.clone() });
+            address.url.clone().with_tls(only_ca).iter().try_for_each(|url| check(url, FormField::CaFile))?;
+            Err(refused)
         })?;
         Ok(address)
     }
