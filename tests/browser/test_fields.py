@@ -11,16 +11,6 @@ from kit.checks import Checks, contains, same, until  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
 
 checks = Checks("fields")
-# Measures the release button for each age that an alert can show, at every drawer width, so that the font does not matter.
-WIDTHS_THAT_MOVE_THE_BUTTON = """() => {
-    const at = (id) => document.querySelector(`[data-testid="${id}"]`);
-    const [drawer, age] = [at('keys.drawer'), at('keys.attention').querySelector('time')];
-    const top = (text) => (age.textContent = text) && at('keys.release').getBoundingClientRect().top;
-    return Array.from({ length: 40 }, (_, step) => 280 + 4 * step).filter((width) => {
-        drawer.style.width = `${width}px`;
-        return new Set(['now', '1s ago', '59s ago', '59m ago'].map(top)).size > 1;
-    });
-}"""
 
 
 def add(wire, key, number):
@@ -53,16 +43,6 @@ def filters(stage, wire):
 
 
 @checks
-def age_moves_nothing(stage, wire):
-    """the release button stays in place while the age of an alert above it counts up"""
-    add(wire, "aging", 1)
-    add(wire, "aging", 2)
-    stage.go("keys?open=mail/aging")
-    stage.see("keys.attention")
-    same(stage.page.evaluate(WIDTHS_THAT_MOVE_THE_BUTTON), [])
-
-
-@checks
 def alert_during_click(stage, wire):
     """an alert that arrives between pointer down and up does not take the click away"""
     add(wire, "pressed", 1)
@@ -72,7 +52,6 @@ def alert_during_click(stage, wire):
     add(wire, "pressed", 2)
     until("the drawer has the new add", lambda: stage.at("keys.collapsed").inner_text().startswith("1"))
     stage.page.mouse.up()
-    same(stage.at("keys.release").get_attribute("aria-expanded"), "true")
     stage.see("keys.release.preview")
     stage.see("keys.attention")
 

@@ -19,7 +19,7 @@ FOCUS = """() => {
     const at = document.activeElement;
     if (!at || at === document.body) return null;
     // A grid shows its focus on its active row, an editor on itself or on its frame.
-    const shown = [at, at.closest('[data-focus]'), at.querySelector('.row.active'), at.parentElement].filter(Boolean);
+    const shown = [at, at.closest('[data-focus]'), at.querySelector('.table-row.active'), at.parentElement].filter(Boolean);
     const seen = shown.some((one) => {
         const style = getComputedStyle(one);
         return (style.outlineStyle !== 'none' && parseFloat(style.outlineWidth) >= 2) || style.boxShadow !== 'none' || style.borderColor !== style.backgroundColor && one.matches('input, textarea, select');
@@ -188,9 +188,15 @@ def jobs(keys):
     keys.rows("jobs", f"id:{failed}", id=failed)
     keys.press("Enter")
     keys.see("jobs.drawer")
+    keys.see("jobs.data")
+    keys.reach("jobs.actions")
+    keys.press("Enter")
+    keys.inside("jobs.actions.menu")
+    keys.press("Escape")
+    keys.at("jobs.actions")
     keys.reach("jobs.tab.overview")
     keys.press("ArrowRight")
-    keys.see("jobs.data")
+    keys.see("jobs.timeline")
     keys.press("Escape")
     keys.gone("jobs.drawer")
     keys.at("jobs.table")

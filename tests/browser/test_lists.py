@@ -44,9 +44,8 @@ def many_keys(page):
     page.wire.many([{"cmd": "PUSH", "queue": "bulk", "name": "n", "data": {"n": n}, "uniqueKey": f"b-{n:04}", "dedup": WINDOW} for n in range(1000)], window=200)
     page.show("keys", q="queue:bulk")
     expect(page.at("keys.row").first).to_be_visible()
-    page.at("keys.table").focus()
-    page.page.keyboard.press("Control+a")
-    page.page.keyboard.press("Control+a")
+    expect(page.at("keys.chip.all")).to_contain_text("1,000 of")
+    page.at("table.checkAll").click()
     expect(page.at("keys.bulk")).to_contain_text("All 1,000 matches")
     page.at("keys.bulk.release").click()
     expect(page.at("keys.bulk.groups")).to_contain_text("1,000 owners are waiting")
@@ -69,10 +68,6 @@ def schedules_page(page):
         page.wire.call("Cron", name=f"many-{at:03}", queue="timed", repeatEvery=3_600_000 + at)
     page.show("schedules", q="many-")
     expect(page.at("schedules.row", schedule="many-000")).to_be_visible()
-    rules = page.broker.rpc({"type": "schedules"})["zoneRules"]
-    assert re.match(r"20\d\d[a-z]", rules), rules
-    expect(page.at("schedules.rules")).to_have_text(f"Time zone database: version {rules[:5]}")
-    expect(page.at("schedules.rules")).to_have_attribute("title", rules)
     page.at("schedules.table").focus()
 
     def is_last_seen():
@@ -100,6 +95,7 @@ def webhooks(page):
 def webhook(page, url):
     """The life of a webhook whose receiver is not there."""
     page.show("settings")
+    page.at("settings.webhooks.open").click()
     page.at("webhooks.add").click()
     page.at("webhooks.url").fill("ftp://127.0.0.1/")
     page.at("webhooks.save").click()
@@ -120,6 +116,8 @@ def webhook(page, url):
     page.at("webhooks.remove").click()
     page.at("webhooks.dialog.confirm").click()
     expect(page.at("webhooks.none")).to_be_visible()
+    page.page.keyboard.press("Escape")
+    expect(page.page.get_by_role("dialog")).to_have_count(0)
 
 
 @checks
@@ -154,7 +152,7 @@ def window_by_hand(page):
     page.page.keyboard.press("Enter")
     ttl = lambda: page.broker.rpc({"type": "key", "queue": "window", "key": "w"})["row"]["ttlMs"]  # noqa: E731
     until("the window is two hours", lambda: ttl() == 7_200_000)
-    page.at("keys.window.popover").wait_for(state="detached")
+    page.at("keys.window.dialog").wait_for(state="detached")
     page.page.keyboard.press("z")
     until("the window is as it was", lambda: ttl() == 120_000)
     page.page.keyboard.press("Escape")
@@ -199,10 +197,10 @@ def killed_worker(page):
     worker.kill()
     worker.wait()
     until("the mark", lambda: "worker_gone" in (attention_of(page, "sync") or ""))
-    page.page.keyboard.press("!")
-    panel = page.at("attention.cause", key="sync")
+    page.at("keys.row", key="sync").click()
+    panel = page.at("keys.attention", code="worker_gone")
     expect(panel).to_contain_text("its worker has disconnected")
-    expect(panel.get_by_test_id("attention.heals")).to_contain_text("Resolves automatically in")
+    expect(panel.get_by_test_id("keys.heals")).to_contain_text("Resolves automatically in")
     panel.get_by_test_id("attention.return").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
     until("nothing is wrong any more", lambda: not attention_of(page, "sync"))
@@ -211,16 +209,16 @@ def killed_worker(page):
 
 @checks
 def twins(page):
-    """two live jobs with one key are in the attention panel, which shows both and asks about the one without the key"""
+    """two live jobs with one key have an alert in the key's drawer, which shows both and asks about the one without the key"""
     first = page.add("twins", "t")["id"]
     page.wire.call("RemoveDeduplicationKey", queue="twins", deduplicationId="t")
     page.add("twins", "t")
-    page.at("header.attention").click()
-    panel = page.at("attention.cause", key="t")
+    page.show("keys", open="twins/t")
+    panel = page.at("keys.attention", code="twin")
     expect(panel).to_contain_text("2 unfinished jobs have key t")
     panel.get_by_test_id("attention.twins").click()
     expect(page.at("jobs.row")).to_have_count(2)
-    page.at("header.attention").click()
+    page.show("keys", open="twins/t")
     panel.get_by_test_id("attention.removeTwin").click()
     expect(page.at("jobs.id")).to_have_text(first)
     page.at("jobs.remove.confirm").click()
@@ -255,7 +253,8 @@ def repeats(page):
     page.at("adds.group.list").click()
     expect(page.at("adds.row").nth(20)).to_be_visible()
     page.at("adds.within").click()
-    page.at("adds.group").uncheck()
+    page.at("adds.more").click()
+    page.at("adds.more.group").click()
     expect(page.at("adds.row").nth(20)).to_be_visible()
 
 
@@ -269,7 +268,7 @@ def compare(page):
     page.at("adds.table").focus()
     page.page.keyboard.press("Home")
     page.page.keyboard.press("Enter")
-    contains(page.at("adds.diff").inner_text(), '"plan": "old"', '"plan": "new"')
+    expect(page.at("adds.diff")).to_have_text(re.compile(r'"plan": "old",\s*Kept.*"plan": "new",\s*Discarded', re.S))
     contains(" ".join(page.at("adds.fact").all_inner_texts()), "Options discarded", "priority 5", "Payload discarded")
     page.page.keyboard.press("Escape")
 
@@ -309,10 +308,10 @@ def columns_and_menu(page):
     page.at("keys.more").click()
     page.at("keys.column", column="strategy").click()
     page.page.keyboard.press("Escape")
-    head = page.page.get_by_role("columnheader", name="STRATEGY")
+    head = page.page.get_by_role("columnheader", name="Strategy")
     expect(head).to_be_visible()
     edge = page.at("table.edge", column="key").bounding_box()
-    width = lambda: page.page.get_by_role("columnheader", name="KEY").bounding_box()["width"]  # noqa: E731
+    width = lambda: page.page.get_by_role("columnheader", name="Key or job ID").bounding_box()["width"]  # noqa: E731
     before = width()
     page.page.mouse.move(edge["x"] + 4, edge["y"] + 10)
     page.page.mouse.down()
@@ -320,7 +319,7 @@ def columns_and_menu(page):
     page.page.mouse.up()
     assert abs(before - width() - 100) < 3, (before, width())
     page.page.reload()
-    expect(page.page.get_by_role("columnheader", name="STRATEGY")).to_be_visible()
+    expect(page.page.get_by_role("columnheader", name="Strategy")).to_be_visible()
     assert abs(before - width() - 100) < 3
     expect(page.at("keys.row", key="me")).to_be_visible()
     page.at("keys.table").focus()

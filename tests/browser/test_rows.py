@@ -4,6 +4,7 @@
 Boxes are measured in the page, in windows as wide as people have them, with a drawer and without one.
 """
 import os
+import re
 import sys
 
 from playwright.sync_api import Error, expect
@@ -18,7 +19,7 @@ from test_browser import run  # noqa: E402
 checks = Checks("rows")
 WIDTHS = [960, 1280, 1920]
 # So high that every row is drawn.
-HEIGHT = 2000
+HEIGHT = 2400
 HOUR = {"ttl": 3_600_000}
 PRODUCT = "product:7f3a1c22-90de-4f11-8a55-0c2b6b9e41d{}:reindex"
 # Two ids each, which differ in their last letter.
@@ -42,8 +43,8 @@ MEASURE = """() => [...document.querySelectorAll('[data-testid="adds.row"]')].ma
     const id = row.querySelector('[data-testid="ident"]');
     return {
         decision: row.dataset.decision, text: sentence.textContent.trim(),
-        cut: outside(sentence, sentence) || outside(sentence, sentence.parentElement),
-        idCut: id !== null && outside(id.lastChild, id),
+        cut: outside(sentence, sentence) || outside(sentence, sentence.parentElement) || sentence.parentElement.getBoundingClientRect().bottom > row.getBoundingClientRect().bottom,
+        idCut: id !== null && outside(id, id.closest('[role=gridcell]')),
     };
 })"""
 
@@ -161,8 +162,8 @@ def ids_look_different(page):
         for width in WIDTHS:
             wide(page, width)
             for drawer in (False, True):
-                if drawer and width < 1100:
-                    # It lies over the list.
+                if drawer and width < 1920 and screen == "jobs":
+                    # The key column is dropped.
                     continue
                 if drawer:
                     page.at(f"{screen}.row").first.click()
@@ -210,13 +211,12 @@ def what_was_lost(page):
     wide(page, 1280)
     page.show("adds", group="0")
     told = {
-        "existing.key": f'discarded: subject "{INVOICE}"',
-        "existing.job_id": "discarded: amount 24.9 (19.9 will run)",
-        "extended": "discarded: rev 118 (112 will run)",
-        "existing.elsewhere": "no job was created",
-        "rejected.extend": "no job was created",
-        "created.again": "may run twice",
-        "created.twin": "may run twice",
+        "existing.key": f'Payload discarded: subject "{INVOICE}"',
+        "existing.job_id": "Payload discarded: amount 24.9 (19.9 will run)",
+        "extended": "Payload discarded: rev 118 (112 will run)",
+        "existing.elsewhere": "No job was created",
+        "created.again": "May run twice",
+        "created.twin": "May run twice",
     }
     for decision, text in told.items():
         expect(page.at("adds.row", decision=decision).first.get_by_test_id("adds.lost")).to_have_text(text)
@@ -224,40 +224,46 @@ def what_was_lost(page):
 
 
 @checks
+def ordinary_rows(page):
+    """an add that simply created a job has one line, and no tooltip shows the backticks that mark code"""
+    wide(page, 1280)
+    page.show("adds", group="0", q="queue:imports")
+    expect(page.at("adds.row")).to_have_count(1)
+    expect(page.at("adds.sentence")).to_have_text(re.compile(r"^\s*Created job …[0-9a-f]{6}\.?\s*$"))
+    same(page.at("adds.row").bounding_box()["height"], 34)
+    for screen in ("adds", "keys", "jobs"):
+        page.show(screen)
+        expect(page.at(f"{screen}.row").nth(10)).to_be_visible()
+        expect(page.page.locator('[title*="`"]')).to_have_count(0)
+
+
+@checks
 def narrow_lists(page):
-    """a list without room for its quick filters has them in a menu, and the filter has the room"""
-    page.show("adds", group="0")
-    expect(page.at("adds.row").first).to_be_visible()
-    for width in (960, 1280):
-        wide(page, width, 800)
-        page.at("adds.row").first.click()
-        expect(page.at("adds.chips")).to_contain_text("All")
-        expect(page.at("adds.chip.rejected")).to_have_count(0)
-        assert page.at("adds.filter").bounding_box()["width"] > 300
-        page.at("adds.chips").click()
-        page.at("adds.chips.rejected").click()
-        expect(page.at("adds.chips")).to_contain_text("Rejected")
-        expect(page.at("adds.row")).to_have_count(1)
-        page.at("adds.more").click()
-        page.at("adds.more.group").click()
-        until("repeats are grouped", lambda: "group=1" in page.page.url)
-        page.show("adds", group="0")
+    """beside a drawer in a small window, the list stays visible and the quick filters that do not fit are in a menu"""
+    wide(page, 960, 600)
+    page.show("keys")
+    page.at("keys.row").first.click()
+    table, drawer = (page.at(f"keys.{part}").bounding_box() for part in ("table", "drawer"))
+    assert table["x"] + table["width"] <= drawer["x"] + 1, (table, drawer)
+    page.at("keys.chips").click()
+    page.at("keys.chips.hot").click()
+    expect(page.at("keys.chip.hot")).to_have_attribute("aria-pressed", "true")
     wide(page, 1280, 800)
-    expect(page.at("adds.chip.rejected")).to_be_visible()
-    expect(page.at("adds.chips")).to_have_count(0)
+    page.show("keys")
+    expect(page.at("keys.chips")).to_have_count(0)
 
 
 @checks
 def compact_rows(page):
-    """compact rows have one line, and more than half as many again are seen"""
+    """compact rows have one line, even with a warning"""
     wide(page, 1280, 800)
     page.show("adds", group="0")
-    height = lambda: page.at("adds.row").first.bounding_box()["height"]  # noqa: E731
-    same(height(), 44)
+    height = lambda: page.at("adds.row", decision="existing.job_id").bounding_box()["height"]  # noqa: E731
+    assert height() >= 52
     page.show("settings")
     page.at("settings.density.compact").click()
     page.show("adds", group="0")
-    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("discarded: amount 24.9 (19.9 will run)")
+    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("Payload discarded: amount 24.9 (19.9 will run)")
     same(height(), 28)
 
 

@@ -50,21 +50,21 @@ class Case:
 
 def created(case):
     case.add(deduplication=HOUR)
-    return ["Created: key k was free in queue created."]
+    return ["Created: Key k was free in queue created."]
 
 
 def created_freed(case):
     first = case.add(deduplication={"id": "k"})
     case.complete(case.start())
     case.add(deduplication={"id": "k"})
-    return ["Created: key k was free. The previous owner, job", first.id[-6:], "completed"]
+    return ["Created: Key k was free. The previous owner, job", first.id[-6:], "completed"]
 
 
 def created_freed_by_a_client(case):
     case.add(deduplication=HOUR)
     case.queue.remove(case.queue.get_waiting()[0].id)
     case.add(deduplication=HOUR)
-    return ["key k was free", "was canceled", "before the key would have expired"]
+    return ["Key k was free", "was canceled", "before the key would have expired"]
 
 
 def created_twin(case):
@@ -84,7 +84,7 @@ def created_again(case):
 def existing_key(case):
     first = case.add(deduplication=HOUR)
     case.add(deduplication=HOUR)
-    return ["Deduplicated: job", first.id[-6:], "(waiting) holds key k for another", "another 59m|another 1h"]
+    return ["Deduplicated: No job was created. Job", first.id[-6:], "(waiting) holds key k for another", "another 59m|another 1h"]
 
 
 def existing_key_until_it_ends(case):
@@ -97,25 +97,25 @@ def existing_key_until_it_ends(case):
 def existing_job_id(case):
     case.add(job_id="order-123")
     case.add(job_id="order-123")
-    return ["Deduplicated: job order-123 (waiting) has the same job ID and has not finished."]
+    return ["Deduplicated: No job was created. Job order-123 (waiting) has the same job ID and has not finished."]
 
 
 def existing_elsewhere(case):
     case.raw(queue="notifications", jobId="order-124")
     case.add(job_id="order-124")
-    return ["Deduplicated: job order-124 already exists in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
+    return ["Deduplicated: No job was created. Job order-124 already exists in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
 
 
 def existing_hash(case):
     case.raw(dedup={"hash": True})
     case.raw(dedup={"hash": True})
-    return ["Deduplicated: job", "has the same payload hash"]
+    return ["Deduplicated: No job was created. Job", "has the same payload hash"]
 
 
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: job", "(waiting) keeps the key. The TTL is reset from ", " to 1m."]
+    return ["Extended: No job was created. Job", "(waiting) keeps the key. The TTL is reset from ", " to 1m."]
 
 
 def extended_no_ttl(case):
@@ -127,14 +127,14 @@ def extended_no_ttl(case):
 def replaced(case):
     first = case.add(deduplication=HOUR)
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Replaced: job", first.id[-6:], "(waiting, 0 attempts made) is removed. The new job, ", ", has the new payload"]
+    return ["Replaced: Job", first.id[-6:], "(waiting, 0 attempts made) is removed. The new job, ", ", has the new payload"]
 
 
 def moved(case):
     first = case.add(deduplication=HOUR)
     case.start()
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Key transferred: key k now belongs to job", "(waiting)", f"{first.id[-6:]} is active and keeps running."]
+    return ["Key transferred: Key k now belongs to job", "(waiting)", f"{first.id[-6:]} is active and keeps running."]
 
 
 def next_held(case):
@@ -161,12 +161,12 @@ def rejected_dependents(case):
     first = case.add(deduplication=HOUR)
     case.add(depends_on=[first.id])
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "replace": True})), "live jobs depend on it")
-    return ["Rejected: job", first.id[-6:], "cannot be replaced because unfinished jobs depend on it. Nothing was changed."]
+    return ["Rejected: Job", first.id[-6:], "cannot be replaced because unfinished jobs depend on it. Nothing was changed."]
 
 
 def rejected_invalid(case):
     contains(case.refused(lambda: case.raw(uniqueKey=["k"])), "uniqueKey must be a string")
-    return ["uniqueKey must be a string"]
+    return ["Rejected: uniqueKey must be a string"]
 
 
 def rejected_limit(case):
@@ -203,19 +203,19 @@ CASES = [
 def data_differs(case):
     case.add({"n": 1}, deduplication=HOUR)
     case.add({"n": 2}, deduplication=HOUR)
-    return ["Deduplicated: job"]
+    return ["Deduplicated: No job was created. Job"]
 
 
 def key_not_taken(case):
     case.add(job_id="order-125")
     case.add(job_id="order-125", deduplication=HOUR)
-    return ["Deduplicated: job order-125"]
+    return ["Deduplicated: No job was created. Job order-125"]
 
 
 def job_id_not_used(case):
     case.add(deduplication=HOUR)
     case.add(job_id="order-126", deduplication=HOUR)
-    return ["Deduplicated: job"]
+    return ["Deduplicated: No job was created. Job"]
 
 
 CASES += [
@@ -231,7 +231,8 @@ def read(page, queue, code):
     row = page.at("adds.row", decision=code).first
     expect(row).to_be_visible()
     row.click()
-    sentence = page.page.get_by_test_id("adds.why").inner_text()
+    # The drawer shows the decision as a headline above its reason.
+    sentence = ": ".join(page.at("adds.why").locator(part).inner_text() for part in ("h2", "p"))
     return sentence, [fact.inner_text() for fact in page.page.get_by_test_id("adds.fact").all()]
 
 

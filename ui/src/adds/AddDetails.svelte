@@ -7,17 +7,17 @@
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
   import DrawerAnswer from '../components/DrawerAnswer.svelte';
-  import Moment from '../components/Moment.svelte';
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import { openReplay, replayRefusal } from '../jobs/remoteReplay';
   import { supports } from '../lib/capabilities';
   import { Detail } from '../lib/detail.svelte';
-  import { capitalized, count, shortId, visible } from '../lib/format';
+  import { capitalized, clock, count, momentTitle, shortId, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
   import { ask, followPulse } from '../lib/live.svelte';
   import { joinKey, plainId } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
+  import { settings } from '../lib/settings.svelte';
   import { CHIPS } from '../lib/words';
   import { ADD_ACTIONS, hasKey } from './addActions';
   import AddFacts from './AddFacts.svelte';
@@ -74,7 +74,9 @@
 
 <Drawer label="Add {seq}" testid="adds" {grab} {onclose}>
   {#snippet title()}
-    {#if add}Add · <Moment at={add.row.at} log />{:else}Add #{seq}{/if}
+    {#if add}Add at <time class="num" title={momentTitle(add.row.at)}
+        >{clock(add.row.at, add.now, settings.times === 'utc', true)}</time
+      >{:else}Add #{seq}{/if}
   {/snippet}
 
   {#if detail.gone}

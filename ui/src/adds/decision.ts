@@ -1,6 +1,7 @@
 // How the decision for an add is presented in its row and its drawer.
 import type { AddRow } from '../bindings/AddRow';
 import type { Tone } from '../lib/table';
+import { decisionReason } from '../lib/decisionReason';
 import { capitalized } from '../lib/format';
 import { lineCount } from '../lib/textWidth';
 import { CHIPS } from '../lib/words';
@@ -10,7 +11,7 @@ const WHOLE_ADD = 'the entire add';
 /** Heights in px of a further line of the sentence, and of the warning below it. */
 const [LINE_PX, WARNING_PX] = [20, 18];
 /** Allows for the bold first word and for errors in the estimate, in px. */
-const MARGIN_PX = 4;
+const MARGIN_PX = 6;
 const LINES_MAX = 4;
 
 /** Returns whether an add simply created a job, so that its row is gray. */
@@ -29,12 +30,8 @@ export function leadingWord(sentence: string): string {
 
 /** Returns the explanation of a decision without the decision's name, which the drawer's headline already shows. */
 export function explanation(row: AddRow): string {
-  const reason = capitalizedRest(row.why, capitalized(CHIPS[row.chip].text));
+  const reason = decisionReason(row.why);
   return row.chip === 'returned' || row.chip === 'extended' ? `No job was created. ${reason}` : reason;
-}
-
-function capitalizedRest(sentence: string, name: string): string {
-  return sentence.startsWith(`${name}: `) ? capitalized(sentence.slice(name.length + 2)) : sentence;
 }
 
 /** Returns what an add lost or risks, or an empty string. */

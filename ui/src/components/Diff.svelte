@@ -14,7 +14,8 @@
   let { removed, added, removedLabel, addedLabel, addedFirst = false }: Props = $props();
 
   const lines = $derived(addedFirst ? diffLines(added, removed) : diffLines(removed, added));
-  const shown = $derived(collapse(lines ?? []));
+  // The outermost braces say nothing.
+  const shown = $derived(collapse(lines?.filter((line) => line.kind !== 'same' || !/^[{}]$/.test(line.text)) ?? []));
 </script>
 
 {#if lines}

@@ -16,7 +16,7 @@
   let { tabs, on, testid, onpick }: Props = $props();
 
   /** Sizes in px: the strip's padding, the space around a tab's text, and the menu's button. */
-  const [PADDING, GAP, MORE] = [14, 23, 68];
+  const [PADDING, GAP, MORE] = [14, 26, 70];
   let width = $state(0);
 
   function countOf({ n, of, isMinimum }: QuickFilter, format: (n: number) => string): string {
@@ -77,6 +77,10 @@
   .tabs {
     height: 36px;
     contain: strict;
+  }
+  .tabs > :global(.tab) {
+    height: 36px;
+    padding: 0;
   }
   .count.alert {
     color: var(--danger);

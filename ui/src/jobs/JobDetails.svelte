@@ -108,7 +108,11 @@
 <Drawer label="Job {visible(plainId(id))}" testid="jobs" {grab} gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
-      <span>Job <span class="subject" data-testid="jobs.id"><Ident text={plainId(id)} max={72} strong /></span></span>
+      <span
+        >Job <span class="subject" class:long={plainId(id).length > 30} data-testid="jobs.id"
+          ><Ident text={plainId(id)} max={72} strong /></span
+        ></span
+      >
       <CopyButton text={plainId(id)} what="the job ID" />
     </div>
   {/snippet}
@@ -191,6 +195,10 @@
 <style>
   .subject {
     color: var(--text);
+  }
+  /* Fits a UUID on one line. */
+  .long :global(code) {
+    font-size: 11px;
   }
   .past {
     opacity: 0.6;

@@ -47,6 +47,10 @@
 </div>
 
 <style>
+  .tone-gray {
+    border-color: var(--line);
+    background: var(--bg1);
+  }
   .head {
     display: flex;
     gap: var(--s2);

@@ -39,7 +39,7 @@
 
   $effect(() => {
     // A new toast means that an action may have changed the answer.
-    void [filter, toasts.past[0]];
+    void [filter, toasts.shown];
     const timer = setTimeout(() => void load(), TYPING_MS);
     return () => clearTimeout(timer);
   });

@@ -1,11 +1,11 @@
-// What can be done about each thing that deserves a look, for the drawer of a key and the attention panel.
+// What can be done about each thing that deserves a look, for the drawer of a key.
 import type { KeyAlertCode } from '../bindings/KeyAlertCode';
 import type { KeyRow } from '../bindings/KeyRow';
 import { asking as askingOfJob } from '../jobs/jobActions.svelte';
 import { copyText, perform } from '../lib/actions';
 import { openComposer } from '../lib/composer.svelte';
 import { ask } from '../lib/live.svelte';
-import { go, term } from '../lib/route.svelte';
+import { go } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { idOf, KEY_ACTIONS } from './keyActions.svelte';
@@ -98,18 +98,6 @@ const DIAGNOSTICS: Offer = {
   label: 'Copy diagnostics',
   run: (row) => void copyText(JSON.stringify(row, null, 2), 'the diagnostics'),
 };
-
-const SHOW_KEYS = (code: KeyAlertCode): Offer => ({
-  id: 'keys',
-  label: 'Show keys',
-  run: (row) => go('keys', { q: `${term('queue', row.queue, '=')} attention:${code}` }),
-});
-
-/** What can be done about many keys of a queue at once; `row` is one of them. */
-export function offersForMany(code: KeyAlertCode): Offer[] {
-  const ofQueue = OFFERS[code].filter((offer) => offer === SHOW_QUEUE || offer === RESUME);
-  return [...ofQueue, SHOW_KEYS(code)];
-}
 
 export const OFFERS: Record<KeyAlertCode, Offer[]> = {
   owner_missing: [RELEASE, DIAGNOSTICS],

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DIFF_LINES_MAX, diffLines } from './diff';
+import { collapse, DIFF_LINES_MAX, diffLines } from './diff';
 
 const show = (left: string, right: string) =>
   diffLines(left, right)?.map((line) => `${{ same: ' ', left: '-', right: '+' }[line.kind]}${line.text}`);
@@ -18,4 +18,10 @@ it('shows what only one side has', () => {
 it('refuses texts past its bound', () => {
   expect(diffLines('x\n'.repeat(DIFF_LINES_MAX - 1), 'x')).not.toBeNull();
   expect(diffLines('x\n'.repeat(DIFF_LINES_MAX), 'x')).toBeNull();
+});
+
+it('collapses equal lines that are far from a difference', () => {
+  const text = (middle: string) => [...'abcdefgh', middle, ...'ijklm'].join('\n');
+  const shown = collapse(diffLines(text('1'), text('2')) ?? []);
+  expect(shown.map((line) => (typeof line === 'number' ? `(${line})` : line.text)).join('')).toBe('(5)fgh12ijklm');
 });

@@ -11,6 +11,8 @@ export interface Column<Row = unknown> {
   fit?: (row: Row) => number;
   /** The largest width that other columns are dropped for, in px. Longer content only gets space that is left over. */
   max?: number;
+  /** Whether the cells wrap. Such a column gives up its space before others are cut. */
+  wraps?: boolean;
   /** Hides the column while `fit` finds no content. */
   sparse?: boolean;
   /** Share of the space that is left; 0 or absent for a fixed width. */
@@ -143,8 +145,10 @@ export function layoutColumns(columns: Column<never>[], content: ContentWidths, 
     const factor = bounded ? Math.sign(px) * Math.min(1, Math.abs(px) / weights) : px / weights;
     if (weights > 0) for (const c of flexible) c.size = Math.floor(c.size + weightOf(c) * factor);
   };
-  if (spare() < 0) share(spare(), (c) => c.size - c.width, true);
-  else {
+  if (spare() < 0) {
+    share(spare(), (c) => (c.wraps ? c.size - c.width : 0), true);
+    share(Math.min(0, spare()), (c) => c.size - c.width, true);
+  } else {
     share(spare(), (c) => Math.min(whole(c), WIDTH_MAX) - c.size, true);
     share(spare(), (c) => c.grow ?? 0, false);
   }

@@ -1,19 +1,19 @@
 // Estimates the size of text in the bundled fonts, so that tables can size columns and rows without reading the layout.
 
 /** The advance of one character of 12px JetBrains Mono, in px. */
-export const MONO_PX = 7.25;
+const MONO_PX = 7.25;
 
-/** Advances of the printable ASCII characters in 13px Inter, in px, rounded up. */
-const SANS_PX = Array.from({ length: 127 }, (_, code) => {
-  const character = String.fromCharCode(code);
-  if (/[ ijlI.,:;!'|]/.test(character)) return 3.7;
-  if (/[frt()[\]/1"-]/.test(character)) return character === '1' ? 8.4 : 5.2;
-  if (/[mwMW@%]/.test(character)) return 11.8;
-  return /[a-z]/.test(character) ? 7.7 : 8.7;
-});
+/** The advances of ASCII 32 to 126 in 13px Inter with tabular figures, in tenths of a pixel. */
+const SANS_TENTHS = [
+  35, 38, 61, 83, 84, 128, 84, 39, 51, 51, 85, 85, 35, 85, 35, 47, 85, 85, 85, 85, 85, 85, 85, 85, 85, 85, 35, 35, 85,
+  85, 85, 67, 126, 90, 86, 95, 94, 79, 77, 97, 97, 35, 75, 88, 74, 118, 98, 100, 83, 100, 84, 84, 84, 97, 90, 129, 89,
+  89, 82, 51, 47, 51, 62, 60, 42, 73, 80, 75, 80, 76, 49, 80, 77, 32, 32, 72, 32, 114, 77, 78, 80, 80, 49, 69, 43, 77,
+  74, 107, 71, 74, 72, 51, 44, 51, 85,
+];
 /** East Asian characters, symbols and emoji come from a fallback font, and start at this code unit. */
 const WIDE_FROM = 0x2e80;
 const WIDE_PX = 13;
+const SPACE_PX = 3.1;
 const ELLIPSIS = 0x2026;
 
 /** Returns the width of body text, in px. */
@@ -21,7 +21,7 @@ export function textWidth(text: string): number {
   let width = 0;
   for (let at = 0; at < text.length; at += 1) {
     const code = text.charCodeAt(at);
-    width += SANS_PX[code] ?? (code >= WIDE_FROM || code === ELLIPSIS ? WIDE_PX : 8);
+    width += code >= WIDE_FROM ? WIDE_PX : (SANS_TENTHS[code - 32] ?? (code === ELLIPSIS ? 113 : 85)) / 10;
   }
   return Math.ceil(width);
 }
@@ -53,7 +53,7 @@ export function lineCount(sentence: string, width: number): number {
     if (word.split('`').length % 2 === 0) isCode = !isCode;
     if (used > 0 && used + size > width) [lines, used] = [lines + 1, 0];
     for (used += size; used > width; used -= width) lines += 1;
-    used += textWidth(' ');
+    used += SPACE_PX;
   }
   return lines;
 }

@@ -51,7 +51,7 @@
       label: 'Match',
       title: 'Where the search term was found',
       width: 150,
-      fit: (row) => (row.found ? 220 : 0),
+      fit: (row) => (row.found && !isInError(row) ? 220 : 0),
       sparse: true,
       grow: 1,
     },
@@ -60,6 +60,7 @@
       width: 150,
       fit: (row) => textWidth(row.error ?? ''),
       max: 300,
+      wraps: true,
       sparse: true,
       grow: 1,
       drop: 5,
@@ -152,8 +153,15 @@
     return (LAYOUTS[state] ?? DEFAULT_LAYOUT).split(' ').map((id) => {
       const { drop, ...column } = COLUMNS[id]!;
       const isEssential = (id === 'error' && state === 'failed') || (id === 'when' && state === 'delayed');
-      return { id, ...column, ...(!isEssential && drop !== undefined && { drop }) };
+      // In an unfiltered list few rows have an error, so that column is the first to go.
+      const order = id === 'error' && !params.q ? 10 : drop;
+      return { id, ...column, ...(!isEssential && order !== undefined && { drop: order }) };
     });
+  }
+
+  /** Returns whether the search matched the error that the row already shows. */
+  function isInError({ found, error }: JobRow): boolean {
+    return jobState === 'failed' && found?.place === 'error' && (error?.includes(found.word) ?? false);
   }
 
   function workerOf({ holder }: JobRow): string {
@@ -303,5 +311,10 @@
     -webkit-box-orient: vertical;
     -webkit-line-clamp: 2;
     line-clamp: 2;
+  }
+  mark {
+    border-radius: 2px;
+    background: color-mix(in srgb, var(--warn-fill) 30%, transparent);
+    color: var(--text);
   }
 </style>

@@ -63,6 +63,7 @@
       width: 180,
       fit: (row) => Math.max(sentenceWidth(ownerText(row)), sentenceWidth(warningOf(row))),
       max: 210,
+      wraps: true,
       grow: 1,
       sort: 'owner',
     },

@@ -71,14 +71,13 @@ it('says who has an active job, and how often it lost its worker', async () => {
   expect(screen.getByTestId('jobs.stalls').textContent).toContain('2 times');
 });
 
-it('an action that is not possible stays and says why', async () => {
+it('leaves out an action that is not possible, and gives the reason on request', async () => {
   const { user, rows } = await open();
   await user.click(rows[1]!);
-  const retry = await screen.findByTestId('jobs.retry');
-  expect(retry.hasAttribute('disabled')).toBe(true);
-  expect(retry.title).toBe('Only a failed job can be retried.');
-  await user.click(retry);
-  expect(host.sent('retryJob')).toEqual([]);
+  await user.click(await screen.findByTestId('jobs.actions'));
+  await user.click(await screen.findByTestId('jobs.unavailable'));
+  expect(screen.queryByTestId('jobs.retry')).toBeNull();
+  expect(screen.getByTestId('jobs.unavailable.retry').textContent).toContain('Only a failed job can be retried.');
 });
 
 it('a letter asks whether to retry, Enter does it, and the focus is back in the table', async () => {
@@ -99,6 +98,15 @@ it('a letter asks whether to retry, Enter does it, and the focus is back in the 
   await user.keyboard('{Enter}');
   await waitFor(() => expect(host.sent('retryJob')).toEqual([{ type: 'retryJob', id: failed.id }]));
   await waitFor(() => expect(document.activeElement).toBe(table));
+});
+
+it('counts the matches of a filter on the selected tab only', async () => {
+  location.hash = '#/jobs?state=failed&q=timeout';
+  const page = jobsPage([waiting], { total: 200 });
+  host.handlers.jobs = () => ({ ...page, counts: { ...page.counts, all: 900, failed: 212 } });
+  await open();
+  expect(screen.getByTestId('jobs.chip.failed').textContent).toMatch(/Failed\s+200 of 212/);
+  expect(screen.getByTestId('jobs.chip.all').textContent?.trim()).toBe('All');
 });
 
 it('many matches that nobody counted are offered without a number', async () => {

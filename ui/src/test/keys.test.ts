@@ -75,7 +75,8 @@ it('says so when the key changed, and releases it only after another look', asyn
   await user.click(screen.getByTestId('keys.release.confirm'));
   const notice = await screen.findByTestId('keys.release.changed');
   expect(notice.textContent).toContain('changed while you looked');
-  expect(screen.queryByTestId('keys.release.confirm')).toBeNull();
+  await user.click(screen.getByTestId('keys.release.confirm'));
+  expect(host.sent('releaseKey')).toHaveLength(1);
   await user.click(screen.getByTestId('keys.release.again'));
   await user.click(await screen.findByTestId('keys.release.confirm'));
   await waitFor(() => expect(host.sent('releaseKey').map((r) => r.generation)).toEqual([7, 8]));
@@ -118,6 +119,7 @@ it('replays the last add after another look', async () => {
   render(App);
   await waitFor(() => expect(live.canAct).toBe(true));
   await user.click((await screen.findAllByTestId('keys.row'))[0]!);
+  await user.click(await screen.findByTestId('keys.actions'));
   await user.click(await screen.findByTestId('keys.replay'));
   await user.click(await screen.findByTestId('composer.send'));
   await waitFor(() => expect(host.sent('sendAdd')[0]).toMatchObject({ origin: 812 }));
