@@ -223,8 +223,9 @@ def keys_release(stage):
 
 def keys_window(stage):
     stage.go("keys?open=sync/sync-task")
+    stage.click("keys.actions")
     stage.click("keys.window")
-    stage.see("keys.window.popover")
+    stage.see("keys.window.dialog")
 
 
 def keys_bulk(stage):
@@ -246,6 +247,15 @@ def jobs_tab(name):
     def scene(stage):
         stage.go(f"jobs?open={job(stage.broker, queue='reports', state='failed')}")
         stage.click(f"jobs.tab.{name}")
+    return scene
+
+
+def jobs_actions(item, shown):
+    def scene(stage):
+        jobs_tab("overview")(stage)
+        stage.click("jobs.actions")
+        stage.click(item)
+        stage.see(shown)
     return scene
 
 
@@ -408,8 +418,8 @@ SCENES = {
     "jobs": plain("jobs", "jobs.row"),
     "jobs-failed": plain("jobs?state=failed", "jobs.row"),
     "jobs-open": jobs_tab("overview"),
-    "jobs-data": jobs_tab("data"),
-    "jobs-result": jobs_tab("result"),
+    "jobs-actions": jobs_actions("jobs.unavailable", "jobs.unavailable.promote"),
+    "jobs-remove": jobs_actions("jobs.remove", "jobs.remove.dialog"),
     "jobs-timeline": jobs_tab("timeline"),
     "jobs-logs": jobs_tab("logs"),
     "jobs-raw": jobs_tab("raw"),

@@ -52,8 +52,6 @@ function tick(stepMs: number): () => number {
   };
 }
 
-/** Four times a second, for the last ten seconds of a window. */
-export const quarter = tick(250);
 export const second = tick(1_000);
 /** For texts that tell no seconds: they are late by a quarter of a minute at most. */
 export const minute = tick(15_000);

@@ -1,7 +1,6 @@
 // The vocabulary of chips and states: word, icon and colour of each. Sentences are not here; they come from the broker.
 import type { Chip } from '../bindings/Chip';
 import type { JobState } from '../bindings/JobState';
-import type { Severity } from '../bindings/Severity';
 import type { Strategy } from '../bindings/Strategy';
 import type { IconName } from './icons';
 
@@ -33,8 +32,6 @@ export const STATES: Record<JobState, Word> = {
   failed: { text: 'failed', icon: 'cross', color: 'danger' },
   gone: { text: 'no longer exists', icon: 'stateGone', color: 'danger' },
 };
-
-export const SEVERITY_COLOR: Record<Severity, string> = { info: 'text2', warn: 'warn', error: 'danger' };
 
 export const STRATEGIES: Record<Strategy, string> = {
   plain: 'default',
