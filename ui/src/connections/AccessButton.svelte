@@ -27,7 +27,7 @@
   </span>
 {:else if connection}
   <button
-    class="btn small num"
+    class="btn small"
     class:tinted={isAllowed}
     class:tone-warn={isAllowed}
     type="button"

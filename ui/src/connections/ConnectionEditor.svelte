@@ -252,7 +252,7 @@
     left: 50%;
     display: flex;
     width: min(820px, 100vw - 32px);
-    height: min(580px, 100vh - 32px);
+    height: min(560px, 100vh - 32px);
     overflow: hidden;
     transform: translate(-50%, -50%);
   }

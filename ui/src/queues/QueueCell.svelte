@@ -11,7 +11,7 @@
   import { textWidth } from '../lib/textWidth';
   import { isCount, RULE_BADGE_PX } from './columns';
   import { QUEUE_ACTIONS } from './queueActions.svelte';
-  import { isKnown } from './status';
+  import { isKnown, rateBesideStatus, rateOf } from './status';
   import StatusBadge from './StatusBadge.svelte';
 
   interface Props {
@@ -41,7 +41,7 @@
 
 {#if column === 'name'}
   <span class="hstack">
-    <span class="medium cut" dir="auto" title={visible(row.name)} data-testid="ident">{fittedName()}</span>
+    <span class="name medium cut" dir="auto" title={visible(row.name)} data-testid="ident">{fittedName()}</span>
     {#if row.rule}
       <span class="badge tone-dedup" title={visible(row.rule.text.replaceAll('`', ''))} data-testid="queues.rule">
         <Icon name="rules" size={13} />Rule
@@ -49,7 +49,11 @@
     {/if}
   </span>
 {:else if column === 'note'}
-  <span class="hstack"><StatusBadge {row} /></span>
+  <span class="hstack"
+    ><StatusBadge {row} />{#if rateBesideStatus(row)}<span class="sub" title="Rate limit: {rateOf(row)}"
+        >{rateBesideStatus(row)}</span
+      >{/if}</span
+  >
 {:else if isCount(column) && !isKnown(row, column)}
   <Unknown />
 {:else if isCount(column)}
@@ -74,3 +78,10 @@
       {row}
     />{/key}
 {/if}
+
+<style>
+  /* Tabular figures also widen hyphens. */
+  .name {
+    font-variant-numeric: normal;
+  }
+</style>

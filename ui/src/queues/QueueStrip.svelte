@@ -8,7 +8,7 @@
   import { ask, followPulse } from '../lib/live.svelte';
   import QueueDialogs from './QueueDialogs.svelte';
   import { QUEUE_ACTIONS } from './queueActions.svelte';
-  import { rateOf, statusOf } from './status';
+  import { rateBesideStatus, rateOf } from './status';
   import StatusBadge from './StatusBadge.svelte';
 
   let { queue }: { queue: string } = $props();
@@ -30,9 +30,7 @@
       {#if row.limits.concurrency !== null}<span class="t2"
           >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}
-      {#if rateOf(row) && !statusOf(row).label.includes(rateOf(row, true))}<span class="t2"
-          >rate limit: {rateOf(row)}</span
-        >{/if}
+      {#if rateBesideStatus(row)}<span class="t2">rate limit: {rateOf(row)}</span>{/if}
       {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>
       {:else}<span class="t3">workers unknown</span>{/if}
       <span class="t2">{row.unknown?.includes('keys') ? 'at least ' : ''}{plural(row.keys, 'key')} held</span>

@@ -3,13 +3,13 @@ import type { QueueRow } from '../bindings/QueueRow';
 import { count, visible } from '../lib/format';
 import type { Column } from '../lib/table';
 import { textWidth } from '../lib/textWidth';
-import { isKnown, isRateLimited, lacksWorkers, statusOf } from './status';
+import { isKnown, isRateLimited, lacksWorkers, rateBesideStatus, statusOf } from './status';
 
 const COUNTS = ['workers', 'waiting', 'active', 'delayed', 'failed', 'completed', 'keys'] as const;
 export type CountField = (typeof COUNTS)[number];
 
 /** The width of a badge's padding and icon, and of the "Rule" badge, in px. */
-const BADGE_PX = 24;
+const BADGE_PX = 26;
 export const RULE_BADGE_PX = 64;
 
 export const isCount = (id: string): id is CountField => COUNTS.some((field) => field === id);
@@ -27,12 +27,18 @@ export const COLUMNS: Column<QueueRow>[] = [
     id: 'name',
     label: 'Queue',
     width: 100,
-    max: 240,
+    max: 280,
     grow: 1,
     sort: 'name',
-    fit: (row) => textWidth(visible(row.name)) + (row.rule ? RULE_BADGE_PX : 0),
+    fit: (row) => textWidth(visible(row.name)) + (row.rule ? RULE_BADGE_PX : 0) + 4,
   },
-  { id: 'note', label: 'Status', width: 110, grow: 0.3, fit: (row) => textWidth(statusOf(row).label) + BADGE_PX },
+  {
+    id: 'note',
+    label: 'Status',
+    width: 110,
+    grow: 0.3,
+    fit: (row) => textWidth(`${statusOf(row).label} ${rateBesideStatus(row)}`) + BADGE_PX,
+  },
   { ...countColumn('workers', 'Workers', 72), drop: 1 },
   countColumn('waiting', 'Waiting', 68),
   countColumn('active', 'Active', 62),

@@ -56,3 +56,9 @@ function limitStatus(row: QueueRow): QueueStatus | null {
     title: row.throttle ?? `At most ${rateOf(row)}`,
   };
 }
+
+/** Returns the short rate limit if the queue has one that its status does not show, or else an empty string. */
+export function rateBesideStatus(row: QueueRow): string {
+  const rate = rateOf(row, true);
+  return statusOf(row).label.includes(rate) ? '' : rate;
+}

@@ -125,9 +125,10 @@
       {#snippet cell(row, column, width)}
         <QueueCell {row} {column} {width} now={queues.value?.now ?? 0} />
       {/snippet}
+      <!-- Workers have no total, because one worker can serve several queues. -->
       {#snippet footer(column)}
         {#if column === 'name'}Total
-        {:else if isCount(column)}
+        {:else if isCount(column) && column !== 'workers'}
           {@const total = totalOf(rows, column)}
           {#if total === null}<Unknown />{:else}{total}{/if}
         {/if}
