@@ -17,3 +17,23 @@ def connect(stage: Any, address: str, name: str | None = None, environment: str 
     stage.click("connect.look")
     stage.at("connect.address").wait_for(state="detached")
     stage.see("header.changes")
+
+
+def show_switcher(stage: Any) -> None:
+    """Opens the header's menu, with two saved connections. Saving does not contact these servers."""
+    recent = [
+        {"address": "rediss://ops@redis.shop.example:6380?cacert=/etc/redis/ca.pem&sni=redis.internal", "title": "", "production": True},
+        {"address": "bunqueue://mail.shop.example:6789", "title": "", "production": False},
+    ]
+    stage.broker.rpc({"type": "importConnections", "connections": recent})
+    stage.go("queues")
+    stage.click("header.places")
+    stage.see("places.recent")
+
+
+def show_editor(stage: Any) -> None:
+    """Opens the Connections dialog on a connection with TLS options."""
+    show_switcher(stage)
+    stage.click("places.manage")
+    stage.click("connect.recent", name="redis.shop.example:6380")
+    stage.see("connect.caFile")
