@@ -9,6 +9,7 @@ from urllib.parse import quote
 
 from .axe import drawn
 from .checks import PATIENCE_S
+from .connections import show_editor, show_switcher
 
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
 FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
@@ -281,6 +282,13 @@ def queues_obliterate(stage):
     stage.see("queues.obliterate.dialog")
 
 
+def queues_clean(stage):
+    stage.go("queues?q=mail")
+    stage.click("queues.actions")
+    stage.click("queues.clean")
+    stage.see("queues.clean.state.failed")
+
+
 def queues_dialog(name, queue, field, text):
     """A dialog from a queue's menu, with something in it that cannot be."""
     def scene(stage):
@@ -433,6 +441,9 @@ SCENES = {
     "queues": plain("queues", "queues.row"),
     "schedules": plain("schedules", "schedules.row"),
     "schedules-delete": schedules_delete,
+    "switcher": show_switcher,
+    "connections": show_editor,
+    "queues-clean": queues_clean,
     "queues-obliterate": queues_obliterate,
     "queues-limits": queues_dialog("limits", "tenants", "most", "two"),
     "queues-settings": queues_dialog("settings", LONG_QUEUE, "stallIntervalMs", "soon"),
