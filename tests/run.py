@@ -136,6 +136,7 @@ STAGES = [
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", [python("tests/http/test_openapi.py")], ("build",)),
     Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", [python("tests/http/test_proxy.py")], ("build",)),
     Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
+        python("tests/cli/test_activity.py"),
         python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
     ], ("build",)),
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", [python("tests/rule_sets/test_differential.py")], ("build",)),
@@ -252,6 +253,7 @@ def call(command, output, hangs_after_s):
     """Exit code, and seconds that the command and what it waited for kept a processor busy."""
     # One target folder for all cargo calls, the official Rust client's own project included.
     env = {**os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN, "PYTHONFAULTHANDLER": "1"}
+    env["ONCEOVER_ACTIVITY_LOG"] = os.path.join(TARGET, "activity.jsonl")
     process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output and subprocess.STDOUT, env=env)
     watchdog = threading.Timer(hangs_after_s, abort, [process])
     watchdog.start()

@@ -20,6 +20,7 @@ OURS = {
     "onceover-store": {"onceover-engine"},
     "onceover-broker": {"onceover-engine", "onceover-wire", "onceover-store"},
     "onceover-migrate": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker", "onceover-backend", "onceover-client", "onceover-connect"},
+    "onceover-activity": {"onceover-broker"},
     "onceover-backend": set(),
     "onceover-tls": {"onceover-backend"},
     "onceover-bullmq": {"onceover-backend", "onceover-tls"},
@@ -27,18 +28,18 @@ OURS = {
     "onceover-bunqueue": {"onceover-backend", "onceover-client"},
     "onceover-remote-onceover": {"onceover-backend", "onceover-client"},
     "onceover-connect": {"onceover-backend", "onceover-bullmq", "onceover-bunqueue", "onceover-remote-onceover", "onceover-client", "onceover-tls"},
-    "onceover-inspect": {"onceover-migrate", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend", "onceover-connect"},
-    "onceover-http": {"onceover-engine", "onceover-wire", "onceover-inspect", "onceover-broker"},
-    "onceover-maintenance": {"onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
+    "onceover-inspect": {"onceover-activity", "onceover-migrate", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-backend", "onceover-connect"},
+    "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-inspect", "onceover-broker"},
+    "onceover-maintenance": {"onceover-activity", "onceover-connect", "onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-terminal": {"onceover-inspect"},
     "onceover-version": {"onceover-broker"},
-    "onceover-args": {"onceover-terminal", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
-    "onceover-cli": {"onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
-    "onceover-headless": {"onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
+    "onceover-args": {"onceover-activity", "onceover-terminal", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-http", "onceover-inspect", "onceover-maintenance"},
+    "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
+    "onceover-headless": {"onceover-activity", "onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-terminal", "onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
+    "onceover": {"onceover-activity", "onceover-terminal", "onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
@@ -54,7 +55,7 @@ HOMES = {
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
     "crates/broker/src/": "common outbox observe webhook core scheduler net load",
-    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif actions why remote",
+    "crates/inspect/src/": "api text payload query compose playground adds jobs keys admin history alerts whatif actions why remote activity",
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]

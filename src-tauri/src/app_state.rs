@@ -3,6 +3,7 @@
 use crate::keychain::SystemKeychain;
 use crate::log_tail::LogTail;
 use crate::{notification, settings_file};
+use onceover_activity::{ActivityLog, Source};
 use onceover_args::desktop::Launch;
 use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, StartError};
 use onceover_http::{Cors, HttpConfig, HttpServer, ListenConfig, ReadyLine, Sockets};
@@ -178,7 +179,7 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
     let path = settings_file::path(&launch.config);
     let saved = match settings_file::load_for(&launch.config) {
         Ok(saved) => saved,
-        Err(message) => return Ok(failed_to_start(message, &launch.config, connections)),
+        Err(message) => return Ok(failed_to_start(message, launch, &launch.config, connections)),
     };
     let config = settings_file::merge(launch, &saved);
     let addr = config.addr();
@@ -195,7 +196,7 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             };
             let inspector =
                 Inspector::new(handle.clone()).with_settings(settings.clone()).with_connections(connections.clone());
-            let inspector = inspector.with_alerts(notification::show);
+            let inspector = inspector.with_activity(activity_log(launch, &config)).with_alerts(notification::show);
             let web_inspector = inspector.clone().with_connections(connections.without_keychain());
             let http = serve_http(launch, &handle, web_inspector, &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
@@ -212,7 +213,7 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             | StartError::Tls(_)
             | StartError::Listen(_)
             | StartError::System(_)),
-        ) => Ok(failed_to_start(error.to_string(), &config, connections)),
+        ) => Ok(failed_to_start(error.to_string(), launch, &config, connections)),
     }
 }
 
@@ -241,12 +242,22 @@ fn serve_http(
 }
 
 /// Returns the state for a broker that failed to start. Connections to other servers still work.
-fn failed_to_start(message: String, config: &BrokerConfig, connections: &Connections) -> (Running, BrokerView) {
+fn failed_to_start(
+    message: String,
+    launch: &Launch,
+    config: &BrokerConfig,
+    connections: &Connections,
+) -> (Running, BrokerView) {
     tracing::error!("{message}");
     let data_file = config.data.file().display().to_string();
     let closed = StartupFailure { message, addr: config.addr(), data_file, at: now_ms() };
-    let inspector = Inspector::closed(closed).with_connections(connections.clone());
+    let inspector =
+        Inspector::closed(closed).with_connections(connections.clone()).with_activity(activity_log(launch, config));
     (Running::default(), BrokerView { inspector, changes: None })
+}
+
+fn activity_log(launch: &Launch, config: &BrokerConfig) -> ActivityLog {
+    ActivityLog::for_broker(&launch.activity, &config.data, Source::Desktop)
 }
 
 /// Ignores poisoning: these mutexes guard values that are only replaced as a whole.

@@ -29,7 +29,15 @@ impl Drop for Folder {
 }
 
 fn launch(config: BrokerConfig) -> Launch {
-    Launch { config, http_port: 0, http_enabled: None, pinned: vec!["port", "dataFile"], address: None, json: false }
+    Launch {
+        config,
+        http_port: 0,
+        http_enabled: None,
+        pinned: vec!["port", "dataFile"],
+        address: None,
+        json: false,
+        activity: onceover_activity::Location::Off,
+    }
 }
 
 fn app(data: DataPlace) -> (App<MockRuntime>, WebviewWindow<MockRuntime>) {

@@ -10,6 +10,7 @@ fn launch(pinned: Vec<&'static str>) -> Launch {
         pinned,
         address: None,
         json: false,
+        activity: onceover_activity::Location::Off,
     }
 }
 

@@ -26,9 +26,9 @@ REVERSED_QUEUE = "in\u202evoices"
 
 @contextlib.contextmanager
 def serve(address, **env):
-    """Yields the read-write link, the read-only link and all output, and checks that no file is left."""
-    with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder:
-        process = subprocess.Popen([program(), address], env={"HOME": folder, "TMPDIR": folder, **env}, stdout=subprocess.PIPE,
+    """Yields the read-write link, the read-only link and all output, and checks that no temporary file is left."""
+    with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder, tempfile.TemporaryDirectory(prefix="onceover-test-") as home:
+        process = subprocess.Popen([program(), address], env={"HOME": home, "TMPDIR": folder, **env}, stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, text=True)
         try:
             output = ""

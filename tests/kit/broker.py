@@ -18,6 +18,7 @@ import urllib.error
 import urllib.request
 from contextlib import contextmanager
 
+from . import ACTIVITY_FOLDER
 from .checks import PATIENCE_S
 from .wire import Wire
 
@@ -56,6 +57,8 @@ class Broker:
         self.data = data or tempfile.mkdtemp(prefix="onceover-test-")
         self.port, self.ui_port = port or free_port(), ui_port
         self.args, self.env, self.setup = list(args), dict(env or {}), setup
+        # A command's entries appear in this broker's web UI if the command gets `activity_env`.
+        self.activity_env = {"ONCEOVER_ACTIVITY_LOG": os.path.join(tempfile.mkdtemp(dir=ACTIVITY_FOLDER), "activity.jsonl")}
         self.process, self.url, self.token, self.output = None, None, None, []
 
     def __enter__(self):
@@ -80,7 +83,7 @@ class Broker:
         self.output = []
         self.process = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-            env={**env, **self.env}, start_new_session=True, preexec_fn=self.setup,
+            env={**env, **self.activity_env, **self.env}, start_new_session=True, preexec_fn=self.setup,
         )
         atexit.register(self._kill, self.process)
         for stream in (self.process.stdout, self.process.stderr):

@@ -32,6 +32,7 @@ Environment variables (flags take precedence):
   WEBHOOK_RETRY_DELAY_MS   Delay before the first webhook retry [default: 1000]
   WEBHOOK_STRICT           If true, reject webhooks that point to localhost or a private network
   CORS_ALLOW_ORIGIN        Comma-separated origins that can use the HTTP API, or * for all
+  ONCEOVER_ACTIVITY_LOG    Path of the activity log, or off
   RUST_LOG                 Log level: error, warn, info or debug. Logs go to stderr [default: info]";
 
 pub trait ArgExt {

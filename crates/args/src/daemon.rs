@@ -1,5 +1,6 @@
 //! The command line of `onceoverd`.
 
+use crate::activity::{self, ActivityArgs, ActivityOptions};
 use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location, default_http_port};
 use crate::client::{self, ClientCommand, Request};
 use crate::health::{self, HealthCheck};
@@ -56,6 +57,7 @@ pub enum Action {
         config: Box<BrokerConfig>,
     },
     Client(Box<Request>),
+    Activity(Box<ActivityOptions>),
     /// Writes the man pages and shell completions into a folder.
     Generate(PathBuf),
 }
@@ -119,6 +121,9 @@ enum Command {
     },
     #[command(flatten)]
     Client(ClientCommand),
+    /// List the changes made through Onceover, newest first
+    #[command(after_help = activity::HELP)]
+    Activity(ActivityArgs),
     #[command(flatten)]
     Maintenance(MaintenanceCommand<ServeFlags>),
     /// Move waiting jobs, keys, schedules and limits to a bunqueue server
@@ -197,6 +202,7 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
                 ignored: ignored.len(),
             })),
             Command::Client(command) => Ok(Action::Client(Box::new(client::resolve(command, env)?))),
+            Command::Activity(args) => Ok(Action::Activity(Box::new(args.resolve(env)?))),
             Command::Maintenance(command) => {
                 let (command, ServeFlags { broker, ui_host, .. }) = command.resolve(env)?;
                 maintain(command, false, broker.data_place(env)?, broker.target(ui_host.is_some()))

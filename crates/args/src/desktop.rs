@@ -4,6 +4,7 @@ use crate::broker::{BrokerFlags, ENVIRONMENT_HELP, default_http_port};
 use crate::maintenance::{self, MaintenanceCommand};
 use crate::{Env, Exit, Result, environment, parser};
 use clap::{Command, CommandFactory, Parser, Subcommand};
+use onceover_activity::Location;
 use onceover_broker::common::config::{BrokerConfig, data_file};
 use onceover_maintenance::{Maintenance, TargetFlags};
 
@@ -48,6 +49,8 @@ pub struct Launch {
     pub address: Option<String>,
     /// Prints the broker's addresses as JSON when it is ready.
     pub json: bool,
+    /// Where the activity log is stored.
+    pub activity: Location,
 }
 
 /// A job queue broker that explains its deduplication decisions
@@ -119,5 +122,6 @@ fn launch(flags: &BrokerFlags, address: Option<String>, env: Env) -> Result<Box<
     ];
     let pinned = overrides.into_iter().filter_map(|(name, is_set)| is_set.then_some(name)).collect();
     let http_port = http_port.unwrap_or(default_http_port(&config.data));
-    Ok(Box::new(Launch { config, http_port, http_enabled, pinned, address, json: flags.json }))
+    let activity = Location::from_env(env);
+    Ok(Box::new(Launch { config, http_port, http_enabled, pinned, address, json: flags.json, activity }))
 }

@@ -6,6 +6,7 @@
 // Help text such as `[default: 6789]` is not a link.
 #![allow(rustdoc::broken_intra_doc_links, rustdoc::bare_urls)]
 
+pub mod activity;
 mod broker;
 pub mod choice;
 pub mod client;

@@ -117,6 +117,7 @@ impl AddArgs {
             ttl_ms,
             extend: self.extend,
             replace: self.replace,
+            ..NewJob::default()
         })
     }
 }

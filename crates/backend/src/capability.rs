@@ -38,6 +38,8 @@ pub enum Capability {
     Clean,
     /// Removing a queue's old waiting, prioritized or delayed jobs.
     CleanUnfinished,
+    /// Replacing a job's payload.
+    EditData,
 }
 
 /// The capabilities of one connection. Each missing capability has a reason that is shown to users.

@@ -1,6 +1,6 @@
 //! The arguments and results of changes.
 
-use crate::{Capability, Error, ErrorKind, JobState, QueueName, Result};
+use crate::{Capability, Error, ErrorKind, Job, JobState, QueueName, Result};
 
 /// The result of a change to one key or job.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,11 +55,26 @@ pub struct NewJob {
     /// A custom job ID.
     pub id: Option<String>,
     pub delay_ms: Option<u64>,
+    /// As the server defines it. BullMQ and Bull run lower numbers first, and the others higher ones.
+    pub priority: Option<i32>,
+    pub attempts: Option<u32>,
+    pub backoff: Option<RetryDelay>,
+    pub lifo: bool,
+    pub remove_on_complete: bool,
+    pub remove_on_fail: bool,
     /// The deduplication key, which the remaining fields apply to.
     pub key: Option<String>,
     pub ttl_ms: Option<u64>,
     pub extend: bool,
     pub replace: bool,
+}
+
+/// A job's `backoff` option.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RetryDelay {
+    /// `fixed` or `exponential`. `None` means whatever the server does with a plain number.
+    pub kind: Option<&'static str>,
+    pub delay_ms: u64,
 }
 
 /// The queue that an add would go to.
@@ -87,6 +102,11 @@ impl Cleanup {
         [JobState::Completed, JobState::Failed, JobState::Delayed, JobState::Waiting, JobState::Prioritized];
     /// The largest `limit` that a backend is called with, as in BullMQ's `clean`.
     pub const BATCH_SIZE: u64 = 10_000;
+
+    /// Returns whether a job in this state is old enough to be removed.
+    pub fn selects(self, job: &Job) -> bool {
+        job.finished_at.filter(|_| !self.state.is_unfinished()).or(job.added_at) <= Some(self.until)
+    }
 
     /// Returns the capability that this cleanup needs.
     pub fn capability(self) -> Capability {

@@ -2,6 +2,7 @@
 
 use crate::budget::{BATCH_SIZE, CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
 use crate::pages::Failing;
+use crate::tally::{ChangeCounter, Counted};
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleaned, Cleanup, Content, Error,
     ErrorKind, Job, JobAction, JobChange, JobDetail, JobField, JobLinks, JobsQuery, Key, KeyKind, MinuteCount, NewJob,
@@ -33,18 +34,25 @@ pub struct Guarded {
     backend: Arc<dyn Backend>,
     access: Mutex<WriteAccess>,
     time_limit: Duration,
+    counter: Option<Arc<ChangeCounter>>,
 }
 
 impl Guarded {
     /// Wraps a backend in read-only mode.
     pub fn new(backend: Arc<dyn Backend>) -> Guarded {
-        Guarded { backend, access: Mutex::new(WriteAccess::Denied), time_limit: CALL_TIMEOUT }
+        Guarded { backend, access: Mutex::new(WriteAccess::Denied), time_limit: CALL_TIMEOUT, counter: None }
     }
 
     /// Returns another handle to the same backend, which is read-only until it gets write access of its own.
     #[must_use]
     pub fn share(&self) -> Guarded {
         Guarded::new(Arc::clone(&self.backend))
+    }
+
+    /// Returns another handle with the same write access, whose changes are all reported to `counter`.
+    #[must_use]
+    pub fn counted(&self, counter: Arc<ChangeCounter>) -> Guarded {
+        Guarded { access: Mutex::new(self.write_access()), counter: Some(counter), ..self.share() }
     }
 
     /// Grants or revokes write access.
@@ -60,7 +68,8 @@ impl Guarded {
         }
     }
 
-    fn check_write(&self, capability: Capability) -> Result<()> {
+    /// Fails if the connection is read-only or lacks the capability.
+    pub fn check_write(&self, capability: Capability) -> Result<()> {
         if self.write_access() == WriteAccess::Denied {
             let message = format!("The connection to {} is read-only. Allow changes first.", self.title());
             return Err(Error::new(ErrorKind::ReadOnly, message));
@@ -91,10 +100,18 @@ impl Guarded {
     }
 
     /// Sends one change. A timeout is [`ErrorKind::Unconfirmed`], because `Unreachable` would invite a retry.
-    async fn write_one<T>(&self, capability: Capability, change: impl Future<Output = Result<T>>) -> Result<T> {
+    async fn write_one<T: Counted>(
+        &self,
+        capability: Capability,
+        change: impl Future<Output = Result<T>>,
+    ) -> Result<T> {
         self.check_write(capability)?;
         let timed_out = |_| Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
-        timeout(self.time_limit, change).await.unwrap_or_else(timed_out)
+        let change = async { timeout(self.time_limit, change).await.unwrap_or_else(timed_out) };
+        match &self.counter {
+            Some(counter) => counter.count(change).await,
+            None => change.await,
+        }
     }
 
     /// Applies a change in batches, and stops at the first error. The call fails only if nothing was changed, because an error would
@@ -261,6 +278,26 @@ impl Backend for Guarded {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
         self.read(self.backend.job_links(jobs, actions)).await
+    }
+
+    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome> {
+        if !job.data.is_loaded() {
+            return Err(Error::new(ErrorKind::TooLarge, "The job's payload is too large to be loaded and edited."));
+        }
+        self.write_one(Capability::EditData, self.backend.edit_data(job, data)).await
+    }
+
+    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<()> {
+        self.capabilities().require(Capability::Add)?;
+        self.read(self.backend.check_add(queue, job)).await
+    }
+
+    async fn count_old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Result<Option<u64>> {
+        self.read(self.backend.count_old_jobs(queue, cleanup)).await
+    }
+
+    async fn count_cleanable(&self, jobs: &[Job], cleanup: Cleanup) -> Result<u64> {
+        self.read(self.backend.count_cleanable(jobs, cleanup)).await
     }
 
     async fn add_target(&self, queue: &str) -> Result<AddTarget> {

@@ -35,12 +35,13 @@ mod pages;
 mod queue;
 mod refusal;
 mod system;
+mod tally;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
-pub use change::{AddTarget, Cleaned, Cleanup, NewJob, Outcome};
+pub use change::{AddTarget, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
 pub use content::{Content, format_bytes};
 pub use error::{Error, ErrorKind, Result};
 pub use guarded::{Guarded, WriteAccess};
@@ -50,6 +51,7 @@ pub use pages::{Omission, Page, Pages};
 pub use queue::{Limits, MinuteCount, Queue, QueueName, QueueUpdate, RateLimit, RateWindow, Schedule, Throttle};
 pub use refusal::{JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
+pub use tally::{ChangeCounter, Tally};
 
 use crate::pages::Failing;
 
@@ -215,10 +217,21 @@ pub trait Backend: Send + Sync {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
+    /// Replaces a job's payload with JSON, unless the job or its payload has changed. [`Job::data`] is loaded, and the caller has
+    /// checked [`JobAction::refusal`].
+    async fn edit_data(&self, _job: &Job, _data: &str) -> Result<Outcome> {
+        Err(self.capabilities().unsupported(Capability::EditData))
+    }
+
     /// Returns the queue that an add to `queue` would go to, even if it does not exist yet.
     async fn add_target(&self, queue: &str) -> Result<AddTarget> {
         let exists = self.has_queue(queue).await?;
         Ok(AddTarget { queue: QueueName { prefix: None, name: queue.to_owned() }, exists })
+    }
+
+    /// Fails if [`Backend::add`] is known to reject the job. Changes nothing.
+    async fn check_add(&self, _queue: &QueueName, _job: &NewJob) -> Result<()> {
+        Ok(())
     }
 
     /// Adds a job, and creates the queue if necessary. The caller has checked that the payload is JSON.
@@ -229,6 +242,16 @@ pub trait Backend: Send + Sync {
     /// Pauses or resumes a queue. Active jobs continue, and adds are still accepted.
     async fn set_paused(&self, _queue: &QueueName, _is_paused: bool) -> Result<()> {
         Err(self.capabilities().unsupported(Capability::Pause))
+    }
+
+    /// Counts the jobs that are old enough for a cleanup, or returns `None` if that would require listing them.
+    async fn count_old_jobs(&self, _queue: &QueueName, _cleanup: Cleanup) -> Result<Option<u64>> {
+        Ok(None)
+    }
+
+    /// Returns how many of these jobs, which are in the cleanup's state, it would remove.
+    async fn count_cleanable(&self, jobs: &[Job], cleanup: Cleanup) -> Result<u64> {
+        Ok(jobs.iter().filter(|job| cleanup.selects(job)).count() as u64)
     }
 
     /// Removes old jobs, oldest first, and releases their keys. Removes fewer than the limit only if no more can be removed.

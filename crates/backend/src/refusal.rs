@@ -9,6 +9,8 @@ pub enum JobAction {
     Change(JobChange),
     /// Sends the job's add again.
     Replay,
+    /// Replaces the job's payload.
+    Edit,
 }
 
 /// What ties a job to a worker, a flow or a schedule. [`Backend::job_links`](crate::Backend::job_links) reads it.
@@ -44,6 +46,7 @@ impl JobLinks {
 pub enum Refusal {
     NotFinished(JobState),
     NotDelayed(JobState),
+    NotEditable(JobState),
     /// The job has completed, and the user did not ask to retry completed jobs.
     Completed,
     /// The job is listed, but its record does not exist.
@@ -65,6 +68,7 @@ impl JobAction {
         use JobChange::{Promote, Remove, Retry};
         let capability = match (self, job.state) {
             (JobAction::Replay, _) => Capability::Replay,
+            (JobAction::Edit, _) => Capability::EditData,
             (JobAction::Change(Remove), JobState::Completed) => Capability::RemoveCompleted,
             (JobAction::Change(_), _) => Capability::ChangeJobs,
         };
@@ -74,9 +78,10 @@ impl JobAction {
         match (self, job.state) {
             (JobAction::Change(Remove), _) => None,
             (_, JobState::Gone) => Some(Refusal::Gone),
+            (JobAction::Edit, JobState::Active | JobState::Completed) => Some(Refusal::NotEditable(job.state)),
             (JobAction::Change(Retry), JobState::Failed | JobState::Completed)
             | (JobAction::Change(Promote), JobState::Delayed)
-            | (JobAction::Replay, _) => None,
+            | (JobAction::Replay | JobAction::Edit, _) => None,
             (JobAction::Change(Retry), state) => Some(Refusal::NotFinished(state)),
             (JobAction::Change(Promote), state) => Some(Refusal::NotDelayed(state)),
         }
@@ -97,6 +102,7 @@ impl JobAction {
                 (links.is_next_run && is_unfinished, Refusal::NextRun),
                 (links.is_in_group && is_unfinished, Refusal::InGroup),
             ],
+            JobAction::Edit => vec![(links.is_locked, Refusal::Locked)],
             JobAction::Replay => vec![
                 (links.is_in_flow, Refusal::InFlow),
                 (links.is_scheduled, Refusal::Scheduled),
@@ -123,6 +129,9 @@ impl fmt::Display for Refusal {
             }
             Refusal::NotDelayed(state) => {
                 return write!(formatter, "The job is {}. Only delayed jobs can be promoted.", state_name(state));
+            }
+            Refusal::NotEditable(state) => {
+                return write!(formatter, "The job is {}, so a new payload would have no effect.", state_name(state));
             }
             Refusal::Completed => "The job has completed. Completed jobs are retried only when they are selected explicitly.",
             Refusal::Gone => "The job's record no longer exists. Only its ID can be removed.",

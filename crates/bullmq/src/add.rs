@@ -1,13 +1,14 @@
 //! Adds a job, leaving Redis in the same state as BullMQ's `add`.
 
 use crate::connection::Connection;
+use crate::flavor::{self, Flavor};
 use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
 use crate::links::CHILD_KEYS;
 use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::version::Version;
-use crate::{bull, flavor, queues};
+use crate::{bull, queues};
 use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName};
 use redis::Pipeline;
 use serde_json::{Value as Json, json};
@@ -16,6 +17,7 @@ use serde_json::{Value as Json, json};
 const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
+const PRIORITY_MAX: i32 = (1 << 21) - 1;
 /// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
 const RESERVED_IDS: [&str; 17] = [
     "active",
@@ -60,29 +62,60 @@ pub async fn target(servers: &Servers, queue: &str) -> Result<AddTarget, Error> 
 }
 
 pub async fn add(servers: &Servers, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
-    let keyspace = Keyspace::from(queue);
-    let conn = servers.for_queue(&keyspace).await?;
-    if flavor::for_add(&conn, &keyspace).await? == flavor::Flavor::Bull {
+    let (conn, keyspace, flavor) = check(servers, queue, job).await?;
+    if flavor == Flavor::Bull {
         return bull::add(&conn, &keyspace, job).await;
-    }
-    if let Some(problem) = job.id.as_deref().and_then(job_id_problem) {
-        return Err(Error::new(ErrorKind::InvalidInput, format!("BullMQ does not allow a job ID that {problem}.")));
     }
     let name = if job.name.is_empty() { DEFAULT_NAME } else { &job.name };
     let key = job.key.as_deref().unwrap_or_default();
     send(&conn, &keyspace, &StoredJob { name, data: &job.data, options: &options(job), key }).await
 }
 
+/// Fails if the queue's library would reject the job or ignore one of its options.
+pub async fn check(
+    servers: &Servers,
+    queue: &QueueName,
+    job: &NewJob,
+) -> Result<(Connection, Keyspace, Flavor), Error> {
+    let keyspace = Keyspace::from(queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let flavor = flavor::for_add(&conn, &keyspace).await?;
+    let problem = match flavor {
+        Flavor::Bull => bull::add_problem(job).map(str::to_owned),
+        Flavor::BullMq if job.priority.is_some_and(|priority| !(0..=PRIORITY_MAX).contains(&priority)) => {
+            Some(format!("priority must be between 0 and {PRIORITY_MAX} on BullMQ."))
+        }
+        Flavor::BullMq => {
+            let problem = job.id.as_deref().and_then(job_id_problem);
+            problem.map(|problem| format!("BullMQ does not allow a job ID that {problem}."))
+        }
+    };
+    problem.map_or(Ok((conn, keyspace, flavor)), |problem| Err(Error::new(ErrorKind::InvalidInput, problem)))
+}
+
 /// Returns the options that BullMQ stores for this add.
 fn options(job: &NewJob) -> String {
-    let without_nulls = |mut object: Json| {
-        object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
-        object
-    };
     let (extend, replace) = (job.extend.then_some(true), job.replace.then_some(true));
     let dedup = |key| without_nulls(json!({ "id": key, "ttl": job.ttl_ms, "extend": extend, "replace": replace }));
-    let dedup = job.key.as_ref().map(dedup);
-    without_nulls(json!({ "attempts": 0, "jobId": job.id, "delay": job.delay_ms, "de": dedup })).to_string()
+    let mut options = common_options(job, 0);
+    (options["delay"], options["de"]) = (json!(job.delay_ms), json!(job.key.as_ref().map(dedup)));
+    without_nulls(options).to_string()
+}
+
+/// Returns the options that BullMQ and Bull store in the same way.
+pub fn common_options(job: &NewJob, default_attempts: u32) -> Json {
+    let backoff =
+        job.backoff.map(|backoff| json!({ "type": backoff.kind.unwrap_or("fixed"), "delay": backoff.delay_ms }));
+    without_nulls(json!({
+        "attempts": job.attempts.unwrap_or(default_attempts), "jobId": job.id, "priority": job.priority, "backoff": backoff,
+        "lifo": job.lifo.then_some(true), "removeOnComplete": job.remove_on_complete.then_some(true),
+        "removeOnFail": job.remove_on_fail.then_some(true),
+    }))
+}
+
+fn without_nulls(mut object: Json) -> Json {
+    object.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
+    object
 }
 
 fn job_id_problem(id: &str) -> Option<&'static str> {

@@ -44,6 +44,10 @@ impl Cache {
         (entry.version == version && entry.read_at.elapsed() < max_age).then(|| entry.values.clone())
     }
 
+    pub fn remove(&mut self, key: &str, field: &'static str) {
+        self.bytes -= self.entries.remove(&(key.to_owned(), field)).map_or(0, |removed| removed.bytes);
+    }
+
     /// Stores values. `version` is any text that changes when they do.
     pub fn insert(&mut self, key: &str, field: &'static str, version: &str, values: Vec<Content>) {
         let bytes = ENTRY_BYTES + key.len() + values.iter().map(|value| value.known_text().len()).sum::<usize>();

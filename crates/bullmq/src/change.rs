@@ -1,4 +1,4 @@
-//! Promotes, retries and removes jobs as BullMQ's own methods do.
+//! Promotes, retries, removes and edits jobs as BullMQ's own methods do.
 
 use crate::bull;
 use crate::connection::Connection;
@@ -45,6 +45,17 @@ async fn change_job(conn: &Connection, keyspace: &Keyspace, job: &Job, change: J
         (JobChange::Remove, _) => remove(conn, keyspace, job).await?,
     };
     Ok(outcome(&response))
+}
+
+/// Replaces a job's payload. Bull stores it in the same field.
+pub async fn edit_data(servers: &Servers, job: &Job, data: &str) -> Result<Outcome, Error> {
+    let (keyspace, old) = (Keyspace::from(&job.queue), job.data.known_text());
+    let conn = servers.for_queue(&keyspace).await?;
+    conn.current_headroom().await?.check_write("the payload", (old.len() + data.len()) as u64)?;
+    let keys = [keyspace.key(&job.id), keyspace.lock_key(&job.id)];
+    let response = script::run(&conn, include_str!("scripts/edit.lua"), &keys, &[&job.version, old, data]).await;
+    conn.cache().remove(&keys[0], "data");
+    Ok(outcome(&response?))
 }
 
 /// Converts the response of a script that changes a job.

@@ -4,10 +4,12 @@ use crate::bull;
 use crate::connection::Connection;
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
+use crate::links;
 use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, number};
-use onceover_backend::{Cleaned, Cleanup, Error, JobState, QueueName};
+use onceover_backend::{Cleaned, Cleanup, Error, Job, JobState, QueueName};
+use redis::Pipeline;
 
 /// Jobs that one call of `scripts/clean.lua` checks, which takes about a millisecond.
 pub const CLEAN_STEP: u64 = 100;
@@ -42,6 +44,30 @@ pub async fn clean(servers: &Servers, queue: &QueueName, cleanup: Cleanup) -> Cl
     };
     let error = result.await.err();
     Cleaned { error, ..cleaned }
+}
+
+/// Counts the finished jobs that are old enough. Their sets are sorted by the time at which they finished.
+pub async fn count_old_jobs(servers: &Servers, queue: &QueueName, cleanup: Cleanup) -> Result<Option<u64>, Error> {
+    if cleanup.state.is_unfinished() {
+        return Ok(None);
+    }
+    let (keyspace, mut command) = (Keyspace::from(queue), Pipeline::new());
+    command.cmd("ZCOUNT").arg(keyspace.key(cleanup.state.as_str())).arg("-inf").arg(cleanup.until);
+    // A user who may not run the command gets a count from the list of jobs.
+    let response = servers.for_queue(&keyspace).await?.try_query(&command).await?;
+    Ok(response.first().and_then(number).map(i64::unsigned_abs))
+}
+
+/// Counts the jobs that the clean scripts would remove.
+pub async fn count_cleanable(servers: &Servers, jobs: &[Job], cleanup: Cleanup) -> Result<u64, Error> {
+    let is_unfinished = cleanup.state.is_unfinished();
+    // Both libraries measure the age of a job that waits for a retry from its last start.
+    let started_at = |job: &Job| job.started_at.filter(|_| is_unfinished && job.state != JobState::Prioritized);
+    let is_old = |job: &&Job| started_at(job).map_or_else(|| cleanup.selects(job), |at| at <= cleanup.until);
+    let old: Vec<Job> = jobs.iter().filter(is_old).cloned().collect();
+    let links = links::read(servers, &old, &[]).await?;
+    let kept = links.iter().filter(|job| job.is_awaited || (is_unfinished && (job.is_in_group || job.is_next_run)));
+    Ok((old.len() - kept.count()) as u64)
 }
 
 /// Cleans one list or sorted set in steps. The last step of the last collection writes the `cleaned` event.

@@ -155,6 +155,7 @@ impl Backend for BullMq {
             Capability::Pause,
             Capability::Clean,
             Capability::CleanUnfinished,
+            Capability::EditData,
         ];
         changes.into_iter().fold(capabilities, |capabilities, change| capabilities.without(change, reason))
     }
@@ -264,6 +265,22 @@ impl Backend for BullMq {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         links::read(&self.servers, jobs, actions).await
+    }
+
+    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
+        change::edit_data(&self.servers, job, data).await
+    }
+
+    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
+        add::check(&self.servers, queue, job).await.map(drop)
+    }
+
+    async fn count_old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Result<Option<u64>, Error> {
+        control::count_old_jobs(&self.servers, queue, cleanup).await
+    }
+
+    async fn count_cleanable(&self, jobs: &[Job], cleanup: Cleanup) -> Result<u64, Error> {
+        control::count_cleanable(&self.servers, jobs, cleanup).await
     }
 
     async fn add_target(&self, queue: &str) -> Result<AddTarget, Error> {

@@ -2,6 +2,7 @@
 //!
 //! All output goes through `onceover_terminal`, which escapes it. With `--json`, each result is one object on its own line.
 
+pub mod activity;
 mod add;
 mod adds;
 mod change;
@@ -12,14 +13,18 @@ mod keys;
 mod listing;
 mod mcp;
 mod queues;
+mod recorder;
 mod release;
 mod rule;
 mod why;
 
 pub use generate::generate;
 
+use crate::recorder::{Completion, Recorder};
+use onceover_activity::Source;
 use onceover_args::client::{Operation, Request};
-use onceover_backend::{Backend, Error, WriteAccess};
+use onceover_backend::{Backend, Error};
+use onceover_connect::ServerUrl;
 use onceover_terminal::{self as terminal, is_confirmed, progress};
 use serde::Serialize;
 
@@ -41,25 +46,26 @@ pub fn run(request: Request) -> u8 {
     })
 }
 
+/// Runs a command, and records it if it is a change.
 async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
-    let is_change = matches!(
-        operation,
-        Operation::Release(_)
-            | Operation::Change(_)
-            | Operation::Replay(_)
-            | Operation::Add(..)
-            | Operation::SetPaused(..)
-            | Operation::Clean(..)
-    );
+    let Some(change) = recorder::describe(&operation) else { return dispatch(address, operation, None).await };
+    let recorder = Recorder::new(Source::Cli, &address, change).await;
+    let result = dispatch(address, operation, Some(&recorder)).await;
+    recorder.finish(match &result {
+        Ok(CHANGED) => Completion::Skipped,
+        Ok(_) => Completion::Normal,
+        Err(error) => Completion::Error(error.clone()),
+    });
+    result
+}
+
+async fn dispatch(address: ServerUrl, operation: Operation, recorder: Option<&Recorder>) -> Result<u8, Error> {
     let connect = async || {
         let backend = onceover_connect::open(&address).await?;
-        if is_change {
-            backend.set_write_access(WriteAccess::Always);
-        }
         for warning in backend.warnings() {
             terminal::warn(&warning);
         }
-        Ok::<_, Error>(backend)
+        Ok::<_, Error>(recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend))
     };
     match operation {
         Operation::Keys(options) => keys::list(&connect().await?, &options).await,
@@ -74,7 +80,7 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
         Operation::Add(options, job) => add::add(&connect().await?, &options, job).await,
         Operation::SetPaused(options, is_paused) => control::set_paused(&connect().await?, &options, is_paused).await,
         Operation::Clean(options, clean) => control::clean(&connect().await?, &options, &clean).await,
-        Operation::Rule { action, json } => rule::run(&address, action, json).await,
+        Operation::Rule { action, json } => rule::run(&address, action, json, recorder).await,
         Operation::Mcp { allow_changes } => mcp::serve(address.clone(), allow_changes).await,
     }
 }

@@ -1,5 +1,6 @@
 //! `onceoverd rule`: shows, sets or removes the rules that deduplicate adds without a key.
 
+use crate::recorder::Recorder;
 use crate::{CHANGED, note};
 use onceover_args::client::RuleAction;
 use onceover_backend::Error;
@@ -9,8 +10,14 @@ use onceover_inspect::text::visible;
 use onceover_terminal as terminal;
 use serde_json::Value;
 
-pub async fn run(address: &ServerUrl, action: RuleAction, json: bool) -> Result<u8, Error> {
+pub async fn run(
+    address: &ServerUrl,
+    action: RuleAction,
+    json: bool,
+    recorder: Option<&Recorder>,
+) -> Result<u8, Error> {
     let broker = open_rules(address).await?;
+    recorder.inspect(|recorder| recorder.start());
     match action {
         RuleAction::Show(queue) => {
             let mut rules = broker.rules().await?;

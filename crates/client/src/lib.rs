@@ -10,6 +10,7 @@ mod cache;
 mod change;
 mod connection;
 mod dependencies;
+mod edit;
 mod job;
 mod job_list;
 mod link;

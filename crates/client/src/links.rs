@@ -1,5 +1,6 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
+use crate::edit::FAILED_NOT_EDITABLE;
 use crate::{Client, parse, replay};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState};
@@ -31,8 +32,11 @@ impl Client {
         let awaited = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
-            let found =
+            let mut found =
                 if actions.contains(&JobAction::Replay) { self.replay_links(job).await? } else { JobLinks::default() };
+            if job.state == JobState::Failed {
+                found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
+            }
             let is_awaited = can_be_awaited(job) && awaited.contains(&job.id);
             links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
         }

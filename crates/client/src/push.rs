@@ -2,7 +2,7 @@
 
 use crate::{Client, ServerKind};
 use bytes::{BufMut, Bytes, BytesMut};
-use onceover_backend::{Error, ErrorKind, NewJob, QueueName};
+use onceover_backend::{Error, ErrorKind, NewJob, QueueName, RetryDelay};
 use onceover_wire::json::{from_json, write_json};
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::write::{self, MapWriter};
@@ -17,6 +17,24 @@ pub struct Push {
     pub(crate) data: Option<Bytes>,
 }
 
+impl Push {
+    /// Fails with the error that an Onceover broker returns if the command is invalid.
+    pub fn validate(&self) -> Result<(), Error> {
+        let decoded = onceover_wire::decode(&self.encode()).result;
+        decoded.map(drop).map_err(|error| Error::new(ErrorKind::InvalidInput, error.text))
+    }
+
+    fn encode(&self) -> BytesMut {
+        let mut bytes = BytesMut::new();
+        let mut map = MapWriter::begin(&mut bytes);
+        map.str("cmd", "PUSH");
+        write_fields(&mut map, &self.fields);
+        self.data.iter().for_each(|data| map.raw("data", data));
+        drop(map);
+        bytes
+    }
+}
+
 impl Client {
     /// Returns the command that adds a new job.
     pub fn add_command(&self, queue: &QueueName, job: &NewJob) -> Result<Push, Error> {
@@ -24,21 +42,20 @@ impl Client {
         let name = if job.name.is_empty() { "default" } else { &job.name };
         let dedup =
             job.key.as_ref().map(|_| json!({ "ttl": job.ttl_ms, "extend": job.extend, "replace": job.replace }));
+        let backoff = job.backoff.map(|RetryDelay { kind, delay_ms }| {
+            kind.map_or_else(|| json!(delay_ms), |kind| json!({ "type": kind, "delay": delay_ms }))
+        });
         let fields = json!({
             "queue": queue.name, "name": name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": dedup,
+            "priority": job.priority, "maxAttempts": job.attempts, "backoff": backoff, "lifo": job.lifo.then_some(true),
+            "removeOnComplete": job.remove_on_complete.then_some(true), "removeOnFail": job.remove_on_fail.then_some(true),
         });
         Ok(Push { fields, data: Some(self.pack_payload(&job.data)?) })
     }
 
     /// Sends an add at most once, and returns the server's response.
     pub async fn push(&self, push: &Push) -> Result<Value, Error> {
-        let mut bytes = BytesMut::new();
-        let mut map = MapWriter::begin(&mut bytes);
-        map.str("cmd", "PUSH");
-        write_fields(&mut map, &push.fields);
-        push.data.iter().for_each(|data| map.raw("data", data));
-        drop(map);
-        match self.connection.execute_packed("PUSH", &bytes).await? {
+        match self.connection.execute_packed("PUSH", &push.encode()).await? {
             Err(rejection) if rejection.is_extended() => Err(Error::new(
                 ErrorKind::Other,
                 "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",

@@ -8,6 +8,7 @@ mod health;
 mod logging;
 
 use crate::banner::Addresses;
+use onceover_activity::{ActivityLog, Location, Source};
 use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
@@ -40,6 +41,7 @@ fn main() -> ExitCode {
     let env = |name: &str| std::env::var(name).ok();
     let code = match onceover_args::arguments().and_then(|args| daemon::parse(args, &env)) {
         Ok(Action::Client(request)) => onceover_cli::run(*request),
+        Ok(Action::Activity(options)) => onceover_cli::activity::list(&options),
         Ok(Action::Health(check)) => check_health(check),
         Ok(Action::Generate(folder)) => match onceover_cli::generate(&folder) {
             Ok(()) => 0,
@@ -155,6 +157,8 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     // Binds before starting the broker, so that a port in use fails without opening the database.
     let opening = settings.ui_opening;
     let ui = bind_ui(settings.ui, opening.host)?;
+    let location = Location::from_env(&|name| std::env::var(name).ok());
+    let activity = ActivityLog::for_broker(&location, &settings.broker.data, Source::Web);
     let broker = Broker::start(settings.broker)?;
     let handle = broker.handle();
     let maintenance = maintenance::Server::start(handle.clone());
@@ -163,6 +167,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     }
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(handle.clone())
+        .with_activity(activity)
         .with_connections(connections.with_certificate_folder(certificate_folder(&handle)))
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;

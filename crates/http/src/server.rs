@@ -7,6 +7,7 @@ use crate::rest::Rest;
 use crate::rest::cors::Cors;
 use crate::tokens;
 use crate::web_ui::{self, WebUi};
+use onceover_activity::Source;
 use onceover_broker::BrokerHandle;
 use onceover_inspect::{HttpHost, Inspector, Settings};
 use std::io;
@@ -60,12 +61,14 @@ impl HttpServer {
         let rest = Arc::new(Rest::new(Arc::clone(&guard), broker.clone(), rules));
         // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
         let read_only_settings = Settings::transient(true);
+        let activity = inspector.activity().clone().with_source(Source::Web);
         let ui = WebUi {
             guard: Arc::clone(&guard),
             read_only_inspector: Inspector::new(broker.clone())
                 .with_settings(read_only_settings.clone())
-                .with_connections(inspector.read_only_connections()),
-            inspector,
+                .with_connections(inspector.read_only_connections())
+                .with_activity(activity.clone()),
+            inspector: inspector.with_activity(activity),
             broker: broker.clone(),
         };
         let service = Service::new(web_ui::router(Arc::new(ui), rest), broker.clone(), listen.remote_access);

@@ -2,14 +2,15 @@
 //!
 //! Queries run as short closures on the core thread and return owned data, which is serialized on another thread.
 
+use crate::activity::{self, Viewer};
 use crate::adds;
 use crate::admin::overview::{self, StartupFailure};
-use crate::admin::queue_actions::clean;
 use crate::admin::settings::{self, Settings};
-use crate::admin::{self, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
+use crate::admin::{self, clean, clients, queue_actions, queue_limits, queues, rules, schedules, webhooks};
 use crate::alerts::local::{Alerts, Notifier};
 use crate::api::request::{
-    AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, QueueAction, QueueQuery, QueueRef, Request,
+    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, QueueAction, QueueQuery,
+    QueueRef, Request,
 };
 use crate::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
@@ -21,7 +22,9 @@ use crate::playground::{self, Playgrounds};
 use crate::query::core_access::{Outcome, read_core};
 use crate::remote::{Connections, Editor, build_address, parse_address};
 use crate::{whatif, why};
+use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_broker::BrokerHandle;
+use onceover_connect::ServerUrl;
 use serde_json::Value;
 use std::time::Instant;
 
@@ -34,6 +37,7 @@ pub struct Inspector {
     playgrounds: Playgrounds,
     settings: Settings,
     connections: Connections,
+    activity: ActivityLog,
 }
 
 #[derive(Clone)]
@@ -63,6 +67,7 @@ impl Inspector {
             playgrounds: Playgrounds::default(),
             settings: Settings::default(),
             connections: Connections::default(),
+            activity: ActivityLog::default(),
         }
     }
 
@@ -76,6 +81,17 @@ impl Inspector {
     #[must_use]
     pub fn with_connections(self, connections: Connections) -> Inspector {
         Inspector { connections, ..self }
+    }
+
+    /// Records changes in this log instead of in memory.
+    #[must_use]
+    pub fn with_activity(self, activity: ActivityLog) -> Inspector {
+        Inspector { activity, ..self }
+    }
+
+    #[must_use]
+    pub fn activity(&self) -> &ActivityLog {
+        &self.activity
     }
 
     /// Returns the connections that the read-only link may use.
@@ -103,11 +119,13 @@ impl Inspector {
     pub async fn call(&self, request: Value) -> Result<Value, ApiError> {
         let Envelope { at, request } =
             Envelope::parse(&request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
+        let recording = self.start_recording(at.as_deref(), &request);
         let reply = match at {
-            Some(address) => self.handle_remote(&address, request).await?,
-            None => self.handle_local(request).await?,
+            Some(address) => self.handle_remote(&address, request).await,
+            None => self.handle_local(request).await,
         };
-        serde_json::to_value(&reply).map_err(|cause| error(ApiErrorCode::Internal, cause))
+        recording.inspect(|recording| recording.finish(activity::ending(&reply)));
+        serde_json::to_value(&reply?).map_err(|cause| error(ApiErrorCode::Internal, cause))
     }
 
     /// Builds the notification that the UI receives for a new revision.
@@ -120,10 +138,38 @@ impl Inspector {
         Changed { revision, now }
     }
 
+    /// Starts the activity log's entry for a request, if it is a change.
+    fn start_recording(&self, at: Option<&str>, request: &Request) -> Option<Recording> {
+        let change = activity::describe(request, at.is_some())?;
+        // A script may send an address with its password. One that is invalid cannot be open.
+        let server = match at {
+            Some(address) => Server::remote(ServerUrl::parse(address).ok()?),
+            None => self.local_server(),
+        };
+        let recording = self.activity.record(server, change);
+        recording.start();
+        Some(recording)
+    }
+
+    fn local_server(&self) -> Server {
+        match &self.source {
+            Source::Broker(broker) => Server::local(&broker.data_file()),
+            Source::Closed(closed) => Server::local(closed.data_file.as_ref()),
+        }
+    }
+
+    fn read_activity(&self, at: Option<&str>, request: ActivityRequest) -> Result<Reply, ApiError> {
+        let viewer = Viewer { at, local: self.local_server(), is_read_only: self.settings.read_only() };
+        activity::respond(&self.activity, &viewer, request)
+    }
+
     async fn handle_remote(&self, address: &str, mut request: Request) -> Result<Reply, ApiError> {
         let read_only = self.settings.read_only();
         if read_only && !self.connections.is_home(address) {
             return Err(error(ApiErrorCode::ReadOnly, "Cannot connect to remote servers in read-only mode."));
+        }
+        if let Request::Activity(request) = request {
+            return self.read_activity(Some(address), request);
         }
         let only_reads = matches!(
             request,
@@ -144,6 +190,7 @@ impl Inspector {
     async fn handle_local(&self, request: Request) -> Result<Reply, ApiError> {
         let mut result = match request {
             Request::App(request) => return self.handle_app(request).await,
+            Request::Activity(request) => return self.read_activity(None, request),
             Request::QueueQuery(query) => return self.query_queues(query).await,
             Request::BrokerQuery(query) => return self.query_broker(query).await,
             Request::QueueAction(action) => self.change_queues(action).await?,
@@ -197,6 +244,9 @@ impl Inspector {
             QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
             QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
             QueueQuery::JobsPreview { action, jobs } => jobs::bulk::preview(broker?, action, jobs).await?.into(),
+            QueueQuery::ReadAdd { text, origin } => Reply::AddRead(compose::parse_command(&text, origin).into()),
+            QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
+            QueueQuery::CleanPreview(request) => Reply::CleanPreview(clean::preview(broker?, request).await?),
             QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
@@ -209,8 +259,6 @@ impl Inspector {
         let broker = self.broker()?;
         Ok(match query {
             BrokerQuery::AddData { seq, plain } => Reply::Text(compose::data_text(broker, seq, plain).await?),
-            BrokerQuery::ReadAdd { text, origin } => Reply::AddRead(compose::parse_command(&text, origin).into()),
-            BrokerQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker, &new).await?)),
             BrokerQuery::Run => Reply::Run(runs::view(broker).await?),
             BrokerQuery::ExportAdds(request) => Reply::Export(adds::export::export(broker, &request).await?),
             BrokerQuery::Draft { seq } => Reply::Draft(Box::new(compose::draft(broker, seq).await?)),
@@ -236,6 +284,13 @@ impl Inspector {
             QueueAction::RetryJob { id } => jobs::actions::retry(broker, id).await,
             QueueAction::RemoveJob { id } => jobs::actions::remove(broker, id).await,
             QueueAction::PromoteJob { id } => jobs::actions::promote(broker, id).await,
+            QueueAction::EditJobData { id, generation, data_mark, data_text } => {
+                jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
+            }
+            QueueAction::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
+            QueueAction::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
+            QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new).await,
+            QueueAction::CleanQueue(request) => clean::clean(broker, request).await,
             QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, action, jobs).await,
             QueueAction::MuteAlert { cause, muted } => Ok(self.alerts.mute(broker, cause, muted).await),
         }
@@ -252,15 +307,9 @@ impl Inspector {
             BrokerAction::ChangeSetting { change } => settings::change(broker, &self.settings, change).await,
             BrokerAction::SetKeyWindow(window) => keys::actions::set_ttl(broker, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
-            BrokerAction::EditJobData { id, generation, data_mark, data_text } => {
-                jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
-            }
             BrokerAction::FailJob { id } => jobs::actions::fail(broker, id).await,
             BrokerAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
-            BrokerAction::PauseQueue { queue } => queue_actions::pause(broker, queue).await,
-            BrokerAction::ResumeQueue { queue } => queue_actions::resume(broker, queue).await,
             BrokerAction::DrainQueue(QueueRef { queue }) => queue_actions::drain(broker, queue).await,
-            BrokerAction::CleanQueue { queue, state, older_than_ms: ms } => clean(broker, queue, state, ms).await,
             BrokerAction::ObliterateQueue(QueueRef { queue }) => queue_actions::obliterate(broker, queue).await,
             BrokerAction::ConfigureQueue(request) => queue_actions::configure(broker, request).await,
             BrokerAction::ActOnSchedule(request) => schedules::act(broker, request).await,
@@ -269,7 +318,6 @@ impl Inspector {
             BrokerAction::UseRule(rule) => rules::change(broker, rule).await,
             BrokerAction::ChangeLimits(change) => queue_limits::change(broker, change).await,
             BrokerAction::PauseGroup(request) => queue_limits::pause_group(broker, request).await,
-            BrokerAction::SendAdd(new) => adds::actions::send_add(broker, &new).await,
             BrokerAction::StartRun(request) => runs::start(broker, request).await,
             BrokerAction::StopRun { id } => runs::stop(broker, id).await,
             BrokerAction::ClearLog => adds::actions::clear_log(broker).await,

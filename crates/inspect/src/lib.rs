@@ -8,6 +8,7 @@
 //! jobs or keys.
 
 pub mod actions;
+pub mod activity;
 mod adds;
 mod admin;
 mod alerts;

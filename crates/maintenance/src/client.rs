@@ -83,15 +83,18 @@ impl Client {
     }
 }
 
-/// Returns the database of the broker that listens on exactly `address`, or `None` if this machine has no such broker.
-pub(crate) async fn find_database(address: SocketAddr) -> Result<Option<PathBuf>, Error> {
+/// Returns the database that is announced for exactly `address`, or `None` if this machine has no such broker.
+pub(crate) async fn announced_database(address: SocketAddr) -> Result<Option<PathBuf>, Error> {
     let Ok(stream) = socket::connect(&address_socket(address)).await else { return Ok(None) };
     let Ok(Ok(Location { database })) = timeout(HANDSHAKE_TIMEOUT, Connection::new(stream).receive()).await else {
         return Err(Error::Unresponsive(format!("on {address}")));
     };
-    if database == DataPlace::Memory.file() {
-        return Err(Error::Ephemeral);
-    }
+    if database == DataPlace::Memory.file() { Err(Error::Ephemeral) } else { Ok(Some(database)) }
+}
+
+/// Returns the database of the broker that listens on exactly `address`, or `None` if this machine has no such broker.
+pub(crate) async fn find_database(address: SocketAddr) -> Result<Option<PathBuf>, Error> {
+    let Some(database) = announced_database(address).await? else { return Ok(None) };
     // Any local process can bind that socket, so only the broker that has the database open is believed.
     match Client::connect(&database).await? {
         Some(client) => Ok((client.address == Some(address)).then_some(database)),

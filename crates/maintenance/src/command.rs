@@ -1,6 +1,8 @@
 //! The maintenance commands, and how a broker executes them.
 
+use onceover_activity::Change;
 use onceover_broker::{BrokerHandle, Progress};
+use onceover_connect::ServerUrl;
 use onceover_migrate::{Import, Move};
 use serde::{Deserialize, Serialize};
 use std::error::Error;
@@ -33,6 +35,20 @@ impl Maintenance {
             Maintenance::Move(request) if request.dry_run => "move preview",
             Maintenance::Move(_) => "move",
         }
+    }
+
+    /// Describes the command for the activity log, unless it is a preview.
+    pub(crate) fn change(&self) -> Option<Change> {
+        Some(match self {
+            Maintenance::Backup(file) => Change::backup(file),
+            Maintenance::Restore(file) => Change::restore(file),
+            Maintenance::Reset => Change::reset(),
+            Maintenance::Import(import) => Change::import(&import.file),
+            Maintenance::Move(request) if request.dry_run => return None,
+            Maintenance::Move(Move { address, queue, .. }) => {
+                Change::move_out(queue.as_deref(), ServerUrl::parse(address).ok().map(|url| url.to_string()))
+            }
+        })
     }
 
     /// Returns whether the command works in batches, so that it has progress to show and a partial result to report.

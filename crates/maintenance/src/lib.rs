@@ -22,5 +22,5 @@ pub use health::{address_of, health_at};
 pub use onceover_migrate::{Import, Move};
 pub use protocol::Health;
 pub use server::Server;
-pub use target::TargetFlags;
+pub use target::{TargetFlags, database_label};
 pub use terminal::run;

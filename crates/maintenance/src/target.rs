@@ -1,6 +1,6 @@
 //! Decides which database a command applies to, from `--data`, `--port`, `--host` and the environment.
 
-use crate::client::{Client, find_database};
+use crate::client::{Client, announced_database, find_database};
 use crate::error::Error;
 use onceover_broker::common::config::{PORT_DEFAULT, data_file, parse_host, parse_port};
 use onceover_store::is_same;
@@ -13,6 +13,8 @@ use tokio::time::timeout;
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// A connection to this machine is accepted or refused long before that.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A command is not held up for long just to name its broker in the activity log.
+const LABEL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The flags of a command line that can select a broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -107,6 +109,16 @@ pub(crate) fn listening_addresses(address: SocketAddr) -> Vec<SocketAddr> {
     let wildcards = [IpAddr::V4(Ipv4Addr::UNSPECIFIED), IpAddr::V6(Ipv6Addr::UNSPECIFIED)];
     let hosts = [host].into_iter().chain(loopback).chain(wildcards.into_iter().filter(|_| is_local(host)));
     hosts.map(|host| SocketAddr::new(host, address.port())).collect()
+}
+
+/// Returns the database that the broker at a loopback address says it uses. The claim is not verified, so use it only as a label.
+pub async fn database_label(address: SocketAddr) -> Option<PathBuf> {
+    for candidate in listening_addresses(address) {
+        if let Some(database) = timeout(LABEL_TIMEOUT, announced_database(candidate)).await.ok()?.ok()? {
+            return Some(database);
+        }
+    }
+    None
 }
 
 /// Returns the database of the broker that a client would reach at `address`.

@@ -3,10 +3,12 @@
 use crate::command::Maintenance;
 use crate::error::Error;
 use crate::target::TargetFlags;
+use onceover_activity::{ActivityLog, Ending, Location, Outcome, Server, Source};
 use onceover_broker::signals::Signals;
 use onceover_broker::{BrokerConfig, DataPlace, Progress};
 use onceover_terminal as terminal;
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -38,13 +40,36 @@ pub fn run(command: Maintenance, flags: TargetFlags, config: BrokerConfig) -> Re
                 let file = onceover_store::real_path(&file)
                     .map_err(|cause| Error::Failed(format!("cannot open {}: {cause}", file.display())))?;
                 let database = flags.resolve(file, &|name| std::env::var(name).ok()).await?;
-                crate::run::run(&command, &database, &config, &progress).await
+                run_recorded(&command, &database, &config, &progress).await
             })
         }
     };
     // The other commands are atomic. A signal ends this process, and the closed connection cancels them.
     let result = if is_incremental { runtime()?.block_on(supervise(work, &progress, label, advice)) } else { work() };
     terminal::progress("");
+    result
+}
+
+/// Runs a command and records it in the activity log of the calling user.
+async fn run_recorded(
+    command: &Maintenance,
+    database: &Path,
+    config: &BrokerConfig,
+    progress: &Progress,
+) -> Result<String, Error> {
+    let location = Location::from_env(&|name| std::env::var(name).ok());
+    // A mistyped data folder must not be created just to hold the log.
+    let log = ActivityLog::open(&location, Some(database).filter(|file| file.exists()), Source::Cli);
+    let recording =
+        command.change().map(|change| log.with_warnings(terminal::warn).record(Server::local(database), change));
+    recording.iter().for_each(|recording| recording.start());
+    let result = crate::run::run(command, database, config, progress).await;
+    let transferred = progress.counts().map_or(0, |(done, _)| if command.is_incremental() { done } else { 0 });
+    let ending = match &result {
+        Ok(_) => Ending::new(Outcome::Done),
+        Err(error) => Ending::of_items(transferred, true, matches!(error, Error::Disconnected { .. })).because(error),
+    };
+    recording.into_iter().for_each(|recording| recording.finish(ending.clone()));
     result
 }
 

@@ -99,6 +99,14 @@ impl Backend for RemoteOnceover {
         self.send(&self.client.add_command(queue, job)?).await
     }
 
+    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
+        self.client.add_command(queue, job)?.validate()
+    }
+
+    async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
+        self.client.edit_data(job, data).await
+    }
+
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         self.client.job_links(jobs, actions).await
     }

@@ -1,7 +1,7 @@
 //! Adds a job, leaving Redis in the same state as Bull's `add`.
 
 use super::script;
-use crate::add::StoredJob;
+use crate::add::{StoredJob, common_options};
 use crate::connection::Connection;
 use crate::keyspace::Keyspace;
 use crate::value::{list, text};
@@ -13,19 +13,19 @@ const DEFAULT_NAME: &str = "__default__";
 /// The Redis keys of a queue that a job's hash would overwrite if the job had that ID.
 const RESERVED_IDS: &str = "active completed de delayed events failed id limiter meta meta-paused metrics paused priority repeat stalled stalled-check wait";
 
-pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &NewJob) -> Result<AddResult, Error> {
-    let invalid = |text: &str| Err(Error::new(ErrorKind::InvalidInput, text));
+/// Explains why Bull cannot take a job.
+pub fn add_problem(job: &NewJob) -> Option<&'static str> {
     if job.extend || job.replace {
-        return invalid("Bull's debounce option supports neither `extend` nor `replace`.");
+        return Some("Bull's debounce option supports neither `extend` nor `replace`.");
     }
-    if job.id.as_deref().is_some_and(is_reserved_id) {
-        return invalid("The job ID is the name of one of Bull's own Redis keys.");
-    }
+    job.id.as_deref().is_some_and(is_reserved_id).then_some("The job ID is the name of one of Bull's own Redis keys.")
+}
+
+/// Adds a job that has no [`add_problem`].
+pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &NewJob) -> Result<AddResult, Error> {
     let now = crate::now(conn).await?;
-    let mut options = json!({ "attempts": 1, "delay": job.delay_ms.unwrap_or(0), "timestamp": now });
-    if let Some(id) = &job.id {
-        options["jobId"] = json!(id);
-    }
+    let mut options = common_options(job, 1);
+    (options["delay"], options["timestamp"]) = (json!(job.delay_ms.unwrap_or(0)), json!(now));
     if let Some(key) = &job.key {
         options["debounce"] = job.ttl_ms.map_or_else(|| json!({ "id": key }), |ttl| json!({ "id": key, "ttl": ttl }));
     }

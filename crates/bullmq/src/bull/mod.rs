@@ -16,7 +16,7 @@ mod schedules;
 mod script;
 mod subscription;
 
-pub use add::{add, is_reserved_id, replay};
+pub use add::{add, add_problem, is_reserved_id, replay};
 pub use adds::AddsWithBull;
 pub use change::{change_job, complete_links};
 pub use control::{clean, set_paused};

@@ -3,11 +3,13 @@
 use crate::mcp::McpServer;
 use crate::mcp::read::JobArgs;
 use crate::mcp::response::{Response, error_message};
+use onceover_activity::{Change, Verb};
 use onceover_backend::JobChange;
 use onceover_inspect::actions::adds;
 use onceover_inspect::actions::jobs::{self, CompletedJobs};
 use onceover_inspect::actions::keys::{self, DeferredAdd};
 use rmcp::handler::server::wrapper::Parameters;
+use rmcp::model::JsonObject;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
 
@@ -87,5 +89,19 @@ impl McpServer {
         let job = jobs::find(&*self.backend, &args.queue, &args.id).await.map_err(error_message)?.job;
         jobs::apply_one(&*self.backend, job, change, CompletedJobs::Skip).await.map_err(error_message)?;
         Ok(success.to_owned())
+    }
+}
+
+/// Describes a call of a tool in this file for the activity log. A tool without wording of its own is recorded by its name.
+pub fn describe(tool: &str, arguments: &JsonObject) -> Change {
+    let text = |name: &str| arguments.get(name).and_then(|value| value.as_str());
+    let named = |verb, noun, name| Change::named(verb, noun, text(name).unwrap_or_default()).in_queue(text("queue"));
+    match tool {
+        "release_key" => named(Verb::RELEASE, "key", "key"),
+        "retry_job" => named(Verb::RETRY, "job", "id"),
+        "promote_job" => named(Verb::PROMOTE, "job", "id"),
+        "remove_job" => named(Verb::REMOVE, "job", "id"),
+        "replay_add" => Change::replay(text("queue"), text("id").unwrap_or_default()),
+        _ => Change::named(Verb::new("tool", "Call", "Called"), "tool", tool).in_queue(text("queue")).confidential(),
     }
 }

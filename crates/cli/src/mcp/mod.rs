@@ -10,7 +10,9 @@ mod read;
 mod response;
 mod size;
 
-use onceover_backend::{Backend, Error, ErrorKind, Guarded, WriteAccess};
+use crate::recorder::{Completion, Recorder};
+use onceover_activity::Source;
+use onceover_backend::{Backend, Error, ErrorKind, Guarded};
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
 use rmcp::handler::server::router::tool::ToolRouter;
@@ -39,7 +41,6 @@ struct McpServer {
 /// One client's session. It connects on first use, so the client can start before the server does.
 struct Session {
     address: ServerUrl,
-    allow_changes: bool,
     tools: ToolRouter<McpServer>,
     server: OnceCell<McpServer>,
 }
@@ -47,11 +48,45 @@ struct Session {
 impl Session {
     async fn connect(&self) -> Result<McpServer, Error> {
         let backend = onceover_connect::open(&self.address).await?;
-        if self.allow_changes {
-            backend.set_write_access(WriteAccess::Always);
-        }
         backend.warnings().iter().for_each(|warning| terminal::warn(warning));
         Ok(McpServer { backend: Arc::new(backend), address: self.address.clone() })
+    }
+
+    /// Prepares the activity log's entry for a call, if its tool makes changes.
+    async fn recorder(&self, request: &CallToolRequestParams) -> Option<Recorder> {
+        let tools = McpServer::change_tools();
+        let (tool, given) = (tools.get(&request.name)?, request.arguments.clone().unwrap_or_default());
+        let tool = self.tools.get(&request.name).unwrap_or(tool);
+        let change = change::describe(&request.name, &arguments::normalize(tool, given).ok()?);
+        Some(Recorder::new(Source::Mcp, &self.address, change).await)
+    }
+
+    /// Runs a tool whose arguments are valid. Only a call that is recorded gets write access.
+    async fn run(
+        &self,
+        request: CallToolRequestParams,
+        context: RequestContext<RoleServer>,
+        recorder: Option<Recorder>,
+    ) -> Result<CallToolResponse, ErrorData> {
+        let server = match self.server.get_or_try_init(|| self.connect()).await {
+            Ok(server) => server,
+            Err(error) => {
+                recorder.inspect(|recorder| recorder.finish(Completion::Error(error.clone())));
+                return Ok(error_response(error.message));
+            }
+        };
+        let Some(recorder) = recorder else {
+            return self.tools.call(ToolCallContext::new(server, request, context)).await;
+        };
+        let server = McpServer { backend: Arc::new(recorder.writable(&server.backend)), address: self.address.clone() };
+        let response = self.tools.call(ToolCallContext::new(&server, request, context)).await;
+        recorder.finish(match &response {
+            Ok(CallToolResponse::Complete(result)) if result.is_error == Some(true) => {
+                Completion::Refused(result.content.iter().filter_map(|block| Some(&*block.as_text()?.text)).collect())
+            }
+            _ => Completion::Normal,
+        });
+        response
     }
 }
 
@@ -69,18 +104,19 @@ impl ServerHandler for Session {
         mut request: CallToolRequestParams,
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
+        let recorder = self.recorder(&request).await;
         let Some(tool) = self.tools.get(&request.name) else {
+            recorder.inspect(Recorder::refuse_as_read_only);
             let needs_flag = McpServer::change_tools().has_route(&request.name);
             let message = if needs_flag { "tool not found: it requires --allow-changes" } else { "tool not found" };
             return Err(ErrorData::invalid_params(message, None));
         };
-        let prepared = async {
-            request.arguments = Some(arguments::normalize(tool, request.arguments.take().unwrap_or_default())?);
-            self.server.get_or_try_init(|| self.connect()).await.map_err(|error| error.to_string())
-        };
-        let mut response = match prepared.await {
-            Ok(server) => self.tools.call(ToolCallContext::new(server, request, context)).await?,
-            Err(message) => CallToolResult::error(vec![ContentBlock::text(message)]).into(),
+        let mut response = match arguments::normalize(tool, request.arguments.take().unwrap_or_default()) {
+            Ok(arguments) => {
+                request.arguments = Some(arguments);
+                self.run(request, context, recorder).await?
+            }
+            Err(message) => error_response(message),
         };
         if let CallToolResponse::Complete(result) = &mut response {
             let mut texts: Vec<String> =
@@ -96,6 +132,10 @@ impl ServerHandler for Session {
     }
 }
 
+fn error_response(message: String) -> CallToolResponse {
+    CallToolResult::error(vec![ContentBlock::text(message)]).into()
+}
+
 /// Serves requests until the client disconnects.
 pub async fn serve(address: ServerUrl, allow_changes: bool) -> Result<u8, Error> {
     let mut tools = McpServer::read_tools();
@@ -105,7 +145,7 @@ pub async fn serve(address: ServerUrl, allow_changes: bool) -> Result<u8, Error>
     for route in tools.map.values_mut() {
         route.attr.input_schema = Arc::new(arguments::portable(&route.attr.input_schema));
     }
-    let session = Session { address, allow_changes, tools, server: OnceCell::new() };
+    let session = Session { address, tools, server: OnceCell::new() };
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
     let service = session.serve(stdio()).await.map_err(|error| error_message(&error))?;

@@ -40,6 +40,23 @@ pub fn check_payload(payload: &str) -> Result<(), Error> {
     serde_json::from_str::<IgnoredAny>(payload).map(drop).map_err(invalid)
 }
 
+/// Checks a payload that was typed in an editor, and removes the white space between its tokens as `JSON.stringify` would. Numbers
+/// keep their digits.
+///
+/// # Errors
+/// The text is not exactly one JSON value.
+pub fn compact_payload(text: &str) -> Result<String, Error> {
+    let text = text.trim_start_matches('\u{feff}');
+    check_payload(text)?;
+    let (mut compact, mut is_in_string, mut is_escaped) = (text.to_owned(), false, false);
+    compact.retain(|character| {
+        is_in_string ^= character == '"' && !is_escaped;
+        is_escaped = character == '\\' && !is_escaped;
+        is_in_string || !character.is_ascii_whitespace()
+    });
+    Ok(compact)
+}
+
 /// Lists the options of an add for its preview, or returns `None` if it has none.
 pub fn describe_options(job: &NewJob) -> Option<String> {
     let time = |ms: u64| exact_duration(Millis(i64::try_from(ms).unwrap_or(i64::MAX)));

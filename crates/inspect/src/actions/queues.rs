@@ -1,12 +1,17 @@
 //! Pauses, resumes and cleans queues.
 
 use crate::actions::{ActionError, queue_name};
+use crate::text::key::millis;
 use crate::text::words::{exact_duration, plural};
+use onceover_activity::Change;
 use onceover_backend::{Backend, Cleaned, Cleanup, Error, ErrorKind, JobState, JobsQuery, Queue};
-use onceover_engine::time::Millis;
+use std::time::{Duration, Instant};
 
 /// The largest number of jobs that a preview reads to count those that are old enough.
 const COUNTED_JOBS_MAX: u64 = 10_000;
+const COUNT_TIME_MAX: Duration = Duration::from_secs(5);
+/// Up to this many failed jobs are listed even if the server can count them.
+const LISTED_FAILED_MAX: u64 = 2_000;
 
 /// Reads a queue in order to change it. Also returns a warning if the server does not list the queue.
 ///
@@ -56,7 +61,7 @@ pub async fn cleanup(
 }
 
 /// Returns the largest number of jobs that a cleanup can remove, or `None` if that is unknown. With `reads_jobs`, jobs that are too
-/// young are left out if there are few enough to check.
+/// young are left out if they can be counted.
 ///
 /// # Errors
 /// The jobs cannot be read.
@@ -67,28 +72,46 @@ pub async fn count(
     reads_jobs: bool,
 ) -> Result<Option<u64>, Error> {
     let mut total = queue.counts.get(&cleanup.state).copied();
-    if reads_jobs && total.is_some_and(|total| total <= COUNTED_JOBS_MAX) {
-        let query = JobsQuery {
-            queue: Some(queue.name.to_string()),
-            states: vec![cleanup.state],
-            skip_data: true,
-            ..JobsQuery::default()
-        };
-        let (mut pages, mut old) = (backend.jobs(query), 0);
-        while let Some(page) = pages.next().await? {
-            old +=
-                page.rows.iter().filter(|job| job.finished_at.or(job.added_at) <= Some(cleanup.until)).count() as u64;
-        }
-        total = if pages.omissions().is_empty() { Some(old) } else { total };
+    if reads_jobs && let (matching, true) = count_matching(backend, queue, cleanup).await? {
+        total = Some(matching);
     }
     Ok(total.map(|total| total.min(cleanup.limit)))
+}
+
+/// Counts the jobs that a cleanup would remove, and returns whether the count is complete. If not, it is a lower bound.
+///
+/// # Errors
+/// The jobs cannot be read.
+pub async fn count_matching(backend: &dyn Backend, queue: &Queue, cleanup: Cleanup) -> Result<(u64, bool), Error> {
+    let total = queue.counts.get(&cleanup.state).copied();
+    // A flow can need a failed job, which only the list shows.
+    let needs_list = cleanup.state == JobState::Failed && total.is_some_and(|total| total <= LISTED_FAILED_MAX);
+    if let Some(old) = backend.count_old_jobs(&queue.name, cleanup).await?.filter(|old| *old == 0 || !needs_list) {
+        return Ok((old, true));
+    }
+    let (queue, states) = (Some(queue.name.to_string()), vec![cleanup.state]);
+    let mut pages = backend.jobs(JobsQuery { queue, states, skip_data: true, ..JobsQuery::default() });
+    let (started, mut listed, mut matching) = (Instant::now(), 0, 0);
+    while let Some(page) = pages.next().await? {
+        listed += page.rows.len() as u64;
+        matching += backend.count_cleanable(&page.rows, cleanup).await?;
+        if listed > COUNTED_JOBS_MAX || started.elapsed() > COUNT_TIME_MAX {
+            return Ok((matching, Some(listed) == total));
+        }
+    }
+    Ok((matching, pages.omissions().is_empty()))
+}
+
+/// Describes a cleanup for the activity log.
+pub fn clean_change(queue: &str, state: &str, age_ms: u64) -> Change {
+    Change::clean(queue, state, (age_ms > 0).then(|| exact_duration(millis(age_ms))))
 }
 
 /// Describes what a cleanup would do. `count` is the result of [`count`].
 pub fn clean_preview(state: JobState, age_ms: u64, count: Option<u64>) -> String {
     let noun = format!("{} job", state.as_str());
     let jobs = count.map_or_else(|| format!("All {noun}s"), |count| format!("Up to {}", plural(count, &noun)));
-    let age = exact_duration(Millis(i64::try_from(age_ms).unwrap_or(i64::MAX)));
+    let age = exact_duration(millis(age_ms));
     let selected = match (age_ms, state.is_unfinished()) {
         (0, _) => jobs,
         (_, true) => format!("{jobs} added more than {age} ago"),

@@ -1,6 +1,7 @@
 //! The result of an action on one or more keys or jobs.
 
 use crate::text::words::plural;
+use onceover_activity::Ending;
 use onceover_backend::{Error, ErrorKind, Outcome};
 use std::fmt;
 
@@ -66,6 +67,13 @@ impl<T: Clone> Report<T> {
     /// Returns whether the action was stopped by an error or left an outcome unknown.
     pub fn has_failed(&self) -> bool {
         self.error.is_some() || !self.unknown.is_empty()
+    }
+
+    /// Returns what the activity log records. `was_narrowed` means that targets were skipped before the action began.
+    pub(crate) fn ending(&self, was_narrowed: bool) -> Ending {
+        let is_incomplete = was_narrowed || self.error.is_some() || !self.skipped.is_empty();
+        let is_unconfirmed = self.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
+        Ending::of_items(self.applied.len() as u64, is_incomplete, is_unconfirmed || !self.unknown.is_empty())
     }
 
     /// Returns a sentence, with a leading space, that counts the unknown outcomes. It is empty if there are none.

@@ -7,10 +7,12 @@ use crate::query::core_access::{Outcome, broker_error, check_reply, done, read_c
 use crate::query::data::{can_replay, full_payload};
 use crate::text::decision::sentence;
 use crate::text::notes;
+use onceover_activity::Ending;
 use onceover_broker::{Answered, BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::model::deduplication_rule::as_sent;
 use onceover_engine::model::job_spec::Add;
+use onceover_engine::model::key::Outcome as AddOutcome;
 
 /// Sends a logged add again, with the same options and payload.
 pub async fn replay_add(broker: &BrokerHandle, seq: u64) -> Outcome {
@@ -57,12 +59,16 @@ async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcom
     let explain = move |core: &CoreView<'_>| {
         let record = core.activity.get(seq?)?.decided()?;
         let rounded = record.add.rounded().map(|rounded| format!(" {}", notes::rounded(rounded)));
-        Some((sentence(record) + &rounded.unwrap_or_default(), record.decision.job.as_ref().map(ToString::to_string)))
+        let is_created = record.decision.code.outcome() == AddOutcome::Created;
+        let job = record.decision.job.as_ref().map(|job| (job.to_string(), is_created));
+        Some((sentence(record) + &rounded.unwrap_or_default(), job))
     };
-    let (why, job_id) = read_core(broker, explain).await?.unzip();
+    let (why, job) = read_core(broker, explain).await?.unzip();
+    let job = job.flatten();
+    let ending = job.as_ref().filter(|_| reply.is_ok()).map(|(id, is_created)| Ending::of_add(id, *is_created));
     let result = match reply {
         Ok(_) => done(why.unwrap_or_else(|| "Added.".to_owned())),
         Err(text) => ActionResult { detail: why, ..refused(RefusalCode::Rejected, text) },
     };
-    Ok(ActionResult { seq, job_id: job_id.flatten(), ..result })
+    Ok(ActionResult { seq, job_id: job.map(|(id, _)| id), ending, ..result })
 }

@@ -124,7 +124,7 @@ fn options(add: &Add) -> Map<String, Value> {
 }
 
 /// Formats a timestamp in UTC at a fixed width, so that the strings sort chronologically.
-fn format_timestamp(at: Timestamp) -> Option<String> {
+pub(crate) fn format_timestamp(at: Timestamp) -> Option<String> {
     let seconds = payload::utc(at.0.div_euclid(1000), 0)?;
     Some(format!("{}.{:03}Z", seconds.trim_end_matches('Z'), at.0.rem_euclid(1000)))
 }
@@ -160,7 +160,7 @@ fn csv_row(entry: &AddEntry) -> String {
 
 /// Quotes a cell according to RFC 4180. Keys and payloads are untrusted, so text that a spreadsheet would evaluate as a
 /// formula gets a leading apostrophe.
-fn csv_cell(text: &str) -> String {
+pub(crate) fn csv_cell(text: &str) -> String {
     let escaped = if text.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{text}") } else { text.to_owned() };
     if escaped.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", escaped.replace('"', "\"\"")) } else { escaped }
 }

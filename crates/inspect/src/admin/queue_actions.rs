@@ -1,23 +1,29 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
-use crate::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, JobState, RefusalCode};
+use crate::api::view::{ActionResult, ApiError, ApiErrorCode, ConfigureQueue, RefusalCode};
 use crate::query::core_access::{CommandResult, Outcome, act, act_with_reply, done, read_core, refused};
 use crate::text::words::{code, plural};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{ChunkedCommand, Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::api::reply::Reply;
-use onceover_engine::model::job_state::CleanState;
 use onceover_engine::time::Millis;
 use std::sync::Arc;
 
 pub async fn pause(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = format!("Paused {}. Adds are still accepted, but no jobs will start.", code(&queue));
+    let message = pause_message(&queue, true);
     run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Pause { queue })).await
 }
 
 pub async fn resume(broker: &BrokerHandle, queue: String) -> Outcome {
-    let message = format!("Resumed {}.", code(&queue));
+    let message = pause_message(&queue, false);
     run_on_queue(broker, queue, message, |queue| Command::Queue(QueueCommand::Resume { queue })).await
+}
+
+pub fn pause_message(queue: &str, is_paused: bool) -> String {
+    match is_paused {
+        true => format!("Paused {}. Adds are still accepted, but no jobs will start.", code(queue)),
+        false => format!("Resumed {}.", code(queue)),
+    }
 }
 
 async fn run_on_queue(
@@ -64,40 +70,6 @@ pub async fn drain(broker: &BrokerHandle, queue: String) -> Outcome {
             Err(text) => refused(RefusalCode::NotPossible, text),
         };
     Ok(result)
-}
-
-/// Removes the jobs in `state` that are older than `older_than_ms`. Fails for states that cannot be cleaned.
-pub async fn clean(broker: &BrokerHandle, queue: String, state: JobState, older_than_ms: u64) -> Outcome {
-    let state = clean_state(state)?;
-    let name: Arc<str> = Arc::from(queue);
-    if let Some(refusal) = refuse_if_missing(broker, &name).await? {
-        return Ok(refusal);
-    }
-    let grace = Millis(i64::try_from(older_than_ms).unwrap_or(i64::MAX));
-    let command = Command::Chunked(ChunkedCommand::Clean { queue: Arc::clone(&name), grace, state, limit: usize::MAX });
-    let result = match act_with_reply(broker, command).await? {
-        Ok(Reply::Cleaned(jobs)) if jobs.is_empty() => done("No jobs are that old. Nothing was removed.".to_owned()),
-        Ok(Reply::Cleaned(jobs)) => {
-            done(format!("Cleaned {}: {} removed.", code(&name), plural(jobs.len() as u64, "job")))
-        }
-        Ok(_) => done(format!("Cleaned {}.", code(&name))),
-        Err(text) => refused(RefusalCode::NotPossible, text),
-    };
-    Ok(result)
-}
-
-fn clean_state(state: JobState) -> Result<CleanState, ApiError> {
-    match state {
-        JobState::Completed => Ok(CleanState::Completed),
-        JobState::Failed => Ok(CleanState::Failed),
-        JobState::Waiting => Ok(CleanState::Waiting),
-        JobState::Prioritized => Ok(CleanState::Prioritized),
-        JobState::Delayed => Ok(CleanState::Delayed),
-        JobState::Active | JobState::WaitingChildren | JobState::Gone => {
-            let message = "state: must be completed, failed, waiting, prioritized or delayed".to_owned();
-            Err(ApiError { code: ApiErrorCode::BadRequest, message })
-        }
-    }
 }
 
 /// Sets the queue's stall and dead letter options. `dead_max` must be at least 1.

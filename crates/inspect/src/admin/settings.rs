@@ -10,6 +10,7 @@ use crate::api::view::{
 };
 use crate::query::core_access::{Outcome, act, done, read_core, refused};
 use crate::text::words::{code, plural};
+use onceover_activity::Ending;
 use onceover_broker::Progress;
 use onceover_broker::common::config::parse_path;
 use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
@@ -219,15 +220,13 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         ),
         SettingChange::Import { path } => {
             let import = Import { file: absolute_path(&path)?, rename_queues: Vec::new() };
-            match onceover_migrate::import(broker, import, Progress::default()).await {
-                Ok(report) => done(report.to_string()),
-                Err(error) => refused(RefusalCode::NotPossible, capitalize(&error.to_string())),
-            }
+            let progress = Progress::default();
+            transfer_result(onceover_migrate::import(broker, import, progress.clone()).await, &progress)
         }
         SettingChange::MoveOut { address, queue, preview } => {
             let request = Move { address, token: None, queue, dry_run: preview };
-            let moved = onceover_migrate::move_out(broker, request, Progress::default()).await;
-            moved.map_or_else(|error| refused(RefusalCode::NotPossible, capitalize(&error.to_string())), done)
+            let progress = Progress::default();
+            transfer_result(onceover_migrate::move_out(broker, request, progress.clone()).await, &progress)
         }
         SettingChange::Http { on } => http::switch(settings, on),
         SettingChange::ReadOnly { on } => set_read_only(settings, on),
@@ -284,6 +283,17 @@ fn absolute_path(text: &str) -> Result<PathBuf, ApiError> {
 
 fn previous_database_note(file: &Path) -> String {
     format!("The previous database was saved as {}.", code(&file.display().to_string()))
+}
+
+/// Converts the result of an import or a move, which can fail after it has transferred some jobs.
+fn transfer_result(result: Result<impl ToString, onceover_migrate::Error>, progress: &Progress) -> ActionResult {
+    match result {
+        Ok(report) => done(report.to_string()),
+        Err(error) => ActionResult {
+            ending: Some(Ending::of_items(progress.counts().map_or(0, |(done, _)| done), true, false)),
+            ..refused(RefusalCode::NotPossible, capitalize(&error.to_string()))
+        },
+    }
 }
 
 fn database_result(result: Result<String, DataError>) -> ActionResult {

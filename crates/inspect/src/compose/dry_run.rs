@@ -56,6 +56,7 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         field: record.decision.refusal.as_deref().and_then(rejected_field),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),
         notes: replaces.iter().cloned().chain(notes(new)).collect(),
+        uncertain: None,
     }
 }
 
@@ -72,6 +73,7 @@ pub fn invalid(revision: u64, now: i64, why: String) -> DryRun {
         facts: Vec::new(),
         data_bytes: None,
         notes: Vec::new(),
+        uncertain: None,
     }
 }
 

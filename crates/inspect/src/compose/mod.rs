@@ -1,7 +1,7 @@
 //! The composer: converts logged adds to editable drafts, and validates drafts and converts them to engine adds.
 
 pub(crate) mod draft;
-mod dry_run;
+pub(crate) mod dry_run;
 pub(crate) mod runs;
 pub(crate) mod send;
 

@@ -10,6 +10,7 @@ use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::{BULK_BATCH_SIZE, BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::text::words::{count, plural};
+use onceover_activity::Ending;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::reply::Reply;
@@ -156,7 +157,7 @@ pub async fn apply(broker: &BrokerHandle, action: Action, jobs: JobSelection) ->
 }
 
 async fn run(broker: &BrokerHandle, action: BulkAction, selection: Selection) -> Outcome {
-    let (ids, _) = resolve(broker, selection).await?;
+    let (ids, has_more) = resolve(broker, selection).await?;
     let mut changed = 0_u64;
     let mut refused_ids = Vec::new();
     for batch in ids.chunks(BULK_BATCH_SIZE) {
@@ -178,7 +179,8 @@ async fn run(broker: &BrokerHandle, action: BulkAction, selection: Selection) ->
     };
     let result =
         if changed == 0 && skipped_count > 0 { refused(RefusalCode::NotPossible, message) } else { done(message) };
-    Ok(ActionResult { left_alone: skipped, ..result })
+    let ending = Some(Ending::of_items(changed, skipped_count > 0 || has_more, false));
+    Ok(ActionResult { left_alone: skipped, ending, ..result })
 }
 
 /// Formats `1 was` or `3 were`.
@@ -197,5 +199,5 @@ fn skipped_rows(core: &CoreView<'_>, action: BulkAction, ids: &[JobId]) -> Vec<S
 
 fn partial_failure(action: BulkAction, changed: u64, error: &str) -> ActionResult {
     let message = format!("{} The action then stopped with an error: {error}", action.message(changed));
-    refused(RefusalCode::NotPossible, message)
+    ActionResult { ending: Some(Ending::of_items(changed, true, false)), ..refused(RefusalCode::NotPossible, message) }
 }

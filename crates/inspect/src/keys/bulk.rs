@@ -11,6 +11,7 @@ use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::{BULK_BATCH_SIZE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::text::words::{count, plural, state_view, state_word};
+use onceover_activity::Ending;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
@@ -243,6 +244,7 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool
         changed.iter().take(SKIPPED_ROWS_MAX).map(to_row).collect()
     })
     .await?;
+    let ending = Some(Ending::of_items(released.len() as u64, released.len() < keys.len(), false));
     let all_skipped = released.is_empty() && error.is_none() && !keys.is_empty();
     let result = match error.is_some() || all_skipped {
         true => refused(RefusalCode::Changed, message),
@@ -250,7 +252,7 @@ pub async fn release(broker: &BrokerHandle, keys: Vec<KeyRef>, skip_active: bool
     };
     let undo =
         (!released.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: released })));
-    Ok(ActionResult { left_alone: skipped, undo, ..result })
+    Ok(ActionResult { left_alone: skipped, undo, ending, ..result })
 }
 
 pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
@@ -258,7 +260,7 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
         return actions::restore(broker, keys.remove(0)).await;
     }
     let (succeeded, failed, error) = run(broker, &check_limit(keys)?, KeyRef::restore).await;
-    let total = succeeded.len() as u64;
+    let (total, has_skipped) = (succeeded.len() as u64, !failed.is_empty());
     let message = restore_message(total, failed.len() as u64, error.as_deref());
     let skipped = read_core(broker, move |core| {
         let to_row =
@@ -270,7 +272,8 @@ pub async fn restore(broker: &BrokerHandle, mut keys: Vec<KeyRef>) -> Outcome {
         true => refused(RefusalCode::NotPossible, message),
         false => done(message),
     };
-    Ok(ActionResult { left_alone: skipped, ..result })
+    let ending = Some(Ending::of_items(total, !result.ok || has_skipped, false));
+    Ok(ActionResult { left_alone: skipped, ending, ..result })
 }
 
 fn is_active(core: &CoreView<'_>, entry: &KeyEntry) -> bool {

@@ -93,6 +93,7 @@ pub fn done(message: String) -> ActionResult {
         seq: None,
         undo: None,
         left_alone: Vec::new(),
+        ending: None,
         // Set when the response is sent.
         revision: 0,
     }

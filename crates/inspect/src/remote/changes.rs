@@ -5,15 +5,15 @@ use crate::actions::{ActionError, Report, adds};
 use crate::api::request::{JobSelection, JobsQuery, ReplayJob};
 use crate::api::view::{Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped};
 use crate::jobs::bulk::{BulkAction, bad_request};
-use crate::jobs::row::parse_filter;
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::connection::{Connection, locked};
 use crate::remote::job::read;
-use crate::remote::jobs::{JobItem, backend_query, missing_jobs_note};
+use crate::remote::jobs::{JobItem, backend_query, missing_jobs_note, parse_filter};
 use crate::remote::keys::state;
 use crate::remote::names::qualified_id;
 use crate::text::words::count;
+use onceover_activity::{Ending, Outcome};
 use onceover_backend::{Backend, ErrorKind, Job, JobChange};
 use serde_json::Value;
 
@@ -51,7 +51,7 @@ pub async fn apply(connection: &Connection, action: Action, selection: JobSelect
         queue: String::new(),
         reason: reason.message("job"),
     });
-    Ok(ActionResult { left_alone: skipped.collect(), ..result })
+    Ok(ActionResult { left_alone: skipped.collect(), ending: Some(report.ending(has_more)), ..result })
 }
 
 /// A retry includes completed jobs only if they were selected individually or by their state.
@@ -78,6 +78,21 @@ pub fn require_write_access<T>(mut report: Report<T>) -> Result<Report<T>, ApiEr
     match report.error.take_if(|error| is_untouched && error.kind == ErrorKind::ReadOnly) {
         Some(error) => Err(error.into()),
         None => Ok(report),
+    }
+}
+
+/// Converts the error of a change to one item. An error that concerns the connection stays an error, so that the UI can react to it.
+pub fn failed_change(error: ActionError) -> Result<ActionResult, ApiError> {
+    match error {
+        ActionError::Refused(message) => Ok(refused(RefusalCode::NotPossible, message)),
+        ActionError::Unknown(message) => {
+            let ending = Some(Ending { is_detail_safe: true, ..Ending::new(Outcome::Unconfirmed) });
+            Ok(ActionResult { ending, ..refused(RefusalCode::NotPossible, message) })
+        }
+        ActionError::Backend(error) if error.kind == ErrorKind::InvalidInput => {
+            Ok(refused(RefusalCode::Rejected, error.message))
+        }
+        ActionError::Backend(error) => Err(error.into()),
     }
 }
 
@@ -187,16 +202,11 @@ pub async fn replay(connection: &Connection, request: ReplayJob) -> Result<Actio
     let job = read(connection, &id).await?.job;
     let report = match adds::replay(&connection.backend, &job, data_text.as_deref()).await {
         Ok(report) => report,
-        Err(ActionError::Refused(message) | ActionError::Unknown(message)) => {
-            return Ok(refused(RefusalCode::NotPossible, message));
-        }
-        Err(ActionError::Backend(error)) if error.kind == ErrorKind::InvalidInput => {
-            return Ok(refused(RefusalCode::Rejected, error.message));
-        }
-        Err(ActionError::Backend(error)) => return Err(error.into()),
+        Err(error) => return failed_change(error),
     };
+    let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     let job_id = Some(qualified_id(connection.cache().names.display(&job.queue), &report.result.job));
     let result =
         if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
-    Ok(ActionResult { job_id, ..result })
+    Ok(ActionResult { job_id, ending, ..result })
 }

@@ -6,14 +6,18 @@ use crate::api::view::{
     Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, BrokerState, CaptureStatus, ConnectionList,
     ConnectionProblem, ConnectionView, KeyScan, NavCounts, Overview, PollResult, Reply, StuckKeys,
 };
+use crate::compose::parse_command;
 use crate::query::core_access::done;
 use crate::query::limits::REMOTE_BATCH_SIZE;
 use crate::remote::cache::{Cache, key_name};
+use crate::remote::edit::{self, LoadedPayloads};
 use crate::remote::jobs::Search;
+use crate::remote::new_job::ADD_OPTIONS;
 use crate::remote::poller::{Poller, is_disconnected};
-use crate::remote::{adds, changes, flow, history, job, jobs, keys, queues, release, why};
+use crate::remote::{adds, changes, compose, control, flow, history, job, jobs, keys, queues, release, why};
 use crate::text::key::stuck_rows;
 use crate::text::words::{count, duration, plural};
+use onceover_activity::{Ending, Outcome};
 use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, KeyKind, Verdict, WriteAccess};
 use onceover_engine::time::Millis;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -31,6 +35,7 @@ pub struct Connection {
     pub backend: Guarded,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
+    pub loaded_payloads: Mutex<LoadedPayloads>,
     cache: Arc<Mutex<Cache>>,
     /// `None` while a poll is in progress.
     poller: Arc<Mutex<Option<Poller>>>,
@@ -47,6 +52,7 @@ impl Connection {
             address,
             backend,
             own_capture: Mutex::default(),
+            loaded_payloads: Mutex::default(),
             cache: Arc::default(),
             poller: Arc::new(Mutex::new(Some(Poller::default()))),
             searches: Arc::default(),
@@ -60,6 +66,7 @@ impl Connection {
             address: self.address.clone(),
             backend: self.backend.share(),
             own_capture: Mutex::default(),
+            loaded_payloads: Mutex::default(),
             cache: Arc::clone(&self.cache),
             poller: Arc::clone(&self.poller),
             searches: Arc::clone(&self.searches),
@@ -105,7 +112,7 @@ impl Connection {
             Request::Connection(ConnectionRequest::ReplayJob(job)) => changes::replay(self, job).await?,
             Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
             Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
-            Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) => {
+            Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
                 let message = format!("This action is not supported on {}.", self.backend.title());
                 return Err(ApiError { code: ApiErrorCode::Refused, message });
             }
@@ -135,6 +142,9 @@ impl Connection {
             QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
             QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
             QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
+            QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
+            QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
+            QueueQuery::CleanPreview(request) => Reply::CleanPreview(control::clean_preview(self, request).await?),
             QueueQuery::Queues => Reply::Queues(queues::view(self)),
             QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
         })
@@ -150,6 +160,13 @@ impl Connection {
             QueueAction::RetryJob { id } => changes::apply_one(self, Action::Retry, id).await?,
             QueueAction::PromoteJob { id } => changes::apply_one(self, Action::Promote, id).await?,
             QueueAction::RemoveJob { id } => changes::apply_one(self, Action::Remove, id).await?,
+            QueueAction::SendAdd(add) => compose::send(self, &add).await?,
+            QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
+                edit::edit_data(self, id, &data_mark, &data_text).await?
+            }
+            QueueAction::PauseQueue { queue } => control::set_paused(self, &queue, true).await?,
+            QueueAction::ResumeQueue { queue } => control::set_paused(self, &queue, false).await?,
+            QueueAction::CleanQueue(request) => control::clean(self, request).await?,
             QueueAction::BulkJobs { action, jobs } => changes::apply(self, action, jobs).await?,
             QueueAction::MuteAlert { cause, muted } => done(self.cache().watch.mute(cause, muted)),
         })
@@ -181,21 +198,22 @@ impl Connection {
     }
 
     fn allow(&self, allowed: bool, for_ms: Option<u64>) -> ActionResult {
-        let (allowed, message) = match (allowed, for_ms) {
+        let (allowed, period) = match (allowed, for_ms) {
             (false, _) => {
                 self.revoke_write_access();
                 return done("The connection is now read-only.".to_owned());
             }
-            (true, None) => (WriteAccess::Always, "Changes are allowed.".to_owned()),
+            (true, None) => (WriteAccess::Always, String::new()),
             (true, Some(ms)) => {
                 let until = Instant::now() + Duration::from_millis(ms);
                 let ms = i64::try_from(ms).unwrap_or(i64::MAX);
-                (WriteAccess::Until(until), format!("Changes are allowed for {}.", duration(Millis(ms))))
+                (WriteAccess::Until(until), format!(" for {}", duration(Millis(ms))))
             }
         };
         self.backend.set_write_access(allowed);
         self.cache().revision += 1;
-        done(message)
+        let ending = Ending { summary: Some(format!("Allowed changes{period}")), ..Ending::new(Outcome::Done) };
+        ActionResult { ending: Some(ending), ..done(format!("Changes are allowed{period}.")) }
     }
 
     fn set_capture(&self, for_ms: Option<u64>) -> Result<ActionResult, ApiError> {
@@ -262,6 +280,7 @@ impl Connection {
             may_change: self.backend.write_access() != WriteAccess::Denied,
             change_ms_left,
             capabilities: self.backend.capabilities().into(),
+            add_options: ADD_OPTIONS.map(str::to_owned).to_vec(),
             can: self.can(),
             lists: self.lists(),
             unknown: self.unknown(),
@@ -294,6 +313,10 @@ impl Connection {
             can(Action::Retry, Capability::ChangeJobs),
             can(Action::Promote, Capability::ChangeJobs),
             can(Action::Remove, Capability::ChangeJobs),
+            can(Action::Edit, Capability::EditData),
+            can(Action::Pause, Capability::Pause),
+            can(Action::Resume, Capability::Pause),
+            can(Action::Clean, Capability::Clean),
         ]
     }
 

@@ -11,7 +11,8 @@ use crate::query::core_access::not_found;
 use crate::query::limits::JOB_ADDS_MAX;
 use crate::remote::adds::{chip_of, text};
 use crate::remote::cache::Cache;
-use crate::remote::connection::Connection;
+use crate::remote::connection::{Connection, locked};
+use crate::remote::edit::data_mark;
 use crate::remote::keys::state;
 use crate::remote::names::split_qualified_id;
 use crate::text::content::text_or_size;
@@ -47,7 +48,7 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
         in_flow: detail.parent.is_some() || !detail.children.is_empty() || detail.has_more_children,
         family: family(&detail),
         generation: 0,
-        data_mark: String::new(),
+        data_mark: data_mark(job),
         add_seq: origin.map(|(seq, _)| seq),
         progress: detail.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
         data: text(&job.data),
@@ -73,7 +74,7 @@ pub async fn read(connection: &Connection, name: &str) -> Result<BackendJob, Api
 }
 
 /// Reads a job, with these fields even if they are large.
-async fn load(connection: &Connection, name: &str, fields: &[JobField]) -> Result<BackendJob, ApiError> {
+pub async fn load(connection: &Connection, name: &str, fields: &[JobField]) -> Result<BackendJob, ApiError> {
     let missing = || not_found("Job not found.".to_owned());
     let (queue, id) = split_qualified_id(name).ok_or_else(missing)?;
     let queue = connection.cache().names.qualified(&queue);
@@ -100,6 +101,9 @@ pub async fn data(connection: &Connection, name: &str, part: JobPart) -> Result<
     if detail.not_loaded().iter().any(|(field, _)| fields.contains(field)) {
         let message = format!("This value is too large for {} to send.", connection.backend.title());
         return Err(ApiError { code: ApiErrorCode::Refused, message });
+    }
+    if part == JobPart::Data {
+        locked(&connection.loaded_payloads).remember(&detail.job);
     }
     let values = match part {
         JobPart::Data => vec![detail.job.data],
@@ -139,11 +143,13 @@ fn raw(detail: &BackendJob) -> Text {
 /// Returns the actions on a job, each disabled with its reason if it would be refused or that cannot be checked.
 async fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
     let [retry, promote, remove] = [JobChange::Retry, JobChange::Promote, JobChange::Remove].map(JobAction::Change);
-    let reasons = match refusals(&connection.backend, job, [retry, promote, remove, JobAction::Replay]).await {
-        Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
-        Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
-    };
-    let actions = [Action::Retry, Action::Promote, Action::Remove, Action::Replay].into_iter().zip(reasons);
+    let reasons =
+        match refusals(&connection.backend, job, [retry, promote, remove, JobAction::Replay, JobAction::Edit]).await {
+            Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
+            Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
+        };
+    let actions =
+        [Action::Retry, Action::Promote, Action::Remove, Action::Replay, Action::Edit].into_iter().zip(reasons);
     actions.map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
 }
 

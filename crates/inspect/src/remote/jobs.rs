@@ -3,7 +3,7 @@
 use crate::api::request::JobsQuery;
 use crate::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch, Strategy};
 use crate::jobs::excerpt::excerpt_around;
-use crate::jobs::row::{Field, count_in_state, parse_filter};
+use crate::jobs::row::{Field, count_in_state};
 use crate::payload::Needle;
 use crate::query::filter::{Filter, Row};
 use crate::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, SEARCH_TIME_MAX};
@@ -84,6 +84,12 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
     searches.insert(0, search);
     searches.truncate(SEARCHES_MAX);
     Ok(page)
+}
+
+/// Parses a filter, and rejects the fields that remote job lists lack.
+pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
+    crate::jobs::row::parse_filter(query)?
+        .refuse_unreported(&[("priority", Field::Priority), ("reason", Field::Reason)])
 }
 
 /// Explains which jobs a search left out. `unsearched` counts those that the filter could not decide.

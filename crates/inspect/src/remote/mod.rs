@@ -8,8 +8,11 @@ mod adds;
 mod alerts;
 mod cache;
 mod changes;
+mod compose;
 mod connection;
 mod connections;
+mod control;
+mod edit;
 mod flow;
 mod history;
 mod job;
@@ -18,6 +21,7 @@ mod key_limits;
 mod keys;
 mod log;
 mod names;
+mod new_job;
 mod omissions;
 mod poller;
 mod queues;
@@ -26,6 +30,7 @@ mod saved;
 mod why;
 
 pub use connections::Connections;
+pub use names::split_qualified_id;
 pub use saved::fields::{build_address, parse_address};
 pub use saved::{Editor, Keychain, KeychainFuture};
 

@@ -2,7 +2,8 @@
 
 use crate::api::request::{SchedulesQuery, SchedulesSort};
 use crate::api::view::{
-    ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, RateLimit, ScheduleRow, SchedulesView,
+    Action, ActionStatus, ApiError, ApiErrorCode, QueueConfig, QueueLimits, QueueRow, QueuesView, RateLimit,
+    ScheduleRow, SchedulesView,
 };
 use crate::payload::Needle;
 use crate::remote::cache::Cache;
@@ -10,7 +11,7 @@ use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
 use crate::text::queue::{throttle_label, throttle_sentence};
 use crate::text::words::exact_duration;
-use onceover_backend::{Backend, JobState, Omission, Queue, Schedule};
+use onceover_backend::{Backend, Capabilities, Capability, JobState, Omission, Queue, Schedule};
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -26,7 +27,11 @@ pub fn view(connection: &Connection) -> QueuesView {
     for (queue, ..) in cache.keys.keys() {
         *keys.entry(queue).or_default() += 1;
     }
-    let row = |queue: &Queue| row(&cache, queue, keys.get(&queue.name).copied().unwrap_or_default());
+    let capabilities = connection.backend.capabilities();
+    let row = |queue: &Queue| QueueRow {
+        can: action_statuses(&capabilities, queue),
+        ..row(&cache, queue, keys.get(&queue.name).copied().unwrap_or_default())
+    };
     let mut rows: Vec<QueueRow> = cache.queues.values().map(row).collect();
     rows.sort_by(|a, b| a.name.cmp(&b.name));
     QueuesView { revision: cache.revision, now: cache.now(), rows }
@@ -65,6 +70,20 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         rule: None,
         unknown: unknown_fields(cache, queue),
     }
+}
+
+fn action_statuses(capabilities: &Capabilities, queue: &Queue) -> Vec<ActionStatus> {
+    let is_empty = JobState::LISTED.iter().all(|state| queue.counts.get(state) == Some(&0));
+    let actions = [
+        (Action::Pause, Capability::Pause, queue.is_paused == Some(true), "The queue is already paused."),
+        (Action::Resume, Capability::Pause, queue.is_paused == Some(false), "The queue is not paused."),
+        (Action::Clean, Capability::Clean, is_empty, "The queue has no jobs."),
+    ];
+    let status = |(action, capability, is_pointless, why): (Action, Capability, bool, &str)| {
+        let reason = capabilities.reason(capability).or(is_pointless.then_some(why)).map(str::to_owned);
+        ActionStatus { action, allowed: reason.is_none(), reason }
+    };
+    actions.map(status).to_vec()
 }
 
 fn unknown_fields(cache: &Cache, queue: &Queue) -> Vec<String> {

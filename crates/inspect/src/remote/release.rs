@@ -130,12 +130,14 @@ pub async fn release_one(connection: &Connection, key: KeyRef) -> Result<ActionR
         return Ok(refused(code, skipped.reason));
     }
     let is_undoable = report.applied.iter().any(|key| can_restore(&connection.backend, key));
+    let ending = Some(report.ending(false));
     let result = match report.into_result("key") {
         Ok(()) => done(format!("Released {}.", code(&key.key))),
         Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
     };
     Ok(ActionResult {
         undo: is_undoable.then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: vec![key] }))),
+        ending,
         ..result
     })
 }
@@ -167,7 +169,7 @@ pub async fn release_many(
     let undo: Vec<KeyRef> = undoable.map(|key| reference(&cache, key)).collect();
     let undo = (!undo.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys: undo })));
     skipped.truncate(SKIPPED_ROWS_MAX);
-    Ok(ActionResult { left_alone: skipped, undo, ..result })
+    Ok(ActionResult { ending: Some(report.ending(!skipped.is_empty())), left_alone: skipped, undo, ..result })
 }
 
 /// Releases keys and updates the cache. The list of skipped keys includes those that the cache already knew to be stale.
@@ -238,5 +240,5 @@ pub async fn restore(connection: &Connection, refs: Vec<KeyRef>) -> Result<Actio
     let has_failed = report.applied.is_empty() || report.has_failed();
     let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
     skipped.truncate(SKIPPED_ROWS_MAX);
-    Ok(ActionResult { left_alone: skipped, ..result })
+    Ok(ActionResult { ending: Some(report.ending(!skipped.is_empty())), left_alone: skipped, ..result })
 }

@@ -1,6 +1,6 @@
 //! A request with its target, and how both are parsed from JSON.
 
-use super::{AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery};
+use super::{ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery};
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
@@ -27,6 +27,7 @@ pub enum Request {
     BrokerAction(BrokerAction),
     Connection(ConnectionRequest),
     App(AppRequest),
+    Activity(ActivityRequest),
 }
 
 impl Envelope {
@@ -50,6 +51,7 @@ impl Request {
             .or_else(|| parse_group(name, value, Request::QueueAction))
             .or_else(|| parse_group(name, value, Request::Connection))
             .or_else(|| parse_group(name, value, Request::App))
+            .or_else(|| parse_group(name, value, Request::Activity))
             .or_else(|| parse_group(name, value, Request::BrokerQuery))
             .or_else(|| parse_group(name, value, Request::BrokerAction))
             .unwrap_or_else(|| Err(format!("type: unknown variant `{name}`")))

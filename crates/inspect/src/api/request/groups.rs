@@ -3,13 +3,13 @@
 //! An action identifies what the user saw, such as a key's owner and generation, and is refused if that has changed.
 
 use super::{
-    AddsQuery, ConnectionDraft, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart, JobSelection,
-    JobsQuery, KeyRef, KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook, OpenConnection,
+    AddsQuery, CleanRequest, ConnectionDraft, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart,
+    JobSelection, JobsQuery, KeyRef, KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook, OpenConnection,
     PlaygroundAction, QueueRef, RecentConnection, ReplayJob, ScheduleAct, SchedulesQuery, SetRule, StartRun,
     WebhookAct, WhatIfQuery,
 };
 use crate::api::scenario::RuleSet;
-use crate::api::view::{Action, AlertCause, ConfigureQueue, JobState, ServerFields, SettingChange};
+use crate::api::view::{Action, AlertCause, ConfigureQueue, ServerFields, SettingChange};
 use serde::{Deserialize, Serialize};
 
 /// A read that the local broker and every remote connection answer.
@@ -63,6 +63,12 @@ pub enum QueueQuery {
     Queues,
     /// Returns a `SchedulesView`.
     Schedules(SchedulesQuery),
+    /// Parses a PUSH command and returns an `AddRead`. `origin` is the logged add that the payload was copied from.
+    ReadAdd { text: String, origin: Option<u64> },
+    /// Returns a `DryRun`: the decision that this add would get now.
+    DryRun(Box<NewAdd>),
+    /// Returns a `CleanPreview`.
+    CleanPreview(CleanRequest),
 }
 
 /// A change on the local broker or a remote connection. Returns an `ActionResult`.
@@ -73,20 +79,54 @@ pub enum QueueAction {
     /// Releases a key and keeps its job. Refused if the owner or its generation has changed.
     ReleaseKey(KeyRef),
     /// Releases up to 10,000 keys independently, and skips those that have changed.
-    ReleaseKeys { keys: Vec<KeyRef>, leave_out_active: bool },
+    ReleaseKeys {
+        keys: Vec<KeyRef>,
+        leave_out_active: bool,
+    },
     /// Undoes a release, for each key that is still free and whose owner still exists.
-    RestoreKeys { keys: Vec<KeyRef> },
+    RestoreKeys {
+        keys: Vec<KeyRef>,
+    },
     /// Moves a failed job back to waiting, with the same ID.
-    RetryJob { id: String },
+    RetryJob {
+        id: String,
+    },
     /// Removes a job and releases its key.
-    RemoveJob { id: String },
+    RemoveJob {
+        id: String,
+    },
     /// Makes a delayed job ready to run now.
-    PromoteJob { id: String },
+    PromoteJob {
+        id: String,
+    },
     /// Applies `retry`, `remove` or `promote` to each job independently.
-    BulkJobs { action: Action, jobs: JobSelection },
+    BulkJobs {
+        action: Action,
+        jobs: JobSelection,
+    },
+    /// Sends an add, which is decided like a client's.
+    SendAdd(Box<NewAdd>),
+    /// Replaces the payload of a job. `generation` and `dataMark` must match the current `JobDetail`.
+    EditJobData {
+        id: String,
+        generation: u64,
+        data_mark: String,
+        data_text: String,
+    },
+    PauseQueue {
+        queue: String,
+    },
+    ResumeQueue {
+        queue: String,
+    },
+    /// Removes a queue's old jobs in one state.
+    CleanQueue(CleanRequest),
     /// Mutes or unmutes the alerts with this cause.
     #[serde(rename = "muteAlarm")]
-    MuteAlert { cause: AlertCause, muted: bool },
+    MuteAlert {
+        cause: AlertCause,
+        muted: bool,
+    },
 }
 
 /// A read that only the local broker answers.
@@ -100,10 +140,6 @@ pub enum BrokerQuery {
         #[serde(default)]
         plain: bool,
     },
-    /// Parses a PUSH command and returns an `AddRead`. `origin` is the logged add that the payload was copied from.
-    ReadAdd { text: String, origin: Option<u64> },
-    /// Returns a `DryRun`: the decision that this add would get now.
-    DryRun(Box<NewAdd>),
     /// Returns the `RunView` of the latest load run.
     Run,
     /// Returns an `ExportPart` of the add log.
@@ -138,8 +174,6 @@ pub enum BrokerAction {
     ReplayAdd {
         seq: u64,
     },
-    /// Sends an add, which is decided like a client's.
-    SendAdd(Box<NewAdd>),
     /// Sends an add repeatedly over separate connections. The run continues if the UI is closed.
     StartRun(StartRun),
     StopRun {
@@ -147,13 +181,6 @@ pub enum BrokerAction {
     },
     /// Clears the add log. Jobs and keys are kept.
     ClearLog,
-    /// Replaces the payload of a job that has not started. `generation` and `dataMark` must match the current `JobDetail`.
-    EditJobData {
-        id: String,
-        generation: u64,
-        data_mark: String,
-        data_text: String,
-    },
     /// Fails a job permanently, even if it has attempts left. Later reports from its worker are ignored.
     FailJob {
         id: String,
@@ -162,20 +189,8 @@ pub enum BrokerAction {
     ReturnJob {
         id: String,
     },
-    PauseQueue {
-        queue: String,
-    },
-    ResumeQueue {
-        queue: String,
-    },
     /// Removes a queue's waiting and delayed jobs.
     DrainQueue(QueueRef),
-    /// Removes old jobs in the state `completed`, `failed`, `waiting`, `prioritized` or `delayed`.
-    CleanQueue {
-        queue: String,
-        state: JobState,
-        older_than_ms: u64,
-    },
     /// Removes a queue with all its jobs and keys, including active jobs.
     ObliterateQueue(QueueRef),
     /// Changes a queue's settings for stalled jobs and dead letters.

@@ -4,6 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
+mod activity;
+mod clean;
 pub(crate) mod compose;
 mod connections;
 mod envelope;
@@ -16,6 +18,8 @@ pub(crate) mod schedules;
 pub(crate) mod webhooks;
 
 pub use crate::api::new_add::NewAdd;
+pub use activity::ActivityRequest;
+pub use clean::CleanRequest;
 pub use compose::{ExportFormat, ExportRequest, StartRun};
 pub use connections::{ConnectionDraft, OpenConnection, RecentConnection};
 pub use envelope::{Envelope, Request};

@@ -22,14 +22,41 @@ pub struct CapabilitiesView {
     pub replay: Support,
     /// Sending new adds from the composer.
     pub add_jobs: Support,
+    /// Pausing and resuming a queue.
+    pub pause: Support,
+    /// Cleaning completed and failed jobs.
+    pub clean: Support,
+    /// Cleaning waiting, prioritized and delayed jobs.
+    pub clean_unfinished: Support,
+    pub edit_data: Support,
     /// The complete add log: requests, responses, rejected adds, grouping, export and replay by sequence number.
     pub add_log: Support,
     /// Key alerts other than stuck keys, and the last decision of each key.
     pub key_alerts: Support,
-    /// Per-second metrics, the oldest waiting job, and queue actions.
+    /// Per-second metrics and the oldest waiting job.
     pub queue_details: Support,
     /// The number of runs of a schedule, and the result of the last one.
     pub schedule_runs: Support,
+    /// Deduplication rules and their simulation.
+    pub rules: Support,
+    pub clients: Support,
+    pub drain: Support,
+    pub obliterate: Support,
+    /// Changing a queue's limits, and listing and pausing its groups.
+    pub limits: Support,
+    /// A queue's settings for stalled jobs and dead letters.
+    pub queue_settings: Support,
+    /// Sending an add repeatedly.
+    pub load_runs: Support,
+    /// Changing a key's TTL.
+    pub key_ttl: Support,
+    /// Failing a job, and moving an active one back to waiting.
+    pub fail_jobs: Support,
+    /// Running and deleting schedules.
+    pub change_schedules: Support,
+    pub webhooks: Support,
+    /// The broker's settings and its database.
+    pub settings: Support,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +72,7 @@ impl From<Capabilities> for CapabilitiesView {
     fn from(capabilities: Capabilities) -> CapabilitiesView {
         let support = |reason: Option<&str>| Support { supported: reason.is_none(), reason: reason.map(str::to_owned) };
         let declared = |capability| support(capabilities.reason(capability));
-        let local_only = || support(Some("This is available only on the local broker."));
+        let local_only = |subject: &str| support(Some(&format!("{subject} available only on the local broker.")));
         CapabilitiesView {
             keys: declared(Capability::Keys),
             past_adds: declared(Capability::PastAdds),
@@ -59,11 +86,27 @@ impl From<Capabilities> for CapabilitiesView {
             change_jobs: declared(Capability::ChangeJobs),
             remove_completed: declared(Capability::RemoveCompleted),
             replay: declared(Capability::Replay),
-            add_jobs: local_only(),
-            add_log: local_only(),
-            key_alerts: local_only(),
-            queue_details: local_only(),
-            schedule_runs: local_only(),
+            add_jobs: declared(Capability::Add),
+            pause: declared(Capability::Pause),
+            clean: declared(Capability::Clean),
+            clean_unfinished: declared(Capability::CleanUnfinished),
+            edit_data: declared(Capability::EditData),
+            add_log: local_only("The complete add log is"),
+            key_alerts: local_only("Key alerts are"),
+            queue_details: local_only("Per-second metrics are"),
+            schedule_runs: local_only("The runs of a schedule are"),
+            rules: local_only("The Rules screen is"),
+            clients: local_only("The list of clients is"),
+            drain: local_only("Draining a queue is"),
+            obliterate: local_only("Deleting a queue is"),
+            limits: local_only("Changing limits and groups is"),
+            queue_settings: local_only("Queue settings are"),
+            load_runs: local_only("Repeating an add is"),
+            key_ttl: local_only("Changing a TTL is"),
+            fail_jobs: local_only("Failing or returning a job is"),
+            change_schedules: local_only("Changing a schedule is"),
+            webhooks: local_only("Webhooks are"),
+            settings: local_only("Broker settings are"),
         }
     }
 }

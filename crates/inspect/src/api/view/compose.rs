@@ -52,6 +52,10 @@ pub struct DryRun {
     pub data_bytes: Option<u64>,
     /// Explains each option that has no effect.
     pub notes: Vec<String>,
+    /// Present if a remote server's facts leave the decision open. `decision` and `chip` are then placeholders.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub uncertain: Option<bool>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -19,6 +19,8 @@ pub struct ConnectionView {
     /// The time until write permission expires, if it does.
     pub change_ms_left: Option<u64>,
     pub capabilities: CapabilitiesView,
+    /// The fields of `NewAdd` that can be sent besides `queue`, `name` and `dataText`.
+    pub add_options: Vec<String>,
     /// The actions that remote connections offer. The UI hides all others.
     pub can: Vec<ActionStatus>,
     /// The lists that this server can provide.

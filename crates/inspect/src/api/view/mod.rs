@@ -4,9 +4,11 @@
 //! clock, `revision` increases with every visible change, and `next` is the cursor of the next page, absent on the last one.
 //! Timestamps are milliseconds since the epoch, by the broker's clock.
 
+mod activity;
 pub(crate) mod adds;
 pub(crate) mod alerts;
 mod capabilities;
+mod clean;
 pub(crate) mod compose;
 pub(crate) mod connections;
 pub(crate) mod flow;
@@ -27,9 +29,11 @@ use crate::api::request::Request;
 use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
+pub use activity::{ActivityPage, ActivityRow};
 pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot};
 pub use alerts::{Alert, AlertCause, AlertedQueue};
 pub use capabilities::{CapabilitiesView, Support};
+pub use clean::{CleanPreview, CleanableState};
 pub use compose::{DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
 pub use connections::{
     CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView,
@@ -69,6 +73,8 @@ pub use why::{BlockKind, Diagnosis, Fix, FixAction, Prevention, RecentAdd, Why, 
 #[serde(untagged)]
 pub enum Reply {
     Overview(Box<Overview>),
+    Activity(ActivityPage),
+    CleanPreview(CleanPreview),
     Adds(AddsPage),
     Add(Box<AddDetail>),
     AddRead(Box<ParsedAdd>),
@@ -184,6 +190,9 @@ pub struct ActionResult {
     pub undo: Option<Box<Request>>,
     /// The first 100 items that a bulk action skipped.
     pub left_alone: Vec<Skipped>,
+    /// What the activity log records, if `ok` and `left_alone` do not say enough.
+    #[serde(skip)]
+    pub ending: Option<onceover_activity::Ending>,
     pub revision: u64,
 }
 

@@ -1,0 +1,118 @@
+//! Records one change, from its start to its outcome.
+
+use crate::change::{quoted, shortened};
+use crate::{ActivityLog, Change, Entry, Outcome, Server};
+use std::sync::{Arc, OnceLock};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// Characters of each text in an entry.
+const TEXT_CHARS_MAX: usize = 500;
+const NO_RESULT: &str = "No result has been recorded. The change is still running, or was interrupted.";
+const REJECTED: &str =
+    "The request was rejected. The reason is not recorded, because it could quote a payload or a secret.";
+
+/// How a change ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ending {
+    pub outcome: Outcome,
+    /// The number of items that were certainly changed.
+    pub changed: Option<u64>,
+    /// The job that an add created or was deduplicated by, and whether it was created.
+    pub added: Option<(String, bool)>,
+    /// Replaces the sentence that the [`Change`] would have.
+    pub summary: Option<String>,
+    pub detail: Option<String>,
+    /// Whether `detail` is known not to quote the request, such as a connection error.
+    pub is_detail_safe: bool,
+}
+
+impl Ending {
+    pub fn new(outcome: Outcome) -> Ending {
+        Ending { outcome, changed: None, added: None, summary: None, detail: None, is_detail_safe: false }
+    }
+
+    /// Returns the ending of a change that was applied to `changed` items.
+    pub fn of_items(changed: u64, is_incomplete: bool, is_unconfirmed: bool) -> Ending {
+        Ending { changed: Some(changed), ..Ending::new(Outcome::of_items(changed, is_incomplete, is_unconfirmed)) }
+    }
+
+    /// Returns the ending of an add that the server accepted.
+    pub fn of_add(job: &str, is_created: bool) -> Ending {
+        Ending { added: Some((job.to_owned(), is_created)), ..Ending::new(Outcome::Done) }
+    }
+
+    #[must_use]
+    pub fn because(self, detail: impl ToString) -> Ending {
+        Ending { detail: Some(detail.to_string()), ..self }
+    }
+}
+
+/// A change that has at most one entry. Nothing is written until [`Recording::start`] or [`Recording::finish`] is called.
+pub struct Recording {
+    log: ActivityLog,
+    server: Server,
+    change: Change,
+    started_at: OnceLock<i64>,
+    /// Assigned by the first write.
+    seq: Arc<OnceLock<u64>>,
+}
+
+impl Recording {
+    pub(crate) fn new(log: ActivityLog, server: Server, change: Change) -> Recording {
+        Recording { log, server, change, started_at: OnceLock::new(), seq: Arc::default() }
+    }
+
+    /// Records the change as unconfirmed. Call it before anything is sent. Further calls have no effect.
+    pub fn start(&self) {
+        if self.started_at.set(now()).is_ok() {
+            self.finish(Ending { is_detail_safe: true, ..Ending::new(Outcome::Unconfirmed).because(NO_RESULT) });
+        }
+    }
+
+    pub fn is_started(&self) -> bool {
+        self.started_at.get().is_some()
+    }
+
+    /// Records the outcome.
+    pub fn finish(&self, ending: Ending) {
+        let Ending { outcome, changed, added, summary, detail, is_detail_safe } = ending;
+        let (change, limit) = (&self.change, |text: &str| shortened(text, TEXT_CHARS_MAX));
+        let is_made = matches!(outcome, Outcome::Done | Outcome::Partial);
+        let summary = summary.unwrap_or_else(|| if is_made { change.result(changed) } else { change.intent() });
+        let summary = match (&added, &change.queue) {
+            (Some((job, true)), Some(queue)) if change.target.is_none() => {
+                format!("Added job {} to {}", quoted(job), quoted(queue))
+            }
+            (Some((job, false)), Some(queue)) if change.target.is_none() => {
+                format!("Sent an add to {}, a duplicate of job {}", quoted(queue), quoted(job))
+            }
+            (Some((job, true)), _) => format!("{summary}, which created job {}", quoted(job)),
+            (Some((job, false)), _) => format!("{summary}, a duplicate of job {}", quoted(job)),
+            (None, _) => summary,
+        };
+        let may_quote = change.is_confidential && !is_detail_safe;
+        let detail = match outcome {
+            Outcome::Done | Outcome::ReadOnly => None,
+            _ if may_quote => (outcome == Outcome::Failed).then(|| REJECTED.to_owned()),
+            _ => detail.as_deref().map(limit),
+        };
+        let entry = Entry {
+            seq: 0,
+            at: *self.started_at.get_or_init(now),
+            source: self.log.source(),
+            outcome,
+            server: Server { address: limit(&self.server.address), database: self.server.database.clone() },
+            action: change.verb.action.to_owned(),
+            summary: limit(&summary),
+            queue: change.queue.as_deref().map(limit),
+            target: change.target.as_deref().or(added.as_ref().map(|(job, _)| job.as_str())).map(limit),
+            detail,
+        };
+        self.log.write(entry, Arc::clone(&self.seq));
+    }
+}
+
+fn now() -> i64 {
+    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
+}

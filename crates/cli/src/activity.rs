@@ -1,0 +1,65 @@
+//! `onceoverd activity`: lists the changes that were made through Onceover.
+
+use crate::adds::table_time;
+use crate::{FAILURE, note};
+use onceover_activity::{ActivityLog, Entry, Location, Outcome, Source};
+use onceover_args::activity::ActivityOptions;
+use onceover_connect::ServerUrl;
+use onceover_inspect::activity::{outcome_label, source_label};
+use onceover_terminal::{self as terminal, Style, Text};
+
+/// Prints the newest entries, and returns the exit code.
+#[must_use]
+pub fn list(options: &ActivityOptions) -> u8 {
+    let log = ActivityLog::open(&options.location, options.database.as_deref(), Source::Cli);
+    let entries = match log.entries() {
+        Ok(entries) => entries,
+        Err(message) => {
+            terminal::error("onceoverd", &message);
+            return FAILURE;
+        }
+    };
+    let mut matching = entries.iter().filter(|entry| is_match(options, entry));
+    let shown: Vec<&Entry> = matching.by_ref().take(options.limit).collect();
+    if shown.is_empty() {
+        let is_homeless = options.location == Location::UserFolder(None) && options.database.is_none();
+        let empty = if is_homeless { "This user has no home folder. Pass --data." } else { "No changes were found." };
+        note(&log.notice().unwrap_or_else(|| empty.to_owned()));
+    } else if options.json {
+        shown.iter().for_each(terminal::print_json);
+    } else {
+        terminal::print_table(["TIME", "SOURCE", "SERVER", "OUTCOME", "CHANGE"], shown.into_iter().map(cells));
+    }
+    if matching.next().is_some() {
+        note(&format!("Showing the newest {}. Use --limit to list more.", options.limit));
+    }
+    0
+}
+
+fn is_match(options: &ActivityOptions, entry: &Entry) -> bool {
+    let is_on =
+        |server: &ServerUrl| ServerUrl::parse(&entry.server.address).is_ok_and(|url| url.is_same_server(server));
+    options.queue.as_ref().is_none_or(|queue| entry.queue.as_ref() == Some(queue))
+        && options.server.as_ref().is_none_or(is_on)
+}
+
+fn cells(entry: &Entry) -> [Text; 5] {
+    let style = match entry.outcome {
+        Outcome::Done => Style::Plain,
+        Outcome::Failed => Style::Bad,
+        Outcome::Partial | Outcome::ReadOnly | Outcome::Unconfirmed => Style::Warning,
+    };
+    let detail = entry.detail.as_ref().map(|detail| format!(". {detail}")).unwrap_or_default();
+    [
+        table_time(entry.at).into(),
+        source_label(entry.source).into(),
+        entry
+            .server
+            .database
+            .as_ref()
+            .map_or_else(|| entry.server.address.clone(), |file| format!("local:{file}"))
+            .into(),
+        Text::styled(style, outcome_label(entry.outcome)),
+        format!("{}{detail}", entry.summary).into(),
+    ]
+}

@@ -1,0 +1,129 @@
+//! Records the change of one command or MCP tool call in the activity log.
+
+use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
+use onceover_args::client::{Operation, RuleAction};
+use onceover_backend::{ChangeCounter, Decision, Error, ErrorKind, Guarded, JobChange, Tally, WriteAccess};
+use onceover_broker::common::config::data_file;
+use onceover_connect::ServerUrl;
+use onceover_inspect::actions::queues::clean_change;
+use onceover_terminal as terminal;
+use std::sync::Arc;
+
+const CHANGED: &str = "A key, job or rule was missing, had changed, or did not allow the change.";
+
+/// Grants write access, and records whatever is done with it.
+pub struct Recorder {
+    recording: Arc<Recording>,
+    counter: Arc<ChangeCounter>,
+}
+
+/// How the command or tool ended, apart from the changes that it sent.
+pub enum Completion {
+    /// It succeeded, or the user declined.
+    Normal,
+    /// It left out all or some of its targets.
+    Skipped,
+    /// A tool returned this message.
+    Refused(String),
+    Error(Error),
+}
+
+impl Recorder {
+    pub async fn new(source: Source, address: &ServerUrl, change: Change) -> Recorder {
+        let env = |name: &str| std::env::var(name).ok();
+        let database = match address.loopback_broker() {
+            Some(socket) => onceover_maintenance::database_label(socket).await,
+            None => None,
+        };
+        let server = Server {
+            database: database.as_deref().and_then(|file| Server::local(file).database),
+            ..Server::remote(address)
+        };
+        let fallback = data_file(&env).ok().flatten().or(database).filter(|file| file.exists());
+        let log =
+            ActivityLog::open(&Location::from_env(&env), fallback.as_deref(), source).with_warnings(terminal::warn);
+        let recording = Arc::new(log.record(server, change));
+        let started = Arc::clone(&recording);
+        Recorder { recording, counter: Arc::new(ChangeCounter::new(move || started.start())) }
+    }
+
+    /// Returns a handle that can make changes. This crate grants write access nowhere else.
+    pub fn writable(&self, backend: &Guarded) -> Guarded {
+        let writable = backend.counted(Arc::clone(&self.counter));
+        writable.set_write_access(WriteAccess::Always);
+        writable
+    }
+
+    /// Announces a change that does not go through a backend.
+    pub fn start(&self) {
+        self.recording.start();
+    }
+
+    pub fn refuse_as_read_only(&self) {
+        self.recording.finish(Ending::new(Outcome::ReadOnly));
+    }
+
+    /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
+    pub fn finish(&self, completion: Completion) {
+        let tally = self.counter.tally();
+        let error = match completion {
+            Completion::Normal if !self.recording.is_started() => return,
+            Completion::Normal => None,
+            Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, tally.refusal.as_deref().unwrap_or(CHANGED))),
+            Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
+            Completion::Error(error) => Some(error),
+        };
+        self.recording.finish(ending(Tally { error: tally.error.clone().or(error), ..tally }));
+    }
+}
+
+fn ending(tally: Tally) -> Ending {
+    if let Some(add) = &tally.add {
+        return Ending::of_add(&add.job, matches!(add.decision, Decision::Created | Decision::Replaced));
+    }
+    let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
+    let Some(error) = tally.error else { return ending };
+    Ending {
+        is_detail_safe: !matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::Other),
+        ..ending.because(error)
+    }
+}
+
+fn job_verb(change: JobChange) -> Verb {
+    match change {
+        JobChange::Retry => Verb::RETRY,
+        JobChange::Promote => Verb::PROMOTE,
+        JobChange::Remove => Verb::REMOVE,
+    }
+}
+
+/// Returns the change that a command makes, if it makes one.
+pub fn describe(operation: &Operation) -> Option<Change> {
+    Some(match operation {
+        Operation::Keys(_)
+        | Operation::Adds { .. }
+        | Operation::Jobs { .. }
+        | Operation::Job { .. }
+        | Operation::Why(_)
+        | Operation::Queues { .. }
+        | Operation::Rule { action: RuleAction::Show(_), .. }
+        | Operation::Mcp { .. } => return None,
+        Operation::Release(options) => Change::named(Verb::RELEASE, "key", &options.key).in_queue(&*options.queue),
+        Operation::Change(options) => {
+            let change = match (&options.id, &options.states[..]) {
+                (Some(id), _) => Change::named(job_verb(options.change), "job", id),
+                (None, [state]) => Change::many(job_verb(options.change), &format!("{} job", state.as_str())),
+                (None, _) => Change::many(job_verb(options.change), "job"),
+            };
+            change.in_queue(&*options.queue)
+        }
+        Operation::Replay(options) => Change::replay(Some(&options.queue), &options.id),
+        Operation::Add(options, _) => Change::add(&options.queue),
+        Operation::SetPaused(options, is_paused) => Change::set_paused(&options.queue, *is_paused),
+        Operation::Clean(options, clean) => clean_change(&options.queue, clean.state.as_str(), clean.older_than_ms),
+        Operation::Rule { action: RuleAction::Set(rule), .. } => {
+            Change::rule(rule["queue"].as_str().unwrap_or_default(), Some(rule["mark"] == true))
+        }
+        Operation::Rule { action: RuleAction::Remove(queue), .. } => Change::rule(queue, None),
+    })
+}

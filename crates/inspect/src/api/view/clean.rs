@@ -1,0 +1,36 @@
+//! The preview of cleaning a queue.
+
+use super::JobState;
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct CleanPreview {
+    pub revision: u64,
+    pub now: i64,
+    /// The cutoff time, to be passed to `cleanQueue`.
+    pub until: i64,
+    pub states: Vec<CleanableState>,
+    /// The jobs in the selected state. Absent if the server does not report it.
+    pub total: Option<u64>,
+    /// The jobs that will be deleted.
+    pub matching: u64,
+    /// If false, `matching` is a lower bound.
+    pub exact: bool,
+    /// Describes what will be deleted.
+    pub deleted: String,
+    /// Describes what will be kept.
+    pub kept: String,
+}
+
+/// Whether the jobs in a state can be cleaned.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct CleanableState {
+    pub state: JobState,
+    pub allowed: bool,
+    pub reason: Option<String>,
+    pub jobs: Option<u64>,
+}

@@ -1,0 +1,1 @@
+export type CleanableState = never;
