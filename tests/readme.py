@@ -1,19 +1,26 @@
 #!/usr/bin/env python3
 """Runs the examples of README.md and docs/clients.md as they stand, each against a broker of its own on another port.
+The programs on the Start screen run too.
 
 An example has to end by itself and print that the second add gave the same job; those of docs/clients.md also print the
 result of that job.
 """
+import json
 import os
 import re
+import shlex
 import subprocess
 import sys
+import tempfile
 
 from kit.broker import ROOT, TARGET, Broker
+from kit.certificates import authority
 from kit.checks import Checks, contains, same
 
 checks = Checks("readme")
 HERE = os.path.dirname(os.path.abspath(__file__))
+MODULES = os.path.join(HERE, "sdk", "npm", "node_modules")
+BUN = os.path.join(MODULES, ".bin", "bun")
 
 
 def example(page, language, broker):
@@ -41,8 +48,7 @@ def runs(folder, name, language, command, page="docs/clients.md"):
 
 def runs_typescript(page, language="ts"):
     # Beside the installed packages, so that the import is found.
-    sdk = os.path.join(HERE, "sdk", "npm", "node_modules")
-    return runs(os.path.join(sdk, ".readme"), f"readme.{language}", language, [os.path.join(sdk, ".bin", "bun")], page)
+    return runs(os.path.join(MODULES, ".readme"), f"readme.{language}", language, [BUN], page)
 
 
 @checks
@@ -75,9 +81,8 @@ def python():
     contains(runs(os.path.join(TARGET, "readme"), "readme.py", "python", [sys.executable]), "42")
 
 
-@checks
-def rust():
-    """the example in Rust"""
+def rust_package():
+    """Prepares a package for a Rust program. Returns its source folder and the command that runs it."""
     package = os.path.join(TARGET, "readme", "rust")
     os.makedirs(package, exist_ok=True)
     for name in ("Cargo.toml", "Cargo.lock"):
@@ -87,7 +92,57 @@ def rust():
         with open(os.path.join(package, name), "w", encoding="utf-8") as file:
             file.write(text)
     command = ["cargo", "run", "--quiet", "--locked", "--manifest-path", os.path.join(package, "Cargo.toml")]
-    contains(runs(os.path.join(package, "src"), "main.rs", "rust", command), "42")
+    return os.path.join(package, "src"), command
+
+
+@checks
+def rust():
+    """the example in Rust"""
+    folder, command = rust_package()
+    contains(runs(folder, "main.rs", "rust", command), "42")
+
+
+def runs_start_program(name, path, command, has_token=False, has_tls=False):
+    """Runs a program of the Start screen, which must make two adds, of which the second is deduplicated."""
+    with tempfile.TemporaryDirectory(prefix="onceover-start-") as folder:
+        env = {"AUTH_TOKENS": "secret"} if has_token else {}
+        if has_tls:
+            ca, env["TLS_CERT_FILE"], env["TLS_KEY_FILE"] = authority(folder, "start")
+            os.rename(ca, os.path.join(folder, "ca.pem"))
+        with Broker(env=env) as broker:
+            endpoint = {"host": "127.0.0.1", "port": broker.port, "httpUrl": broker.url, "needsToken": has_token, "needsTls": has_tls}
+            programs = subprocess.check_output([BUN, os.path.join(HERE, "codegen", "generate_start.ts"), json.dumps(endpoint)])
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            with open(path, "w", encoding="utf-8") as file:
+                file.write(json.loads(programs)[name])
+            for _ in range(2 if name == "http" else 1):
+                subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True, timeout=1800,
+                               env={**os.environ, "CARGO_TARGET_DIR": TARGET, "ONCEOVER_TOKEN": "secret"})
+            same([row["chip"] for row in broker.rpc({"type": "adds", "limit": 3})["rows"]], ["returned", "created"])
+
+
+@checks
+def start_scripts():
+    """the Start screen's programs for Bun, Python, Node and curl, with and without a token"""
+    folder = os.path.join(TARGET, "readme")
+    for name, path, program in (
+        ("typescript", os.path.join(MODULES, ".readme", "start.ts"), BUN),
+        ("python", os.path.join(folder, "start.py"), sys.executable),
+        ("node", os.path.join(folder, "start.mjs"), "node"),
+        ("http", os.path.join(folder, "start.sh"), "sh"),
+    ):
+        runs_start_program(name, path, [program, path])
+        runs_start_program(name, path, [program, path], has_token=True, has_tls=name == "typescript")
+
+
+@checks
+def start_rust():
+    """the Start screen's program for Rust, with a token and TLS"""
+    folder, command = rust_package()
+    # In the repository, so that its toolchain and Cargo settings apply.
+    build = [command[0], "build", *command[2:]]
+    script = f"(cd {shlex.quote(ROOT)} && {shlex.join(build)}) && {shlex.quote(os.path.join(TARGET, 'debug', 'onceover-readme'))}"
+    runs_start_program("rust", os.path.join(folder, "main.rs"), ["sh", "-c", script], has_token=True, has_tls=True)
 
 
 if __name__ == "__main__":

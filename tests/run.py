@@ -142,7 +142,7 @@ STAGES = [
     Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", [python("tests/rule_sets/test_differential.py")], ("build",)),
     Stage("move", "A move overwrites nothing and removes only what the server has stored", [python("tests/attach/test_move_safety.py")], ("build",)),
     Stage("ratelimit", "A move waits for bunqueue's default rate limit (mostly idle)", [python("tests/attach/test_move_rate_limit.py")], ("build",)),
-    Stage("browser", "End-to-end web UI tests in Chromium", [python("tests/browser/test_browser.py"), python("tests/browser/test_backup.py"), python("tests/browser/test_fields.py")], ("build",)),
+    Stage("browser", "End-to-end web UI tests in Chromium", [python("tests/browser/test_browser.py"), python("tests/browser/test_settings.py"), python("tests/browser/test_fields.py")], ("build",)),
     Stage("markup", "The UI never renders client-supplied text as HTML", [python("tests/browser/test_markup.py")], ("build",)),
     Stage("playground", "The Playground matches the broker's behavior", [python("tests/browser/test_playground.py")], ("build",)),
     Stage("history", "Charts match the job counts; job timelines, flows and alerts are shown", [python("tests/browser/test_history.py")], ("build",)),

@@ -167,6 +167,7 @@ def by_button():
         fill(here.call)
         stage = Stage(playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS), broker, (1280, 800), "dark")
         stage.go("settings")
+        stage.click("settings.export")
         stage.click("settings.move")
         stage.at("settings.move.address").fill(server.url.replace("//", "//a%20token@"))
         same(stage.at("settings.move.dialog.confirm").get_attribute("aria-disabled"), "true")

@@ -58,7 +58,6 @@ def foreseen(page):
     for decision in ("created", "existing.key"):
         page.page.keyboard.press("n")
         page.at("composer.queue").fill("mail")
-        page.at("composer.key.id").check()
         page.at("composer.dedup.key").fill("user-42")
         page.at("composer.dedup.ttl").fill("1 h")
         page.write('{"n": 9007199254740993}')
@@ -69,7 +68,7 @@ def foreseen(page):
         row = page.newest()
         same(row["decision"], decision)
         same(row["dataPreview"], '{"n": 9007199254740993}')
-        assert row["why"].split(".")[0].replace("`", "")[:20] in chip.replace("`", ""), (row["why"], chip)
+        assert row["why"].split(": ", 1)[1].replace("`", "")[:20].lower() in chip.lower(), (row["why"], chip)
         same(page.broker.rpc({"type": "draft", "seq": row["seq"]})["add"]["ttlMs"], 3_600_000)
 
 
@@ -80,13 +79,14 @@ def named(page):
     page.page.keyboard.press("n")
     page.at("composer.queue").fill("not a queue")
     expect(page.at("composer.queue")).to_have_attribute("aria-invalid", "true")
-    page.page.get_by_text("Timing and retries").click()
+    page.at("composer.more").click()
     page.at("composer.delay").fill("soon")
-    expect(page.at("composer.problem")).to_contain_text("delay")
+    expect(page.at("composer.problem")).to_contain_text("Delay")
     page.page.keyboard.press("Control+Enter")
     page.close()
     page.page.keyboard.press("n")
     expect(page.at("composer.queue")).to_have_value("not a queue")
+    expect(page.at("composer.problem")).to_have_count(0)
     page.close()
     same(page.newest()["seq"], before)
 

@@ -5,7 +5,6 @@ It runs in Chromium on the page that the broker serves. The broker itself must n
 """
 import json
 import os
-import re
 import sys
 import tempfile
 from xml.etree import ElementTree
@@ -16,6 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from attach.servers import Program, Redis  # noqa: E402
 from kit.axe import COLOURS, WCAG, drawn, grave  # noqa: E402
 from kit.checks import Checks, contains, same, until  # noqa: E402
+from kit.controls import choose  # noqa: E402
 from kit.scenes import SIZES, THEMES  # noqa: E402
 from test_browser import run  # noqa: E402
 
@@ -39,9 +39,9 @@ class Play:
         # What a check that failed has left open.
         self.press("Escape", "Escape")
         self.all.show("playground", s=scenario)
-        expect(self.at("scenario")).to_have_value(scenario)
+        expect(self.at("scenario")).to_have_attribute("data-value", scenario)
         self.at("reset").click()
-        self.at("speed").select_option(speed)
+        choose(self.page, "playground.speed", speed)
         expect(self.at("clock")).to_have_attribute("data-clock", "ready")
         return self
 
@@ -53,7 +53,7 @@ class Play:
     def load(self, scenario):
         self.at("share").click()
         self.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": json.dumps(scenario).encode()})
-        expect(self.at("scenario")).to_have_value(scenario["id"])
+        expect(self.at("scenario")).to_have_attribute("data-value", scenario["id"])
 
     def choose(self, at, action):
         """Chooses an item in a lane's menu."""
@@ -78,6 +78,17 @@ class Play:
                 return
         raise AssertionError(f"Tab does not reach {testid}")
 
+    def pick(self, part, value):
+        """Chooses an option of the focused drop-down list with the keyboard."""
+        self.press("Enter")
+        options = self.at(f"{part}.options")
+        expect(options.locator("[data-highlighted]")).to_have_count(1)
+        for _ in range(options.get_by_role("option").count()):
+            if options.locator("[data-highlighted]").get_attribute("data-option") != value:
+                self.press("ArrowDown")
+        self.press("Enter")
+        expect(self.at(part)).to_have_attribute("data-value", value)
+
     def ended(self):
         expect(self.at("clock")).to_have_attribute("data-clock", "done")
 
@@ -91,15 +102,16 @@ def newest_wins(play):
     """"Latest settings win" by keys alone: replace ends with the newest data, the plain key with the oldest, in words"""
     play.all.show("adds")
     play.press("g", "p")
-    expect(play.lane(0, "rules")).to_have_value("onceover")
+    expect(play.lane(0, "rules")).to_have_attribute("data-value", "onceover")
     play.tab_to("playground.scenario")
-    play.press("Home", "ArrowDown", "ArrowDown", "ArrowDown")
-    expect(play.at("scenario")).to_have_value("latest-settings-win")
+    play.pick("scenario", "latest-settings-win")
+    expect(play.at("scenario")).to_have_attribute("data-value", "latest-settings-win")
     expect(play.at("text")).to_contain_text("A user changes their theme")
     expect(play.at("lane")).to_have_count(3)
     expect(play.at("explanation")).to_have_count(0)
     play.tab_to("playground.speed")
-    play.press("End", "Shift+Tab", "Shift+Tab", "Shift+Tab")
+    play.pick("speed", "5")
+    play.press("Shift+Tab", "Shift+Tab", "Shift+Tab")
     expect(play.at("run")).to_be_focused()
     play.press("Enter")
     play.ended()
@@ -117,23 +129,27 @@ def rule_sets(play):
     expect(play.at("last")).to_have_text(["Ran last: draft", "Ran last: final", "Ran last: final"])
     contains(play.at("difference").inner_text(), "BullMQ", "Onceover", "delayed")
     same([play.lane(at, "diverged").count() for at in range(3)], [1, 1, 0])
-    play.lane(0, "rules").select_option("conveyor")
-    expect(play.lane(0, "strategy")).to_have_value("plain")
-    offered = play.lane(0, "strategy").locator("option").evaluate_all("options => options.map(option => option.value)")
-    same(offered, ["none", "jobId", "plain", "ttl", "hash"])
+    play.lane(0, "rules").click()
+    play.at("rules.options").locator('[data-option="conveyor"]').click()
+    expect(play.lane(0, "strategy")).to_have_attribute("data-value", "plain")
+    play.lane(0, "strategy").click()
+    options = play.at("strategy.options").get_by_role("option")
+    expect(options).to_have_count(5)
+    same([option.get_attribute("data-option") for option in options.all()], ["none", "jobId", "plain", "ttl", "hash"])
+    play.press("Escape")
     expect(play.at("difference")).to_have_count(0)
     play.choose(0, "code")
     contains(play.at("code").inner_text(), "@conveyor/core", "deduplication: { key:")
-    play.at("code.lane").select_option("2")
+    choose(play.page, "playground.code.lane", "2")
     contains(play.at("code").inner_text(), "from 'bullmq'", "replace: true", "delay: 1000")
     play.press("Escape")
     play.at("restore").click()
-    expect(play.lane(0, "rules")).to_have_value("bullmq")
+    expect(play.lane(0, "rules")).to_have_attribute("data-value", "bullmq")
 
 
 @checks
 def connected_to_bullmq(play):
-    """on a BullMQ connection, lanes use BullMQ's rules, and jobs, adds and the composer give BullMQ code"""
+    """on a BullMQ connection, lanes use BullMQ's rules, jobs and adds give BullMQ code, and Add job sends a lane's add"""
     with Redis() as redis, play.page.context.new_page() as page:
         program, there = Program(redis), Play(play.all)
         there.page, at = page, page.get_by_test_id
@@ -141,7 +157,7 @@ def connected_to_bullmq(play):
         program.ask("send", "bullmq5", "shop", "orders", options=options)
         program.end()
         page.goto(f"{play.all.broker.url}/#/playground?s=double-click")
-        expect(there.lane(1, "rules")).to_have_value("onceover")
+        expect(there.lane(1, "rules")).to_have_attribute("data-value", "onceover")
         at("header.places").wait_for()
         there.press("Control+o")
         at("connect.address").fill(redis.url)
@@ -149,15 +165,25 @@ def connected_to_bullmq(play):
         for screen in ("adds", "jobs"):
             at(f"nav.{screen}").click()
             at(f"{screen}.row").first.click()
-            page.get_by_role("button", name="Copy as code…").click()
+            at(f"{screen}.actions").click()
+            page.get_by_role("menuitem", name="Copy as code…").click()
             contains(at("code.text").inner_text(), f"port: {redis.port}", 'prefix: "shop"', "{ order: 42 }", 'id: "order-7"', "{ age: 60 }")
             at("code.dialog").get_by_role("button", name="Close").click()
         at("nav.playground").click()
-        expect(there.lane(1, "rules")).to_have_value("bullmq")
+        expect(there.lane(1, "rules")).to_have_attribute("data-value", "bullmq")
         there.choose(1, "use")
-        expect(at("composer.send")).to_have_count(0)
         at("composer.tab.code").click()
         contains(at("composer.code").inner_text(), "from 'bullmq'", f"port: {redis.port}", 'jobId: "order-123"')
+        at("composer.tab.form").click()
+        at("composer.queue").fill("shop:orders")
+        expect(at("composer.ifSent")).to_have_attribute("data-decision", "created")
+        expect(at("composer").get_by_test_id("dialog.connection")).to_contain_text(str(redis.port))
+        same([at(f"composer.{part}").count() for part in ("dedup.key", "key.hash", "durable", "times")], [1, 0, 0, 0])
+        at("composer.send").click()
+        at("allow.confirm").click()
+        expect(at("composer")).to_have_count(0)
+        there.press("n")
+        expect(at("composer.ifSent")).to_have_attribute("data-decision", "existing.job_id")
 
 
 @checks
@@ -194,7 +220,7 @@ def by_hand(play):
     expect(play.lane(2, "figure.jobs")).to_have_text("jobs 2")
     expect(play.lane(0, "figure.absorbed")).to_have_text("deduplicated 1")
     play.press("1")
-    expect(play.at("where")).to_have_text("lane 1:")
+    expect(play.at("where")).to_have_text("Lane 1:")
     play.press("w")
     expect(play.lane(0, "figure.runs")).to_have_text("runs 1")
     expect(play.lane(1, "figure.runs")).to_have_text("runs 0")
@@ -250,17 +276,15 @@ def files(play):
     for _ in range(3):
         play.at("add").click()
     play.at("pickUp").click()
+    expect(play.at("complete")).to_be_enabled()
     play.at("share").click()
-    # What was pressed last may not have been answered yet.
-    expect(play.at("share.text")).to_have_value(re.compile("pickUp"))
-    shown = play.at("share.text").input_value()
     with play.page.expect_download() as download:
         play.at("share.save").click()
     path = os.path.join(tempfile.mkdtemp(prefix="onceover-test-"), download.value.suggested_filename)
     download.value.save_as(path)
     with open(path, encoding="utf-8") as file:
         text = file.read()
-    same((text, os.path.basename(path)), (shown, "my-custom.json"))
+    same(os.path.basename(path), "my-custom.json")
     same([step["act"]["do"] for step in json.loads(text)["script"]], ["add", "add", "add", "work"])
     play.press("Escape")
     wanted = [play.figures(at) for at in range(3)]
@@ -271,15 +295,16 @@ def files(play):
     expect(there.at("lane").first).to_be_visible()
     there.at("share").click()
     there.at("share.file").set_input_files(path)
-    expect(there.at("scenario")).to_have_value("my-custom")
-    there.at("speed").select_option("5")
+    expect(there.at("scenario")).to_have_attribute("data-value", "my-custom")
+    choose(there.page, "playground.speed", "5")
     there.at("run").click()
     there.ended()
     same([there.figures(at) for at in range(3)], wanted)
     there.at("share").click()
-    there.at("share.text").fill("```json\r\n" + text.replace('"my-custom"', '"pasted"').replace("\n", "\r\n") + "```")
+    there.at("share.text").get_by_test_id("editor").press("Control+a")
+    other.keyboard.insert_text("```json\r\n" + text.replace('"my-custom"', '"pasted"').replace("\n", "\r\n") + "```")
     there.at("share.take").click()
-    expect(there.at("scenario")).to_have_value("pasted")
+    expect(there.at("scenario")).to_have_attribute("data-value", "pasted")
     there.at("share").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
     expect(other.get_by_test_id("toast").first).to_contain_text("Invalid scenario: title: invalid type: integer 7, expected a string at line 1")
@@ -292,9 +317,9 @@ def code(play):
     play.open("webhook-storm")
     play.at("share").click()
     play.at("share.code.tab").click()
-    play.at("code.lane").select_option("2")
+    choose(play.page, "playground.code.lane", "2")
     for language, parts in {"typescript": ["evt-8812", "8000", "webhooks"], "python": ["evt-8812", "8000"], "rust": ["evt-8812", "8"]}.items():
-        play.at("code.language").select_option(language)
+        choose(play.page, "playground.code.language", language)
         contains(play.at("code").inner_text(), *parts)
     play.press("Escape")
 

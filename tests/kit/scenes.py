@@ -9,6 +9,7 @@ from urllib.parse import quote
 
 from .axe import drawn
 from .checks import PATIENCE_S
+from .controls import choose
 from .connections import show_editor, show_switcher
 
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
@@ -338,6 +339,7 @@ def replay_many(stage):
     stage.focus("adds")
     stage.press("Shift+R")
     stage.see("composer.ifSent")
+    stage.click("composer.more")
 
 
 def palette(stage):
@@ -373,7 +375,7 @@ def played(stage):
     """A scenario that has run to its end."""
     stage.go("playground?s=replace-without-delay")
     stage.at("playground.title").filter(has_text="replace without a delay").wait_for()
-    stage.at("playground.speed").select_option("5")
+    choose(stage.page, "playground.speed", 5)
     stage.click("playground.run")
     stage.page.get_by_text("Run again").wait_for()
 
@@ -391,11 +393,20 @@ def whatif(*clicks, **attributes):
 
 def webhook_form(stage):
     stage.go("settings")
+    stage.click("settings.webhooks.open")
     stage.click("webhooks.add")
     stage.at("webhooks.url").fill("ftp://127.0.0.1/")
     stage.click("webhooks.save")
     stage.see("webhooks.problem")
-    stage.at("webhooks.problem").scroll_into_view_if_needed()
+
+
+def settings_backup(stage):
+    """The backup dialog with an error."""
+    stage.go("settings")
+    stage.click("settings.backUp")
+    stage.at("settings.backUp.path").fill(os.path.join(stage.broker.data, "onceover.db"))
+    stage.click("settings.backUp.dialog.confirm")
+    stage.see("settings.backUp.dialog.error")
 
 
 def plain(route, testid):
@@ -406,7 +417,7 @@ def plain(route, testid):
 
 
 SCENES = {
-    "start": plain("start", "start.address"),
+    "start": plain("start", "start.outcome"),
     "adds": plain("adds", "adds.row"),
     "adds-open": adds_open,
     "adds-compared": adds_compared,
@@ -454,7 +465,8 @@ SCENES = {
     "whatif-code": whatif("whatif.code"),
     "playground-empty": plain("playground", "playground"),
     "playground": played,
-    "settings": plain("settings", "settings.version"),
+    "settings": plain("settings", "settings.backUp"),
+    "settings-backup": settings_backup,
     "settings-webhooks": webhook_form,
     "composer": composer,
     "composer-form": composer_tab("form"),
@@ -468,7 +480,7 @@ SCENES = {
 
 # What a broker shows to which nobody has added anything yet.
 EMPTY = {
-    "empty-start": plain("start", "start.address"),
+    "empty-start": plain("start", "start.outcome"),
     "empty-adds": plain("adds", "adds.empty"),
     "empty-keys": plain("keys", "keys.empty"),
     "empty-jobs": plain("jobs", "jobs.empty"),

@@ -1,6 +1,7 @@
 <!-- @component Predicts the decision for the draft. It is refreshed while the dialog is open, because keys expire. -->
 <script lang="ts">
   import type { Chip } from '../bindings/Chip';
+  import type { DryRun } from '../bindings/DryRun';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
@@ -33,6 +34,14 @@
 
   const problem = $derived(Object.values(composer.problems)[0]);
   const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
+
+  /** A remote prediction starts with its own headline. A local one is worded like an entry in the add log. */
+  function explain({ why, chip, uncertain }: DryRun): { headline: string; reason: string } {
+    if (!uncertain && !why.startsWith('This add will'))
+      return { headline: HEADLINES[chip], reason: decisionReason(why) };
+    const end = why.indexOf('. ') + 1 || why.length;
+    return { headline: why.slice(0, end), reason: why.slice(end + 1) };
+  }
 
   function schedule(delayMs: number): void {
     clearTimeout(timer);
@@ -93,9 +102,10 @@
       <p><b>Cannot predict the decision.</b></p>
       <p class="t2" role="alert"><Sentence text={live.connected ? error : 'The server is not connected.'} /></p>
     {:else if dry}
+      {@const { headline, reason } = explain(dry)}
       <div data-testid="composer.why">
-        <p><b>{isCertain ? HEADLINES[dry.chip] : 'The decision cannot be predicted.'}</b></p>
-        <p class="t2"><Sentence text={isCertain ? decisionReason(dry.why) : dry.why} /></p>
+        <p><b><Sentence text={headline} /></b></p>
+        <p class="t2"><Sentence text={reason} /></p>
       </div>
       {#each dry.facts as fact (fact.label)}
         <p class="detail {fact.warn ? 'warn' : 't2'}">

@@ -12,7 +12,7 @@ export interface ShortcutGroup {
   shortcuts: Shortcut[];
 }
 
-/** The screens that open with G and the first letter of their route. */
+/** The screens that open with G and the first letter of their name. */
 const CHORD_SCREENS: Screen[] = [
   'adds',
   'keys',
@@ -89,7 +89,7 @@ const jobShortcuts = (): Shortcut[] => [
 /** Returns the shortcuts that work on the current connection. */
 export function availableShortcuts(): ShortcutGroup[] {
   const chords = CHORD_SCREENS.map(
-    (screen): Shortcut => [`G then ${screen.charAt(0).toUpperCase()}`, SCREEN_LABELS[screen], hasScreen(screen)],
+    (screen): Shortcut => [`G then ${SCREEN_LABELS[screen].charAt(0)}`, SCREEN_LABELS[screen], hasScreen(screen)],
   );
   const on = (screen: Screen, shortcuts: Shortcut[]): ShortcutGroup => ({
     title: SCREEN_LABELS[screen],

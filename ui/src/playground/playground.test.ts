@@ -176,8 +176,16 @@ it('the same is there as a table', async () => {
 it('another strategy starts the run anew, with the window it needs', async () => {
   const user = userEvent.setup();
   await open();
-  await user.selectOptions(screen.getAllByTestId('playground.strategy')[1]!, 'jobId');
-  await user.selectOptions(screen.getAllByTestId('playground.strategy')[0]!, 'extend');
+  for (const [lane, strategy] of [
+    [1, 'jobId'],
+    [0, 'extend'],
+  ] as const) {
+    screen.getAllByTestId('playground.strategy')[lane]!.focus();
+    await user.keyboard('{Enter}');
+    const options = await screen.findByTestId('playground.strategy.options');
+    await fireEvent.pointerUp(options.querySelector(`[data-option="${strategy}"]`)!);
+    await waitFor(() => expect(screen.queryByTestId('playground.strategy.options')).toBeNull());
+  }
   const loaded = done('load').map((act) => act.do === 'load' && act.scenario.lanes);
   expect(loaded).toEqual([
     [laneSpec({ strategy: 'plain', ttlMs: null }), laneSpec({ strategy: 'jobId', ttlMs: null })],

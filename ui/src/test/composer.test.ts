@@ -5,6 +5,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import type { DryRun } from '../bindings/DryRun';
 import type { RunProgress } from '../bindings/RunProgress';
+// The app loads this dialog lazily. Importing it here keeps its compilation out of the first test's timeout.
+import '../composer/AddJobDialog.svelte';
 import { blankAdd, composer, openComposer, openLogged } from '../lib/composer.svelte';
 import { live } from '../lib/live.svelte';
 import { toasts } from '../lib/toasts.svelte';
@@ -78,7 +80,6 @@ async function opened() {
 it('opens by N, says what would happen, and sends what was written', async () => {
   const user = await opened();
   await user.type(screen.getByTestId('composer.queue'), 'mail');
-  await user.click(screen.getByTestId('composer.key.id'));
   await user.type(screen.getByTestId('composer.dedup.key'), 'user-42');
   await user.type(screen.getByTestId('composer.dedup.ttl'), '1h');
   await waitFor(() => expect(screen.getByTestId('composer.why').textContent).toContain('No live job held'));
@@ -105,9 +106,9 @@ it('keeps the draft when it is closed', async () => {
 
 it('sends nothing while a field says nothing, and names the field', async () => {
   const user = await opened();
-  await user.click(screen.getByText('Timing and retries'));
+  await user.click(screen.getByTestId('composer.more'));
   await user.type(screen.getByTestId('composer.delay'), 'soon');
-  expect((await screen.findByTestId('composer.problem')).textContent).toContain('delay: a duration such as');
+  expect((await screen.findByTestId('composer.problem')).textContent).toContain('Delay: a duration such as');
   await user.keyboard('{Control>}{Enter}{/Control}');
   expect(host.sent('sendAdd')).toEqual([]);
   await user.clear(screen.getByTestId('composer.delay'));
@@ -120,9 +121,10 @@ it('marks the field that the broker complains about', async () => {
     decision: 'rejected.invalid',
     chip: 'rejected',
     field: 'queue',
-    why: 'Queue name is required',
+    why: 'Queue name contains invalid characters',
   });
-  await opened();
+  const user = await opened();
+  await user.type(screen.getByTestId('composer.queue'), 'a b');
   await waitFor(() => expect(screen.getByTestId('composer.queue').getAttribute('aria-invalid')).toBe('true'));
 });
 

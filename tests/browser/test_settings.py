@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""The Start and Settings screens of the web UI: the demo, backups, the address, and read-only mode."""
+
+import json
+import os
+import sys
+import urllib.error
+
+from playwright.sync_api import expect
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from kit.broker import Broker, free_port
+from kit.checks import Checks, same
+from test_browser import Page, run
+
+checks = Checks("settings")
+
+
+def run_task(page, task, path=None):
+    """Confirms a task's dialog, and returns the file that its report names."""
+    page.at(f"settings.{task}").click()
+    if path is not None:
+        page.at(f"settings.{task}.path").fill(path)
+    page.at(f"settings.{task}.dialog.confirm").click()
+    expect(page.at(f"settings.{task}.dialog")).to_have_count(0)
+    named = page.at("settings.startAfresh.done" if task == "startAfresh" else "settings.backup.done").locator("code").inner_text()
+    assert os.path.isfile(named), f"{named} does not exist"
+    return named
+
+
+def count_jobs(page):
+    with page.broker.connect() as wire:
+        return wire.call("Count", queue="q")["count"]
+
+
+def logged_adds(broker):
+    return [(row["idText"], row["decision"]) for row in reversed(broker.rpc({"type": "adds", "limit": 10})["rows"])]
+
+
+def expect_demo_result(page, is_simulated):
+    expect(page.at("start.demo")).to_have_attribute("data-simulated", json.dumps(is_simulated))
+    expect(page.at("start.add")).to_contain_text(["Created", "Deduplicated"])
+    expect(page.at("start.outcome")).to_contain_text("2 adds, 1 job")
+
+
+@checks
+def demo(page):
+    """the demo's result is in view at 960x600, and only a click adds to the broker, each time with a free key"""
+    page.page.set_viewport_size({"width": 960, "height": 600})
+    page.show("start")
+    expect_demo_result(page, is_simulated=True)
+    for part in (*page.at("start.add").all(), page.at("start.outcome"), page.at("start.test")):
+        expect(part).to_be_in_viewport(ratio=1)
+    same(logged_adds(page.broker), [])
+    for key in ("user-42", "user-43"):
+        page.at("start.test").click()
+        expect(page.at("start.add").first).to_contain_text(key)
+        expect_demo_result(page, is_simulated=False)
+    same(logged_adds(page.broker), [(key, decision) for key in ("user-42", "user-43") for decision in ("created", "existing.key")])
+    page.wire.call("PULL", queue="test", owner="worker")
+    page.wire.call("PULL", queue="test", owner="worker")
+    expect(page.at("start.outcome")).to_contain_text("Active")
+    expect(page.at("start.snippet")).to_contain_text(f"host: '127.0.0.1', port: {page.broker.port}")
+    page.page.set_viewport_size({"width": 1280, "height": 800})
+
+
+@checks
+def export(page):
+    """Export saves the add log"""
+    page.add("exported")
+    page.show("settings")
+    page.at("settings.export").click()
+    with page.page.expect_download() as download:
+        page.at("settings.export.ndjson").click()
+    with open(download.value.path(), encoding="utf-8") as file:
+        same(json.loads(file.readline())["queue"], "exported")
+
+
+@checks
+def backup_and_restore(page):
+    """after a backup and a reset, both the backup and the replaced database can be restored, also by a quoted path"""
+    page.add("q")
+    page.show("settings")
+    backup = run_task(page, "backUp")
+    page.add("q")
+    replaced = run_task(page, "startAfresh")
+    same(count_jobs(page), 0)
+    run_task(page, "restore", f' "{backup}" ')
+    same(count_jobs(page), 1)
+    run_task(page, "restore", replaced)
+    same(count_jobs(page), 2)
+
+
+@checks
+def refusals(page):
+    """Cancel changes nothing, and a backup over an existing file is refused in its dialog"""
+    page.show("settings")
+    count = count_jobs(page)
+    for task in ("backUp", "restore", "import", "startAfresh"):
+        page.at(f"settings.{task}").click()
+        page.at(f"settings.{task}.dialog.cancel").click()
+        expect(page.at(f"settings.{task}.dialog")).to_have_count(0)
+    page.at("settings.backUp").click()
+    page.at("settings.backUp.path").fill(os.path.join(page.broker.data, "onceover.db"))
+    page.at("settings.backUp.path").press("Enter")
+    expect(page.at("settings.backUp.dialog.error")).to_contain_text("Nothing was changed")
+    page.at("settings.backUp.dialog.cancel").click()
+    same(count_jobs(page), count)
+
+
+@checks
+def read_only_switch(page):
+    """the read-only switch hides the commands that change data, and can be turned off again"""
+    page.show("settings")
+    page.at("settings.readOnly").click()
+    expect(page.at("settings.startAfresh")).to_have_count(0)
+    page.at("settings.readOnly").click()
+    expect(page.at("settings.startAfresh")).to_be_visible()
+    expect(page.at("settings.readOnly")).not_to_be_checked()
+
+
+@checks
+def address(page):
+    """a public address needs a token, and a new port takes effect"""
+    port = free_port()
+    page.show("settings")
+    page.at("settings.address.open").click()
+    page.at("settings.host").fill("0.0.0.0")
+    page.at("settings.address.dialog.confirm").click()
+    expect(page.at("settings.address.dialog.error")).to_contain_text("Add a token first")
+    page.at("settings.host").fill("127.0.0.1")
+    page.at("settings.port").fill(str(port))
+    page.at("settings.address.dialog.confirm").click()
+    expect(page.at("settings.address")).to_have_text(f"127.0.0.1:{port}")
+    same(page.troubles, [])
+
+
+@checks
+def read_only_broker(page):
+    """with --read-only the demo still runs, Settings offers no changes, and the broker refuses them"""
+    with Broker(args=["--read-only"]) as broker:
+        reader = Page(page.context.browser, broker)
+        reader.show("start")
+        expect(reader.at("start.source")).to_contain_text("read-only")
+        expect_demo_result(reader, is_simulated=True)
+        reader.show("settings")
+        expect(reader.at("settings.export")).to_be_visible()
+        expect(reader.at("settings.backUp")).to_have_count(0)
+        for change in ({"setting": "backUp", "path": os.path.join(broker.data, "new.db")}, {"setting": "startAfresh"}):
+            try:
+                raise AssertionError(f"the change was accepted: {broker.rpc({'type': 'changeSetting', 'change': change})}")
+            except urllib.error.HTTPError as error:
+                same(json.load(error)["code"], "readOnly")
+        reader.context.close()
+
+
+if __name__ == "__main__":
+    sys.exit(run(checks))
