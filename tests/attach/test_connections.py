@@ -14,6 +14,7 @@ from driver_bull import Bull  # noqa: E402
 from drivers import BullMq, Bunqueue, Onceover, OnceoverLink  # noqa: E402
 from servers import Redis  # noqa: E402
 
+from kit.axe import grave  # noqa: E402
 from kit.broker import Broker, closed_port, free_port  # noqa: E402
 from kit.certificates import authority  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
@@ -89,7 +90,7 @@ def add_and_edit(stage, server):
         stage.click("composer.send")
     job = added.value.json()["jobId"].split("/")[-1]
     same((server.state(QUEUE, job), server.data(QUEUE, job)), ("waiting", {"order": 7}))
-    stage.press("Escape")
+    stage.at("composer").wait_for(state="detached")
     stage.click("nav.jobs")
     stage.click("jobs.row", state="waiting")
     stage.click("jobs.edit")
@@ -227,6 +228,7 @@ def edit_restart_delete(stage, stack):
     stage.at("password.input").fill("wrong")
     stage.press("Enter")
     stage.see("password.error")
+    same(grave(stage.page), [])
     stage.at("password.input").fill("s3cret")
     stage.press("Enter")
     stage.see("queues.empty")
