@@ -83,7 +83,7 @@ STAGES = [
           attach("changes", "paused", "bull_changes", "commands"), ("build",)),
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
           attach("keys", "adds", "stuck", "reads", "bull", "large_values"), ("build",)),
-    Stage("attach-ui", "The web UI connected to Redis", attach("window", "history", "addresses", "targets"), ("build",)),
+    Stage("attach-ui", "The web UI connected to each type of server", attach("connections", "window", "history", "addresses", "targets"), ("build",)),
     Stage("attach-setup", "Saved connections, and connecting to Redis with ACLs, TLS, a cluster or a Sentinel", attach("server", "tls", "topology", "saved_connections"), ("build",)),
     Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
           [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
