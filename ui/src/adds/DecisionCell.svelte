@@ -3,11 +3,12 @@
   import type { AddRow } from '../bindings/AddRow';
   import Sentence from '../components/Sentence.svelte';
   import { plainText } from '../lib/textWidth';
-  import { isOrdinary, leadingWord, sentenceLines, toneOf, warningOf } from './decision';
+  import { isOrdinary, leadingWord, rowSentence, sentenceLines, toneOf, warningOf } from './decision';
 
   let { row, width, compact }: { row: AddRow; width: number; compact: boolean } = $props();
 
-  const word = $derived(isOrdinary(row) ? '' : leadingWord(row.short));
+  const sentence = $derived(rowSentence(row));
+  const word = $derived(isOrdinary(row) ? '' : leadingWord(sentence));
   const warning = $derived(warningOf(row));
   const lines = $derived(compact ? 1 : sentenceLines(row, width));
 </script>
@@ -22,9 +23,9 @@
 >
   {#if row.fault}<span class="badge tone-warn" title="Injected fault" data-testid="adds.fault">Fault: {row.fault}</span
     >{/if}
-  {#if word}<b class="toned tone-{toneOf(row)}">{word}</b>{/if}{#if lines > 1 || row.short.includes('`')}<Sentence
-      text={row.short.slice(word.length)}
-    />{:else}{row.short.slice(word.length)}{/if}
+  {#if word}<b class="toned tone-{toneOf(row)}">{word}</b>{/if}{#if lines > 1 || sentence.includes('`')}<Sentence
+      text={sentence.slice(word.length)}
+    />{:else}{sentence.slice(word.length)}{/if}
 </p>
 {#if warning}<p class="warning" class:compact title={warning} data-testid="adds.lost">{warning}</p>{/if}
 

@@ -12,7 +12,7 @@ const WHOLE_ADD = 'the entire add';
 const [LINE_PX, WARNING_PX] = [20, 18];
 /** Allows for the bold first word and for errors in the estimate, in px. */
 const MARGIN_PX = 6;
-const LINES_MAX = 4;
+const LINES_MAX = 5;
 
 /** Returns whether an add simply created a job, so that its row is gray. */
 export function isOrdinary(row: AddRow): boolean {
@@ -34,6 +34,11 @@ export function explanation(row: AddRow): string {
   return row.chip === 'returned' || row.chip === 'extended' ? `No job was created. ${reason}` : reason;
 }
 
+/** Returns the sentence for a row. Remote sentences repeat the key, which has a column of its own. */
+export function rowSentence(row: AddRow): string {
+  return row.idKind === 'key' ? row.short.replace(`holds \`${row.idText}\``, 'holds this key') : row.short;
+}
+
 /** Returns what an add lost or risks, or an empty string. */
 export function warningOf(row: AddRow): string {
   if (row.lost === WHOLE_ADD) return row.chip === 'rejected' ? '' : 'No job was created';
@@ -44,7 +49,7 @@ export function warningOf(row: AddRow): string {
 
 /** Returns the number of lines that a row's sentence takes in `width` px. */
 export function sentenceLines(row: AddRow, width: number): number {
-  const text = row.fault ? `Fault: ${row.fault} .. ${row.short}` : row.short;
+  const text = row.fault ? `Fault: ${row.fault} .. ${rowSentence(row)}` : rowSentence(row);
   return Math.min(lineCount(text, Math.max(width - MARGIN_PX, 1)), LINES_MAX);
 }
 

@@ -5,6 +5,7 @@
   import type { JobDetail } from '../bindings/JobDetail';
   import Diff from '../components/Diff.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
+  import { formatJson } from '../composer/formatJson';
   import { perform } from '../lib/actions';
   import { ask, live } from '../lib/live.svelte';
 
@@ -31,14 +32,26 @@
   });
   const stale = $derived(job.dataMark !== seen.dataMark || job.generation !== seen.generation);
 
+  let editor = $state<HTMLElement>();
+  // The button that opened the editor, or switched between editing and reviewing, has been removed.
+  $effect(() => {
+    void reviewing;
+    editor?.focus();
+  });
+
+  function close() {
+    editor?.closest<HTMLElement>('.drawer')?.focus();
+    ondone();
+  }
+
   void load();
 
   async function load() {
     try {
       const data = await ask({ type: 'jobData', id: seen.id, part: 'data', plain: false });
       if (!data.complete) throw new Error('Cannot edit the payload: it is corrupt or nested too deeply.');
-      before = data.text;
-      text = data.text;
+      // A remote server stores the payload on one line.
+      text = before = data.text.includes('\n') ? data.text : (formatJson(data.text) ?? data.text);
     } catch (reason) {
       error = reason instanceof Error ? reason.message : String(reason);
     }
@@ -48,45 +61,54 @@
     busy = true;
     const result = await perform({ type: 'editJobData', ...seen, dataText: text });
     busy = false;
-    if (result?.ok) ondone();
+    if (result?.ok) close();
   }
 </script>
 
-{#if error}<p class="bad">{error}</p>
-{:else if before === null}<p class="t2">Loading…</p>
-{:else}
-  {#if can && !can.allowed}<p class="warn" role="status">{can.reason}</p>
-  {:else if stale}<p class="warn" role="status">
-      Cannot save: the job changed while you were editing. Reopen the editor.
-    </p>
-  {/if}
-  {#if reviewing}
-    <Diff removed={before} added={text} removedLabel="Current" addedLabel="New" />
+<div role="group" aria-label="Payload editor" tabindex="-1" bind:this={editor}>
+  {#if error}<p class="bad">{error}</p>
+  {:else if before === null}<p class="t2">Loading…</p>
   {:else}
-    <JsonEditor bind:value={text} label="Job payload" testid="jobs.editor" />
-    {#if problem}<p class="bad" role="status" data-testid="jobs.editor.problem">{problem}</p>{/if}
-  {/if}
-  <div class="row-buttons gap">
-    {#if reviewing}
-      <button
-        class="btn primary"
-        type="button"
-        disabled={busy || stale || can?.allowed === false || !live.canAct}
-        data-testid="jobs.editor.save"
-        onclick={save}>Save payload</button
-      >
-      <button class="btn" type="button" onclick={() => (reviewing = false)}>Keep editing</button>
-    {:else}
-      <button
-        class="btn primary"
-        type="button"
-        disabled={!changed || problem !== null}
-        title={changed ? undefined : 'No changes to review.'}
-        data-testid="jobs.editor.review"
-        onclick={() => (reviewing = true)}>Review changes…</button
-      >
+    {#if can && !can.allowed}<p class="warn" role="status">{can.reason}</p>
+    {:else if stale}<p class="warn" role="status">
+        Cannot save: the job changed while you were editing. Reopen the editor.
+      </p>
     {/if}
-    <button class="btn" type="button" data-testid="jobs.editor.cancel" onclick={ondone}>Cancel</button>
-  </div>
-  <p class="t3 gap">Editing the payload does not change the job's key or create a new job.</p>
-{/if}
+    {#if reviewing}
+      <Diff removed={before} added={text} removedLabel="Current" addedLabel="New" />
+    {:else}
+      <JsonEditor bind:value={text} label="Job payload" testid="jobs.editor" />
+      {#if problem}<p class="bad" role="status" data-testid="jobs.editor.problem">{problem}</p>{/if}
+    {/if}
+    <div class="row-buttons gap">
+      {#if reviewing}
+        <button
+          class="btn primary"
+          type="button"
+          disabled={busy || stale || can?.allowed === false || !live.canAct}
+          data-testid="jobs.editor.save"
+          onclick={save}>Save payload</button
+        >
+        <button class="btn" type="button" onclick={() => (reviewing = false)}>Keep editing</button>
+      {:else}
+        <button
+          class="btn primary"
+          type="button"
+          disabled={!changed || problem !== null}
+          title={changed ? undefined : 'No changes to review.'}
+          data-testid="jobs.editor.review"
+          onclick={() => (reviewing = true)}>Review changes…</button
+        >
+      {/if}
+      <button class="btn" type="button" data-testid="jobs.editor.cancel" onclick={close}>Cancel</button>
+    </div>
+    <p class="t3 gap">Editing the payload does not change the job's key or create a new job.</p>
+  {/if}
+</div>
+
+<style>
+  div:focus-visible {
+    outline-offset: 4px;
+    border-radius: var(--r1);
+  }
+</style>

@@ -6,7 +6,7 @@
   import type { AddsQuery } from '../bindings/AddsQuery';
   import { ADD_ACTIONS, uncut } from '../adds/addActions';
   import AddDetails from '../adds/AddDetails.svelte';
-  import { extraHeight, isOrdinary, toneOf } from '../adds/decision';
+  import { extraHeight, isOrdinary, rowSentence, toneOf } from '../adds/decision';
   import DecisionCell from '../adds/DecisionCell.svelte';
   import ElsewhereNote from '../adds/ElsewhereNote.svelte';
   import GroupDetails from '../adds/GroupDetails.svelte';
@@ -54,9 +54,9 @@
     {
       id: 'what',
       label: 'Decision',
-      width: 270,
-      fit: (row) => sentenceWidth(row.short) + 8,
-      max: 340,
+      width: 236,
+      fit: (row) => sentenceWidth(rowSentence(row)) + 8,
+      max: 300,
       wraps: true,
       grow: 1,
     },
