@@ -116,8 +116,9 @@ def runs_start_program(name, path, command, has_token=False, has_tls=False):
             with open(path, "w", encoding="utf-8") as file:
                 file.write(json.loads(programs)[name])
             for _ in range(2 if name == "http" else 1):
-                subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, check=True, timeout=1800,
-                               env={**os.environ, "CARGO_TARGET_DIR": TARGET, "ONCEOVER_TOKEN": "secret"})
+                done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=1800,
+                                      env={**os.environ, "CARGO_TARGET_DIR": TARGET, "ONCEOVER_TOKEN": "secret"})
+                assert done.returncode == 0, f"{name} ended with {done.returncode}: {done.stdout} {done.stderr}"
             same([row["chip"] for row in broker.rpc({"type": "adds", "limit": 3})["rows"]], ["returned", "created"])
 
 

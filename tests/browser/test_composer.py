@@ -151,9 +151,11 @@ def large(page):
     page.wire.call("PUSH", queue="large", name="task", data=data)
     seq = page.newest("queue:large")["seq"]
     page.show(f"adds?open={seq}")
+    page.at("adds.tab.request").click()
     page.at("adds.data.copy").click()
     until("the whole is copied", lambda: page.page.evaluate("async () => (await navigator.clipboard.readText()).length") > 9_000_000)
     same(json.loads(page.page.evaluate("() => navigator.clipboard.readText()")), data)
+    page.at("adds.actions").click()
     page.at("adds.edit").click()
     page.at("composer.takeData").click()
     editor = page.at("composer.data").get_by_test_id("editor")

@@ -38,3 +38,10 @@
       >{#each options as option (option)}<option value={option}></option>{/each}</datalist
     >{/if}
 </Field>
+
+<style>
+  /* Chromium's own arrow for the suggestions does not match the other controls. */
+  input::-webkit-calendar-picker-indicator {
+    display: none !important;
+  }
+</style>

@@ -21,28 +21,31 @@
 </script>
 
 <Dialog.Root bind:open onOpenChange={(isOpen) => isOpen || onclose?.()}>
-  <Dialog.Portal>
-    <Dialog.Overlay class="overlay" />
-    <Dialog.Content
-      class="popup modal"
-      style="width: min({width}px, 100vw - 32px)"
-      data-testid={testid}
-      onOpenAutoFocus={(event) => {
-        if (!focus) return;
-        event.preventDefault();
-        focus();
-      }}
-    >
-      <Dialog.Title level={2} class="modal-title text-lg">
-        {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
-      </Dialog.Title>
-      <div class="body vstack">{@render children()}</div>
-      {#if footer}<div class="footer hstack">{@render footer()}</div>{/if}
-      <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close"
-        ><Icon name="close" size={16} /></Dialog.Close
+  <!-- Mounted on opening, so that the dialog that was opened last is on top. -->
+  {#if open}
+    <Dialog.Portal>
+      <Dialog.Overlay class="overlay" />
+      <Dialog.Content
+        class="popup modal"
+        style="width: min({width}px, 100vw - 32px)"
+        data-testid={testid}
+        onOpenAutoFocus={(event) => {
+          if (!focus) return;
+          event.preventDefault();
+          focus();
+        }}
       >
-    </Dialog.Content>
-  </Dialog.Portal>
+        <Dialog.Title level={2} class="modal-title text-lg">
+          {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
+        </Dialog.Title>
+        <div class="body vstack">{@render children()}</div>
+        {#if footer}<div class="footer hstack">{@render footer()}</div>{/if}
+        <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close"
+          ><Icon name="close" size={16} /></Dialog.Close
+        >
+      </Dialog.Content>
+    </Dialog.Portal>
+  {/if}
 </Dialog.Root>
 
 <style>
