@@ -97,7 +97,7 @@ it('a broker that stopped shows its last words and starts again', async () => {
 });
 
 it('asks before it closes while clients are connected, and remembers the answer', async () => {
-  const shell = new FakeShell({ canKeep: true, log: [] });
+  const shell = new FakeShell({ canKeep: true, hasTray: true, log: [] });
   Object.assign(host, { shell });
   const user = userEvent.setup();
   render(App);
@@ -105,6 +105,7 @@ it('asks before it closes while clients are connected, and remembers the answer'
   shell.close();
   const dialog = await screen.findByTestId('closing');
   expect(dialog.textContent).toContain('Keep the broker running?');
+  expect(dialog.textContent).toContain('icon in the system tray');
   await user.click(screen.getByTestId('closing.keep'));
   await waitFor(() => expect(shell.asked).toEqual(['closing', 'leave true']));
   shell.close();
