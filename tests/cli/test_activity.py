@@ -72,7 +72,7 @@ def front_ends(local, remote, folder):
     run(env, "rule", "mail", "--all", *port)
     run(env, "rule", *port)
     run(env, "remove", "--queue", "mail", "nothing", "--yes", *port, code=3)
-    run(env, "backup", folder / "copy.db", *port)
+    run(env, "backup", folder / "copy.db", "--data", local.data)
     for flags in ([], ["--allow-changes"]):
         with Mcp("mcp", "--port", str(local.port), *flags, env=env) as mcp:
             same((mcp.call("promote_job", queue="mail", id="a")[0], mcp.call("list_queues")[0]), (bool(flags), True))

@@ -10,6 +10,18 @@ export type CapabilitiesView = { keys: Support, pastAdds: Support, liveAdds: Sup
  */
 addJobs: Support, 
 /**
+ * Pausing and resuming a queue.
+ */
+pause: Support, 
+/**
+ * Cleaning completed and failed jobs.
+ */
+clean: Support, 
+/**
+ * Cleaning waiting, prioritized and delayed jobs.
+ */
+cleanUnfinished: Support, editData: Support, 
+/**
  * The complete add log: requests, responses, rejected adds, grouping, export and replay by sequence number.
  */
 addLog: Support, 
@@ -18,10 +30,42 @@ addLog: Support,
  */
 keyAlerts: Support, 
 /**
- * Per-second metrics, the oldest waiting job, and queue actions.
+ * Per-second metrics and the oldest waiting job.
  */
 queueDetails: Support, 
 /**
  * The number of runs of a schedule, and the result of the last one.
  */
-scheduleRuns: Support, };
+scheduleRuns: Support, 
+/**
+ * Deduplication rules and their simulation.
+ */
+rules: Support, clients: Support, drain: Support, obliterate: Support, 
+/**
+ * Changing a queue's limits, and listing and pausing its groups.
+ */
+limits: Support, 
+/**
+ * A queue's settings for stalled jobs and dead letters.
+ */
+queueSettings: Support, 
+/**
+ * Sending an add repeatedly.
+ */
+loadRuns: Support, 
+/**
+ * Changing a key's TTL.
+ */
+keyTtl: Support, 
+/**
+ * Failing a job, and moving an active one back to waiting.
+ */
+failJobs: Support, 
+/**
+ * Running and deleting schedules.
+ */
+changeSchedules: Support, webhooks: Support, 
+/**
+ * The broker's settings and its database.
+ */
+settings: Support, };

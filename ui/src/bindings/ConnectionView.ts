@@ -30,6 +30,10 @@ ruleSet: RuleSet, mayChange: boolean,
  */
 changeMsLeft: number | null, capabilities: CapabilitiesView, 
 /**
+ * The fields of `NewAdd` that can be sent besides `queue`, `name` and `dataText`.
+ */
+addOptions: Array<string>, 
+/**
  * The actions that remote connections offer. The UI hides all others.
  */
 can: Array<ActionStatus>, 

@@ -22,4 +22,8 @@ dataBytes: number | null,
 /**
  * Explains each option that has no effect.
  */
-notes: Array<string>, };
+notes: Array<string>, 
+/**
+ * Present if a remote server's facts leave the decision open. `decision` and `chip` are then placeholders.
+ */
+uncertain?: boolean, };
