@@ -1,6 +1,7 @@
 // The interface to the host: the program that answers the page. There are two hosts, for the desktop window and for the
 // browser. `Reads` says which view answers which request; the views themselves are generated from Rust.
 import type { ActionResult } from '../bindings/ActionResult';
+import type { ActivityPage } from '../bindings/ActivityPage';
 import type { AddDetail } from '../bindings/AddDetail';
 import type { AddsPage } from '../bindings/AddsPage';
 import type { Changed } from '../bindings/Changed';
@@ -57,6 +58,8 @@ interface Reads {
   dryRun: DryRun;
   run: RunView;
   exportAdds: ExportChunk;
+  activity: ActivityPage;
+  exportActivity: ExportChunk;
   keys: KeysPage;
   key: KeyDetail;
   why: WhySearch;
