@@ -125,6 +125,8 @@ impl Broker {
         let _ = self.handle.shared().inbox.send(Message::Stop);
         // The thread catches its own panics, so it always ends in order.
         let _ = core.join();
+        let hooks = std::mem::take(&mut self.handle.shared().state().stop_hooks);
+        hooks.into_iter().for_each(|hook| hook());
         self.handle.shared().state().data.place.let_go();
         let deadline = Instant::now() + STOP_TIMEOUT;
         while self.handle.shared().listener.is_used() && Instant::now() < deadline {

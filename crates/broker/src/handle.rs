@@ -87,6 +87,7 @@ pub(crate) struct State {
     pub(crate) error: Option<ListenError>,
     pub(crate) ended: Option<BrokerStatus>,
     pub(crate) data: Data,
+    pub(crate) stop_hooks: Vec<Box<dyn FnOnce() + Send>>,
 }
 
 /// The data in use.
@@ -325,6 +326,11 @@ impl BrokerHandle {
         });
     }
 
+    /// Runs `hook` when the broker is stopped, after its core has ended and before a temporary data folder is deleted.
+    pub fn on_stop(&self, hook: impl FnOnce() + Send + 'static) {
+        self.0.state().stop_hooks.push(Box::new(hook));
+    }
+
     /// Tells all windows that something they show has changed without the core's doing.
     pub fn changed_outside(&self) {
         // When the core has ended there is nothing to refresh.
@@ -395,7 +401,7 @@ impl Shared {
         data: Data,
         wanted: SocketAddr,
     ) -> Shared {
-        let state = Mutex::new(State { open: None, wanted, error: None, ended: None, data });
+        let state = Mutex::new(State { open: None, wanted, error: None, ended: None, data, stop_hooks: Vec::new() });
         let switching = tokio::sync::Mutex::new(());
         Shared {
             inbox,

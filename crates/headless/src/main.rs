@@ -148,6 +148,7 @@ fn run(settings: Settings) -> Result<(), Error> {
 async fn serve(settings: Settings) -> Result<(), Error> {
     let (connections, title) = connect(settings.server, &settings.broker.data).await?;
     let is_temporary = matches!(settings.broker.data, DataPlace::Temporary(_));
+    let alert_folder = connections_folder(&settings.broker.data);
     // Listens before the broker starts, so that an early signal is not missed.
     let signals = Signals::listen()?;
     if !settings.broker.host.is_loopback() && settings.broker.auth_tokens.is_empty() {
@@ -169,6 +170,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let inspector = Inspector::new(handle.clone())
         .with_activity(activity)
         .with_connections(connections.with_certificate_folder(certificate_folder(&handle)))
+        .with_alert_folder(alert_folder)
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));
     let interface = ui.map(|sockets| serve_ui(sockets, &handle, inspector, rules)).transpose()?;
     if settings.json {
@@ -203,7 +205,7 @@ async fn connect(server: Option<ServerUrl>, data: &DataPlace) -> Result<(Connect
     Ok((connections, title))
 }
 
-/// Returns the folder for saved connections. They outlive a temporary database, so they go to the default data folder then.
+/// Returns the folder for saved connections and their alerts. They outlive a temporary database, so they go to the default data folder then.
 fn connections_folder(data: &DataPlace) -> Option<PathBuf> {
     match data {
         DataPlace::Folder(_) | DataPlace::File(_) => data.file().parent().map(PathBuf::from),

@@ -65,6 +65,7 @@ impl HttpServer {
         let ui = WebUi {
             guard: Arc::clone(&guard),
             read_only_inspector: Inspector::new(broker.clone())
+                .with_alerts_of(&inspector)
                 .with_settings(read_only_settings.clone())
                 .with_connections(inspector.read_only_connections())
                 .with_activity(activity.clone()),

@@ -14,7 +14,7 @@ use crate::api::request::{
 };
 use crate::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
 use crate::compose::{self, runs};
-use crate::history::{charts, hotspots};
+use crate::history::hotspots;
 use crate::jobs;
 use crate::keys::health::HealthCache;
 use crate::keys::{self, alert_groups, bulk, release};
@@ -23,9 +23,10 @@ use crate::query::core_access::{Outcome, read_core};
 use crate::remote::{Connections, Editor, build_address, parse_address};
 use crate::{whatif, why};
 use onceover_activity::{ActivityLog, Recording, Server};
-use onceover_broker::BrokerHandle;
+use onceover_broker::{BrokerHandle, DataPlace};
 use onceover_connect::ServerUrl;
 use serde_json::Value;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 /// Handles the UI's requests. Cheap to clone.
@@ -60,10 +61,18 @@ impl Inspector {
     }
 
     fn from_source(source: Source) -> Inspector {
+        let database = match &source {
+            Source::Broker(broker) => broker.data_file(),
+            Source::Closed(closed) => PathBuf::from(&closed.data_file),
+        };
+        let alerts = Alerts::default();
+        alerts
+            .remote
+            .set_folder(database.parent().filter(|_| database != DataPlace::Memory.file()).map(Path::to_owned));
         Inspector {
             source,
             health: HealthCache::default(),
-            alerts: Alerts::default(),
+            alerts,
             playgrounds: Playgrounds::default(),
             settings: Settings::default(),
             connections: Connections::default(),
@@ -110,9 +119,22 @@ impl Inspector {
     #[must_use]
     pub fn with_alerts(self, announce: Notifier) -> Inspector {
         if let Source::Broker(broker) = &self.source {
-            self.alerts.watch(broker, announce);
+            self.alerts.watch(broker, &self.health, announce);
         }
         self
+    }
+
+    /// Keeps the alerts of remote servers in this folder instead of the database's, or with `None` only in memory.
+    #[must_use]
+    pub fn with_alert_folder(self, folder: Option<PathBuf>) -> Inspector {
+        self.alerts.remote.set_folder(folder);
+        self
+    }
+
+    /// Shows the same alerts as another inspector of the same broker.
+    #[must_use]
+    pub fn with_alerts_of(self, other: &Inspector) -> Inspector {
+        Inspector { alerts: other.alerts.clone(), health: other.health.clone(), ..self }
     }
 
     /// Handles one request, given as the JSON of an `Envelope`.
@@ -180,7 +202,9 @@ impl Inspector {
             return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
         }
         self.connections.limit_write_access(address, &mut request);
-        let mut reply = self.connections.get(address)?.handle(request).await?;
+        let connection = self.connections.get(address)?;
+        connection.use_tracker(&self.alerts.remote);
+        let mut reply = connection.handle(request).await?;
         if let Reply::Overview(overview) = &mut reply {
             overview.read_only |= read_only;
         }
@@ -197,6 +221,7 @@ impl Inspector {
             Request::BrokerAction(action) => self.change_broker(action).await?,
             Request::Connection(_) => return Err(error(ApiErrorCode::BadRequest, "at: must be a server address")),
         };
+        self.alerts.invalidate();
         result.revision = self.broker()?.revision();
         Ok(result.into())
     }
@@ -250,7 +275,10 @@ impl Inspector {
             QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
-            QueueQuery::History(query) => Reply::History(Box::new(charts::view(broker?, query).await?)),
+            QueueQuery::History(query) => {
+                Reply::History(Box::new(self.alerts.history(broker?, &self.health, query).await?))
+            }
+            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts.view(broker?, &self.health).await?)),
             QueueQuery::Hotspots(query) => Reply::Hotspots(hotspots::view(broker?, query).await?),
         })
     }
@@ -292,7 +320,10 @@ impl Inspector {
             QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new).await,
             QueueAction::CleanQueue(request) => clean::clean(broker, request).await,
             QueueAction::BulkJobs { action, jobs } => jobs::bulk::apply(broker, action, jobs).await,
-            QueueAction::MuteAlert { cause, muted } => Ok(self.alerts.mute(broker, cause, muted).await),
+            QueueAction::MuteAlert { cause, muted } => self.alerts.mute_cause(broker, &self.health, cause, muted).await,
+            QueueAction::MuteQueue { queue, muted, for_ms } => {
+                self.alerts.mute_queue(broker, &self.health, (queue, muted, for_ms)).await
+            }
         }
     }
 
@@ -349,15 +380,11 @@ impl Inspector {
         };
         // If the core has stopped, the overview reports why.
         let health = self.health.get(broker).await.ok();
+        let (alerts, alarms) = self.alerts.summary(broker, &self.health).await;
         let found = broker.view(move |core| overview::from_core(core, health.as_deref())).await;
         let found =
             found.map_or_else(|_| overview::from_stopped_broker(broker), |found| overview::with_handle(found, broker));
-        Overview {
-            read_only: self.settings.read_only(),
-            http_url: self.settings.http_url(),
-            alarms: self.alerts.all(),
-            ..found
-        }
+        Overview { read_only: self.settings.read_only(), http_url: self.settings.http_url(), alarms, alerts, ..found }
     }
 }
 

@@ -30,7 +30,7 @@ pub use crate::adds::actions::add_for_replay;
 pub use crate::admin::http::HttpHost;
 pub use crate::admin::overview::StartupFailure;
 pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};
-pub use crate::alerts::local::stuck_keys;
+pub use crate::alerts::local_keys::stuck_keys;
 pub use crate::inspector::Inspector;
 pub use crate::query::local_key::are_stuck;
 pub use crate::remote::{Connections, Keychain, KeychainFuture};

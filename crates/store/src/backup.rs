@@ -146,6 +146,7 @@ pub fn exchange(file: &Path, next: Option<Draft>) -> Result<Option<PathBuf>, Sto
     }
     rights::give_to(owner, &[file, &beside(file, ".lock")]);
     sync_folder(file).map_err(failed)?;
+    crate::alerts::delete_local_samples(file);
     Ok(kept.exists().then_some(kept))
 }
 

@@ -7,6 +7,7 @@
 //! It decides nothing: no query answers a client, there is no secondary index, and uniqueness and order live in the engine.
 //! Only what the engine does not hold is read back: old payloads and results, the history and the import log.
 
+pub mod alerts;
 mod backup;
 mod checkpoint;
 mod connect;

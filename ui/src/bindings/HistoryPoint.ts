@@ -7,4 +7,16 @@ export type HistoryPoint = {
 /**
  * The start of the interval.
  */
-at: number, created: number, absorbed: number, replaced: number, rejected: number, completed: number, failed: number, waitedMedian: number | null, waitedP95: number | null, ranMedian: number | null, ranP95: number | null, oldestWait: number | null, };
+at: number, created: number, absorbed: number, replaced: number, rejected: number, completed: number, failed: number, waitedMedian: number | null, waitedP95: number | null, ranMedian: number | null, ranP95: number | null, oldestWait: number | null, 
+/**
+ * The most waiting jobs at any check, including prioritized ones. Absent if unknown.
+ */
+depth: number | null, 
+/**
+ * Whether nothing is known about this interval. The counts are then placeholders.
+ */
+gap: boolean, 
+/**
+ * Whether the four counts of adds are placeholders.
+ */
+addsUnknown: boolean, };

@@ -21,6 +21,6 @@ proposed: boolean,
  */
 alwaysAnother: boolean, 
 /**
- * Whether the field holds the time of the add. Such fields are ignored when payloads are compared.
+ * Whether the field holds the time of the add. The proposed rule ignores such fields.
  */
 tellsTime: boolean, };

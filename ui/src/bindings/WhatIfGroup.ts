@@ -14,7 +14,7 @@ title: string, adds: number,
  */
 data: string, 
 /**
- * Whether a different payload would have been discarded.
+ * Whether the adds differ in an ignored field that is not a timestamp.
  */
 loses: boolean, 
 /**

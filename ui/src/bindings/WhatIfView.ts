@@ -30,7 +30,7 @@ jobs: number,
  */
 absorbed: number, 
 /**
- * The number of duplicates whose payload differs from the one that ran.
+ * The number of duplicates that differ from their job, in fields that the rule ignores.
  */
 otherData: number, 
 /**
@@ -62,7 +62,7 @@ programs: Array<string>,
  */
 titledBy: Array<string>, 
 /**
- * Groups that lose data come first.
+ * Groups that differ in more than timestamps come first.
  */
 groups: Array<WhatIfGroup>, 
 /**

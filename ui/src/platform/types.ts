@@ -4,6 +4,7 @@ import type { ActionResult } from '../bindings/ActionResult';
 import type { ActivityPage } from '../bindings/ActivityPage';
 import type { AddDetail } from '../bindings/AddDetail';
 import type { AddsPage } from '../bindings/AddsPage';
+import type { AlertsView } from '../bindings/AlertsView';
 import type { Changed } from '../bindings/Changed';
 import type { KeyAlertsView } from '../bindings/KeyAlertsView';
 import type { ClientsView } from '../bindings/ClientsView';
@@ -73,6 +74,7 @@ interface Reads {
   flow: FlowView;
   history: HistoryView;
   hotspots: HotspotsView;
+  alerts: AlertsView;
   queues: QueuesView;
   schedules: SchedulesView;
   whatIf: WhatIfView;

@@ -50,6 +50,7 @@ export function overview(over: Partial<Overview> = {}): Overview {
     readOnly: false,
     notices: [],
     alarms: [],
+    alerts: { count: 0, severity: null },
     ...over,
   };
 }

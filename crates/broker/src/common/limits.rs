@@ -113,6 +113,8 @@ pub const KEPT_ADDS_MAX: usize = 5_000;
 pub const KEPT_ADDS_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Bytes kept of one payload in the log of adds.
 pub const ACTIVITY_PAYLOAD_BYTES_MAX: usize = 256 * 1024;
+/// The largest payload of an existing job that is logged with a duplicate. It counts toward `ACTIVITY_BYTES_MAX`.
+pub const LOGGED_OWNER_DATA_BYTES_MAX: usize = 16 * 1024;
 /// Minutes of a queue that are counted, two weeks of them as in 2.9.5.
 pub const MINUTES_MAX: usize = 20_160;
 /// Queues whose minutes are counted; others have totals only.

@@ -32,7 +32,7 @@ use crate::common::error::{BrokerDown, CoreFailure};
 use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
 use crate::core::message::{Answered, Message, View};
-use crate::core::new_entry::{NewEntry, as_answered};
+use crate::core::new_entry::{NewEntry, as_answered, owner_data};
 use crate::core::payloads::{fill_or_refuse, fill_reply};
 use crate::core::publish::Publisher;
 use crate::core::restore::restored;
@@ -429,7 +429,8 @@ impl<S: Storage> Core<S> {
                 decided.push(as_answered(record));
             }
             let took = read_at.map_or(0, |read_at| released.saturating_duration_since(read_at).as_micros());
-            let seq = self.activity.record(now, add, source, u64::try_from(took).unwrap_or(u64::MAX));
+            let (took, owner_data) = (u64::try_from(took).unwrap_or(u64::MAX), owner_data(&self.engine, &add));
+            let seq = self.activity.record_with_owner_data(now, add, source, took, owner_data);
             if let Origin::Inspector { call } = origin {
                 turn.logged.push((call, seq));
             }

@@ -1,9 +1,13 @@
 //! Adds of a turn on their way to the log of adds.
 
 use crate::common::client::Client;
+use crate::common::limits::LOGGED_OWNER_DATA_BYTES_MAX;
 use crate::observe::add_log::LoggedAdd;
+use onceover_engine::Engine;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::job::Blob;
+use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use std::time::Instant;
 
@@ -17,6 +21,20 @@ impl NewEntry {
     /// What the engine decided.
     pub(crate) fn decided(record: AddRecord, read_at: Option<Instant>) -> NewEntry {
         NewEntry { add: LoggedAdd::Decided(Box::new(record)), read_at }
+    }
+}
+
+/// Returns the payload to compare a duplicate with, so that the log can show the difference after the job is gone. Never reads the disk.
+#[inline]
+pub(crate) fn owner_data(engine: &Engine, add: &LoggedAdd) -> Option<Payload> {
+    let LoggedAdd::Decided(record) = add else { return None };
+    let facts = record.decision.facts;
+    if !facts.data_differs && !facts.ignored_fields_differ {
+        return None;
+    }
+    match &engine.job_by_key(record.decision.owner.as_ref()?.key)?.data {
+        Blob::InMemory(data) if data.len() <= LOGGED_OWNER_DATA_BYTES_MAX => Some(data.clone()),
+        Blob::InMemory(_) | Blob::OnDisk | Blob::Absent => None,
     }
 }
 

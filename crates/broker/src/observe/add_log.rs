@@ -13,7 +13,7 @@ use crate::observe::add_ring::Ring;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::ids::Origin;
-use onceover_engine::model::job_spec::Add;
+use onceover_engine::model::job_spec::{Add, Payload, payload_as_hex};
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Timestamp;
 use onceover_wire::request::RefusedAdd;
@@ -33,6 +33,9 @@ pub struct AddEntry {
     pub took_us: u64,
     /// Size of its payload, in bytes. The payload itself is cut after 256 KiB.
     pub data_bytes: usize,
+    /// The payload that the returned job had at the time, if it differed, was in memory and is not too large.
+    #[serde(with = "payload_as_hex", default, skip_serializing_if = "Option::is_none")]
+    pub owner_data: Option<Payload>,
 }
 
 /// What is known of an add.
@@ -196,7 +199,7 @@ impl AddEntry {
                 texts.iter().sum::<usize>() + refused.text.len()
             }
         };
-        ENTRY + variable
+        ENTRY + variable + self.owner_data.as_ref().map_or(0, |data| data.len())
     }
 }
 
@@ -389,6 +392,17 @@ impl Activity {
     }
 
     pub(crate) fn record(&mut self, now: Timestamp, add: LoggedAdd, source: AddSource, took_us: u64) -> u64 {
+        self.record_with_owner_data(now, add, source, took_us, None)
+    }
+
+    pub(crate) fn record_with_owner_data(
+        &mut self,
+        now: Timestamp,
+        add: LoggedAdd,
+        source: AddSource,
+        took_us: u64,
+        owner_data: Option<Payload>,
+    ) -> u64 {
         self.newest_seq += 1;
         self.rate.add(now, 1);
         let code = match &add {
@@ -397,7 +411,7 @@ impl Activity {
         };
         self.totals[code as usize] += 1;
         let (add, data_bytes) = with_short_data(add);
-        let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes };
+        let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes, owner_data };
         self.ring_of(&entry).push(entry);
         while self.len() > ACTIVITY_ENTRIES_MAX || self.plain.bytes() + self.named.bytes() > ACTIVITY_BYTES_MAX {
             let made_room = (self.plain_is_great() && self.plain.pop()) || self.named.pop() || self.plain.pop();

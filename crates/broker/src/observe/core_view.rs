@@ -91,6 +91,12 @@ impl CoreView<'_> {
         self.history.queues(since, self.storage)
     }
 
+    /// Returns when the data was opened. This changes with every reset, restore or switch to another database.
+    #[must_use]
+    pub fn data_opened_at(&self) -> Timestamp {
+        self.history.opened_at
+    }
+
     /// The causes of alarms that nobody wants to hear of. None while the file cannot be read.
     #[must_use]
     pub fn muted_alarms(&self) -> Vec<String> {

@@ -18,6 +18,7 @@ const REST: Millis = Millis(60_000);
 /// What is counted and not in the file yet.
 #[derive(Debug)]
 pub(crate) struct History {
+    pub(crate) opened_at: Timestamp,
     /// When the running minute began.
     minute: Timestamp,
     /// Of that minute. The first is for what has no tally of its own.
@@ -33,6 +34,7 @@ pub(crate) struct History {
 impl History {
     pub(crate) fn new(now: Timestamp) -> History {
         History {
+            opened_at: now,
             minute: Period::HOUR.step_of(now),
             open: vec![(ALL_QUEUES.into(), Tally::default())],
             places: HashMap::new(),

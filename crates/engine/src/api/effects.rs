@@ -99,6 +99,9 @@ impl Decision {
 pub struct Facts {
     /// The payload was not the returned job's and is lost.
     pub data_differs: bool,
+    /// The payload differs from the returned job's, but only in fields that the queue's rule ignores. Nothing is lost.
+    #[serde(default)]
+    pub ignored_fields_differ: bool,
     /// Options of the add that its returned job does not have, so that they are lost.
     pub options_dropped: bool,
     /// A job-id hit never registers the add's key.

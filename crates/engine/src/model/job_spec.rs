@@ -130,7 +130,7 @@ impl Add {
     }
 }
 
-mod payload_as_hex {
+pub mod payload_as_hex {
     use super::Payload;
     use serde::de::Error as _;
     use serde::{Deserialize, Deserializer, Serializer};

@@ -194,6 +194,7 @@ impl Engine {
         let code = if elsewhere.is_some() { DecisionCode::ExistingElsewhere } else { DecisionCode::ExistingJobId };
         let facts = Facts {
             data_differs: found.fingerprint != self.fingerprint(add.data.as_ref()),
+            ignored_fields_differ: false,
             options_dropped: add.spec.asks_beyond(&found.spec),
             key_not_taken: add.dedup_key.is_some() && found.dedup_key.as_deref() != add.dedup_key.as_deref(),
             job_id_not_used: false,
@@ -265,8 +266,12 @@ impl Engine {
         let returned = if returns { self.jobs.get(entry.owner) } else { None };
         // A hash is of the data: whoever has the same hash has the same data, however it was written.
         let other_data = |job: &Job| !entry.from_hash && job.fingerprint != self.fingerprint(add.data.as_ref());
+        let differs = returned.is_some_and(other_data);
+        // A rule's key is made of the fields that it compares, so any difference is in the others.
+        let ignored_fields_differ = differs && is_key_of_rule(&entry.key);
         let facts = Facts {
-            data_differs: returned.is_some_and(other_data),
+            data_differs: differs && !ignored_fields_differ,
+            ignored_fields_differ,
             options_dropped: returned.is_some_and(|job| add.spec.asks_beyond(&job.spec)),
             key_not_taken: false,
             job_id_not_used: returns && add.custom_id.is_some(),

@@ -48,7 +48,7 @@ fn queue_action(action: &QueueAction, is_remote: bool) -> Option<Change> {
             clean_change(&clean.queue, state_word(state_name(clean.state)), clean.older_than_ms)
         }
         // Muting changes nothing on a server.
-        QueueAction::MuteAlert { .. } => return None,
+        QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. } => return None,
     })
 }
 

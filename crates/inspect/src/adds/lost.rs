@@ -5,7 +5,7 @@ use crate::query::data::job_data;
 use crate::query::limits::{COMPARED_BYTES_MAX, PREVIEW_CHARS_MAX};
 use crate::text::words::{count, visible};
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::observe::add_log::{Activity, AddEntry};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
@@ -25,20 +25,52 @@ const LOST_CHARS_MAX: usize = 48;
 const KEPT_CHARS_MAX: usize = 24;
 /// An empty MessagePack map, used in place of a missing payload.
 const EMPTY_MAP: [u8; 1] = [0x80];
+/// Log entries that one search for the add that created a job may visit.
+const CREATION_SEARCH_MAX: usize = 10_000;
 
-/// Returns the existing job whose payload differs from the add's, if the add's payload is small enough to compare.
+/// Returns the job whose payload has to be loaded to describe what the add lost, if the add's payload is small enough to compare.
 pub fn comparable_owner(entry: &AddEntry) -> Option<Generation> {
-    let record = entry.decided().filter(|_| entry.data_bytes <= COMPARED_BYTES_MAX)?;
+    let record = entry.decided().filter(|_| entry.data_bytes <= COMPARED_BYTES_MAX && entry.owner_data.is_none())?;
     let differs = record.decision.facts.data_differs;
     record.decision.owner.as_ref().filter(|_| differs).map(|owner| owner.key)
 }
 
-/// Returns a job's payload if it is still available. Runs on the core thread.
+/// Returns the payload of the job that an add was a duplicate of, if it differs and is still available. Runs on the core thread.
+pub fn owner_data(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
+    let decision = &entry.decided()?.decision;
+    let differs = decision.facts.data_differs || decision.facts.ignored_fields_differ;
+    let owner = decision.owner.as_ref().filter(|_| differs)?;
+    entry.owner_data.clone().or_else(|| owner_payload(core, owner.key))
+}
+
+/// Returns a job's payload, or for a job that no longer exists the payload of its logged add. Runs on the core thread.
 pub fn owner_payload(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
-    match core.engine.job_by_key(job)?.data {
-        Blob::Absent => Some(Payload::from(EMPTY_MAP)),
-        Blob::InMemory(_) | Blob::OnDisk => job_data(core, job),
+    let data = match core.engine.job_by_key(job).map(|job| &job.data) {
+        Some(Blob::InMemory(_) | Blob::OnDisk) => return job_data(core, job),
+        Some(Blob::Absent) => None,
+        None => creating_add(core.activity, job).filter(|entry| !entry.data_is_cut())?.decided()?.add.data.clone(),
+    };
+    Some(data.unwrap_or_else(|| Payload::from(EMPTY_MAP)))
+}
+
+/// Finds the add that created a job by binary search, since generations increase with sequence numbers.
+fn creating_add(log: &Activity, job: Generation) -> Option<&AddEntry> {
+    let created = |entry: &AddEntry| {
+        let decision = &entry.decided()?.decision;
+        decision.job_key.filter(|_| decision.code.outcome() == Outcome::Created)
+    };
+    let (mut low, mut high, mut visited) = (log.oldest_seq()?, log.newest_seq() + 1, 0);
+    while low < high && visited < CREATION_SEARCH_MAX {
+        let middle = low.midpoint(high);
+        let lower_half = log.before(middle + 1).take_while(|entry| entry.seq >= low);
+        let mut lower_half = lower_half.take(CREATION_SEARCH_MAX - visited).inspect(|_| visited += 1);
+        match lower_half.find_map(|entry| Some((entry, created(entry)?))) {
+            Some((entry, found)) if found == job => return Some(entry),
+            Some((entry, found)) if found > job => high = entry.seq,
+            Some(_) | None => low = middle + 1,
+        }
     }
+    None
 }
 
 /// Describes what an add lost, or returns `None` if it lost nothing. Falls back to a preview of the discarded payload
@@ -54,7 +86,8 @@ pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
         return None;
     }
     let lost = record.add.data.as_deref().unwrap_or(&EMPTY_MAP);
-    let kept = kept.filter(|kept| kept.len() <= COMPARED_BYTES_MAX);
+    let is_comparable = |kept: &&[u8]| kept.len().max(entry.data_bytes) <= COMPARED_BYTES_MAX;
+    let kept = entry.owner_data.as_deref().or(kept).filter(is_comparable);
     let summary = kept.and_then(|kept| difference(lost, kept, run_verb(decision.owner.as_ref()), &|_| true));
     summary.or_else(|| Some(line(lost, PREVIEW_CHARS_MAX)))
 }

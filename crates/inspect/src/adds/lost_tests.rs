@@ -55,10 +55,32 @@ fn row_describes_discarded_payload() {
     for action in ["failJob", "removeJob"] {
         assert_eq!(bench.call(json!({ "type": action, "id": id }))["ok"], true);
     }
-    assert_eq!(newest_row(&bench)["lost"], r#"{"plan": "new"}"#, "the existing job was removed");
+    assert_eq!(newest_row(&bench)["lost"], r#"plan "new" ("old" runs)"#, "the existing job was removed");
 
     let order = |queue: &str| json!({ "queue": queue, "dedupId": null, "ttlMs": null, "jobId": "order-1" });
     bench.add(order("orders"));
     bench.add(order("mails"));
     assert_eq!(newest_row(&bench)["lost"], "the entire add");
+}
+
+#[test]
+fn the_difference_survives_the_other_job() {
+    let bench = crate::testing::TestBroker::new("lost-replaced");
+    // The log keeps a small payload with the duplicate, and finds a large one in the add that created the job.
+    for (key, padding) in [("small", 0), ("large", 20_000)] {
+        let add = |amount: u32, replace: bool| {
+            let data = serde_json::json!({ "amount": amount, "padding": "x".repeat(padding) }).to_string();
+            bench.add(serde_json::json!({ "dedupId": key, "replace": replace, "dataText": data }))["seq"].clone()
+        };
+        add(10, false);
+        if padding == 0 {
+            bench.call(serde_json::json!({ "type": "clearLog" }));
+        }
+        let duplicate = add(12, false);
+        (13..20).for_each(|amount| drop(add(amount, true)));
+        let detail = bench.call(serde_json::json!({ "type": "add", "seq": duplicate }));
+        assert!(detail["ownerData"]["text"].as_str().unwrap().contains("\"amount\": 10"), "{key}");
+    }
+    let page = bench.call(serde_json::json!({ "type": "adds", "chip": "dataDiffers", "limit": 5 }));
+    assert_eq!(page["rows"][1]["lost"], "amount 12 (10 will run)");
 }

@@ -1,9 +1,10 @@
 //! Filter fields, list rows and the detail view of add log entries. Pagination is in `search.rs`.
 
+use crate::adds::lost;
 use crate::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
 use crate::payload::{self, Needle};
 use crate::query::core_access::{add_not_found, read_core};
-use crate::query::data::{can_replay, full_payload, job_data, payload_text, search_payload};
+use crate::query::data::{can_replay, full_payload, payload_text, search_payload};
 use crate::query::filter::{Fields, Kind, Row, id_has_word, id_matches};
 use crate::query::filter_choices;
 use crate::query::limits::PREVIEW_CHARS_MAX;
@@ -245,9 +246,7 @@ struct AddSnapshot {
 fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let entry = core.activity.get(seq)?.clone();
     let data = full_payload(core, &entry);
-    let differs = entry.decided().filter(|record| record.decision.facts.data_differs);
-    let owner = differs.and_then(|record| record.decision.owner.as_ref());
-    let owner_data = owner.and_then(|owner| job_data(core, owner.key));
+    let owner_data = lost::owner_data(core, &entry);
     Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data })
 }
 

@@ -3,7 +3,7 @@
 
 use crate::adds::row::client_label;
 use crate::admin::clients;
-use crate::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
+use crate::api::view::{AlertSummary, BrokerState, DedupWindow, NavCounts, Notice, Overview};
 use crate::jobs::row::total_count;
 use crate::keys::health::Health;
 use crate::text::words::duration;
@@ -194,6 +194,7 @@ pub fn placeholder() -> Overview {
         read_only: false,
         notices: Vec::new(),
         alarms: Vec::new(),
+        alerts: AlertSummary::default(),
         place: None,
     }
 }

@@ -1,125 +1,279 @@
-//! Checks the local broker for alerts periodically and reports them to the UI, webhooks and the host program.
+//! Checks the local broker for alerts periodically, and reports them to the UI, webhooks and the host program.
 
-use crate::alerts::monitor::{AlertMonitor, QueueMetrics};
-use crate::api::view::{ActionResult, Alert, AlertCause, KeyAlertCode, RefusalCode};
-use crate::query::core_access::{done, refused};
-use crate::query::key_alerts::{KeyInspector, has_worker};
+use crate::alerts::local_keys::{self, WatchedKeys};
+use crate::alerts::monitor::{Check, QueueMetrics};
+use crate::alerts::remote::RemoteTrackers;
+use crate::alerts::tracker::{Changes, Tracker, not_saved};
+use crate::api::request::HistoryQuery;
+use crate::api::view::{ActionResult, Alert, AlertCause, AlertSummary, AlertsView, ApiError, HistoryView};
+use crate::history::charts;
+use crate::keys::health::{Health, HealthCache};
+use crate::query::core_access::{Outcome, broker_error, read_core};
+use crate::query::key_alerts::has_worker;
 use crate::text::words::plural;
+use onceover_broker::alert_store::AlertFile;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlarm};
 use onceover_engine::api::view::QueueView;
-use onceover_engine::model::ids::QueueId;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use onceover_engine::time::{Millis, Timestamp};
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// The keys of this many recent adds are checked, besides those that the engine knows to be at risk. Scanning a million keys
-/// would delay clients.
-const RECENT_ADDS_CHECKED: usize = 500;
+/// A request for alerts or charts runs a check first if the last one is older than this.
+const REQUEST_MAX_AGE: Duration = Duration::from_secs(1);
+/// A worker that has not asked for a job for this long, and has none, has probably stopped.
+const WORKER_SILENT_AFTER: Millis = Millis(5_000);
 
 /// Notifies the user of a new alert.
 pub type Notifier = fn(title: &str, text: &str);
 
-/// Alert state, shared by all clones of an inspector.
+/// The alerts of the local broker and of remote servers. Clones share them.
 #[derive(Clone, Default)]
-pub struct Alerts(Arc<Mutex<AlertMonitor>>);
+pub struct Alerts {
+    local: Arc<Local>,
+    pub remote: RemoteTrackers,
+}
+
+#[derive(Default)]
+struct Local {
+    /// Absent before the first check. May be locked while the disk is busy, so never lock it on the core thread.
+    state: Mutex<Option<State>>,
+    /// A copy for the overview, which must not wait for the disk.
+    summary: Mutex<(AlertSummary, Vec<Alert>)>,
+    /// Locked only on the core thread.
+    watched_keys: Mutex<WatchedKeys>,
+    /// Numbers the snapshots, because concurrent checks may deliver them out of order.
+    snapshots: AtomicU64,
+    checked_at: Mutex<Option<Instant>>,
+    /// Whether a change was made in the UI since the last check.
+    is_outdated: AtomicBool,
+    notify: OnceLock<Notifier>,
+}
+
+struct State {
+    tracker: Tracker,
+    /// The database that the tracker belongs to, and when it was opened.
+    database: (PathBuf, Timestamp),
+    /// Snapshots with a lower number are outdated.
+    next_snapshot: u64,
+}
+
+struct Snapshot {
+    number: u64,
+    check: Check,
+    muted_causes: Vec<String>,
+    opened_at: Timestamp,
+}
 
 impl Alerts {
     /// Starts periodic checks, which run until the broker stops.
-    pub fn watch(&self, broker: &BrokerHandle, notify: Notifier) {
-        let (alerts, handle) = (self.clone(), broker.clone());
-        broker.repeat(CHECK_INTERVAL, move || alerts.clone().check(handle.clone(), notify));
-    }
-
-    pub fn all(&self) -> Vec<Alert> {
-        self.lock().alerts()
-    }
-
-    pub async fn mute(&self, broker: &BrokerHandle, cause: AlertCause, muted: bool) -> ActionResult {
-        if let Err(error) = broker.mute_alarm(cause.as_str(), muted).await {
-            return refused(RefusalCode::NotPossible, format!("Cannot save the alert setting: {error}"));
-        }
-        let message = self.lock().mute(cause, muted);
-        broker.changed_outside();
-        done(message)
-    }
-
-    async fn check(self, broker: BrokerHandle, notify: Notifier) {
-        let (before, shared) = (self.all(), self.clone());
-        let snapshot = broker.view(move |core| {
-            // The database may have been replaced. Reload on the core thread, so that stale data cannot overwrite a
-            // newer mute.
-            let muted = core.muted_alarms();
-            let is_muted = |cause: &AlertCause| muted.iter().any(|name| name == cause.as_str());
-            shared.lock().muted = AlertCause::ALL.into_iter().filter(is_muted).collect();
-            (core.now.0, queue_metrics(core))
+    pub fn watch(&self, broker: &BrokerHandle, health: &HealthCache, notify: Notifier) {
+        self.local.notify.get_or_init(|| notify);
+        let (alerts, handle, health) = (self.clone(), broker.clone(), health.clone());
+        broker.repeat(CHECK_INTERVAL, move || {
+            let (alerts, broker, health) = (alerts.clone(), handle.clone(), health.clone());
+            async move {
+                // A check fails only if the broker has stopped.
+                let _ = alerts.check(&broker, &health).await;
+                let _ = broker.aside(move || alerts.remote.save_abandoned()).await;
+            }
         });
-        let Ok((now, queues)) = snapshot.await else { return };
-        queues.iter().for_each(|metrics| self.lock().register_new_queue(&metrics.queue));
-        let raised = self.lock().observe(now, queues);
-        for (cause, queues) in raised {
-            let more = if queues.len() > 1 {
-                format!(" Also affects {}.", plural(queues.len() as u64 - 1, "other queue"))
-            } else {
-                String::new()
+        let alerts = self.clone();
+        broker.on_stop(move || {
+            locked(&alerts.local.state).iter_mut().for_each(|state| state.tracker.save());
+            alerts.remote.save_all();
+        });
+    }
+
+    /// Makes the next request run a check, so that a fixed alert disappears at once.
+    pub fn invalidate(&self) {
+        self.local.is_outdated.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the number of active alerts, and the alerts by cause.
+    pub async fn summary(&self, broker: &BrokerHandle, health: &HealthCache) -> (AlertSummary, Vec<Alert>) {
+        // If the broker has stopped, the overview reports why.
+        let _ = self.refresh(broker, health, Duration::MAX).await;
+        locked(&self.local.summary).clone()
+    }
+
+    pub async fn view(&self, broker: &BrokerHandle, health: &HealthCache) -> Result<AlertsView, ApiError> {
+        health.get(broker).await?;
+        self.refresh(broker, health, REQUEST_MAX_AGE).await?;
+        let (revision, now) = (broker.revision(), broker.now().0);
+        self.with_state(broker, move |state| state.tracker.view(revision, now)).await
+    }
+
+    /// Returns the charts, with the queue depth and the alerts.
+    pub async fn history(
+        &self,
+        broker: &BrokerHandle,
+        health: &HealthCache,
+        query: HistoryQuery,
+    ) -> Result<HistoryView, ApiError> {
+        let mut view = charts::view(broker, query.clone()).await?;
+        // The newest interval would look like a gap until its first check.
+        let is_new_interval = view.now.rem_euclid(view.step_ms).unsigned_abs() <= REQUEST_MAX_AGE.as_millis() as u64;
+        self.refresh(broker, health, if is_new_interval { Duration::ZERO } else { REQUEST_MAX_AGE }).await?;
+        let is_ephemeral = broker.is_ephemeral();
+        self.with_state(broker, move |state| {
+            let samples = state.tracker.samples(&query);
+            // An ephemeral broker also counts during the time that it skips, in which there are no checks.
+            let adds_since = is_ephemeral.then_some(state.database.1.0);
+            state.tracker.complete_history(&mut view, &query, &samples, adds_since);
+            view
+        })
+        .await
+    }
+
+    pub async fn mute_queue(
+        &self,
+        broker: &BrokerHandle,
+        health: &HealthCache,
+        (queue, muted, for_ms): (String, bool, Option<u64>),
+    ) -> Outcome {
+        self.refresh(broker, health, Duration::MAX).await?;
+        let now = broker.now().0;
+        let result = self.with_state(broker, move |state| state.tracker.mute_queue(queue, muted, for_ms, now)).await?;
+        broker.changed_outside();
+        result
+    }
+
+    pub async fn mute_cause(
+        &self,
+        broker: &BrokerHandle,
+        health: &HealthCache,
+        cause: AlertCause,
+        muted: bool,
+    ) -> Outcome {
+        self.refresh(broker, health, Duration::MAX).await?;
+        if let Err(error) = broker.mute_alarm(cause.as_str(), muted).await {
+            return Ok(not_saved(&error));
+        }
+        let (next_snapshot, now) = (self.local.snapshots.load(Ordering::Relaxed), broker.now().0);
+        let mute = move |state: &mut State| -> ActionResult {
+            // Earlier snapshots have the old mutes.
+            state.next_snapshot = state.next_snapshot.max(next_snapshot);
+            state.tracker.mute_cause(cause, muted, now)
+        };
+        let result = self.with_state(broker, mute).await;
+        broker.changed_outside();
+        result
+    }
+
+    async fn refresh(&self, broker: &BrokerHandle, health: &HealthCache, max_age: Duration) -> Result<(), ApiError> {
+        let is_old = locked(&self.local.checked_at).is_none_or(|at| at.elapsed() >= max_age);
+        if is_old || self.local.is_outdated.load(Ordering::Relaxed) { self.check(broker, health).await } else { Ok(()) }
+    }
+
+    async fn check(&self, broker: &BrokerHandle, health: &HealthCache) -> Result<(), ApiError> {
+        self.local.is_outdated.store(false, Ordering::Relaxed);
+        let (local, health) = (Arc::clone(&self.local), health.latest());
+        let snapshot = read_core(broker, move |core| local.snapshot(core, health.as_deref())).await?;
+        let (local, handle) = (Arc::clone(&self.local), broker.clone());
+        // This also announces the alerts, so that none is lost if the request is canceled.
+        let apply = broker.aside(move || local.announce(&handle, local.apply(&handle, snapshot)));
+        apply.await.map_err(|error| broker_error(broker, &error))
+    }
+
+    /// Runs `work` on a thread that may wait for the disk. A check must have run before.
+    async fn with_state<T: Send + 'static>(
+        &self,
+        broker: &BrokerHandle,
+        work: impl FnOnce(&mut State) -> T + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let local = Arc::clone(&self.local);
+        let result = broker.aside(move || {
+            let mut state = locked(&local.state);
+            let state = state.as_mut().expect("the first check creates the state");
+            let result = work(state);
+            local.publish(&state.tracker);
+            result
+        });
+        result.await.map_err(|error| broker_error(broker, &error))
+    }
+}
+
+impl Local {
+    fn snapshot(&self, core: &CoreView<'_>, health: Option<&Health>) -> Snapshot {
+        let mut keys = local_keys::find(core, health, &mut locked(&self.watched_keys));
+        let ready_since: HashMap<_, _> = core.engine.ready_since().collect();
+        let metrics = |queue: &QueueView| {
+            let (totals, waiting) =
+                (core.engine.totals_of(&queue.name), queue.counts.waiting + queue.counts.prioritized);
+            let is_asking = queue.polled_at.is_some_and(|at| core.now.since(at) < WORKER_SILENT_AFTER);
+            QueueMetrics {
+                queue: queue.name.to_string(),
+                waiting: Some(waiting + queue.counts.paused),
+                ready: waiting,
+                ready_since: ready_since.get(&queue.name).map(|since| since.0),
+                has_worker: has_worker(core, queue),
+                is_worker_silent: !is_asking && queue.parked == 0 && queue.counts.active == 0,
+                pulled: totals.pulled,
+                completed: Some(totals.completed),
+                failed: Some(totals.failed),
+                keys: keys.remove(&queue.id).unwrap_or_default(),
+            }
+        };
+        let queues = core.engine.queues().iter().map(metrics).collect();
+        Snapshot {
+            number: self.snapshots.fetch_add(1, Ordering::Relaxed),
+            check: Check { now: core.now.0, queues, counts_from_zero: true, ..Check::default() },
+            muted_causes: core.muted_alarms(),
+            opened_at: core.data_opened_at(),
+        }
+    }
+
+    fn apply(&self, broker: &BrokerHandle, snapshot: Snapshot) -> Changes {
+        let (mut state, database) = (locked(&self.state), (broker.data_file(), snapshot.opened_at));
+        if state.as_ref().is_some_and(|state| snapshot.number < state.next_snapshot) {
+            return Changes::default();
+        }
+        let replaced = state.take_if(|state| state.database != database);
+        let is_replaced = replaced.is_some();
+        match replaced {
+            Some(mut old) if old.database.0 == database.0 => old.tracker.save_without_samples(),
+            Some(mut old) => old.tracker.save(),
+            None => {}
+        }
+        let state = state.get_or_insert_with(|| {
+            let file = if broker.is_ephemeral() { AlertFile::in_memory() } else { AlertFile::local(&database.0) };
+            State { tracker: Tracker::local(file), database, next_snapshot: 0 }
+        });
+        state.next_snapshot = snapshot.number + 1;
+        let has_other_mutes = state.tracker.set_muted_causes(&snapshot.muted_causes);
+        let changes = state.tracker.observe(snapshot.check);
+        self.publish(&state.tracker);
+        *locked(&self.checked_at) = Some(Instant::now());
+        Changes { is_visible: changes.is_visible || has_other_mutes || is_replaced, ..changes }
+    }
+
+    fn publish(&self, tracker: &Tracker) {
+        *locked(&self.summary) = (tracker.summary(), tracker.by_cause());
+    }
+
+    fn announce(&self, broker: &BrokerHandle, changes: Changes) {
+        for (cause, queues) in changes.raised {
+            let more = match queues.len() as u64 - 1 {
+                0 => String::new(),
+                others => format!(" Also affects {}.", plural(others, "other queue")),
             };
-            notify(cause.title(), &format!("{}{more}", queues[0].text.replace('`', "")));
+            if let Some(notify) = self.notify.get() {
+                notify(cause.title(), &format!("{}{more}", queues[0].text.replace('`', "")));
+            }
             let queues = queues.into_iter().map(|alerted| (alerted.queue, alerted.text)).collect();
             broker.raise_alarm(RaisedAlarm { cause: cause.as_str(), queues });
         }
-        if self.all() != before {
+        if changes.is_visible {
             broker.changed_outside();
         }
     }
-
-    /// Ignores poisoning, because the next check repairs any state left by a panic.
-    fn lock(&self) -> MutexGuard<'_, AlertMonitor> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
-pub(crate) fn queue_metrics(core: &CoreView<'_>) -> Vec<QueueMetrics> {
-    let (ready_since, alerted): (HashMap<_, _>, _) = (core.engine.ready_since().collect(), alerted_keys(core));
-    let to_metrics = |queue: &QueueView| {
-        let (totals, ready) = (core.engine.totals_of(&queue.name), queue.counts.waiting + queue.counts.prioritized);
-        let keys = alerted.get(&queue.id).copied().unwrap_or_default();
-        QueueMetrics {
-            queue: queue.name.to_string(),
-            ready,
-            ready_since: ready_since.get(&queue.name).map(|since| since.0),
-            has_worker: has_worker(core, queue),
-            pulled: totals.pulled,
-            failed: totals.failed,
-            stuck_keys: keys.stuck,
-            stuck_job_ids: 0,
-            postponed_jobs: keys.postponed,
-        }
-    };
-    core.engine.queues().iter().map(to_metrics).collect()
-}
-
-/// Counts the stuck keys in each queue, as the alert does.
-pub fn stuck_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, u64> {
-    alerted_keys(core).into_iter().map(|(queue, keys)| (queue, keys.stuck)).collect()
-}
-
-#[derive(Clone, Copy, Default)]
-struct AlertedKeys {
-    stuck: u64,
-    postponed: u64,
-}
-
-fn alerted_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, AlertedKeys> {
-    let recent: BTreeSet<_> =
-        core.activity.iter().take(RECENT_ADDS_CHECKED).filter_map(|add| add.queue().zip(add.key())).collect();
-    let recent = recent.into_iter().filter_map(|(queue, key)| core.engine.key(queue, key, core.now));
-    let keys: BTreeMap<_, _> = recent.chain(core.engine.keys_at_risk()).map(|key| (key.entry, key)).collect();
-    let (inspector, mut alerted) = (KeyInspector::new(core), BTreeMap::<_, AlertedKeys>::new());
-    for key in keys.into_values() {
-        let codes = inspector.codes(key, core.engine.job_by_key(key.owner));
-        let counts = alerted.entry(key.queue).or_default();
-        counts.stuck += u64::from(codes.is_stuck());
-        counts.postponed += u64::from(codes.iter().any(|code| code == KeyAlertCode::Starving));
-    }
-    alerted
+/// Ignores poisoning, because the next check repairs any state left by a panic.
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

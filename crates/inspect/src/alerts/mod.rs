@@ -1,4 +1,19 @@
-//! Alerts about queues that need attention (docs/history.md, "Alerts").
+//! Alerts about queues and keys, their log and their mutes (docs/alerts.md).
+//!
+//! The local broker and each remote connection pass their queues' metrics to a `Tracker` every few seconds.
 
+mod kinds;
 pub(crate) mod local;
+pub(crate) mod local_keys;
+mod log;
 pub(crate) mod monitor;
+mod mutes;
+mod notifications;
+pub(crate) mod remote;
+mod sampler;
+pub(crate) mod tracker;
+
+#[cfg(test)]
+mod local_tests;
+#[cfg(test)]
+mod tracker_tests;

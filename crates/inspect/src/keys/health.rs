@@ -72,6 +72,11 @@ impl Health {
         self.worst_first.iter().map(move |item| (rank(*item), item.2))
     }
 
+    /// Returns the keys that have a warning or an error, most severe first.
+    pub fn keys_with_problems(&self) -> impl Iterator<Item = EntryId> + '_ {
+        self.worst_first.iter().take_while(|(severity, ..)| *severity < -1).map(|(.., entry)| *entry)
+    }
+
     pub fn alert_count(&self) -> u64 {
         self.codes.len() as u64
     }
@@ -152,6 +157,11 @@ impl HealthCache {
                 Step::Scanned(next) => scan = Some(*next),
             }
         }
+    }
+
+    /// Returns the result of the last scan, however old it is.
+    pub fn latest(&self) -> Option<Arc<Health>> {
+        self.lock().health.clone()
     }
 
     fn step(&self, core: &CoreView<'_>, scan: Option<Scan>) -> Step {

@@ -1,6 +1,5 @@
 //! The local broker's list, counts, alerts and bulk selections agree on which keys are stuck.
 
-use crate::alerts::local::queue_metrics;
 use crate::testing::{TestBroker, spec};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::model::ids::JobId;
@@ -41,8 +40,11 @@ fn a_blocked_key_is_stuck_everywhere_and_a_postponed_one_nowhere() {
         (&json!(true), &json!("blocked"))
     );
     assert_eq!((&page["counts"]["stuck"], &page["counts"]["attention"]), (&json!(1), &json!(2)));
-    let metrics = bench.block_on(bench.broker.as_ref().unwrap().handle().view(queue_metrics)).unwrap();
-    assert_eq!((metrics[0].stuck_keys, metrics[0].postponed_jobs), (1, 1));
+    let alerts = bench.call(json!({ "type": "alerts" }))["active"].clone();
+    assert_eq!((alerts.as_array().unwrap().len(), &alerts[0]["kind"]), (1, &json!("blocked_keys")));
+    let selected =
+        bench.call(json!({ "type": "keys", "chip": "all", "filter": alerts[0]["fix"]["filter"], "limit": 10 }));
+    assert_eq!(names(&selected["rows"]), ["blocked"]);
 
     for (chip, selected) in [("stuck", "blocked"), ("attention", "postponed")] {
         let keys = json!({ "by": "matching", "filter": "", "chip": chip });

@@ -10,6 +10,7 @@ use crate::text::words::{code, duration, plural, short_id};
 use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason};
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{BlockerCache, QueueView};
+use onceover_engine::model::deduplication_rule::is_key_of_rule;
 use onceover_engine::model::ids::QueueId;
 use onceover_engine::model::job::{Delivery, Job, StoredState};
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
@@ -24,7 +25,7 @@ const HEARTBEAT_TIMEOUT: Millis = Millis(20_000);
 /// How long a ready job with duplicates may wait before its queue is reported as paused or without workers.
 const READY_WAIT_MAX: Millis = Millis(30_000);
 /// A job that has never started is starving after more than this many replacements or extensions.
-const POSTPONEMENTS_MAX: u64 = 50;
+pub const POSTPONEMENTS_MAX: u64 = 50;
 /// A key without a TTL is reported if its owner is scheduled further ahead than this.
 const LONG_HOLD: Millis = Millis(3_600_000);
 /// Number of stalls at which a job is reported.
@@ -209,7 +210,7 @@ impl<'a> KeyInspector<'a> {
         let may_outlive = entry.expires_at().is_some() && self.dedup_window == DedupWindow::Ttl;
         let queue = self.queue(entry.queue);
         codes.insert_if(KeyAlertCode::OwnerMissing, owner.is_none() && !may_outlive);
-        codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0);
+        codes.insert_if(KeyAlertCode::DataLost, entry.stats().data_differs > 0 && !is_key_of_rule(&entry.key));
         codes.insert_if(KeyAlertCode::Twin, self.has_twins(entry, queue));
         if let Some(code) = self.stuck_key(entry, owner).as_ref().and_then(stuck_code) {
             codes.insert_if(code, true);

@@ -1,51 +1,170 @@
-//! Derives a remote connection's alerts from its cache.
+//! Derives a remote connection's alerts from its cache, without any request to the server.
 
-use crate::alerts::monitor::QueueMetrics;
-use crate::api::view::{Alert, AlertCause};
+use crate::alerts::monitor::{AffectedKeys, Check, QueueMetrics};
+use crate::alerts::remote::RemoteTrackers;
+use crate::alerts::tracker::SharedTracker;
+use crate::api::view::{ActionResult, Alert, AlertCause, AlertKind, AlertSummary, AlertsView, UndetectedAlert};
+use crate::query::core_access::Outcome;
+use crate::query::key_alerts::stuck_code;
 use crate::remote::cache::Cache;
-use onceover_backend::{JobState, KeyKind, Queue, QueueName};
-use std::collections::HashMap;
+use crate::remote::connection::Connection;
+use crate::remote::omissions::Source;
+use onceover_backend::{Backend, JobState, Queue, QueueName};
+use onceover_broker::common::clock::wall_now;
+use std::collections::{BTreeMap, HashMap};
+
+/// A connection's share in its server's alerts.
+#[derive(Debug, Default)]
+pub struct ConnectionAlerts {
+    pub tracker: SharedTracker,
+    has_all_queues: bool,
+    /// The server's time at the connection's first check, and at its last one after a poll.
+    pub first_check_at: Option<i64>,
+    last_poll_at: Option<i64>,
+}
+
+/// The cache is checked between polls only if it was polled this recently, in ms.
+const POLL_MAX_AGE: i64 = 10_000;
+
+impl Connection {
+    /// Makes the connection use the tracker that all connections to its server share.
+    pub fn use_tracker(&self, trackers: &RemoteTrackers) {
+        let tracker = trackers.get(&self.address);
+        self.cache().alerts.tracker = tracker;
+    }
+
+    /// Checks for alerts after the poller has read the server.
+    pub fn check_alerts(&self, has_all_queues: bool) {
+        {
+            let mut cache = self.cache();
+            let now = cache.now();
+            cache.alerts.first_check_at.get_or_insert(now);
+            (cache.alerts.has_all_queues, cache.alerts.last_poll_at) = (has_all_queues, Some(now));
+        }
+        self.refresh_alerts();
+    }
+
+    /// Checks the cache again, so that an alert disappears as soon as its keys are released. A stale cache is not checked.
+    pub fn refresh_alerts(&self) {
+        let (tracker, check) = {
+            let cache = self.cache();
+            let is_fresh = cache.alerts.last_poll_at.is_some_and(|at| cache.now() - at <= POLL_MAX_AGE);
+            if !is_fresh || cache.has_failed() {
+                return;
+            }
+            (cache.alerts.tracker.clone(), check(&cache))
+        };
+        let is_visible = tracker.lock().observe(check).is_visible;
+        self.cache().revision += u64::from(is_visible);
+    }
+
+    pub fn alerts(&self) -> AlertsView {
+        self.refresh_alerts();
+        let (tracker, now) = self.tracker();
+        let (revision, undetected) = {
+            let cache = self.cache();
+            (cache.revision, undetected(&cache))
+        };
+        let note = format!("Alerts for {} are checked while this connection is open.", self.backend.title());
+        AlertsView { undetected, note: Some(note), ..tracker.lock().view(revision, now) }
+    }
+
+    pub fn mute_queue(&self, queue: String, muted: bool, for_ms: Option<u64>) -> Outcome {
+        let (tracker, now) = self.tracker();
+        let result = tracker.lock().mute_queue(queue, muted, for_ms, now);
+        self.cache().revision += 1;
+        result
+    }
+
+    pub fn mute_cause(&self, cause: AlertCause, muted: bool) -> ActionResult {
+        let (tracker, now) = self.tracker();
+        let result = tracker.lock().mute_cause(cause, muted, now);
+        self.cache().revision += 1;
+        result
+    }
+
+    /// Returns the tracker and the server's time. Before the server's clock has been read, that is this computer's time.
+    pub fn tracker(&self) -> (SharedTracker, i64) {
+        self.cache().tracker()
+    }
+}
 
 impl Cache {
-    pub fn update_alerts(&mut self) {
-        let mut stuck: HashMap<(&QueueName, KeyKind), u64> = HashMap::new();
-        for held in self.keys.values().filter(|held| held.key.is_stuck()) {
-            *stuck.entry((&held.key.queue, held.key.kind)).or_default() += 1;
-        }
-        let vitals = |queue: &Queue| {
-            let count = |state| queue.counts.get(&state).copied().unwrap_or_default();
-            QueueMetrics {
-                queue: self.names.display(&queue.name).to_owned(),
-                ready: if queue.is_paused == Some(true) {
-                    0
-                } else {
-                    count(JobState::Waiting) + count(JobState::Prioritized)
-                },
-                ready_since: None,
-                // Workers that the server does not report can run short jobs without ever being seen.
-                has_worker: queue.workers != Some(0) || count(JobState::Active) > 0,
-                pulled: count(JobState::Completed) + count(JobState::Failed),
-                failed: count(JobState::Failed),
-                stuck_keys: stuck.get(&(&queue.name, KeyKind::Key)).copied().unwrap_or_default(),
-                stuck_job_ids: stuck.get(&(&queue.name, KeyKind::JobId)).copied().unwrap_or_default(),
-                postponed_jobs: 0,
-            }
-        };
-        self.watch.observe(self.now(), self.queues.values().map(vitals));
+    /// Returns the number of active alerts, and the alerts by cause.
+    pub fn alert_summary(&self) -> (AlertSummary, Vec<Alert>) {
+        let (tracker, _) = self.tracker();
+        let tracker = tracker.lock();
+        let with_limit = |alert: Alert| Alert { unknown: limitation(self, alert.cause).map(str::to_owned), ..alert };
+        (tracker.summary(), tracker.by_cause().into_iter().map(with_limit).collect())
     }
 
-    pub fn alerts(&self) -> Vec<Alert> {
-        let unknown = |cause| match cause {
-            AlertCause::LongWait => Some("This server does not report when its jobs became ready to run.".to_owned()),
-            AlertCause::FailuresRise => {
-                Some("Detected only while the number of retained failed jobs is growing.".to_owned())
-            }
-            AlertCause::NoWorker if self.queues.values().any(|queue| queue.workers.is_none()) => {
-                Some("Not detected for queues whose workers this server does not report.".to_owned())
-            }
-            AlertCause::PostponedJobs => Some("Detected only on the local broker.".to_owned()),
-            AlertCause::StuckKeys | AlertCause::NoWorker => None,
-        };
-        self.watch.alerts().into_iter().map(|alert| Alert { unknown: unknown(alert.cause), ..alert }).collect()
+    fn tracker(&self) -> (SharedTracker, i64) {
+        let (tracker, now) = (self.alerts.tracker.clone(), self.now());
+        if now == 0 {
+            return (tracker, wall_now().0);
+        }
+        tracker.lock().end_series_if_interrupted(now);
+        (tracker, now)
     }
+}
+
+fn check(cache: &Cache) -> Check {
+    let mut keys: HashMap<&QueueName, BTreeMap<AlertKind, AffectedKeys>> = HashMap::new();
+    for key in cache.keys.values().map(|held| &held.key) {
+        if let Some(kind) = stuck_code(key).and_then(AlertKind::of_key) {
+            keys.entry(&key.queue).or_default().entry(kind).or_default().add_stuck(key);
+        }
+    }
+    let metrics = |queue: &Queue| {
+        let reported = |state| queue.counts.get(&state).copied();
+        let count = |state| reported(state).unwrap_or_default();
+        let waiting = count(JobState::Waiting) + count(JobState::Prioritized);
+        QueueMetrics {
+            queue: cache.names.display(&queue.name).to_owned(),
+            waiting: reported(JobState::Waiting).and(reported(JobState::Prioritized)).map(|_| waiting),
+            ready: if queue.is_paused == Some(true) { 0 } else { waiting },
+            ready_since: None,
+            // Workers that the server does not report can run short jobs without ever being seen.
+            has_worker: queue.workers != Some(0) || count(JobState::Active) > 0,
+            is_worker_silent: false,
+            pulled: count(JobState::Completed) + count(JobState::Failed),
+            completed: reported(JobState::Completed),
+            failed: reported(JobState::Failed),
+            keys: keys.remove(&queue.name).unwrap_or_default(),
+        }
+    };
+    Check {
+        now: cache.now(),
+        queues: cache.queues.values().map(metrics).collect(),
+        lacks_queues: !cache.alerts.has_all_queues,
+        // This entry appears when the first key scan ends.
+        lacks_keys: !cache.omissions.contains_key(&Source::Keys),
+        counts_from_zero: false,
+    }
+}
+
+fn limitation(cache: &Cache, cause: AlertCause) -> Option<&'static str> {
+    match cause {
+        AlertCause::LongWait => Some("This server does not report when its jobs became ready to run."),
+        AlertCause::FailuresRise => Some("Detected only while the number of retained failed jobs is growing."),
+        AlertCause::NoWorker if cache.queues.values().any(|queue| queue.workers.is_none()) => {
+            Some("Not detected for queues whose workers this server does not report.")
+        }
+        AlertCause::PostponedJobs => Some("Detected only on the local broker."),
+        AlertCause::StuckKeys | AlertCause::NoWorker => None,
+    }
+}
+
+fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
+    let entry = |title: &str, reason: String| UndetectedAlert { title: title.to_owned(), reason };
+    let causes = AlertCause::ALL.map(|cause| Some(entry(cause.title(), limitation(cache, cause)?.to_owned())));
+    let others = [
+        cache.missing_keys_note().map(|note| entry(AlertKind::StuckKeys.label(), note)),
+        cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
+        Some(entry(
+            "Disconnected workers, repeated stalls and shared keys",
+            "Detected only on the local broker.".to_owned(),
+        )),
+    ];
+    causes.into_iter().chain(others).flatten().collect()
 }

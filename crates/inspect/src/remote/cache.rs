@@ -1,9 +1,9 @@
 //! The keys, queues and adds that have been read from a remote server.
 
-use crate::alerts::monitor::AlertMonitor;
 use crate::api::request::KeyRef;
 use crate::query::limits::BULK_KEYS_MAX;
 use crate::remote::activity::Activity;
+use crate::remote::alerts::ConnectionAlerts;
 use crate::remote::key_limits::{KeyLimits, Tally};
 use crate::remote::log::Log;
 use crate::remote::names::Names;
@@ -129,7 +129,7 @@ pub struct Cache {
     pub capture_until: Option<Instant>,
     /// Why live capture stopped early.
     pub capture_error: Option<String>,
-    pub watch: AlertMonitor,
+    pub alerts: ConnectionAlerts,
     last_id: u64,
 }
 

@@ -8,6 +8,7 @@ use crate::jobs::bulk::{BulkAction, bad_request};
 use crate::query::core_access::{done, refused};
 use crate::query::limits::{BULK_JOBS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use crate::remote::connection::{Connection, locked};
+use crate::remote::history::record_removed;
 use crate::remote::job::read;
 use crate::remote::jobs::{JobItem, backend_query, missing_jobs_note, parse_filter};
 use crate::remote::keys::state;
@@ -34,6 +35,7 @@ pub async fn apply(connection: &Connection, action: Action, selection: JobSelect
     let Matches { jobs, has_more, missing } = find(connection, selection).await?;
     let plan = actions::plan(&connection.backend, jobs, change, completed).await?;
     let report = require_write_access(actions::apply(&connection.backend, plan, |_, _| {}).await)?;
+    record_removed(connection, report.applied.iter());
     // Cached job lists are now out of date.
     locked(&connection.searches).clear();
     let mut message = actions::summary(&report, change);

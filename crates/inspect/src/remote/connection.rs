@@ -31,7 +31,8 @@ const RATE_PERIOD_MS: i64 = 10_000;
 
 /// One window's connection. Windows that need no password of their own share everything but their write access and live capture.
 pub struct Connection {
-    address: String,
+    /// Without secrets.
+    pub address: String,
     pub backend: Guarded,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
@@ -103,9 +104,14 @@ impl Connection {
     pub async fn handle(&self, request: Request) -> Result<Reply, ApiError> {
         let mut result = match request {
             Request::QueueQuery(query) => return self.query_queues(query).await,
+            // Muting is no reason to read the server again.
+            Request::QueueAction(action @ (QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. })) => {
+                self.change_queues(action).await?
+            }
             Request::QueueAction(action) => {
                 let result = self.change_queues(action).await;
                 self.cache().activity.record_own_change();
+                self.refresh_alerts();
                 result?
             }
             Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
@@ -145,6 +151,7 @@ impl Connection {
             QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
             QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
             QueueQuery::CleanPreview(request) => Reply::CleanPreview(control::clean_preview(self, request).await?),
+            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts())),
             QueueQuery::Queues => Reply::Queues(queues::view(self)),
             QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
         })
@@ -168,7 +175,8 @@ impl Connection {
             QueueAction::ResumeQueue { queue } => control::set_paused(self, &queue, false).await?,
             QueueAction::CleanQueue(request) => control::clean(self, request).await?,
             QueueAction::BulkJobs { action, jobs } => changes::apply(self, action, jobs).await?,
-            QueueAction::MuteAlert { cause, muted } => done(self.cache().watch.mute(cause, muted)),
+            QueueAction::MuteAlert { cause, muted } => self.mute_cause(cause, muted),
+            QueueAction::MuteQueue { queue, muted, for_ms } => self.mute_queue(queue, muted, for_ms)?,
         })
     }
 
@@ -242,7 +250,7 @@ impl Connection {
         let now = cache.now();
         let jobs = cache.queues.values().flat_map(|queue| queue.counts.values()).sum();
         let recent: u64 = cache.log.since(now - RATE_PERIOD_MS).map(|add| add.count).sum();
-        let view = self.view(&cache);
+        let (view, (alerts, alarms)) = (self.view(&cache), cache.alert_summary());
         Overview {
             revision: cache.revision,
             now,
@@ -259,7 +267,8 @@ impl Connection {
                 ..NavCounts::default()
             },
             adds_per_s: recent as f64 * 1_000.0 / RATE_PERIOD_MS as f64,
-            alarms: cache.alerts(),
+            alarms,
+            alerts,
             ever_connected: true,
             place: Some(Box::new(view)),
             ..overview::placeholder()

@@ -278,6 +278,7 @@ impl Poller {
             }
         };
         connection.cache().end_scan(note);
+        connection.refresh_alerts();
         let finished_at = Instant::now();
         let started_at = self.scan_started_at.unwrap_or(finished_at);
         (self.keys, self.last_scan) = (None, Some(LastScan { started_at, finished_at, has_failed }));
@@ -315,7 +316,7 @@ impl Poller {
             );
         }
         connection.refresh_keys(outdated).await?;
-        connection.cache().update_alerts();
+        connection.check_alerts(self.has_all_queues);
         Ok(())
     }
 }

@@ -20,7 +20,7 @@ pub struct Analysis {
     pub predictions: Vec<Prediction>,
     /// Ordered by each group's first add.
     pub groups: Vec<Group>,
-    /// Number of duplicates whose payload differs from the owner's.
+    /// Number of duplicates that differ from the owner, which they can only do in fields that the rule ignores.
     pub different_payloads: u64,
     pub estimate: Estimate,
 }
@@ -31,6 +31,8 @@ pub struct Group {
     pub adds: Vec<usize>,
     /// Number of adds whose payload differs from the owner's at that time.
     pub different_payloads: u64,
+    /// Number of those adds that differ in more than timestamps.
+    pub notable_differences: u64,
 }
 
 /// The assumption made for adds whose job was removed or never created.
@@ -125,6 +127,7 @@ fn group_by_job(predictions: &[Prediction], fields: &Fields) -> Vec<Group> {
             Prediction::Deduplicated(owner) | Prediction::Extended(owner) | Prediction::Replaced(owner) => {
                 let group: usize = group_of[owner];
                 groups[group].different_payloads += u64::from(fields.differ(add, owner));
+                groups[group].notable_differences += u64::from(fields.differ_beyond_timestamps(add, owner));
                 group
             }
         };

@@ -58,8 +58,7 @@ impl Field {
         self.adds > 1 && self.distinct_values.len() == self.adds
     }
 
-    /// Returns whether the field records the time of the add. Duplicates can differ in such a field without losing
-    /// data.
+    /// Returns whether the field records the time of the add. A proposed rule ignores such fields.
     pub fn is_timestamp(&self) -> bool {
         self.near_add_time && self.distinct_values.len() > 1
     }
@@ -183,14 +182,19 @@ impl Fields {
         with_values.filter_map(|field| Some((field.name.as_deref()?, field)))
     }
 
-    /// Returns whether the payloads of two adds differ, ignoring timestamp fields.
+    /// Returns whether the payloads of two adds differ in any field.
     pub fn differ(&self, first: usize, second: usize) -> bool {
-        let compared_values = |add: usize| {
-            let start = add.checked_sub(1).map_or(0, |before| self.ends[before]);
-            let values = self.values[start..self.ends[add]].iter();
-            values.filter(|value| !self.fields[usize::from(value.field)].is_timestamp())
-        };
-        !compared_values(first).eq(compared_values(second))
+        self.values_of(first) != self.values_of(second)
+    }
+
+    /// Returns whether the payloads of two adds differ in a field that is not a timestamp.
+    pub fn differ_beyond_timestamps(&self, first: usize, second: usize) -> bool {
+        let is_compared = |value: &&FieldValue| !self.fields[usize::from(value.field)].is_timestamp();
+        !self.values_of(first).iter().filter(is_compared).eq(self.values_of(second).iter().filter(is_compared))
+    }
+
+    fn values_of(&self, add: usize) -> &[FieldValue] {
+        &self.values[add.checked_sub(1).map_or(0, |before| self.ends[before])..self.ends[add]]
     }
 }
 

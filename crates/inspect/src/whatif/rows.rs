@@ -24,7 +24,7 @@ const VALUE_CHARS_MAX: usize = 40;
 pub fn groups(analysis: &Analysis, after: usize, limit: usize) -> Vec<WhatIfGroup> {
     let mut order: Vec<&Group> = analysis.groups.iter().collect();
     order.sort_by_key(|group| {
-        (Reverse(group.different_payloads), Reverse(group.adds.len()), Reverse(group.adds.first()))
+        (Reverse(group.notable_differences), Reverse(group.adds.len()), Reverse(group.adds.first()))
     });
     order.into_iter().skip(after).take(limit).map(|group| analysis.row(group)).collect()
 }
@@ -42,7 +42,7 @@ impl Analysis {
             title: group.adds.first().map_or_else(String::new, |first| self.title(*first)),
             adds: group.adds.len() as u64,
             data: self.payload_outcome(group),
-            loses: group.different_payloads > 0,
+            has_notable_differences: group.notable_differences > 0,
             first: group.adds.iter().take(ADDS_SHOWN_MAX).map(add).collect(),
         }
     }
@@ -73,20 +73,20 @@ impl Analysis {
         names.iter().map(field).collect::<Vec<_>>().join(" · ")
     }
 
-    /// Describes what would have happened to a group's payloads, using the first discarded one as the example.
+    /// Describes how a group's payloads differ, using the first difference that is not a timestamp as the example.
     fn payload_outcome(&self, group: &Group) -> String {
         let [_, _, ..] = group.adds[..] else { return "no duplicates".to_owned() };
-        let replaces = self.rule.replace;
-        let discarded = group.adds.iter().find_map(|add| {
-            let owner = self.predictions[*add].owner().filter(|owner| self.fields.differ(*add, *owner))?;
-            let (discarded, kept) = if replaces { (owner, *add) } else { (*add, owner) };
+        let example = group.adds.iter().find_map(|add| {
+            let differs = |owner: &usize| self.fields.differ_beyond_timestamps(*add, *owner);
+            let owner = self.predictions[*add].owner().filter(differs)?;
+            let (ignored, kept) = if self.rule.replace { (owner, *add) } else { (*add, owner) };
             let is_compared =
                 |path: &str| !self.fields.named().any(|(name, field)| name == path && field.is_timestamp());
-            difference(self.payload(discarded), self.payload(kept), "kept", &is_compared)
+            difference(self.payload(ignored), self.payload(kept), "kept", &is_compared)
         });
-        match discarded {
-            Some(discarded) => format!("{}: {discarded}", if replaces { "replaced" } else { "discarded" }),
-            None if group.different_payloads > 0 => "different payload discarded".to_owned(),
+        match example {
+            Some(example) => format!("{}: {example}", if self.rule.replace { "replaced" } else { "ignored" }),
+            None if group.different_payloads > 0 => "differs only in ignored fields".to_owned(),
             None => "identical payloads".to_owned(),
         }
     }

@@ -54,22 +54,17 @@ fn always_different(fields: &[String]) -> String {
     }
 }
 
-/// Describes what would have happened to the payloads of duplicates.
+/// Describes how the payloads of duplicates differ. As in the add log, a difference in fields that the rule ignores is not a loss.
 pub fn payload_effect(analysis: &Analysis) -> String {
-    match (analysis.deduplicated(), analysis.different_payloads, analysis.rule.replace) {
-        (0, _, _) => String::new(),
-        (_, 0, _) => "No payloads would be discarded.".to_owned(),
-        (_, different, true) => {
-            format!(
-                "{} of the duplicates would have replaced a waiting job that had a different payload.",
-                count(different)
-            )
-        }
-        (_, different, false) => {
-            format!(
-                "{} of the duplicates differed from the job that was kept, and those changes would have been lost.",
-                count(different)
-            )
+    let different = analysis.different_payloads;
+    match (analysis.deduplicated(), different) {
+        (0, _) => String::new(),
+        (_, 0) => "Every duplicate has the same payload as its job.".to_owned(),
+        _ => {
+            let (duplicates, verb) =
+                (plural(different, "duplicate"), if different == 1 { "differs" } else { "differ" });
+            let kept = if analysis.rule.replace { "newest" } else { "first" };
+            format!("{duplicates} {verb} only in ignored fields. Each job runs with the values of its {kept} add.")
         }
     }
 }
@@ -79,18 +74,13 @@ pub fn notes(analysis: &Analysis) -> Vec<String> {
     let sample = &analysis.sample;
     let mut notes = Vec::new();
     notes.extend(skipped_notes(analysis));
-    let timestamps = analysis.fields.named().filter(|(_, field)| field.is_timestamp()).map(|(name, _)| code(name));
-    let timestamps: Vec<String> = timestamps.collect();
+    let is_ignored =
+        |name: &str| analysis.rule.same.as_ref().is_some_and(|same| same.iter().all(|field| **field != *name));
+    let timestamps = analysis.fields.named().filter(|(name, field)| field.is_timestamp() && is_ignored(name));
+    let timestamps: Vec<String> = timestamps.map(|(name, _)| code(name)).collect();
     if !timestamps.is_empty() {
-        let predicate = if timestamps.len() == 1 {
-            "looks like a timestamp, so it does"
-        } else {
-            "look like timestamps, so they do"
-        };
-        notes.push(format!(
-            "{} {predicate} not count as a difference between payloads.",
-            join_list(timestamps.into_iter(), "and")
-        ));
+        let predicate = if timestamps.len() == 1 { "looks like a timestamp" } else { "look like timestamps" };
+        notes.push(format!("The rule ignores {}, which {predicate}.", join_list(timestamps.into_iter(), "and")));
     }
     if sample.truncated > 0 {
         notes.push(format!(

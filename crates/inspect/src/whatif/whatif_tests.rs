@@ -42,36 +42,56 @@ fn proposed_rule_excludes_timestamp_fields() {
         json!([field("amount.net", 3, false), field("invoice", 2, false), field("sentAt", 5, true)])
     );
     assert_eq!(view["answer"], "2 of the last 5 adds would have been deduplicated: 3 jobs instead of 5.");
-    assert_eq!((&view["data"], &view["programs"]), (&json!("No payloads would be discarded."), &json!(["UI"])));
-    assert_eq!(
-        view["notes"],
-        json!(["`sentAt` looks like a timestamp, so it does not count as a difference between payloads."])
-    );
+    let data = "2 duplicates differ only in ignored fields. Each job runs with the values of its first add.";
+    assert_eq!((&view["data"], &view["programs"]), (&json!(data), &json!(["UI"])));
+    assert_eq!(view["notes"], json!(["The rule ignores `sentAt`, which looks like a timestamp."]));
 }
 
 #[test]
-fn groups_with_discarded_payloads_come_first_and_show_the_difference() {
+fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference() {
     let bench = TestBroker::new("whatif-lost");
     add_invoices(&bench);
     let view = what_if(&bench, rule(json!(["invoice"]), json!(600_000)));
     assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
     assert_eq!(
         view["data"],
-        "2 of the duplicates differed from the job that was kept, and those changes would have been lost."
+        "3 duplicates differ only in ignored fields. Each job runs with the values of its first add."
     );
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
     assert_eq!((&first["title"], &first["adds"], &first["loses"]), (&json!("A-1"), &json!(4), &json!(true)));
     assert_eq!(
         (&first["data"], &second["data"]),
-        (&json!("discarded: amount.net 12 (10 kept)"), &json!("no duplicates"))
+        (&json!("ignored: amount.net 12 (10 kept)"), &json!("no duplicates"))
     );
     assert_eq!(first["first"][2]["values"], json!([{ "part": "amount.net", "text": "12", "differs": true }]));
     assert_eq!((&first["first"][0]["chip"], &first["first"][2]["chip"]), (&json!("created"), &json!("returned")));
 
     let replacing = json!({ "same": ["invoice"], "ttlMs": null, "extend": false, "replace": true });
     let view = what_if(&bench, replacing);
-    assert_eq!(view["data"], "1 of the duplicates would have replaced a waiting job that had a different payload.");
+    assert_eq!(
+        view["data"],
+        "3 duplicates differ only in ignored fields. Each job runs with the values of its newest add."
+    );
     assert_eq!(view["groups"][0]["data"], "replaced: amount.net 10 (12 kept)");
+}
+
+#[test]
+fn the_add_log_agrees_that_ignored_fields_lose_nothing() {
+    let bench = TestBroker::new("whatif-agrees");
+    add_invoices(&bench);
+    let rule = rule(json!(["invoice"]), json!(97_531));
+    let predicted = what_if(&bench, rule.clone());
+    assert_eq!(predicted["rule"], rule, "any TTL is accepted");
+    bench.call(json!({ "type": "clearLog" }));
+    bench.call(json!({ "type": "useRule", "queue": "invoices", "rule": rule, "mark": false }));
+    add_invoices(&bench);
+    let page = bench.call(json!({ "type": "adds", "limit": 10 }));
+    assert_eq!((&page["counts"]["collapsed"], &page["counts"]["dataDiffers"]), (&predicted["absorbed"], &json!(0)));
+    let rows = page["rows"].as_array().unwrap();
+    assert!(rows.iter().all(|row| row["lost"].is_null() && row["warn"] == false), "{rows:?}");
+    let differs = |row: &&Value| row["facts"][0]["label"] == "differs only in ignored fields";
+    assert_eq!(rows.iter().filter(differs).count(), predicted["otherData"]);
+    assert_eq!(bench.call(json!({ "type": "attention" }))["total"], 0);
 }
 
 #[test]

@@ -59,6 +59,8 @@ pub enum QueueQuery {
     History(HistoryQuery),
     /// Returns a `HotspotsView`.
     Hotspots(HotspotsQuery),
+    /// Returns the `AlertsView`.
+    Alerts,
     /// Returns a `QueuesView`.
     Queues,
     /// Returns a `SchedulesView`.
@@ -126,6 +128,14 @@ pub enum QueueAction {
     MuteAlert {
         cause: AlertCause,
         muted: bool,
+    },
+    /// Mutes a queue's alerts for this long or until it is unmuted, or unmutes them. Muting changes nothing on a remote server.
+    MuteQueue {
+        queue: String,
+        muted: bool,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional = nullable))]
+        for_ms: Option<u64>,
     },
 }
 

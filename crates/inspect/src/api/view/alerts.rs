@@ -1,8 +1,9 @@
 //! Views of alerts.
 
+use super::Severity;
 use serde::{Deserialize, Serialize};
 
-/// The cause of an alert, most severe first.
+/// The cause that notifications and webhooks report an alert under, most severe first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
@@ -36,4 +37,159 @@ pub struct Alert {
 pub struct AlertedQueue {
     pub queue: String,
     pub text: String,
+}
+
+/// What an alert is about, most severe first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+pub enum AlertKind {
+    NoWorker,
+    StuckKeys,
+    StuckJobIds,
+    BlockedKeys,
+    FailuresRise,
+    RenewedKeys,
+    LongWait,
+    PostponedJobs,
+    WorkerGone,
+    LeaseLost,
+    Twin,
+}
+
+/// The active alerts that are not muted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct AlertSummary {
+    pub count: u64,
+    /// The highest severity among them.
+    pub severity: Option<Severity>,
+}
+
+/// A server's active alerts, its alert log and its mutes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct AlertsView {
+    pub revision: u64,
+    pub now: i64,
+    /// One per kind and queue, at most 200. Sorted by whether they are muted, then by severity, then newest first.
+    pub active: Vec<ActiveAlert>,
+    pub more_active: u64,
+    /// The alerts that ended in the last 7 days, newest first, at most 200.
+    pub resolved: Vec<PastAlert>,
+    pub more_resolved: u64,
+    pub muted_queues: Vec<MutedQueue>,
+    pub muted_causes: Vec<MutedCause>,
+    pub undetected: Vec<UndetectedAlert>,
+    /// Says when the alerts of a remote server are checked.
+    pub note: Option<String>,
+    /// Why the alert log may be incomplete.
+    pub storage_error: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct ActiveAlert {
+    pub kind: AlertKind,
+    pub queue: String,
+    /// Absent if this kind sends no notification.
+    pub cause: Option<AlertCause>,
+    pub severity: Severity,
+    /// Plain text.
+    pub title: String,
+    /// The consequence and the fix.
+    pub text: String,
+    pub started_at: i64,
+    /// If false, `startedAt` is when the alert was first seen.
+    pub start_known: bool,
+    /// Whether its queue or its cause is muted.
+    pub muted: bool,
+    pub fix: AlertFix,
+}
+
+/// An alert's button.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct AlertFix {
+    pub action: AlertFixAction,
+    pub label: String,
+    /// Selects the affected rows on the Keys screen.
+    pub filter: Option<String>,
+    /// The affected key or job ID, if there is only one.
+    pub key: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub enum AlertFixAction {
+    ViewQueue,
+    ViewFailedJobs,
+    ViewWaitingJobs,
+    ViewKeys,
+    ViewJobIds,
+    ReleaseKeys,
+}
+
+/// An entry in the alert log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct PastAlert {
+    pub kind: AlertKind,
+    pub queue: String,
+    pub severity: Severity,
+    /// The title at the alert's peak.
+    pub title: String,
+    /// The name of its kind, for a chart.
+    pub label: String,
+    /// For example `412 jobs waited`.
+    pub peak: String,
+    pub started_at: i64,
+    /// If false, `startedAt` is when the alert was first seen.
+    pub start_known: bool,
+    pub ended_at: i64,
+    pub end: AlertEnd,
+}
+
+/// What the end time of an alert means.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub enum AlertEnd {
+    Resolved,
+    /// The checks stopped while the alert was active, so it may have lasted longer.
+    LastSeen,
+    /// The alert has not ended. The time is that of the last check.
+    Active,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct MutedQueue {
+    pub queue: String,
+    /// Absent if it is muted until somebody unmutes it.
+    pub until: Option<i64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct MutedCause {
+    pub cause: AlertCause,
+    pub title: String,
+}
+
+/// A problem that cannot always be detected on this server.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "camelCase")]
+pub struct UndetectedAlert {
+    pub title: String,
+    pub reason: String,
 }

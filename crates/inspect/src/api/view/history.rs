@@ -1,5 +1,6 @@
 //! Views of the History screen.
 
+use super::PastAlert;
 use serde::{Deserialize, Serialize};
 
 /// The metrics of a period and of the previous period.
@@ -19,6 +20,10 @@ pub struct HistoryView {
     /// The same number of points from the previous period.
     pub before: Vec<HistoryPoint>,
     pub total_before: HistoryPoint,
+    /// The number of waiting jobs at the last check, if that was recent.
+    pub depth_now: Option<u64>,
+    /// The alerts that overlap `points`, including active ones, oldest first. At most 200.
+    pub alerts: Vec<PastAlert>,
     /// Describes data that is missing from the charts.
     pub notes: Vec<String>,
 }
@@ -41,6 +46,12 @@ pub struct HistoryPoint {
     pub ran_median: Option<i64>,
     pub ran_p95: Option<i64>,
     pub oldest_wait: Option<i64>,
+    /// The most waiting jobs at any check, including prioritized ones. Absent if unknown.
+    pub depth: Option<u64>,
+    /// Whether nothing is known about this interval. The counts are then placeholders.
+    pub gap: bool,
+    /// Whether the four counts of adds are placeholders.
+    pub adds_unknown: bool,
 }
 
 /// The most common errors, slowest job names and most duplicated keys in a time range, worst first.

@@ -31,7 +31,10 @@ use serde::{Deserialize, Serialize};
 
 pub use activity::{ActivityPage, ActivityRow};
 pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot};
-pub use alerts::{Alert, AlertCause, AlertedQueue};
+pub use alerts::{
+    ActiveAlert, Alert, AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, AlertSummary, AlertedQueue,
+    AlertsView, MutedCause, MutedQueue, PastAlert, UndetectedAlert,
+};
 pub use capabilities::{CapabilitiesView, Support};
 pub use clean::{CleanPreview, CleanableState};
 pub use compose::{DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
@@ -91,6 +94,7 @@ pub enum Reply {
     Flow(FlowView),
     History(Box<HistoryView>),
     Hotspots(HotspotsView),
+    Alerts(Box<AlertsView>),
     Queues(QueuesView),
     Groups(GroupsView),
     Clients(ClientsView),

@@ -48,6 +48,7 @@ pub struct Overview {
     pub notices: Vec<Notice>,
     /// One entry for each cause, whether active or not.
     pub alarms: Vec<super::Alert>,
+    pub alerts: super::AlertSummary,
     /// Absent for the local broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

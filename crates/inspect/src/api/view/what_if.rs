@@ -23,7 +23,7 @@ pub struct WhatIfView {
     pub jobs: u64,
     /// The number of duplicates.
     pub absorbed: u64,
-    /// The number of duplicates whose payload differs from the one that ran.
+    /// The number of duplicates that differ from their job, in fields that the rule ignores.
     pub other_data: u64,
     /// A summary of the result.
     pub answer: String,
@@ -39,7 +39,7 @@ pub struct WhatIfView {
     pub programs: Vec<String>,
     /// The fields whose values form the group titles. Empty if the entire payload is compared.
     pub titled_by: Vec<String>,
-    /// Groups that lose data come first.
+    /// Groups that differ in more than timestamps come first.
     pub groups: Vec<WhatIfGroup>,
     /// The number of groups.
     pub total: u64,
@@ -79,7 +79,7 @@ pub struct WhatIfField {
     pub proposed: bool,
     /// Whether the field differs in every add.
     pub always_another: bool,
-    /// Whether the field holds the time of the add. Such fields are ignored when payloads are compared.
+    /// Whether the field holds the time of the add. The proposed rule ignores such fields.
     pub tells_time: bool,
 }
 
@@ -93,8 +93,9 @@ pub struct WhatIfGroup {
     pub adds: u64,
     /// What would have happened to their payloads.
     pub data: String,
-    /// Whether a different payload would have been discarded.
-    pub loses: bool,
+    /// Whether the adds differ in an ignored field that is not a timestamp.
+    #[serde(rename = "loses")]
+    pub has_notable_differences: bool,
     /// The first 20 adds.
     pub first: Vec<WhatIfAdd>,
 }

@@ -145,6 +145,11 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
         let text = format!("Job {} keeps its original payload. This add has a different one.", describer.owner_id());
         fact("payload discarded".to_owned(), text, true);
     }
+    if flags.ignored_fields_differ {
+        let text =
+            format!("The payload differs from job {} only in fields that the rule ignores.", describer.owner_id());
+        fact("differs only in ignored fields".to_owned(), text, false);
+    }
     if flags.options_dropped {
         let requested: Vec<String> = crate::text::options::options(&record.add.spec, None)
             .iter()

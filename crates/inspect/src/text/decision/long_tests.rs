@@ -239,8 +239,13 @@ fn steps_explain_the_decision() {
 fn facts_name_what_was_dropped() {
     let mut record =
         with_job_id(held_key_record(DecisionCode::ExistingKey, Some(EngineJobState::Waiting), None), "order-1");
-    record.decision.facts =
-        Facts { data_differs: true, options_dropped: true, key_not_taken: true, job_id_not_used: true };
+    record.decision.facts = Facts {
+        data_differs: true,
+        options_dropped: true,
+        key_not_taken: true,
+        job_id_not_used: true,
+        ..Facts::default()
+    };
     record.bulk = Some((3, 50));
     record.replay_of = Some(812);
     let labels: Vec<(String, bool)> = facts(&record, 38_400).into_iter().map(|fact| (fact.label, fact.warn)).collect();

@@ -1,0 +1,225 @@
+//! The names, severity, text and fix of each kind of alert.
+
+use crate::alerts::monitor::{Problem, RECENT_PERIOD, WAIT_MAX};
+use crate::api::view::{AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity};
+use crate::query::key_alerts::code_name;
+use crate::text::words::{code, count, exact_duration, plural, visible};
+use onceover_broker::alert_store::LoggedAlert;
+use onceover_engine::time::Millis;
+
+impl AlertKind {
+    const ALL: [AlertKind; 11] = [
+        AlertKind::NoWorker,
+        AlertKind::StuckKeys,
+        AlertKind::StuckJobIds,
+        AlertKind::BlockedKeys,
+        AlertKind::FailuresRise,
+        AlertKind::RenewedKeys,
+        AlertKind::LongWait,
+        AlertKind::PostponedJobs,
+        AlertKind::WorkerGone,
+        AlertKind::LeaseLost,
+        AlertKind::Twin,
+    ];
+
+    /// Returns the name in the alert file.
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            AlertKind::NoWorker => "no_worker",
+            AlertKind::StuckKeys => "stuck_keys",
+            AlertKind::StuckJobIds => "stuck_job_ids",
+            AlertKind::BlockedKeys => "blocked_keys",
+            AlertKind::FailuresRise => "failures_rise",
+            AlertKind::RenewedKeys => "renewed_keys",
+            AlertKind::LongWait => "long_wait",
+            AlertKind::PostponedJobs => "postponed_jobs",
+            AlertKind::WorkerGone => "worker_gone",
+            AlertKind::LeaseLost => "lease_lost",
+            AlertKind::Twin => "twin",
+        }
+    }
+
+    pub(super) fn parse(name: &str) -> Option<AlertKind> {
+        AlertKind::ALL.into_iter().find(|kind| kind.as_str() == name)
+    }
+
+    /// Returns `None` for codes that describe intended behavior, or that the queue's own alert covers.
+    pub(crate) fn of_key(code: KeyAlertCode) -> Option<AlertKind> {
+        AlertKind::ALL.into_iter().find(|kind| kind.key_codes().contains(&code))
+    }
+
+    pub(super) fn key_codes(self) -> &'static [KeyAlertCode] {
+        match self {
+            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait => &[],
+            AlertKind::StuckKeys => &[KeyAlertCode::OwnerMissing, KeyAlertCode::OwnerEnded],
+            AlertKind::StuckJobIds => &[KeyAlertCode::Retained],
+            AlertKind::BlockedKeys => &[KeyAlertCode::Blocked],
+            AlertKind::RenewedKeys => &[KeyAlertCode::Renewed],
+            AlertKind::PostponedJobs => &[KeyAlertCode::Starving],
+            AlertKind::WorkerGone => &[KeyAlertCode::WorkerGone],
+            AlertKind::LeaseLost => &[KeyAlertCode::LeaseLost],
+            AlertKind::Twin => &[KeyAlertCode::Twin],
+        }
+    }
+
+    pub(crate) fn cause(self) -> Option<AlertCause> {
+        match self {
+            AlertKind::NoWorker => Some(AlertCause::NoWorker),
+            AlertKind::StuckKeys | AlertKind::StuckJobIds | AlertKind::BlockedKeys | AlertKind::RenewedKeys => {
+                Some(AlertCause::StuckKeys)
+            }
+            AlertKind::FailuresRise => Some(AlertCause::FailuresRise),
+            AlertKind::LongWait => Some(AlertCause::LongWait),
+            AlertKind::PostponedJobs => Some(AlertCause::PostponedJobs),
+            AlertKind::WorkerGone | AlertKind::LeaseLost | AlertKind::Twin => None,
+        }
+    }
+
+    pub(super) fn severity(self) -> Severity {
+        if self <= AlertKind::FailuresRise { Severity::Error } else { Severity::Warn }
+    }
+
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            AlertKind::NoWorker => "No workers",
+            AlertKind::StuckKeys => "Stuck keys",
+            AlertKind::StuckJobIds => "Stuck job IDs",
+            AlertKind::BlockedKeys => "Blocked flows",
+            AlertKind::FailuresRise => "High failure rate",
+            AlertKind::RenewedKeys => "Keys held by renewals",
+            AlertKind::LongWait => "Long wait time",
+            AlertKind::PostponedJobs => "Endless debouncing",
+            AlertKind::WorkerGone => "Disconnected workers",
+            AlertKind::LeaseLost => "Repeated stalls",
+            AlertKind::Twin => "Shared keys",
+        }
+    }
+
+    /// `affected` is the number of jobs or keys.
+    pub(super) fn title(self, queue: &str, affected: u64) -> String {
+        let (queue, keys) = (visible(queue), plural(affected, "key"));
+        match self {
+            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::PostponedJobs => {
+                format!("{} on {queue}", self.label())
+            }
+            AlertKind::StuckKeys => format!("{} in {queue}", plural(affected, "stuck key")),
+            AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
+            AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
+            AlertKind::RenewedKeys => format!("{keys} held by renewals in {queue}"),
+            AlertKind::WorkerGone => format!("{} lost a worker in {queue}", plural(affected, "job")),
+            AlertKind::LeaseLost => format!("{} stalled repeatedly in {queue}", plural(affected, "job")),
+            AlertKind::Twin => format!("{keys} shared by several jobs in {queue}"),
+        }
+    }
+
+    fn peak(self, affected: u64) -> String {
+        let (jobs, keys) = (plural(affected, "job"), plural(affected, "key"));
+        match self {
+            AlertKind::NoWorker | AlertKind::LongWait => format!("{jobs} waited"),
+            AlertKind::FailuresRise => format!("{jobs} failed"),
+            AlertKind::PostponedJobs => format!("{jobs} postponed"),
+            AlertKind::StuckKeys | AlertKind::BlockedKeys | AlertKind::RenewedKeys => {
+                format!("{keys} blocked new jobs")
+            }
+            AlertKind::StuckJobIds => format!("{} blocked new jobs", plural(affected, "job ID")),
+            AlertKind::WorkerGone | AlertKind::LeaseLost => format!("{jobs} interrupted"),
+            AlertKind::Twin => format!("{keys} shared"),
+        }
+    }
+}
+
+impl Problem {
+    /// States the consequence and the fix.
+    pub(super) fn text(&self) -> String {
+        let jobs = plural(self.count, "job");
+        let key = self.key.as_deref().map(code).unwrap_or_default();
+        let pick = |one: &str, many: &str| if self.count == 1 { one } else { many }.replace("{key}", &key);
+        match self.kind {
+            AlertKind::NoWorker => format!("{jobs} {} waiting. Start a worker for this queue.", pick("is", "are")),
+            AlertKind::FailuresRise => format!(
+                "{jobs} failed permanently in the last {}. Check their errors before you retry them.",
+                exact_duration(Millis(RECENT_PERIOD))
+            ),
+            AlertKind::LongWait => format!(
+                "A job has been waiting for more than {}. Add workers or raise the queue's limits.",
+                exact_duration(Millis(WAIT_MAX))
+            ),
+            AlertKind::StuckKeys => pick(
+                "{key} never expires and blocks new jobs. Release the key.",
+                "The keys never expire and block new jobs. Release them.",
+            ),
+            AlertKind::StuckJobIds => pick(
+                "A job that will not run still holds the ID {key}. Retry or remove the job.",
+                "Jobs that will not run still hold the IDs. Retry or remove the jobs.",
+            ),
+            AlertKind::BlockedKeys => pick(
+                "The owner of {key} waits for a job that failed or no longer exists. Retry that job, or remove the owner.",
+                "The owners wait for jobs that failed or no longer exist. Retry those jobs, or remove the owners.",
+            ),
+            AlertKind::RenewedKeys => pick(
+                "Duplicates keep renewing the TTL of {key} although its job has finished. Release the key.",
+                "Duplicates keep renewing the TTLs although the jobs have finished. Release the keys.",
+            ),
+            AlertKind::PostponedJobs => pick(
+                "New adds keep replacing the job of {key} before it runs. Run it now, or shorten its delay.",
+                &format!("New adds keep replacing {jobs} before they run. Run them now, or shorten their delay."),
+            ),
+            AlertKind::WorkerGone => pick(
+                "The job is still active and holds {key}. Return it to waiting if it does not recover.",
+                "The jobs are still active and hold their keys. Return them to waiting if they do not recover.",
+            ),
+            AlertKind::LeaseLost => pick(
+                "The job that holds {key} keeps losing its worker. Check whether the worker crashes or blocks.",
+                "The jobs keep losing their workers. Check whether the workers crash or block.",
+            ),
+            AlertKind::Twin => pick(
+                "The unfinished jobs with {key} can run at the same time. Remove those that should not run.",
+                "Unfinished jobs with the same key can run at the same time. Remove those that should not run.",
+            ),
+        }
+    }
+
+    pub(super) fn fix(&self) -> AlertFix {
+        let is_one = self.count == 1;
+        let (action, label) = match self.kind {
+            AlertKind::NoWorker => (AlertFixAction::ViewQueue, "View queue"),
+            AlertKind::FailuresRise => (AlertFixAction::ViewFailedJobs, "View failed jobs"),
+            AlertKind::LongWait => (AlertFixAction::ViewWaitingJobs, "View waiting jobs"),
+            AlertKind::StuckKeys | AlertKind::RenewedKeys if is_one => (AlertFixAction::ReleaseKeys, "Release key…"),
+            AlertKind::StuckKeys | AlertKind::RenewedKeys => {
+                (AlertFixAction::ReleaseKeys, &*format!("Release {} keys…", count(self.count)))
+            }
+            AlertKind::StuckJobIds => (AlertFixAction::ViewJobIds, if is_one { "View job ID" } else { "View job IDs" }),
+            AlertKind::BlockedKeys
+            | AlertKind::PostponedJobs
+            | AlertKind::WorkerGone
+            | AlertKind::LeaseLost
+            | AlertKind::Twin => (AlertFixAction::ViewKeys, if is_one { "View key" } else { "View keys" }),
+        };
+        let codes: Vec<&str> = self.kind.key_codes().iter().map(|code| code_name(*code)).collect();
+        let queue = self.queue.replace('\\', "\\\\").replace('"', "\\\"");
+        let filter = (!codes.is_empty()).then(|| format!("queue:=\"{queue}\" alert:{}", codes.join(",")));
+        AlertFix { action, label: label.to_owned(), filter, key: self.key.clone().filter(|_| is_one) }
+    }
+}
+
+/// Returns `None` for a kind that only another version of Onceover knows.
+pub(super) fn past_alert(alert: LoggedAlert, is_active: bool) -> Option<PastAlert> {
+    let kind = AlertKind::parse(&alert.kind)?;
+    Some(PastAlert {
+        kind,
+        severity: kind.severity(),
+        title: kind.title(&alert.queue, alert.peak),
+        label: kind.label().to_owned(),
+        peak: kind.peak(alert.peak),
+        started_at: alert.started_at,
+        start_known: alert.is_start_known,
+        ended_at: alert.ended_at,
+        end: match (is_active, alert.is_resolved) {
+            (true, _) => AlertEnd::Active,
+            (false, true) => AlertEnd::Resolved,
+            (false, false) => AlertEnd::LastSeen,
+        },
+        queue: alert.queue,
+    })
+}

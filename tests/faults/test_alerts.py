@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""The local broker's alert log, mutes and queue depth across a crash, a long stop and a reset."""
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from kit.broker import program
+from kit.checks import PATIENCE_S, Checks, same, until
+from kit.clock import Clock
+
+checks = Checks("alerts")
+OUTAGE_S, STOP_S = 125, 1_200
+
+
+def alerts(broker):
+    return broker.rpc({"type": "alerts"})
+
+
+def history(broker):
+    return broker.rpc({"type": "history", "period": "hour", "queue": "reports"})
+
+
+def through_read_only_link(broker, request):
+    token = re.search(r"only to look at \S+#token=(\S+)", "".join(broker.output))[1]
+    headers = {"Content-Type": "application/json", "Authorization": f"Bearer {token}"}
+    try:
+        response = urllib.request.urlopen(urllib.request.Request(broker.url + "/rpc", json.dumps(request).encode(), headers), timeout=PATIENCE_S)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return json.load(response)
+
+
+@checks
+def outage(clock, broker):
+    """an outage starts before its grace period ends, and the read-only link sees it but cannot mute it"""
+    with broker.connect() as wire:
+        for _ in range(3):
+            wire.call("PUSH", queue="reports", data={})
+    until("a check has seen the jobs", lambda: history(broker)["depthNow"] == 3)
+    seen_at = broker.now()
+    clock.set(OUTAGE_S)
+    [alert] = until("the alert is raised", lambda: alerts(broker)["active"])
+    same((alert["title"], alert["text"]), ("No workers on reports", "3 jobs are waiting. Start a worker for this queue."))
+    assert alert["startedAt"] <= seen_at, alert
+    same(through_read_only_link(broker, {"type": "overview"})["alerts"], {"count": 1, "severity": "error"})
+    same(through_read_only_link(broker, {"type": "muteQueue", "queue": "reports", "muted": True})["code"], "readOnly")
+
+
+@checks
+def crash(_, broker):
+    """an active alert keeps its start, and its queue stays muted, across kill -9"""
+    same(broker.rpc({"type": "muteQueue", "queue": "reports", "muted": True})["ok"], True)
+    before = alerts(broker)
+    broker.kill()
+    after = alerts(broker.start())
+    same((after["active"], after["resolved"], after["mutedQueues"]), (before["active"], [], [{"queue": "reports", "until": None}]))
+
+
+@checks
+def long_stop(clock, broker):
+    """after a long stop, the alert ends when it was last seen and the charts have a gap"""
+    [alert] = alerts(broker)["active"]
+    broker.stop()
+    clock.set(OUTAGE_S + STOP_S)
+    [past] = alerts(broker.start())["resolved"]
+    same((past["startedAt"], past["end"], past["peak"]), (alert["startedAt"], "lastSeen", "3 jobs waited"))
+    view = history(broker)
+    same(view["alerts"], [past])
+    stopped = [point for point in view["points"] if past["endedAt"] < point["at"] < past["endedAt"] + (STOP_S - 120) * 1000]
+    same({(point["gap"], point["depth"]) for point in stopped}, {(True, None)})
+    same([point["depth"] for point in view["points"] if 0 <= past["endedAt"] - point["at"] < view["stepMs"]], [3])
+
+
+@checks
+def reset(_, broker):
+    """a reset keeps the alert log, and deletes the queue depth with the charts"""
+    subprocess.run([program(), "reset", "--data", broker.data], check=True, capture_output=True, timeout=PATIENCE_S)
+    until("the depth is deleted", lambda: history(broker)["total"]["depth"] == 0)
+    same(len(alerts(broker)["resolved"]), 1)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder:
+        clock = Clock(folder)
+        with clock.broker() as broker:
+            return checks.run(clock, broker)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
