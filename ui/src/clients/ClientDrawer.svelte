@@ -84,7 +84,9 @@
         <dt>Concurrency</dt>
         <dd>{count(worker.concurrency)}</dd>
         <dt>Jobs</dt>
-        <dd>{count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed</dd>
+        <dd>
+          {count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed (self-reported)
+        </dd>
         <dt>Last seen</dt>
         <dd><Moment at={worker.lastSeenAt} ago /></dd>
       </dl>

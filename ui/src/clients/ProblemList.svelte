@@ -3,16 +3,12 @@
 <script lang="ts">
   import type { ProtocolProblem } from '../bindings/ProtocolProblem';
   import CopyButton from '../components/CopyButton.svelte';
-  import Icon from '../components/Icon.svelte';
   import Moment from '../components/Moment.svelte';
+  import EmptyState from '../controls/EmptyState.svelte';
   import { hexLines } from '../lib/hex';
-  import { isoLocal, plural, visible } from '../lib/format';
+  import { capitalized, isoLocal, plural, visible } from '../lib/format';
 
   let { problems }: { problems: ProtocolProblem[] } = $props();
-
-  const SHORT = 3;
-  let all = $state(false);
-  const shown = $derived(all ? problems : problems.slice(0, SHORT));
 
   function report(problem: ProtocolProblem): string {
     const bytes = hexLines(problem.bytesHex, problem.bytesText).join('\n');
@@ -20,13 +16,16 @@
   }
 </script>
 
-<section class="problems card tone-warn" aria-label="Protocol errors" data-testid="clients.problems">
-  <h2><span class="warn"><Icon name="warn" /></span> {plural(problems.length, 'protocol error')}</h2>
-  <ul>
-    {#each shown as problem, i (`${problem.at} ${problem.client} ${i}`)}
+{#if problems.length === 0}
+  <EmptyState icon="check" title="No protocol errors"
+    ><p>Requests that the broker cannot parse appear here.</p></EmptyState
+  >
+{:else}
+  <ul aria-label="Protocol errors" data-testid="clients.problems">
+    {#each problems as problem, i (`${problem.at} ${problem.client} ${i}`)}
       <li data-testid="clients.problem">
         <div class="line">
-          <span class="t3"><Moment at={problem.at} log /></span> <b>{problem.label}</b>
+          <span class="t3"><Moment at={problem.at} log /></span> <b>{capitalized(problem.label)}</b>
           <span class="t2 cut">{visible(problem.client)}</span>
           <span class="end"><CopyButton text={report(problem)} what="the error and raw bytes" /></span>
         </div>
@@ -42,27 +41,16 @@
       </li>
     {/each}
   </ul>
-  {#if problems.length > SHORT}
-    <button class="link more" type="button" data-testid="clients.problems.all" onclick={() => (all = !all)}>
-      {all ? 'Show latest only' : `Show all ${problems.length}`}
-    </button>
-  {/if}
-</section>
+{/if}
 
 <style>
-  .problems {
-    flex: none;
-    max-height: 45%;
+  ul {
+    flex: 1;
     overflow: auto;
-    margin: var(--s3) var(--s4) var(--s1);
-    padding: 10px var(--s3);
-    border-color: var(--edge);
-  }
-  h2 {
-    font: 600 var(--t-md) var(--sans);
   }
   li {
-    margin-top: 8px;
+    padding: var(--s2) var(--s4);
+    border-bottom: 1px solid var(--line);
     overflow-wrap: anywhere;
   }
   .line {
@@ -86,9 +74,5 @@
     border: 1px solid var(--line);
     border-radius: 6px;
     background: var(--bg2);
-  }
-  .more {
-    min-height: 24px;
-    margin-top: 6px;
   }
 </style>

@@ -19,11 +19,12 @@
   const ready = $derived(clients.value !== null);
   const processes = $derived(clients.value?.processes ?? []);
   const problems = $derived(clients.value?.problems ?? []);
-  const tab = $derived(route.place.params.chip === 'workers' ? 'workers' : '');
+  const tab = $derived(['workers', 'errors'].find((id) => id === route.place.params.chip) ?? '');
   const Table = $derived(tab === 'workers' ? WorkerTable : ClientTable);
   const tabs = $derived([
     { id: '', label: 'Clients', n: ready ? processes.length : undefined },
     { id: 'workers', label: 'Workers', n: ready ? workersOf(processes).length : undefined },
+    { id: 'errors', label: 'Protocol errors', n: ready ? problems.length : undefined, warn: true },
   ]);
   const open = $derived(route.place.params.open ?? '');
   /** A worker's row opens its client. */
@@ -55,7 +56,9 @@
       <button class="btn small" type="button" onclick={load}>Retry</button>
     </Banner>
   {/if}
-  {#if problems.length > 0}<ProblemList {problems} />{/if}
-  <div class="under"><Table bind:this={table} {processes} {ready} {open} onopen={openRow} /></div>
+  <div class="under">
+    {#if tab !== 'errors'}<Table bind:this={table} {processes} {ready} {open} onopen={openRow} />
+    {:else if ready}<ProblemList {problems} />{/if}
+  </div>
 </div>
 {#if open && ready}<ClientDrawer process={opened} {grab} onclose={close} />{/if}

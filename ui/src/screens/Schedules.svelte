@@ -28,10 +28,9 @@
   const PAGE = 100;
   const SORTS: SchedulesSort[] = ['name', 'queue', 'next', 'executions'];
   const COLUMNS: Column<ScheduleRow>[] = [
-    { id: 'name', label: 'Schedule', width: 140, grow: 1, max: 220, fit: (row) => monoWidth(row.name), sort: 'name' },
-    { id: 'queue', label: 'Queue', width: 90, max: 140, fit: (row) => textWidth(row.queue), sort: 'queue', drop: 2 },
-    { id: 'when', label: 'Frequency', width: 150, grow: 2, max: 320, fit: (row) => textWidth(row.words) },
-    { id: 'zone', label: 'Time zone', width: 100, sparse: true, fit: (row) => textWidth(row.zone), drop: 4 },
+    { id: 'name', label: 'Schedule', width: 140, grow: 1, max: 180, fit: (row) => monoWidth(row.name), sort: 'name' },
+    { id: 'queue', label: 'Queue', width: 90, max: 110, fit: (row) => textWidth(row.queue), sort: 'queue', drop: 2 },
+    { id: 'when', label: 'Frequency', width: 150, grow: 2, max: 440, fit: (row) => textWidth(row.words) },
     { id: 'next', label: 'Next run', width: 104, sort: 'next' },
     { id: 'executions', label: 'Total runs', width: 100, align: 'right', sort: 'executions', drop: 1 },
     {
@@ -169,7 +168,7 @@
       nameOf={(row) => `schedule ${row.name}`}
       actions={ACTIONS}
       {choice}
-      rowHeight={44}
+      rowHeight={48}
       ready={pager.ready}
       dimmed={!live.connected}
       {sort}
@@ -186,10 +185,11 @@
         {:else if column === 'queue'}<span class="t2" title={row.queue}>{row.queue}</span>
         {:else if column === 'when'}
           <div class="cut" title={row.words}>{row.words}</div>
-          {#if row.pattern}<div class="cut sub" title="{row.pattern} ({row.zone})"><code>{row.pattern}</code></div>{/if}
-        {:else if column === 'zone'}<span class="t2" title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}
-            >{row.zone}</span
-          >
+          {#if row.pattern}
+            <div class="cut sub" title={row.ownZone ? `${row.zone} (broker time zone)` : row.zone}>
+              <code>{row.pattern}</code> · {row.zone}
+            </div>
+          {/if}
         {:else if column === 'next'}<span
             class="num"
             class:t3={row.finished}

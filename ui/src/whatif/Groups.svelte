@@ -86,7 +86,7 @@
   }
   .group {
     display: grid;
-    grid-template-columns: 20px minmax(130px, 1fr) 112px minmax(0, 1.6fr);
+    grid-template-columns: 20px minmax(130px, 1fr) 120px minmax(0, 1.8fr);
     gap: 8px;
     align-items: center;
     width: 100%;
