@@ -242,7 +242,7 @@ def clients(keys):
 
 @checks
 def everywhere(keys):
-    """the palette finds a job by its id, the attention panel, the list of keys and the composer open and close, L pauses"""
+    """the palette finds a job by its id, the Alerts panel, the list of keys and the composer open and close, L pauses"""
     job = keys.stage.broker.rpc({"type": "jobs", "queue": "billing", "limit": 1, "state": "waiting"})["rows"][0]["id"]
     keys.go("a", "adds")
     keys.press("Control+k")
@@ -253,9 +253,9 @@ def everywhere(keys):
     keys.on("jobs")
     keys.see("jobs.drawer")
     keys.press("Escape", "!")
-    keys.see("attention.panel")
+    keys.see("alerts.panel")
     keys.press("Escape")
-    keys.gone("attention.panel")
+    keys.gone("alerts.panel")
     keys.press("?")
     keys.see("shortcuts")
     keys.press("Escape")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What if: a rule is tried on the adds of a program that sends no keys, used, watched in Adds, and stopped."""
+"""Rules: a rule is tried on the adds of a program that sends no keys, used, watched in Adds, and stopped."""
 import os
 import sys
 
@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.checks import Checks, same  # noqa: E402
+from kit.controls import choose  # noqa: E402
 from test_browser import run  # noqa: E402
 
 checks = Checks("whatif")
@@ -37,9 +38,24 @@ def asks(page):
     page.at("whatif.repeat", repeat="ignored").check()
 
 
+def accepts_any_ttl(page):
+    """a typed TTL is used, and text that is no duration blocks the rule"""
+    ttl = page.at("whatif.ttl")
+    for text in ("soon", "0"):
+        ttl.fill(text)
+        expect(page.at("whatif.ttl.hint")).to_contain_text("TTL: ")
+        expect(page.at("whatif.use")).to_be_disabled()
+    page.at("whatif.ttl.preset.1h").check()
+    expect(ttl).to_have_value("1h")
+    ttl.fill("")
+    ttl.press_sequentially("1h 30m")
+    page.at("whatif.use").click()
+    expect(page.at("whatif.use.dialog")).to_contain_text("in the last 1h 30m")
+    expect(ttl).to_have_value("1h 30m")
+
+
 def marks(page):
     """a rule that only marks changes no answer, and Adds says what it would have done"""
-    page.at("whatif.use").click()
     page.at("whatif.use.dialog.confirm").click()
     expect(page.at("whatif.rule", queue=QUEUE, mark="true")).to_be_visible()
     assert send(page, "B-1", 1) != send(page, "B-1", 2)
@@ -56,7 +72,7 @@ def absorbs(page):
     page.show("adds", q=f"queue:{QUEUE}")
     expect(page.at("adds.row", decision="existing.key")).to_contain_text("by the invoices rule")
     page.show("queues")
-    expect(page.at("queues.row", queue=QUEUE)).to_contain_text("rule enabled")
+    expect(page.at("queues.row", queue=QUEUE).get_by_test_id("queues.rule")).to_be_visible()
 
 
 def stops(page):
@@ -74,7 +90,7 @@ def plays(page):
     page.at("whatif.play").click()
     page.at("whatif.play.log").click()
     expect(page.at("playground.lane")).to_have_count(2)
-    page.at("playground.speed").select_option("5")
+    choose(page.page, "playground.speed", 5)
     page.at("playground.run").click()
     expect(page.at("playground.clock")).to_have_attribute("data-clock", "done")
     jobs = [int(text.split()[-1]) for text in page.at("playground.figure.jobs").all_inner_texts()]
@@ -85,7 +101,7 @@ def plays(page):
 def rule_lifecycle(page):
     """a rule is simulated, applied as a dry run, enforced, stopped, restored and replayed in the Playground"""
     # Each step continues from the state that the previous one leaves.
-    for step in (asks, marks, absorbs, stops, plays):
+    for step in (asks, accepts_any_ttl, marks, absorbs, stops, plays):
         step(page)
 
 

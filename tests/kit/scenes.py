@@ -11,6 +11,7 @@ from .axe import drawn
 from .checks import PATIENCE_S
 from .controls import choose
 from .connections import show_editor, show_switcher
+from .history_scenes import HISTORY_SCENES
 
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
 FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
@@ -77,6 +78,8 @@ def traffic(broker):
     web.call("SetWebhookEnabled", id=long["data"]["webhookId"], enabled=False)
     web.call("PUSHB", queue="mail", jobs=[{"name": "welcome", "data": {"user": user}, "uniqueKey": f"welcome-{user}"} for user in range(8)])
     web.call("Nonsense", field=1)
+    for action in ("pauseQueue", "resumeQueue"):
+        broker.rpc({"type": action, "queue": "books"})
     return [web, mail, worker]
 
 
@@ -236,13 +239,6 @@ def keys_bulk(stage):
     stage.press("Space", "Shift+ArrowDown", "Shift+ArrowDown")
     stage.click("keys.bulk.release")
     stage.see("keys.bulk.dialog")
-
-
-def attention(stage):
-    stage.go("keys")
-    stage.see("keys.row")
-    stage.press("!")
-    stage.see("attention.panel")
 
 
 def jobs_tab(name):
@@ -433,7 +429,7 @@ SCENES = {
     "keys-window": keys_window,
     "keys-bulk": keys_bulk,
     "keys-job-ids": plain("keys?chip=jobIds", "keys.row"),
-    "attention": attention,
+    **HISTORY_SCENES,
     "jobs": plain("jobs", "jobs.row"),
     "jobs-failed": plain("jobs?state=failed", "jobs.row"),
     "jobs-open": jobs_tab("overview"),
@@ -459,6 +455,8 @@ SCENES = {
     "queues-limits": queues_dialog("limits", "tenants", "most", "two"),
     "queues-settings": queues_dialog("settings", LONG_QUEUE, "stallIntervalMs", "soon"),
     "clients": plain("clients", "clients.row"),
+    "clients-workers": plain("clients?chip=workers", "clients.row"),
+    "clients-errors": plain("clients?chip=errors", "clients.problem"),
     "clients-open": clients_open,
     "whatif": whatif("whatif.group"),
     "whatif-use": whatif("whatif.use"),
@@ -487,6 +485,6 @@ EMPTY = {
     "empty-queues": plain("queues", "queues.empty"),
     "empty-schedules": plain("schedules", "schedules.empty"),
     "empty-history": plain("history", "history.plot"),
-    "empty-whatif": plain("whatif", "whatif.answer"),
+    "empty-whatif": plain("whatif", "whatif.empty"),
     "empty-clients": plain("clients", "clients.empty"),
 }

@@ -1,10 +1,11 @@
 <!-- @component The frame: header, navigation, one screen, footer, and the keyboard shortcuts that work everywhere. -->
 <script lang="ts">
   import { onMount, untrack, type Component } from 'svelte';
+  import AlertsPanel from './alerts/AlertsPanel.svelte';
+  import { openAlerts } from './alerts/panel.svelte';
   import RemoteCodeDialog from './code/RemoteCodeDialog.svelte';
   import AllowDialog from './components/AllowDialog.svelte';
   import Announcer from './components/Announcer.svelte';
-  import AttentionPanel from './components/AttentionPanel.svelte';
   import AppFooter from './components/AppFooter.svelte';
   import AppHeader from './components/AppHeader.svelte';
   import AppNav from './components/AppNav.svelte';
@@ -25,7 +26,6 @@
   import Lazy from './controls/Lazy.svelte';
   import { hasScreen, SCREEN_LETTERS, supports } from './lib/capabilities';
   import { composer, openComposer } from './lib/composer.svelte';
-  import { attention } from './lib/attention.svelte';
   import { guardTextDirection } from './lib/bidi';
   import { live } from './lib/live.svelte';
   import { colorOf, here, nameOf, places } from './lib/places.svelte';
@@ -51,7 +51,7 @@
     schedules: () => import('./screens/Schedules.svelte'),
     clients: () => import('./screens/Clients.svelte'),
     history: () => import('./screens/History.svelte'),
-    whatif: () => import('./screens/WhatIf.svelte'),
+    whatif: () => import('./screens/Rules.svelte'),
     playground: () => import('./screens/Playground.svelte'),
     settings: () => import('./screens/Settings.svelte'),
   };
@@ -157,8 +157,7 @@
         live.setPaused(!live.paused);
         return true;
       case '!':
-        if (!supports('keyAlerts')) go('keys', { chip: 'attention' });
-        else attention.open = true;
+        openAlerts();
         return true;
       case 'z':
       case 'Z':
@@ -211,7 +210,7 @@
   <RemoteCodeDialog />
   <LeftAloneDialog />
   <AllowDialog />
-  <AttentionPanel />
+  <AlertsPanel />
 {/key}
 <ConnectionDialogs />
 <ShortcutsDialog bind:open={shortcuts} />

@@ -7,14 +7,15 @@
 
   const EVERY_MS = 10_000;
   let text = $state('');
-  let told: { adds: number; attention: number } | null = null;
+  let told: { adds: number; alerts: number } | null = null;
   let timer: ReturnType<typeof setTimeout> | undefined;
+  const active = () => live.overview?.alerts?.count ?? 0;
 
   $effect(() => {
     const counts = live.overview?.counts;
     if (!counts) return;
-    told ??= { adds: counts.adds, attention: counts.attention };
-    const isNew = counts.adds !== told.adds || counts.attention !== told.attention;
+    told ??= { adds: counts.adds, alerts: active() };
+    const isNew = counts.adds !== told.adds || active() !== told.alerts;
     if (isNew && live.connected && !live.paused) timer ??= setTimeout(tell, EVERY_MS);
   });
   onMount(() => () => clearTimeout(timer));
@@ -24,9 +25,9 @@
     const counts = live.overview?.counts;
     if (!counts || !told || live.paused || !live.connected) return;
     const adds = counts.adds - told.adds;
-    const attention = counts.attention - told.attention;
-    told = { adds: counts.adds, attention: counts.attention };
-    const parts = [adds > 0 ? plural(adds, 'new add') : '', attention > 0 ? plural(attention, 'new alert') : ''];
+    const alerts = active() - told.alerts;
+    told = { adds: counts.adds, alerts: active() };
+    const parts = [adds > 0 ? plural(adds, 'new add') : '', alerts > 0 ? plural(alerts, 'new alert') : ''];
     text = parts.filter((part) => part !== '').join(', ');
   }
 </script>

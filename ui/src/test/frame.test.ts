@@ -1,6 +1,6 @@
-// The frame: the palette finds what is pasted, toasts stay in a list, a broker that stopped explains itself, and closing a
+// The frame: the palette finds what is pasted, a broker that stopped explains itself, and closing a
 // desktop window is a question only when it matters.
-import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
+import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
 import userEvent from '@testing-library/user-event';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
@@ -62,20 +62,6 @@ it('finds a pasted job id, a queue and a key', async () => {
   expect(screen.getAllByTestId('palette.found')[0]!.dataset.kind).toBe('Job');
   await user.click(job);
   expect(location.hash).toBe(`#/jobs?open=${jobId(0x968a07)}`);
-});
-
-it('keeps what toasts said behind the bell', async () => {
-  const user = userEvent.setup();
-  render(App);
-  toasts.done('Released `a`.');
-  toasts.error('Could not retry …a1b2c3.');
-  toasts.error('Could not retry …a1b2c3.');
-  for (const toast of [...toasts.list]) toasts.close(toast.id);
-  await user.click(await screen.findByTestId('footer.bell'));
-  const items = within(await screen.findByTestId('past')).getAllByTestId('past.item');
-  expect(items[0]!.textContent).toContain('Could not retry');
-  expect(items[0]!.textContent).toContain('×2');
-  expect(items[1]!.textContent).toContain('Released');
 });
 
 it('a broker that stopped shows its last words and starts again', async () => {

@@ -1,0 +1,27 @@
+"""Scenes of the Alerts panel and the History screen."""
+
+
+def panel(*clicks, shows):
+    """The Alerts panel, after some clicks in it."""
+    def scene(stage):
+        stage.go("keys")
+        for testid in ("header.alerts", *clicks):
+            stage.click(testid)
+        stage.see(shows)
+    return scene
+
+
+def selected_range(stage):
+    stage.go("history?compare=1")
+    stage.see("history.error")
+    stage.at("history.plot").focus()
+    stage.press("Shift+ArrowLeft")
+    stage.see("history.chosen")
+
+
+HISTORY_SCENES = {
+    "alerts": panel("alerts.types", shows="alerts.active"),
+    "alerts-mute": panel("alerts.mute", shows="alerts.mute.hour"),
+    "activity": panel("alerts.tab.activity", shows="activity.row"),
+    "history-selected": selected_range,
+}

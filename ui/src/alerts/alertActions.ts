@@ -1,0 +1,61 @@
+// What the buttons of the Alerts panel do.
+import type { ActiveAlert } from '../bindings/ActiveAlert';
+import type { AlertCause } from '../bindings/AlertCause';
+import type { PastAlert } from '../bindings/PastAlert';
+import { periodSince } from '../history/periods';
+import { asking, bulk } from '../keys/keyActions.svelte';
+import { rowId } from '../keys/why';
+import { brokerNow } from '../lib/clock.svelte';
+import { act, live } from '../lib/live.svelte';
+import { currentTarget, go, type Target } from '../lib/route.svelte';
+import { toasts } from '../lib/toasts.svelte';
+import { closeAlerts } from './panel.svelte';
+
+export type Mute =
+  | { type: 'muteQueue'; queue: string; muted: boolean; forMs?: number }
+  | { type: 'muteAlarm'; cause: AlertCause; muted: boolean };
+
+const canRelease = (): boolean => !live.readOnly && live.offers('release');
+
+export function fixLabel({ fix }: ActiveAlert): string {
+  if (fix.action !== 'releaseKeys' || canRelease()) return fix.label;
+  return fix.key === null ? 'View keys' : 'View key';
+}
+
+/** Opens the rows that an alert is about. A release also opens its preview, and changes nothing until that is confirmed. */
+export function openFix({ queue, kind, fix }: ActiveAlert): void {
+  closeAlerts();
+  if (fix.action === 'viewQueue') return go('jobs', { queue });
+  if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
+  if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
+  const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';
+  const open = fix.key === null ? '' : rowId(queue, fix.key, isJobId);
+  go('keys', { q: fix.filter ?? '', chip: isJobId ? 'jobIds' : '', open });
+  if (fix.action !== 'releaseKeys' || !canRelease()) return;
+  if (open) asking.what = 'release';
+  else if (fix.filter) bulk.keys = { by: 'matching', filter: fix.filter, chip: 'all' };
+}
+
+/** Opens the History screen on the alert's queue, with the time of the alert selected. */
+export function openHistory({ queue, startedAt, endedAt }: PastAlert): void {
+  closeAlerts();
+  const period = periodSince(startedAt, brokerNow());
+  go('history', { queue, period, from: String(startedAt), to: String(endedAt + 1) });
+}
+
+/** Mutes or unmutes alerts. This changes nothing on a remote server, so it needs no write permission. */
+export async function setMuted(request: Mute, target: Target = currentTarget()): Promise<void> {
+  try {
+    const { ok, message } = await act(request, target);
+    if (!ok) toasts.error(message, null, target);
+    else if (request.muted) toasts.undoable(message, () => void setMuted(unmute(request), target), target);
+  } catch (reason) {
+    toasts.error(reason instanceof Error ? reason.message : String(reason), null, target);
+  }
+}
+
+function unmute(request: Mute): Mute {
+  return request.type === 'muteQueue'
+    ? { type: 'muteQueue', queue: request.queue, muted: false }
+    : { ...request, muted: false };
+}

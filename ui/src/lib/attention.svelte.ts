@@ -1,1 +1,0 @@
-export { alertsPanel as attention } from '../alerts/panel.svelte';
