@@ -76,6 +76,16 @@ fn jobs_that_two_processes_counted_are_stored_once() {
 }
 
 #[test]
+fn retained_jobs_include_those_that_were_removed_before() {
+    let mut samples = Samples::default();
+    for (retained, removed) in [(10, 0), (0, 3), (9, 0), (0, 9)] {
+        let failed = FinishedJobs { retained, counted: 0, removed };
+        samples.record(0, 0, "q", Sample { failed, ..Sample::default() });
+    }
+    assert_eq!(samples.interval(Period::HOUR, 0).unwrap()["q"].failed.retained, 12);
+}
+
+#[test]
 fn reading_creates_no_file_and_a_damaged_one_is_moved_aside() {
     let folder = Folder::new();
     let (mut file, path) = (AlertFile::local(&folder.file()), folder.file().with_file_name(FILE_NAME));

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// The jobs of one queue that reached one final state in an interval. Each number is a lower bound.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FinishedJobs {
-    /// The most jobs from this interval that the server was seen to retain.
+    /// The most jobs from this interval that the server was seen to retain, plus those that had been `removed` by then.
     pub retained: u64,
     /// How much the server's count of such jobs grew in this interval.
     pub counted: u64,
@@ -106,7 +106,7 @@ fn add(interval: &mut Interval, queue: &str, sample: Sample, is_counted_twice: b
     sum.depth = sum.depth.max(sample.depth);
     sum.is_partial |= sample.is_partial;
     for (sum, more) in [(&mut sum.completed, sample.completed), (&mut sum.failed, sample.failed)] {
-        sum.retained = sum.retained.max(more.retained);
+        sum.retained = sum.retained.max(more.retained + sum.removed);
         sum.counted = if is_counted_twice { sum.counted.max(more.counted) } else { sum.counted + more.counted };
         sum.removed += more.removed;
     }
