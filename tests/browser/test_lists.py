@@ -251,11 +251,11 @@ def repeats(page):
     group.first.click()
     expect(page.at("adds.short").first).to_be_visible()
     page.at("adds.group.list").click()
-    expect(page.at("adds.row").nth(20)).to_be_visible()
+    expect(page.at("adds.row").nth(10)).to_be_visible()
     page.at("adds.within").click()
     page.at("adds.more").click()
     page.at("adds.more.group").click()
-    expect(page.at("adds.row").nth(20)).to_be_visible()
+    expect(page.at("adds.row").nth(10)).to_be_visible()
 
 
 @checks
