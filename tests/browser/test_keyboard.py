@@ -24,7 +24,7 @@ FOCUS = """() => {
         const style = getComputedStyle(one);
         return (style.outlineStyle !== 'none' && parseFloat(style.outlineWidth) >= 2) || style.boxShadow !== 'none' || style.borderColor !== style.backgroundColor && one.matches('input, textarea, select');
     });
-    return { name: at.dataset.testid ?? at.getAttribute('aria-label') ?? at.textContent.trim().slice(0, 30), seen };
+    return { name: at.dataset.testid ?? at.getAttribute('aria-label') ?? (at.textContent.trim() || at.outerHTML).slice(0, 120), seen };
 }"""
 
 

@@ -117,9 +117,8 @@
   .table-row.open {
     box-shadow: inset 2px 0 var(--accent);
   }
-  :global(:focus-visible > * > *) > .table-row.active {
+  :global([role='grid']:focus-visible) .table-row.active {
     box-shadow: inset 0 0 0 2px var(--accent);
-    outline: none;
   }
   /* The oldest row of a day shows its date on the line that separates it from the previous day. */
   .table-row[data-day] {

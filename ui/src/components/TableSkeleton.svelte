@@ -1,6 +1,10 @@
 <!-- @component Placeholder rows, shown if a table's first response takes longer than 150ms. -->
+<script lang="ts">
+  const ROWS = 8;
+</script>
+
 <div class="skeleton" aria-hidden="true">
-  {#each { length: 8 }, i (i)}<div><i style:width="{70 - ((i * 13) % 40)}%"></i></div>{/each}
+  {#each { length: ROWS }, i (i)}<div><i style:width="{70 - ((i * 13) % 40)}%"></i></div>{/each}
 </div>
 
 <style>
