@@ -83,7 +83,7 @@ STAGES = [
           attach("changes", "paused", "bull_changes", "commands"), ("build",)),
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
           attach("keys", "adds", "stuck", "reads", "bull", "large_values"), ("build",)),
-    Stage("attach-ui", "The web UI connected to each type of server", attach("connections", "window", "history", "addresses", "targets"), ("build",)),
+    Stage("attach-ui", "The web UI connected to each type of server", attach("connections", "window", "history", "alerts", "addresses", "targets"), ("build",)),
     Stage("attach-setup", "Saved connections, and connecting to Redis with ACLs, TLS, a cluster or a Sentinel", attach("server", "tls", "topology", "saved_connections"), ("build",)),
     Stage("conformance", "The same cases pass on BullMQ 5 and 6, a cluster, a Sentinel, bunqueue and a remote Onceover",
           [python("tests/conformance/test_conformance.py"), python("tests/conformance/test_why.py")], ("build",)),
@@ -106,6 +106,7 @@ STAGES = [
     Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits",
           [python("tests/maintenance/test_maintenance.py")], ("build",)),
     Stage("time", "System clock jumps", [python("tests/faults/test_time.py")], ("build",)),
+    Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", [python("tests/faults/test_alerts.py")], ("build",)),
     Stage("schedules", "Cron run times match an independent implementation", [python("tests/schedules/test_schedules.py")], ("build",)),
     Stage("sdk-rust", "The official Rust client's methods and its own test suite", [
         with_broker(os.path.join(TARGET, "debug", "onceover-sdk-smoke")),
