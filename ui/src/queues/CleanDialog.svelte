@@ -22,7 +22,6 @@
     { value: HOUR_MS, label: 'Older than 1h' },
     { value: 24 * HOUR_MS, label: 'Older than 1d' },
     { value: 7 * 24 * HOUR_MS, label: 'Older than 7d' },
-    { value: 30 * 24 * HOUR_MS, label: 'Older than 30d' },
   ];
 
   const preview = new Detail<CleanPreview>();
