@@ -48,7 +48,7 @@ def connects(fresh):
     contains(window.text("footer.place"), "Connected to Redis 7")
     same(window.text("header.environment"), "Production")
     same(window.at("header.changes").get_attribute("data-allowed"), "no")
-    kept = window.page.evaluate("JSON.stringify(localStorage) + location.href")
+    kept = window.page.evaluate("JSON.stringify(localStorage) + location.href") + json.dumps(window.broker.rpc({"type": "savedConnections"}))
     contains(kept, f"ada@127.0.0.1:{redis.port}")
     assert "s3cret" not in kept + "".join(window.broker.output), kept
 
@@ -62,7 +62,7 @@ def shows_stuck_keys(fresh):
     contains(window.text("keys.stuck"), f"{len(STUCK)} stuck keys are blocking new jobs and will never expire")
     window.click("keys.chip.attention")
     until("only they are listed", lambda: window.queues() == STUCK)
-    contains(window.text("keys.row", queue="at-stray-owner-lost"), "Stuck: job 1 no longer exists.", "never expires")
+    contains(window.text("keys.row", queue="at-stray-owner-lost"), "Job 1 no longer exists", "Never")
 
 
 @checks
@@ -96,7 +96,9 @@ def watches_closely(fresh):
     until("the server is watched", lambda: "cmd=monitor" in redis("CLIENT", "LIST"))
     program.ask("send", "bullmq6", "bull", "at-waiting", name="late", data={"order": 4711}, options={"deduplication": {"id": "order-42"}})
     until("its data is there", lambda: '{"order": 4711}' in window.text("adds.row"))
-    contains(window.text("adds.row"), "Deduplicated", "late", "127.0.0.1:")
+    contains(window.text("adds.row"), "Deduplicated", "127.0.0.1:")
+    window.click("adds.row")
+    until("the drawer names the job", lambda: "late" in window.text("adds.drawer"))
     window.click("adds.closely.stop")
     until("it has ended", lambda: "cmd=monitor" not in redis("CLIENT", "LIST"))
 
@@ -175,7 +177,8 @@ def main():
             redis.restore("", saved)
             broker = opened.enter_context(Broker())
             opened.callback(lambda: verdicts.append(broker.judge(0)))
-            window = Window(browser, broker, (1280, 800), "dark")
+            # Tall and wide enough for the tables to draw every row and column.
+            window = Window(browser, broker, (1600, 1200), "dark")
             opened.callback(window.close)
             return window, redis, program
 
