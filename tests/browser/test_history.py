@@ -5,6 +5,7 @@ import contextlib
 import math
 import os
 import random
+import re
 import sqlite3
 import sys
 import tempfile
@@ -16,6 +17,8 @@ TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [TESTS, os.path.join(TESTS, "http")]
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
 from kit.clock import Clock  # noqa: E402
+from kit.controls import chosen  # noqa: E402
+from kit.night import check_alerts  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
 from test_webhooks import Receiver  # noqa: E402
 
@@ -146,8 +149,8 @@ def drag_and_hotspots(clock, browser):
         stage = world.page("history?period=day")
         expect(stage.at("history.created")).to_have_text("4")
         contains(stage.at("history.slow").inner_text(), "report")
-        contains(stage.at("history.key").inner_text(), "daily", "4 duplicates")
-        contains(stage.at("history.error").inner_text(), "no user", "2 jobs", "mail")
+        contains(stage.at("history.key").inner_text(), "daily", "4")
+        contains(stage.at("history.error").inner_text(), "no user", "mail", "2 failed")
         stage.at("history.error").get_by_role("button").click()
         expect(stage.page.get_by_test_id("jobs.row")).to_have_count(2)
         stage.page.go_back()
@@ -160,6 +163,7 @@ def drag_and_hotspots(clock, browser):
         stage.page.go_back()
         plot.focus()
         stage.press("End", *["Shift+ArrowLeft"] * 5)
+        expect(stage.at("history.tooltip")).to_contain_text("Waiting jobs")
         stage.click("history.showAdds")
         expect(stage.at("adds.row")).to_contain_text("daily")
         expect(stage.at("adds.table")).not_to_contain_text("mail")
@@ -207,8 +211,49 @@ def flow(clock, browser):
 
 
 @checks
+def last_night(clock, browser):
+    """after a restart the next morning, the Alerts panel leads to an outage's band, its queue depth and its jobs"""
+    with World(clock, browser) as world:
+        for _ in range(7):
+            world.add("mail")
+        for _ in range(6):
+            check_alerts(world.broker)
+            world.jump(240)
+        same([alert["kind"] for alert in check_alerts(world.broker)["active"]], ["no_worker"])
+        for _ in range(7):
+            world.work("mail")
+        same(check_alerts(world.broker)["active"], [])
+        world.broker.stop()
+        world.ahead += 9 * 3600
+        clock.set(world.ahead)
+        world.restart(lambda: None)
+
+        stage = world.page("adds")
+        stage.click("header.alerts")
+        resolved = stage.at("alerts.resolved", kind="no_worker", queue="mail")
+        expect(resolved).to_contain_text(re.compile(r"No workers on mail.*lasted \d+m · 7 jobs waited", re.S))
+        resolved.get_by_test_id("alerts.history").click()
+        expect(stage.at("history.bandLabel")).to_contain_text("No workers for")
+        same([chosen(stage.page, f"history.{control}") for control in ("queue", "period")], ["mail", "day"])
+        expect(stage.at("history.depth")).to_have_text("0 now · 7 peak")
+        plot, band = stage.at("history.plot").bounding_box(), stage.at("history.band").bounding_box()
+        stage.page.mouse.move(band["x"] + band["width"] / 2, band["y"] + 50)
+        expect(stage.at("history.tooltip")).to_contain_text(re.compile(r"Waiting jobs\s*7.*No workers on mail", re.S))
+        stage.page.mouse.move(plot["x"] + plot["width"] * 0.85, plot["y"] + 50)
+        expect(stage.at("history.tooltip")).to_contain_text(re.compile(r"Waiting jobs\s*No data"))
+
+        canvas = stage.at("history.queueDepth").locator("canvas")
+        dark = canvas.evaluate("canvas => canvas.toDataURL()")
+        stage.page.emulate_media(color_scheme="light")
+        until("the chart has the new theme", lambda: canvas.evaluate("canvas => canvas.toDataURL()") != dark)
+        wide = canvas.bounding_box()["width"]
+        stage.resize((960, 600))
+        until("the chart has the new size", lambda: canvas.bounding_box()["width"] < wide)
+
+
+@checks
 def alarms(clock, browser):
-    """webhooks and the page hear of each cause once, for all its queues; a press mutes it for good"""
+    """webhooks and the page hear of each cause once, for all its queues; muted queues and alert types stay muted"""
     with World(clock, browser) as world, contextlib.closing(Receiver()) as receiver:
         def told():
             return {body["cause"]: body["queues"] for body in receiver.bodies()}
@@ -217,7 +262,8 @@ def alarms(clock, browser):
         world.call("PUSHF", jobs=[{"id": queue, "queue": queue, "input": {"name": "n", "data": {}}} for queue in "ab"])
         for _ in range(60):
             world.add("search", uniqueKey="box", delay=3_600_000, dedup={"replace": True})
-        until("the key that never runs is told", lambda: "postponed_jobs" in told())
+        until("the debouncing is noticed", lambda: world.broker.rpc({"type": "keys", "filter": "alert:starving", "limit": 1})["rows"])
+        check_alerts(world.broker)
         world.jump(125)
         for _ in range(5):
             world.add()
@@ -225,14 +271,29 @@ def alarms(clock, browser):
         until("all are told", lambda: len(told()) == 3)
         same(told(), {"postponed_jobs": ["search"], "no_worker": ["a", "b"], "failures_rise": ["q"]})
         stage = world.page("adds")
-        stage.click("header.alarms")
-        stage.at("alarm", cause="no_worker").get_by_test_id("alarm.mute").click()
-        expect(stage.at("alarm", cause="no_worker")).to_have_count(0)
-        stage.at("alarm", cause="failures_rise").get_by_test_id("alarm.show").click()
+        stage.click("header.alerts")
+        unstaffed = stage.page.locator('[data-testid="alerts.active"][data-kind="no_worker"]')
+        expect(unstaffed).to_have_count(2)
+
+        def mute(queue, choice):
+            stage.at("alerts.active", kind="no_worker", queue=queue).get_by_test_id("alerts.mute").click()
+            stage.click(f"alerts.mute.{choice}")
+
+        mute("a", "hour")
+        expect(stage.at("alerts.muted", queue="a")).to_contain_text("1 active alert hidden")
+        expect(unstaffed).to_have_count(1)
+        stage.click("toast.offer")
+        expect(unstaffed).to_have_count(2)
+        mute("a", "forever")
+        mute("b", "type")
+        expect(unstaffed).to_have_count(0)
+        expect(stage.at("header.alerts")).to_have_attribute("data-count", "2")
+        stage.at("alerts.active", kind="failures_rise").get_by_test_id("alerts.fix").click()
         expect(stage.page.get_by_test_id("jobs.row")).to_have_count(5)
         same(len(receiver.calls), 3)
         world.restart(world.broker.kill)
-        until("it is still muted", lambda: [one["cause"] for one in world.broker.rpc({"type": "overview"})["alarms"] if one["muted"]] == ["no_worker"])
+        view = world.broker.rpc({"type": "alerts"})
+        same((view["mutedQueues"], [one["cause"] for one in view["mutedCauses"]]), ([{"queue": "a", "until": None}], ["no_worker"]))
 
 
 def main():

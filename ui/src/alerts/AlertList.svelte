@@ -27,7 +27,7 @@
   const view = $derived(alerts.value);
   const utc = $derived(settings.times === 'utc');
   const active = $derived(view?.active.filter((alert) => !alert.muted) ?? []);
-  const activeCount = $derived(live.overview?.alerts?.count);
+  const activeCount = $derived(live.overview?.alerts.count);
 
   // The revision changes with every add, so it is checked only once a second, or when the number of alerts changes.
   $effect(() => {

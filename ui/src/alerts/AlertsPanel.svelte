@@ -16,7 +16,7 @@
   ];
 
   let panel = $state<HTMLElement | null>(null);
-  const active = $derived(live.overview?.alerts?.count ?? 0);
+  const active = $derived(live.overview?.alerts.count ?? 0);
 
   function focusTab(event: Event): void {
     event.preventDefault();

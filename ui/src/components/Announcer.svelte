@@ -9,7 +9,7 @@
   let text = $state('');
   let told: { adds: number; alerts: number } | null = null;
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const active = () => live.overview?.alerts?.count ?? 0;
+  const active = () => live.overview?.alerts.count ?? 0;
 
   $effect(() => {
     const counts = live.overview?.counts;

@@ -1,19 +1,20 @@
-<!-- @component "What happened last night?": alarms, curves beside the period before, and what hurt most. Queue, period and the
-  chosen time are in the address. -->
+<!-- @component The History screen: charts, alerts and hotspots. The queue, the period and the selected range are in the route. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import type { HistoryPeriod } from '../bindings/HistoryPeriod';
   import type { HistoryView } from '../bindings/HistoryView';
   import type { HotspotsView } from '../bindings/HotspotsView';
   import Banner from '../components/Banner.svelte';
-  import ChipButton from '../components/ChipButton.svelte';
   import Icon from '../components/Icon.svelte';
-  import AlarmCard from '../history/AlarmCard.svelte';
-  import { mute } from '../history/alarms';
-  import Chart from '../history/Chart.svelte';
-  import { CHARTS, during, toMinute, type TimeSpan } from '../history/charts';
-  import Hotspots from '../history/Hotspots.svelte';
-  import { supports } from '../lib/capabilities';
+  import Sentence from '../components/Sentence.svelte';
+  import Segmented from '../controls/Segmented.svelte';
+  import Select from '../controls/Select.svelte';
+  import ChartCard from '../history/ChartCard.svelte';
+  import { CHARTS } from '../history/chartModel';
+  import ChartPlot from '../history/ChartPlot.svelte';
+  import HotspotCards from '../history/HotspotCards.svelte';
+  import PeriodAlerts from '../history/PeriodAlerts.svelte';
+  import { parseRange, PERIODS, rangeFilter, rangeOf, type TimeRange } from '../history/periods';
+  import { timeRange } from '../lib/calendar';
   import { minute } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { visible } from '../lib/format';
@@ -21,157 +22,184 @@
   import { go, route, setParams, term } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
 
-  const PERIODS: HistoryPeriod[] = ['hour', 'day', 'week', 'month'];
-  /** How often it is read anew while something happens, in ms: at home, and at a place elsewhere. */
-  const EVERY_MS = route.place.at ? 30_000 : 5_000;
+  /** The shortest time between reloads. A reload sends commands to a remote server, so it is rarer there. */
+  const RELOAD_MS = route.place.at ? 30_000 : 5_000;
 
-  /** Other places do not tell of rejected adds, and 0 would be a claim. */
-  const charts = CHARTS.map((spec) => ({
-    ...spec,
-    series: spec.series.filter(({ of }) => supports('addLog') || of !== 'rejected'),
-  }));
-  const curves = new Detail<HistoryView>();
+  const history = new Detail<HistoryView>();
   const hotspots = new Detail<HotspotsView>();
-  let pointed = $state<number | null>(null);
+  let cursor = $state.raw<{ chart: string; index: number } | null>(null);
 
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
-  const period = $derived(PERIODS.find((one) => one === params.period) ?? 'hour');
-  const view = $derived(curves.value);
-  const whole = $derived(view && { from: view.total.at, to: view.total.at + view.points.length * view.stepMs });
-  const chosen = $derived(
-    Number(params.from) < Number(params.to) ? { from: Number(params.from), to: Number(params.to) } : null,
+  const period = $derived(PERIODS.find(({ value }) => value === params.period)?.value ?? 'hour');
+  const compare = $derived(params.compare === '1');
+  const selected = $derived(parseRange(params));
+  const view = $derived(history.value);
+  const range = $derived(selected ?? (view && rangeOf(view)));
+  const error = $derived(history.error ?? hotspots.error);
+  const queues = $derived(
+    [...new Set(['', ...(view?.queues ?? []), queue])].map((value) => ({
+      value,
+      label: value ? `Queue: ${visible(value)}` : 'All queues',
+    })),
   );
-  const time = $derived(chosen ?? whole);
-  const alarms = $derived(live.overview?.alarms ?? []);
-  const error = $derived(curves.error ?? hotspots.error);
 
-  const look = () => void curves.load(() => ask({ type: 'history', queue: queue || null, period }), false);
-  const choose = (time: TimeSpan | null) => setParams({ from: `${time?.from ?? ''}`, to: `${time?.to ?? ''}` });
-  const when = (at: number) => toMinute(at, view?.now ?? at, settings.times === 'utc');
+  const load = (): Promise<void> => history.load(() => ask({ type: 'history', queue: queue || null, period }), false);
+  const select = (next: TimeRange | null): void => setParams({ from: `${next?.from ?? ''}`, to: `${next?.to ?? ''}` });
+
+  /** Loads another queue or period. If that fails, the previous charts must not stay under the new heading. */
+  async function switchCharts(): Promise<void> {
+    await load();
+    if (history.error) history.value = null;
+  }
 
   $effect(() => {
     void [queue, period];
-    untrack(look);
+    untrack(() => void switchCharts());
   });
-  followPulse(EVERY_MS, look);
-  // Curves move on also while nothing happens.
+  followPulse(RELOAD_MS, () => void load());
+  // The time axis also advances while the broker is idle.
   $effect(() => {
     const now = minute();
-    untrack(() => whole && now >= whole.to && !live.paused && !document.hidden && look());
+    untrack(() => view && now >= rangeOf(view).to && !live.paused && !document.hidden && void load());
   });
   $effect(() => {
-    if (!view || !time) return;
-    const asked = { type: 'hotspots', queue: untrack(() => queue) || null, ...time } as const;
-    untrack(() => void hotspots.load(() => ask(asked), false));
+    if (!view || !range) return;
+    const request = { type: 'hotspots', queue: untrack(() => queue) || null, ...range } as const;
+    untrack(() => void hotspots.load(() => ask(request), false));
   });
 </script>
 
 <div class="list">
-  <div class="bar">
+  <div class="bar ruled">
     <h1>History</h1>
-    <select
-      class="field"
-      aria-label="Queue"
-      data-testid="history.queue"
-      value={queue}
-      onchange={(event) => setParams({ queue: event.currentTarget.value }, true)}
-    >
-      {#each new Set(['', ...(view?.queues ?? []), queue]) as name (name)}
-        <option value={name}>{visible(name) || 'All queues'}</option>
-      {/each}
-    </select>
-    {#each PERIODS as one (one)}
-      <ChipButton
-        label="Last {one}"
-        on={one === period}
-        testid="history.period.{one}"
-        onclick={() => setParams({ period: one, from: '', to: '' }, true)}
+    <div class="queue">
+      <Select
+        value={queue}
+        options={queues}
+        label="Queue"
+        testid="history.queue"
+        onchange={(value) => setParams({ queue: value }, true)}
       />
-    {/each}
+    </div>
+    <span class="sub push hint">Drag across a chart to view its adds and jobs</span>
+    <label class="pair sub compare" title="Show the previous period as a dashed line">
+      <input
+        type="checkbox"
+        role="switch"
+        data-testid="history.compare"
+        bind:checked={() => compare, (on) => setParams({ compare: on ? '1' : '' })}
+      />
+      Previous period
+    </label>
+    <Segmented
+      value={period}
+      options={PERIODS}
+      label="Period"
+      testid="history.period"
+      onchange={(value) => setParams({ period: value, from: '', to: '' }, true)}
+    />
   </div>
-  <div class="bar time">
-    {#if chosen}
-      <b class="num" data-testid="history.chosen">{when(chosen.from)} to {when(chosen.to)}</b>
-      <button
-        class="btn"
-        type="button"
-        data-testid="history.showAdds"
-        onclick={() => go('adds', { q: `${queue && term('queue', queue, '=')} ${during('added', chosen)}`.trim() })}
-        >Adds</button
-      >
-      {#each ['added', 'ended'] as const as field (field)}
+  {#if error && live.connected}
+    <Banner kind="bad" testid="history.failure">
+      <span>Cannot load the history. {error}</span>
+      <button class="btn small" type="button" onclick={() => void load()}>Retry</button>
+    </Banner>
+  {/if}
+  {#if selected && view}
+    {@const adds = `${queue && term('queue', queue, '=')} ${rangeFilter('added', selected)}`.trim()}
+    <div class="bar selection" role="group" aria-label="Selected range">
+      <span class="t2">Selected</span>
+      <b class="num grow" data-testid="history.chosen">
+        {timeRange(selected.from, selected.to, view.now, settings.times === 'utc')}
+      </b>
+      <button class="btn" type="button" data-testid="history.showAdds" onclick={() => go('adds', { q: adds })}>
+        View adds
+      </button>
+      {#each [['added', 'View added jobs'], ['ended', 'View finished jobs']] as const as [field, label] (field)}
         <button
           class="btn"
           type="button"
           data-testid="history.show.{field}"
-          onclick={() => go('jobs', { queue, q: during(field, chosen) })}
-          >{field === 'added' ? 'Added jobs' : 'Finished jobs'}</button
+          onclick={() => go('jobs', { queue, q: rangeFilter(field, selected) })}>{label}</button
         >
       {/each}
       <button
-        class="btn bare"
+        class="btn ghost icon"
         type="button"
         aria-label="Clear selection"
         title="Clear selection"
-        onclick={() => choose(null)}><Icon name="close" /></button
+        data-testid="history.clear"
+        onclick={() => select(null)}><Icon name="close" size={16} /></button
       >
-    {:else}
-      <span class="t2">Drag across a chart to select a time range. Dotted lines show the previous {period}.</span>
-    {/if}
-  </div>
-  {#if error && live.connected}<Banner kind="bad" testid="history.failure"><span>{error}</span></Banner>{/if}
-  <div class="body">
-    {#each alarms.filter((alarm) => alarm.queues.length > 0) as alarm (alarm.cause)}<AlarmCard {alarm} />{/each}
-    {#if view && time}
-      <div class="charts">
-        {#each charts as spec (spec.id)}<Chart {spec} {view} {chosen} bind:pointed onchoose={choose} />{/each}
-      </div>
-      {#if view.notes.length > 0}<p class="t2" data-testid="history.notes">{view.notes.join(' ')}</p>{/if}
-      {#if hotspots.value}<Hotspots view={hotspots.value} {queue} {time} />{/if}
-    {/if}
-    <section>
-      <h2>Enabled alerts</h2>
-      {#each alarms as { cause, title, muted, unknown } (cause)}
-        <label class="pair">
-          <input
-            type="checkbox"
-            checked={!muted}
-            disabled={live.readOnly}
-            data-testid="alarm.on"
-            data-cause={cause}
-            onchange={() => mute(cause, !muted)}
-          />
-          {title} <span class="t3">{unknown}</span>
-        </label>
+    </div>
+  {/if}
+  {#if view && range}
+    <div class="cards">
+      {#each CHARTS as spec (spec.id)}
+        <ChartCard {spec} {view} {compare}>
+          <ChartPlot {spec} {view} {compare} {selected} allQueues={!queue} bind:cursor onselect={select} />
+        </ChartCard>
       {/each}
-    </section>
-  </div>
+      {#if view.alerts.length > 0}<PeriodAlerts {view} onselect={select} />{/if}
+      {#if hotspots.value && !hotspots.error}<HotspotCards view={hotspots.value} {queue} {range} />{/if}
+      <div class="notes sub">
+        {#if view.notes.length > 0}<p data-testid="history.notes"><Sentence text={view.notes.join(' ')} /></p>{/if}
+        {#if hotspots.value}<p>{hotspots.value.note}</p>{/if}
+      </div>
+    </div>
+  {/if}
 </div>
 
 <style>
-  h1,
-  h2 {
-    font-size: 13px;
-  }
-  select {
-    min-width: 60px;
-    max-width: 220px;
-  }
-  .time {
-    height: 36px;
-  }
-  .body {
-    flex: 1;
+  .queue {
     display: flex;
-    flex-direction: column;
-    gap: 10px;
-    overflow: auto;
-    padding: 12px;
+    min-width: 0;
+    max-width: 260px;
   }
-  .charts {
+  .hint,
+  .compare {
+    flex: none;
+    margin-right: var(--s2);
+  }
+  .compare {
+    color: var(--text2);
+    cursor: pointer;
+  }
+  /* Below the charts, so that they do not move when a drag ends. */
+  .selection {
+    order: 1;
+    border-top: 1px solid var(--line);
+    background: var(--bg2);
+  }
+  .cards {
+    --plot-height: 156px;
+    flex: 1;
     display: grid;
-    grid-template-columns: repeat(6, minmax(0, 1fr));
-    gap: 10px;
+    grid-template-columns: repeat(3, minmax(0, 1fr));
+    grid-auto-rows: max-content;
+    gap: var(--s3);
+    padding: var(--s3) var(--s4);
+    overflow: hidden auto;
+  }
+  .cards > :global(:first-child) {
+    --plot-height: 216px;
+  }
+  .notes {
+    grid-column: 1 / -1;
+  }
+  @media (max-width: 1099px) {
+    .cards {
+      gap: var(--s2);
+      padding: var(--s2);
+    }
+  }
+  @media (max-height: 680px) {
+    .cards {
+      --plot-height: 140px;
+    }
+    .cards > :global(:first-child) {
+      --plot-height: 180px;
+    }
   }
 </style>
