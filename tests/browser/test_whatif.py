@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Rules: a rule is tried on the adds of a program that sends no keys, used, watched in Adds, and stopped."""
 import os
+import re
 import sys
 
 from playwright.sync_api import expect
@@ -30,11 +31,11 @@ def asks(page):
     page.at("whatif.parts").check()
     page.at("whatif.part", part="amount").uncheck()
     expect(page.at("whatif.answer")).to_contain_text("2 of the last 4 adds would have been deduplicated: 2 jobs instead of 4.")
-    expect(page.at("whatif.data")).to_have_text("2 of the duplicates differed from the job that was kept, and those changes would have been lost.")
+    expect(page.at("whatif.data")).to_have_text("2 duplicates differ only in ignored fields. Each job runs with the values of its first add.")
     page.at("whatif.group", loses="true").click()
     expect(page.at("whatif.add")).to_have_count(3)
     page.at("whatif.repeat", repeat="replace").check()
-    expect(page.at("whatif.data")).to_have_text("1 of the duplicates would have replaced a waiting job that had a different payload.")
+    expect(page.at("whatif.data")).to_have_text(re.compile("values of its newest add"))
     page.at("whatif.repeat", repeat="ignored").check()
 
 

@@ -1,9 +1,19 @@
 """Scenes of the Alerts panel and the History screen."""
 
 
+def raise_lasting_alert(broker):
+    """Gives two waiting jobs the same key, unless an earlier scene did."""
+    with broker.connect() as wire:
+        for job_id in ("export-1", "export-2"):
+            if not wire.call("GetJob", id=job_id).get("job"):
+                wire.call("RemoveDeduplicationKey", queue="exports", deduplicationId="orders")
+                wire.call("PUSH", queue="exports", name="export", data={}, jobId=job_id, uniqueKey="orders")
+
+
 def panel(*clicks, shows):
     """The Alerts panel, after some clicks in it."""
     def scene(stage):
+        raise_lasting_alert(stage.broker)
         stage.go("keys")
         for testid in ("header.alerts", *clicks):
             stage.click(testid)

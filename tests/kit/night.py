@@ -34,6 +34,10 @@ def fill(broker, clock):
             for id_ in failed:
                 wire.call("FAIL", id=id_, error="connect ECONNREFUSED db:5432" if at in FAILURES else f"No such user {dice.randrange(999)}")
             wire.call("ACKB", ids=[one["id"] for one in taken if one["id"] not in failed])
+            # An alert counts as resolved only if the checks around its end are at most 30s apart.
+            for later in (20, 40) if 0 <= at - OUTAGE.stop < 600 else ():
+                clock.set(at + later)
+                check_alerts(broker)
             clock.set(at + 60)
     # Without the notices about its clock.
     broker.stop()

@@ -35,7 +35,7 @@
   .gap-band {
     display: grid;
     place-items: center;
-    background: repeating-linear-gradient(135deg, var(--line) 0 1px, transparent 1px 7px);
+    background: repeating-linear-gradient(135deg, var(--hover) 0 1px, transparent 1px 9px);
   }
   span {
     position: relative;
