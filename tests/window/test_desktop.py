@@ -33,7 +33,7 @@ def second_start(display, data):
         app.show("adds")
         same(run_to_its_end(display, data).returncode, 0)
         same(run_to_its_end(display, data, f"bunqueue://127.0.0.1:{app.port}").returncode, 0)
-        until("the window looks there", lambda: "read-only" in app.window.says())
+        app.window.find(at("header.changes", allowed="no"))
 
 
 @checks
@@ -89,16 +89,18 @@ def without_a_bus(display, data):
 
 @checks
 def notification(display, data):
-    """the desktop is told of an alarm"""
+    """an alert becomes a desktop notification"""
     log = pathlib.Path(data, "bus.log")
     calls = "interface=org.freedesktop.Notifications,member=Notify"
     with log.open("w") as out, running("dbus-monitor", "--session", calls, stdout=out), App(display, data, free_port()) as app:
         until("the bus is watched", lambda: "NameLost" in log.read_text())
-        app.connect()
-        for _ in range(60):
-            app.add("search", "box", delay=3_600_000, dedup={"replace": True})
+        wire = app.connect()
+        for _ in range(5):
+            job = wire.call("PUSH", queue="search", data={}, maxAttempts=1)["id"]
+            token = wire.call("PULL", queue="search", owner="worker")["token"]
+            same(wire.call("FAIL", id=job, token=token, error="timeout")["ok"], True)
         until("the call's last argument has come", lambda: "int32 -1" in log.read_text())
-    contains(log.read_text(), 'string "Onceover"', 'string "New adds keep postponing 1 job in search')
+    contains(log.read_text(), 'string "Onceover"', 'string "5 jobs in search failed permanently')
 
 
 @checks

@@ -14,7 +14,7 @@ import urllib.error
 import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import TARGET, free_port, program  # noqa: E402
+from kit.broker import TARGET, Broker, free_port, program  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
 from kit.wire import Wire  # noqa: E402
 from webdriver import Display, Refused, Window  # noqa: E402
@@ -27,8 +27,8 @@ WINDOW = {"ttl": 600_000}
 class App:
     """The program with a data folder of its own, and a client of its broker."""
 
-    def __init__(self, display, data, port):
-        self.window, self.port = Window(display, program("onceover"), ["--port", str(port), "--ui-port", "0", "--data", data]), port
+    def __init__(self, display, data, port, *args):
+        self.window, self.port = Window(display, program("onceover"), ["--port", str(port), "--ui-port", "0", "--data", data, *args]), port
 
     def __enter__(self):
         self.window.__enter__()
@@ -101,8 +101,57 @@ def whole_slice(display, data):
         until("the replay made a job", lambda: wire.call("Count", queue="emails")["count"] == 2)
         second = wire.call("GetDeduplicationJobId", **owner)["data"]["jobId"]
         same(wire.call("GetJob", id=second)["job"]["data"], {"n": 2})
+        until("the replay has its row", lambda: app.window.run("return document.querySelectorAll(arguments[0]).length", at("adds.row")) == 3)
         os.makedirs(PICTURES, exist_ok=True)
         app.window.picture(os.path.join(PICTURES, "adds.png"))
+
+
+@checks
+def remote_connection(display, data):
+    """a remote Onceover is saved, refuses changes until they are allowed, and its changes are in the activity log"""
+    with Broker(env={"AUTH_TOKENS": "t0ken"}) as remote, remote.connect() as wire, tempfile.TemporaryDirectory() as folder:
+        wire.call("Auth", token="t0ken")
+        wire.call("PUSH", queue="orders", data={})
+        link = f"{remote.url}/#token={remote.token}"
+        with App(display, folder, free_port()) as app:
+            window = app.window
+            window.click(at("header.places"))
+            window.click(at("places.other"))
+            window.fill(at("connect.address"), link)
+            window.fill(at("connect.name"), "Billing")
+            window.click(at("connect.test"))
+            contains(window.text(at("connect.success")), "Onceover, 1 queue")
+            os.makedirs(PICTURES, exist_ok=True)
+            window.picture(os.path.join(PICTURES, "connections.png"))
+            window.click(at("connect.look"))
+            window.find(at("header.changes", allowed="no"))
+            same((window.text(at("header.place")), window.text(at("header.environment"))), ("Billing", "Production"))
+
+            def open_pause_dialog():
+                window.click(at("nav.queues"))
+                window.click(f'{at("queues.row", queue="orders")} {at("queues.actions")}')
+                window.click(at("queues.pause"))
+
+            open_pause_dialog()
+            contains(window.text(at("allow.note")), "read-only")
+            window.click(at("queues.pause.dialog.cancel"))
+            refused = window.start("rpc", {"type": "pauseQueue", "queue": "orders", "at": f"{remote.url}/"})()
+            same((refused["error"]["code"], wire.call("IsPaused", queue="orders")["paused"]), ("lookingOnly", False))
+            window.click(at("header.changes", allowed="no"))
+            window.click(at("allow.confirm"))
+            window.find(at("header.changes", allowed="yes"))
+            open_pause_dialog()
+            window.click(at("queues.pause.dialog.confirm"))
+            until("the queue is paused", lambda: wire.call("IsPaused", queue="orders")["paused"])
+            window.click(at("header.alerts"))
+            window.click(at("alerts.tab.activity"))
+            contains(window.text(at("activity.row", action="pause", outcome="done")), "orders", "Billing")
+            window.find(at("activity.row", action="pause", outcome="readOnly"))
+            window.picture(os.path.join(PICTURES, "activity.png"))
+        # After a restart, a link on the command line opens the saved connection, read-only again.
+        with App(display, folder, free_port(), link) as app:
+            app.window.find(at("header.changes", allowed="no"))
+            same(app.window.text(at("header.place")), "Billing")
 
 
 @checks

@@ -26,6 +26,8 @@ KEYS = {
     "ArrowUp": "\ue013", "ArrowDown": "\ue015", "ArrowLeft": "\ue012", "ArrowRight": "\ue014",
     "Shift": "\ue008", "Control": "\ue009", "F10": "\ue03a",
 }
+# The driver's own check reports text with `overflow: hidden` as invisible.
+IS_DRAWN = "return arguments[0].offsetWidth > 0 && getComputedStyle(arguments[0]).visibility === 'visible'"
 SILENT = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, "start_new_session": True}
 
 
@@ -149,7 +151,7 @@ class Window:
         while True:
             try:
                 found = self._ask("POST", self.session + "/element", {"using": "css selector", "value": selector})[ELEMENT]
-                if self._ask("GET", f"{self.session}/element/{found}/displayed"):
+                if self.run(IS_DRAWN, {ELEMENT: found}):
                     return found
             except Refused as error:
                 if error.args[0] not in ("no such element", "stale element reference"):
@@ -177,7 +179,7 @@ class Window:
         self._ask("POST", self.session + "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
 
     def text(self, selector, seconds=PATIENCE_S):
-        return self._ask("GET", f"{self.session}/element/{self.find(selector, seconds)}/text")
+        return self.run("return arguments[0].innerText.trim()", {ELEMENT: self.find(selector, seconds)})
 
     def says(self):
         return self.run("return document.body.innerText.slice(0, 400)")

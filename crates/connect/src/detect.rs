@@ -22,7 +22,7 @@ const PING_DELAY: Duration = Duration::from_millis(400);
 pub struct Detected {
     /// The address with the detected protocol, and with TLS if the server requires it.
     pub url: ServerUrl,
-    /// `None` for a broker that identifies itself only after a login.
+    /// `None` for a broker that cannot be identified before a login.
     pub system: Option<System>,
 }
 
@@ -115,13 +115,18 @@ fn classify(response: Response) -> Signature {
         [b'H', b'T', b'T', b'P', ..] if contains(&bytes, "HTTPS") => Signature::Rejected,
         [b'H', b'T', b'T', b'P', ..] => Signature::Http,
         // A frame that holds a MessagePack map.
-        [0, 0, _, _, 0x80..=0x8f | 0xde | 0xdf, ..] => Signature::Broker(
-            [("onceover", System::Onceover), ("bunqueue", System::Bunqueue)]
-                .into_iter()
-                .find_map(|(name, system)| contains(&bytes, name).then_some(system)),
-        ),
+        [0, 0, _, _, 0x80..=0x8f | 0xde | 0xdf, ..] => Signature::Broker(broker_system(&bytes)),
         _ => Signature::Unknown,
     }
+}
+
+/// Identifies a broker by its response to `Hello`. Before a login, both refuse it, but only bunqueue adds an undefined `reqId`.
+fn broker_system(response: &[u8]) -> Option<System> {
+    const ONCEOVER_REFUSAL: &[u8] = b"\xde\0\x02\xa2ok\xc2\xa5error\xb1Not authenticated";
+    if contains(response, "onceover") || response.ends_with(ONCEOVER_REFUSAL) {
+        return Some(System::Onceover);
+    }
+    (contains(response, "bunqueue") || contains(response, "reqId")).then_some(System::Bunqueue)
 }
 
 async fn conclude(mut url: ServerUrl, signature: Signature, may_adapt: bool) -> Result<Detected, Problem> {

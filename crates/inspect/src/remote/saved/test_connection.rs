@@ -85,9 +85,10 @@ impl Editor<'_> {
     }
 }
 
-/// Keeps the user's choice between bunqueue and Onceover if the broker has not identified itself.
+/// Leaves the type as it is in the form if the broker has not identified itself.
 fn detected_fields(form: &ServerFields, url: &ServerUrl, system: Option<System>) -> ServerFields {
-    to_fields(url, system.or(form.server_type.map(System::from)))
+    let fields = to_fields(url, system);
+    ServerFields { server_type: if system.is_some() { fields.server_type } else { form.server_type }, ..fields }
 }
 
 fn summarize(survey: &Survey) -> ServerSummary {
