@@ -112,3 +112,21 @@ def edit_payload(t):
     same(t.server.take(t.queue), small)
     same((t.refusal("editJobData", **request, dataText='{"n": 4}'), t.server.data(t.queue, small)), ("notPossible", {"n": 2}))
     same([outcome for outcome, _ in activity(t)], ["readOnly", "failed", "done", "failed", "done", "failed", "failed"])
+
+
+@case
+def flows_and_schedules(t):
+    """a flow's job can be edited, and a clean preview leaves out the jobs that a flow or a schedule needs"""
+    t.server.add(t.queue)
+    t.server.add_flow(t.queue)
+    t.server.add_schedule(t.queue, f"{t.queue}-nightly", "0 3 * * *")
+    t.connect(allow_changes=True)
+    for job in t.cli("jobs", "--state", "waiting", "--state", "waiting-children"):
+        before, (text, request) = t.server.data(t.queue, job["id"]), editor(t, job["id"])
+        t.change("editJobData", **request, dataText=json.dumps(json.loads(text) | {"edited": True}))
+        same(t.server.data(t.queue, job["id"]), before | {"edited": True})
+    for state in () if t.lacks("cleanUnfinished") else ("delayed", "waiting"):
+        request = {"queue": t.queue, "state": state, "olderThanMs": 0}
+        preview = t.rpc("cleanPreview", **request)
+        t.change("cleanQueue", **request, until=preview["until"])
+        same(len(t.cli("jobs", "--state", state)), preview["total"] - preview["matching"])

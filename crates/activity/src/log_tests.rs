@@ -1,3 +1,5 @@
+//! Tests the log with real files.
+
 use crate::lines::{BYTES_MAX, LINES_MAX};
 use crate::{ActivityLog, Change, Ending, Location, Outcome, Server, Source, VARIABLE, Verb};
 use onceover_broker::DataPlace;
