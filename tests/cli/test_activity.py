@@ -49,8 +49,9 @@ def read_only_rpc(broker, **request):
     """Returns the response to the read-only link, or the code of its error."""
     token = until("the read-only link is printed", lambda: re.findall(r"#token=(\S+)", "".join(broker.output))[1:])[0]
     headers = {"Content-Type": "application/json", "Authorization": f"Bearer {token}"}
+    call = urllib.request.Request(broker.url + "/rpc", json.dumps(request).encode(), headers)
     try:
-        with urllib.request.urlopen(urllib.request.Request(broker.url + "/rpc", json.dumps(request).encode(), headers), timeout=PATIENCE_S) as response:
+        with urllib.request.urlopen(call, timeout=PATIENCE_S) as response:
             return json.load(response)
     except urllib.error.HTTPError as error:
         return json.load(error)["code"]

@@ -50,8 +50,8 @@ def queue_actions(t):
     t.change("cleanQueue", **clean)
     same([t.server.state(t.queue, job) for job in jobs], [None, None, "failed", "delayed", "waiting"])
     same(t.server.take(t.queue), jobs[-1])
-    same(activity(t), [("readOnly", "Pause queue Q"), ("readOnly", "Clean completed jobs in Q"), ("done", "Paused queue Q"), ("done", "Resumed queue Q"),
-                       ("done", "Cleaned 0 completed jobs in Q"), ("done", "Cleaned 2 completed jobs in Q")])
+    same(activity(t), [("readOnly", "Pause queue Q"), ("readOnly", "Clean completed jobs in Q"), ("done", "Paused queue Q"),
+                       ("done", "Resumed queue Q"), ("done", "Cleaned 0 completed jobs in Q"), ("done", "Cleaned 2 completed jobs in Q")])
 
 
 @case
@@ -71,7 +71,8 @@ def composer(t):
         return {name: value for name, value in (fields | options).items() if name not in ("timestamp", "durable")}
 
     same(stored(t.change("sendAdd", **add)["jobId"].split("/", 1)[1]), stored(twin))
-    for extra, field in (({"timeoutMs": 5}, "timeout"), ({"dedupHash": True}, "dedup.hash"), ({"ttlMs": 5}, "dedup.ttl"), ({"dataText": "{"}, "data")):
+    invalid = {"timeout": {"timeoutMs": 5}, "dedup.hash": {"dedupHash": True}, "dedup.ttl": {"ttlMs": 5}, "data": {"dataText": "{"}}
+    for field, extra in invalid.items():
         same((t.rpc("dryRun", **add | extra)["field"], t.refusal("sendAdd", **add | extra)), (field, "rejected"))
     keyed, custom = add | {"dedupId": "k"}, add | {"jobId": f"{t.queue}-order"}
     steps = [(keyed, "created"), (keyed, "existing.key"), (custom, "created"), (custom, "existing.job_id")]
