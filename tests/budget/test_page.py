@@ -18,7 +18,7 @@ from viewers import MB, Chromium  # noqa: E402
 
 checks = Checks("page")
 # These tell how long ago something was, in minutes.
-WITH_AGES = ["jobs", "settings"]
+WITH_AGES = ["jobs", "queues", "settings"]
 SCREENS = ["adds", "keys", "jobs", "queues", "schedules", "clients", "playground", "start", "settings"]
 with open(os.path.join(HERE, "counter.js"), encoding="utf-8") as file:
     COUNTER = file.read()
