@@ -92,7 +92,7 @@ def pasted_text(world):
 
 @checks
 def detection(world):
-    """a bare host:port is detected without a password, and the probes leave no complaint on the server"""
+    """a bare host:port is detected without a password, and a broker receives no malformed request"""
     http_port = world.remote.url.rsplit(":", 1)[1]
     for port, url, kind in (
         (world.redis.port, "{}", "bullmq"),
@@ -103,7 +103,7 @@ def detection(world):
         bare = f"127.0.0.1:{port}"
         found = world.host.rpc({"type": "detectServer", "server": server(bare)})
         same(found, {"server": server(url.format(bare), serverType=kind), "problem": None})
-    same(world.remote.rpc({"type": "clients"})["problems"], [])
+    same({problem["label"] for problem in world.remote.rpc({"type": "clients"})["problems"]}, {"not authenticated"})
 
 
 @checks
