@@ -26,7 +26,7 @@
     <Dialog.Portal>
       <Dialog.Overlay class="overlay" />
       <Dialog.Content
-        class="popup modal"
+        class="popup modal-box"
         style="width: min({width}px, 100vw - 32px)"
         data-testid={testid}
         onOpenAutoFocus={(event) => {
@@ -49,7 +49,7 @@
 </Dialog.Root>
 
 <style>
-  :global(.modal) {
+  :global(.modal-box) {
     position: fixed;
     top: 50%;
     left: 50%;

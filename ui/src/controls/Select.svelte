@@ -81,7 +81,7 @@
 </Select.Root>
 
 <style>
-  :global(.btn.select-button) {
+  :global(.select-button.btn) {
     justify-content: space-between;
     min-width: 0;
     max-width: 100%;
@@ -90,7 +90,7 @@
   :global(.select-button > svg) {
     color: var(--text3);
   }
-  :global(.menu.select-list) {
+  :global(.select-list.menu) {
     z-index: 60;
     min-width: var(--bits-select-anchor-width);
     max-width: min(480px, calc(100vw - 16px));
