@@ -40,7 +40,7 @@
     </div>
     <p class="t2"><Sentence text={alert.text} /></p>
     <div class="hstack actions">
-      <button class="btn small" type="button" data-testid="alerts.fix" onclick={() => openFix(alert)}>
+      <button class="btn small" type="button" data-testid="alerts.fix" onclick={() => void openFix(alert)}>
         {fixLabel(alert)}
       </button>
       {#if !live.readOnly}

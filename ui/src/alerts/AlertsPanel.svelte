@@ -101,6 +101,11 @@
     min-height: 0;
     outline: none;
   }
+  :global(.alerts-panel .tab:focus-visible) {
+    margin-inline: -6px;
+    padding-inline: 6px;
+    border-radius: var(--r2);
+  }
   .count {
     line-height: 1;
   }

@@ -1,4 +1,5 @@
 // What the buttons of the Alerts panel do.
+import { tick } from 'svelte';
 import type { ActiveAlert } from '../bindings/ActiveAlert';
 import type { AlertCause } from '../bindings/AlertCause';
 import type { PastAlert } from '../bindings/PastAlert';
@@ -23,7 +24,7 @@ export function fixLabel({ fix }: ActiveAlert): string {
 }
 
 /** Opens the rows that an alert is about. A release also opens its preview, and changes nothing until that is confirmed. */
-export function openFix({ queue, kind, fix }: ActiveAlert): void {
+export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> {
   closeAlerts();
   if (fix.action === 'viewQueue') return go('jobs', { queue });
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
@@ -32,6 +33,8 @@ export function openFix({ queue, kind, fix }: ActiveAlert): void {
   const open = fix.key === null ? '' : rowId(queue, fix.key, isJobId);
   go('keys', { q: fix.filter ?? '', chip: isJobId ? 'jobIds' : '', open });
   if (fix.action !== 'releaseKeys' || !canRelease()) return;
+  // The release dialog loads its preview when the selection changes, so it must be mounted first.
+  await tick();
   if (open) asking.what = 'release';
   else if (fix.filter) bulk.keys = { by: 'matching', filter: fix.filter, chip: 'all' };
 }
