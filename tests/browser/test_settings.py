@@ -9,9 +9,10 @@ import urllib.error
 from playwright.sync_api import expect
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from test_browser import Page, run
+
 from kit.broker import Broker, free_port
 from kit.checks import Checks, same
-from test_browser import Page, run
 
 checks = Checks("settings")
 
