@@ -80,7 +80,8 @@
     min-height: 0;
   }
   .editor:focus-within {
-    border-color: var(--accent);
+    outline: 2px solid var(--accent);
+    outline-offset: -1px;
   }
   .place {
     height: 100%;
