@@ -65,8 +65,9 @@
 
   function linksOf(row: AddRow): Map<string, string> {
     const job = row.jobId === null ? [] : [shortId(plainId(row.jobId)), plainId(row.jobId)];
-    const links = new Map(job.map((text) => [text, hrefTo('jobs', { open: row.jobId ?? '' })]));
-    return hasKey(row) ? links.set(row.idText, hrefTo('keys', { open: joinKey(row.queue, row.idText) })) : links;
+    const links = job.map((text): [string, string] => [text, hrefTo('jobs', { open: row.jobId ?? '' })]);
+    if (hasKey(row)) links.push([row.idText, hrefTo('keys', { open: joinKey(row.queue, row.idText) })]);
+    return new Map(links);
   }
 
   const isCompared = $derived(!!add?.data && !!add.ownerData && add.data.text !== add.ownerData.text);
