@@ -31,7 +31,7 @@
     if (connecting.address === address) return;
     error = null;
     try {
-      await openConnection(address, { password: password || null, sentinelPassword: sentinelPassword || null });
+      await openConnection(address, { password: password || null, sentinelPassword: sentinelPassword || undefined });
       if (connectionDialogs.passwordFor === address) connectionDialogs.passwordFor = null;
     } catch (reason) {
       error = messageOf(reason);

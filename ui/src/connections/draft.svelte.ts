@@ -133,7 +133,7 @@ export class Draft {
   }
 
   private async openExisting({ address }: SavedConnection): Promise<SaveResult> {
-    const [password, sentinelPassword] = [this.password || null, this.sentinelPassword || null];
+    const [password, sentinelPassword] = [this.password || null, this.sentinelPassword || undefined];
     const text = password === null ? (this.pasted ?? address) : address;
     return { opened: (await theHost().rpc({ type: 'openPlace', address: text, password, sentinelPassword })).address };
   }

@@ -10,7 +10,7 @@ import { loadSaved, migrateSaved } from './saved';
 
 export interface Credentials {
   password: string | null;
-  sentinelPassword?: string | null;
+  sentinelPassword?: string;
 }
 
 /** The address that is being opened, and the last one that failed. */

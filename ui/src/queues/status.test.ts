@@ -3,7 +3,7 @@ import type { QueueRow } from '../bindings/QueueRow';
 import { totalOf } from './columns';
 import { statusOf } from './status';
 
-const NO_LIMITS = { concurrency: null, rate: null, temporaryRate: null };
+const NO_LIMITS = { concurrency: null, rate: null, temporaryRate: null, temporaryUntil: null };
 const LIMITED = { ...NO_LIMITS, rate: { max: 100, durationMs: 60_000 } };
 
 function queue(fields: Partial<QueueRow>): QueueRow {
