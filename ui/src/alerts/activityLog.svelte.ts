@@ -4,7 +4,7 @@ import type { ActivityRow } from '../bindings/ActivityRow';
 import type { ExportChunk } from '../bindings/ExportChunk';
 import type { ExportFormat } from '../bindings/ExportFormat';
 import { saveFile } from '../lib/export';
-import { plural } from '../lib/format';
+import { isoLocal, plural } from '../lib/format';
 import { ask } from '../lib/live.svelte';
 import { toasts } from '../lib/toasts.svelte';
 
@@ -59,7 +59,7 @@ export class ActivityLog {
     } catch (reason) {
       return toasts.error(`Cannot export the activity log. ${messageOf(reason)}`);
     }
-    const name = `activity-${new Date().toISOString().slice(0, 19).replace(/[:T]/g, '-')}.${format}`;
+    const name = `activity-${isoLocal(Date.now()).slice(0, 19).replace(/[:T]/g, '-')}.${format}`;
     await saveFile(name, parts, MEDIA_TYPES[format], `Exported ${plural(rows, 'entry', 'entries')} to`);
   }
 
