@@ -104,6 +104,7 @@ def others(page):
         page.page.wait_for_timeout(200)
         same(harm(page), NONE)
     page.show("clients")
+    page.at("clients.row").first.click()
     shows(page)
 
 
