@@ -78,7 +78,7 @@
 </Dialog.Root>
 
 <style>
-  :global(.popup.alerts-panel) {
+  :global(.alerts-panel) {
     position: fixed;
     top: 46px;
     right: var(--s2);
