@@ -51,7 +51,7 @@
   .toasts {
     position: fixed;
     bottom: 42px;
-    left: var(--s4);
+    left: 188px;
     z-index: 50;
     display: flex;
     flex-direction: column;
