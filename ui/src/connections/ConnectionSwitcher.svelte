@@ -52,7 +52,7 @@
 
 {#if places.allowed}
   <DropdownMenu.Root onOpenChange={refresh}>
-    <DropdownMenu.Trigger class="btn ghost switcher" title="Switch connection" data-testid="header.places">
+    <DropdownMenu.Trigger class="btn ghost switcher-button" title="Switch connection" data-testid="header.places">
       {@render title()}<span class="t3"><Icon name="down" /></span>
     </DropdownMenu.Trigger>
     <DropdownMenu.Portal>
@@ -115,7 +115,7 @@
 {/if}
 
 <style>
-  :global(.btn.ghost.switcher),
+  :global(.switcher-button.btn.ghost),
   .switcher {
     gap: var(--s2);
     min-width: 0;
