@@ -97,6 +97,8 @@ def whole_slice(display, data):
         app.show("adds", "queue:emails")
         app.window.click(at("adds.row", key="order-1", decision="existing.key"))
         app.window.click(at("adds.replay"))
+        # The prediction arrives after the dialog opens, and can move the button while the driver aims at it.
+        until("the prediction is shown", lambda: "will create a job" in app.window.run("return document.body.innerText"))
         app.window.click(at("composer.send"))
         until("the replay made a job", lambda: wire.call("Count", queue="emails")["count"] == 2)
         second = wire.call("GetDeduplicationJobId", **owner)["data"]["jobId"]
