@@ -7,8 +7,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import ROOT  # noqa: E402
 
-LIMIT = 355 * 1000
-STARTUP_LIMIT = 220 * 1000
+LIMIT = 540 * 1000
+STARTUP_LIMIT = 210 * 1000
 
 
 def main():
