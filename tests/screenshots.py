@@ -13,13 +13,13 @@ from playwright.sync_api import Error, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from attach import shop  # noqa: E402
 from attach.servers import Program, Redis  # noqa: E402
-from kit import night  # noqa: E402
+from kit import night, showcase  # noqa: E402
 from kit.broker import ROOT, TARGET, Broker  # noqa: E402
 from kit.clock import Clock  # noqa: E402
 from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage, traffic  # noqa: E402
 
 FOLDER = os.path.join(TARGET, "screenshots")
-SHOWN = {"adds-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach",
+SHOWN = {"showcase-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach",
          "night-1280x800-dark": "history"}
 
 
@@ -27,6 +27,8 @@ def shoot(stage, name, scene):
     file = f"{name}-{stage.size[0]}x{stage.size[1]}-{stage.theme}"
     path = os.path.join(FOLDER, file + ".png")
     try:
+        # Closes any dialog that the previous scene left open.
+        stage.go("adds")
         scene(stage)
         stage.settle()
     except Error as error:
@@ -43,14 +45,16 @@ def main():
     os.makedirs(FOLDER, exist_ok=True)
     os.makedirs(os.path.join(ROOT, "docs"), exist_ok=True)
     missing, clock = 0, Clock(FOLDER)
-    with Broker() as full, Broker() as empty, clock.broker(-night.SECONDS) as past, Redis() as redis, sync_playwright() as playwright:
+    with Broker() as full, Broker() as empty, Broker() as store, clock.broker(-night.SECONDS) as past, Redis() as redis, sync_playwright() as playwright:
         clients = traffic(full)
         night.fill(past, clock)
+        showcase.fill(store)
         program = Program(redis)
         shop.fill(redis, program)
         elsewhere = {name: lambda stage, scene=scene: scene(stage, redis) for name, scene in shop.SCENES.items()}
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        for broker, scenes in ((full, SCENES), (empty, EMPTY), (empty, elsewhere), (past, {"night": SCENES["history"]})):
+        for broker, scenes in ((full, SCENES), (empty, EMPTY), (empty, elsewhere), (past, {"night": SCENES["history"]}),
+                               (store, {"showcase": showcase.show})):
             for size in SIZES:
                 for theme in THEMES:
                     stage = Stage(browser, broker, size, theme)

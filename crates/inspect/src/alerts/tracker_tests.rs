@@ -28,7 +28,7 @@ impl Folder {
     }
 
     fn file(&self) -> PathBuf {
-        self.0.join("onceover-alerts.db")
+        self.0.join("onceover-alerts.dat")
     }
 }
 

@@ -13,7 +13,8 @@ pub const ALERTS_MAX: usize = 1_000;
 /// Servers with data in one file. The one that was written to the longest ago is deleted first.
 pub(super) const SERVERS_MAX: usize = 50;
 
-pub(super) const FILE_NAME: &str = "onceover-alerts.db";
+/// It does not end in `.db`, because scripts find the broker's database by that extension.
+pub(super) const FILE_NAME: &str = "onceover-alerts.dat";
 /// "OncA" in the file's header.
 const APPLICATION_ID: u32 = 0x4f6e_6341;
 const FORMAT: u32 = 1;

@@ -1,0 +1,34 @@
+"""The traffic for the README's screenshot: an online shop with a discarded payload, an extend and a replace."""
+from .scenes import newest
+
+
+def fill(broker):
+    with broker.connect() as wire:
+        def add(queue, name, key, data, ttl=600_000, delay=0, **strategy):
+            answer = wire.call("PUSH", queue=queue, name=name, data=data, uniqueKey=key, delay=delay, dedup={"ttl": ttl, **strategy})
+            assert answer["ok"], answer
+
+        def order(number, total=4900):
+            data = {"order": f"ord_{number}", "to": "mia@example.com", "total": total, "locale": "en"}
+            add("emails", "receipt", f"receipt:ord_{number}", data)
+
+        def charge(number):
+            add("payments", "charge", f"charge:ord_{number}", {"order": f"ord_{number}"})
+
+        for number in range(8838, 8842):
+            charge(number)
+            order(number)
+        add("crm", "sync", "contact:cus_4417", {"contact": 4417}, ttl=300_000, extend=True)
+        add("search", "index", "product:sku-2210", {"price": 24}, delay=60_000, replace=True)
+        add("crm", "sync", "contact:cus_4417", {"contact": 4417}, ttl=300_000, extend=True)
+        charge(8842)
+        add("search", "index", "product:sku-2210", {"price": 29}, delay=60_000, replace=True)
+        order(8842)
+        order(8841, total=5400)
+        charge(8843)
+        order(8843)
+
+
+def show(stage):
+    stage.go(f"adds?open={newest(stage.broker, 'key:receipt:ord_8841')}")
+    stage.see("adds.diff")
