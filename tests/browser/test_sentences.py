@@ -154,7 +154,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, and the extend option only works before the job starts", "The TTL was nevertheless reset to"]
+    return ["is active, and the extend option only works before the job starts", "The TTL was still reset to"]
 
 
 def rejected_dependents(case):

@@ -73,7 +73,7 @@ def opens_connected(page, bullmq, other):
         for screen in ("keys", "jobs"):
             page.evaluate("screen => location.hash = location.hash.replace(/[a-z]+(\\?.*)?$/, screen)", screen)
             page.get_by_test_id(f"{screen}.row").first.click()
-            until("the drawer shows the queue", lambda: page.locator("code", has_text="in□voices").count())
+            until("the drawer shows the queue", lambda: page.get_by_test_id(f"{screen}.drawer").get_by_role("link", name="in□voices").count())
             assert "\u202e" not in page.evaluate("document.body.textContent + [...document.querySelectorAll('[title]')].map((one) => one.title)")
         page.reload()
         page.get_by_test_id("jobs.row").first.wait_for()

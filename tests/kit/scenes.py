@@ -305,6 +305,15 @@ def schedules_delete(stage):
     stage.see("schedules.delete.dialog")
 
 
+def clients_workers(stage):
+    """Registers its own worker, because one that sends no heartbeats is soon removed."""
+    with stage.broker.connect() as worker:
+        worker.call("RegisterWorker", name="billing-1", queues=["billing", LONG_QUEUE], concurrency=4, hostname="localhost", pid=os.getpid())
+        stage.go("clients?chip=workers")
+        stage.page.get_by_test_id("clients.row").filter(has_text="billing-1").wait_for()
+        stage.click("header.live")
+
+
 def clients_open(stage):
     stage.go("clients")
     stage.see("clients.row")
@@ -455,7 +464,7 @@ SCENES = {
     "queues-limits": queues_dialog("limits", "tenants", "most", "two"),
     "queues-settings": queues_dialog("settings", LONG_QUEUE, "stallIntervalMs", "soon"),
     "clients": plain("clients", "clients.row"),
-    "clients-workers": plain("clients?chip=workers", "clients.row"),
+    "clients-workers": clients_workers,
     "clients-errors": plain("clients?chip=errors", "clients.problem"),
     "clients-open": clients_open,
     "whatif": whatif("whatif.group"),

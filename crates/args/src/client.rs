@@ -146,7 +146,7 @@ pub(crate) enum ClientCommand {
         #[command(flatten)]
         server: ServerArgs,
     },
-    /// Explain whether a key or job ID is blocking new jobs, and how to fix it
+    /// Check whether a key or job ID is blocking new jobs, and suggest a fix
     #[command(override_usage = "onceoverd why [OPTIONS] --queue <QUEUE> [ADDRESS] <KEY_OR_ID>", after_help = footer(
         &["why --queue orders order-42", "why redis://localhost:6379 --queue orders order-42 --json"],
         None,

@@ -40,7 +40,7 @@
   {/if}
   {#if isLoss && add.row.idKind === 'key'}
     <p class="t2 gap">
-      To run the newest payload, add with <code>replace: true</code>.
+      To use the newest payload, set <code>replace: true</code>.
       <a class="compare" href={hrefTo('playground', { s: 'search-as-you-type' })}>Compare in Playground</a>
     </p>
   {/if}

@@ -10,7 +10,9 @@
   <p class="allow" data-testid="allow.note">
     <Icon name="lock" />
     <span>
-      This connection is read-only. Confirming allows changes on {nameOf(place)}{isProduction(place) ? ' for 15m' : ''}.
+      This connection is read-only. If you continue, changes to {nameOf(place)} will be allowed{isProduction(place)
+        ? ' for 15m'
+        : ''}.
     </span>
   </p>
 {/if}

@@ -66,7 +66,7 @@
     </div>
     <p class="sub">
       Age is measured from when a job {jobState === 'completed' || jobState === 'failed' ? 'finished' : 'was added'}.
-      Deleting cannot be undone.
+      This cannot be undone.
     </p>
     <hr />
     <div class="preview" role="status" data-testid="queues.clean.preview">

@@ -82,7 +82,7 @@
         onchange={(value) => setParams({ queue: value }, true)}
       />
     </div>
-    <span class="sub push hint">Drag across a chart to view its adds and jobs</span>
+    <span class="sub push hint">Drag across a chart to inspect a period</span>
     <label class="pair sub compare" title="Show the previous period as a dashed line">
       <input
         type="checkbox"

@@ -114,7 +114,7 @@
           <button class="link" type="button" onclick={() => (dialogs.restart = true)}>Restart broker…</button>
         {/if}
       {:else if view.kept}Applies to keys with a TTL.
-      {:else}For keys with a TTL. Set with <code class="flag">--dedup-window</code>.{/if}
+      {:else}Applies to keys with a TTL. Set with <code class="flag">--dedup-window</code>.{/if}
     {/snippet}
     {#if view.kept && !live.readOnly}
       <Select

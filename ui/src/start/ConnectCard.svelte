@@ -22,7 +22,7 @@
 </script>
 
 <section class="card" aria-labelledby="connect-title">
-  <h2 id="connect-title">Connect to your BullMQ</h2>
+  <h2 id="connect-title">Connect to your BullMQ queues</h2>
   <p class="t2">Paste the Redis URL that your app uses.</p>
   <form class="hstack" onsubmit={connect}>
     <input

@@ -102,9 +102,9 @@
     {#if isSent}
       Both adds were sent to the <code>{DEMO_QUEUE}</code> queue on the local broker.
     {:else if live.readOnly}
-      This result comes from a temporary copy of the engine, because the broker is read-only.
+      This result is simulated because the broker is read-only.
     {:else}
-      This result comes from a temporary copy of the engine. Run it on the broker to add the job to the
+      This result is simulated. Click <b>Run on the broker</b> to add the job to the
       <code>{DEMO_QUEUE}</code> queue.
     {/if}
   </p>

@@ -106,7 +106,7 @@ impl AlertKind {
             AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
             AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
             AlertKind::RenewedKeys => format!("{keys} held by renewals in {queue}"),
-            AlertKind::WorkerGone => format!("{} lost a worker in {queue}", plural(affected, "job")),
+            AlertKind::WorkerGone => format!("Worker disconnected from {} in {queue}", plural(affected, "job")),
             AlertKind::LeaseLost => format!("{} stalled repeatedly in {queue}", plural(affected, "job")),
             AlertKind::Twin => format!("{keys} shared by several jobs in {queue}"),
         }
@@ -173,7 +173,7 @@ impl Problem {
                 "The jobs keep losing their workers. Check whether the workers crash or block.",
             ),
             AlertKind::Twin => pick(
-                "The unfinished jobs with {key} can run at the same time. Remove those that should not run.",
+                "Unfinished jobs with key {key} might run at the same time. Remove those that should not run.",
                 "Unfinished jobs with the same key can run at the same time. Remove those that should not run.",
             ),
         }

@@ -263,11 +263,7 @@ impl<'a> Describer<'a> {
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("has {}", state.as_str()),
             Some(state) => format!("is {}", state.as_str()),
         };
-        format!(
-            "Rejected: job {} {status}, {cause}. The TTL was nevertheless reset to {}.",
-            self.owner_id(),
-            self.ttl()
-        )
+        format!("Rejected: job {} {status}, {cause}. The TTL was still reset to {}.", self.owner_id(), self.ttl())
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

@@ -189,7 +189,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 is active, and the `extend` option only works before the job starts. The TTL was nevertheless reset to 1m.",
+            "Rejected: job …a1b2c3 is active, and the `extend` option only works before the job starts. The TTL was still reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),

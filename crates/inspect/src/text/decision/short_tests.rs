@@ -155,7 +155,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 is active, but `extend` needs a waiting job. The TTL was nevertheless reset to 1m.",
+            "Rejected: job …a1b2c3 is active, but `extend` needs a waiting job. The TTL was still reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),
