@@ -20,6 +20,7 @@ checks = Checks("page")
 # These tell how long ago something was, in minutes.
 WITH_AGES = ["jobs", "queues", "settings"]
 SCREENS = ["adds", "keys", "jobs", "queues", "schedules", "clients", "playground", "start", "settings"]
+LAST_TO_LOAD = {"playground": "playground.lane", "start": "start.outcome"}
 with open(os.path.join(HERE, "counter.js"), encoding="utf-8") as file:
     COUNTER = file.read()
 
@@ -53,9 +54,10 @@ class Counted(Chromium):
     def go(self, screen):
         self.run(f"location.hash = '#/{screen}'")
         self.page.locator(f'[data-testid="screen"][data-screen="{screen.partition("?")[0]}"]').wait_for()
-        if screen == "playground":
-            # This screen loads lazily.
-            self.page.get_by_test_id("playground.lane").first.wait_for()
+        # Some screens load lazily.
+        self.page.get_by_test_id("screen").locator("h1").wait_for()
+        if screen in LAST_TO_LOAD:
+            self.page.get_by_test_id(LAST_TO_LOAD[screen]).first.wait_for()
         self.pass_time(2_000, 500)
 
     def pass_time(self, ms, step):
@@ -166,6 +168,8 @@ def idle(page, broker):
         before = page.counts()
         page.pass_time(600_000, 200_000)
         did = since(before, page.counts())
+        # CSS animations follow the real clock. One that never ends is counted.
+        page.run("await Promise.allSettled(document.getAnimations().filter((one) => isFinite(one.effect.getComputedTiming().endTime)).map((one) => one.finished))")
         moving = page.run("return document.getAnimations().length")
         print(f"     {screen}: {did['timers']} timers, {did['mutations']} changes")
         assert not did["asked"] and not moving and did["timers"] <= 40, (screen, did, moving)

@@ -13,7 +13,7 @@ import { currentTarget, LOCAL, route, type Target } from './route.svelte';
 /** Least time between two looks at what has changed, in ms: what is on the screen moves in steps that can be followed. */
 const STEP_MS = 250;
 /** The same while more than `BUSY_PER_S` adds come in a second, when every row is another one in each step. */
-const BUSY_STEP_MS = 500;
+const BUSY_STEP_MS = 1_000;
 const BUSY_PER_S = 500;
 /** The same while nobody can see the page. */
 const HIDDEN_STEP_MS = 1_000;

@@ -131,7 +131,7 @@
     gap: var(--s3);
     padding: 9px var(--s3);
     box-shadow: var(--shadow1);
-    animation: appear 0.3s both;
+    animation: appear 0.3s backwards;
   }
   .add + .add {
     animation-delay: 0.3s;
