@@ -13,8 +13,11 @@ import { currentTarget, LOCAL, route, type Target } from './route.svelte';
 /** Least time between two looks at what has changed, in ms: what is on the screen moves in steps that can be followed. */
 const STEP_MS = 250;
 /** The same while more than `BUSY_PER_S` adds come in a second, when every row is another one in each step. */
-const BUSY_STEP_MS = 1_000;
+const BUSY_STEP_MS = 750;
 const BUSY_PER_S = 500;
+/** The same above `FLOOD_PER_S`, where rows cannot be read without pausing. It keeps the page under 10% of a core. */
+const FLOOD_STEP_MS = 1_500;
+const FLOOD_PER_S = 2_000;
 /** The same while nobody can see the page. */
 const HIDDEN_STEP_MS = 1_000;
 /** A change is looked at once more so much later, in ms: the size of the file follows it. */
@@ -187,7 +190,7 @@ class Live {
 
   /** Looks at what has changed in `ms`, or earlier, but not too soon after the last time. */
   private stepIn(ms: number): void {
-    const pause = document.hidden ? HIDDEN_STEP_MS : this.isBusy ? BUSY_STEP_MS : STEP_MS;
+    const pause = Math.max(this.stepMs, document.hidden ? HIDDEN_STEP_MS : 0);
     const dueAt = Math.max(Date.now() + ms, this.steppedAt + pause);
     if (!this.listens || dueAt >= this.dueAt) return;
     this.forgetStep();
@@ -203,8 +206,9 @@ class Live {
     this.dueAt = Infinity;
   }
 
-  private get isBusy(): boolean {
-    return (this.overview?.addsPerS ?? 0) > BUSY_PER_S;
+  private get stepMs(): number {
+    const rate = this.overview?.addsPerS ?? 0;
+    return rate > FLOOD_PER_S ? FLOOD_STEP_MS : rate > BUSY_PER_S ? BUSY_STEP_MS : STEP_MS;
   }
 
   private step(): void {
