@@ -18,7 +18,7 @@ def fill(broker):
         for number in range(8838, 8842):
             charge(number)
             order(number)
-        add("crm", "sync", "contact:cus_4417", {"contact": 4417}, ttl=300_000, extend=True)
+        add("crm", "sync", "contact:cus_4417", {"contact": 4417}, ttl=60_000, extend=True)
         add("search", "index", "product:sku-2210", {"price": 24}, delay=60_000, replace=True)
         add("crm", "sync", "contact:cus_4417", {"contact": 4417}, ttl=300_000, extend=True)
         charge(8842)

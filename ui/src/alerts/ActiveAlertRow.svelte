@@ -70,7 +70,7 @@
                   class="menu-item"
                   data-testid="alerts.mute.type"
                   onSelect={() => void setMuted({ type: 'muteAlarm', cause, muted: true })}
-                  >Mute this alert type on all queues</DropdownMenu.Item
+                  >Mute similar alerts on all queues</DropdownMenu.Item
                 >
               {/if}
             </DropdownMenu.Content>

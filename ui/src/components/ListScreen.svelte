@@ -123,14 +123,7 @@
   const narrowed = $derived((p.narrowing ?? []).some((name) => (params[name] ?? '') !== ''));
 
   const chips = $derived(p.chips.map(withCount));
-  const hint = $derived(
-    page?.total === 0 && !p.pager.error
-      ? noMatchHint(
-          filter,
-          (p.fields ?? []).map((field) => field.name),
-        )
-      : null,
-  );
+  const hint = $derived(page?.total === 0 && !p.pager.error ? noMatchHint(filter, p.fields ?? []) : null);
   const loaded = $derived(p.reasonOf ? standing.rows : p.pager.rows);
   const grouped = $derived(p.sectionOf && groupRows(loaded, p.sectionOf, page?.total ?? 0));
   const rows = $derived(grouped?.rows ?? loaded);

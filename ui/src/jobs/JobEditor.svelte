@@ -75,7 +75,12 @@
       </p>
     {/if}
     {#if reviewing}
-      <Diff removed={before} added={text} removedLabel="Current" addedLabel="New" />
+      <Diff
+        removed={formatJson(before) ?? before}
+        added={formatJson(text) ?? text}
+        removedLabel="Current"
+        addedLabel="New"
+      />
     {:else}
       <JsonEditor bind:value={text} label="Job payload" testid="jobs.editor" />
       {#if problem}<p class="bad" role="status" data-testid="jobs.editor.problem">{problem}</p>{/if}

@@ -1,4 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { JOBS_FIELDS } from './filter';
 import { noMatchHint, withUtcOffsets } from './filterInput';
 
 const NOW = Date.parse('2026-12-24T23:30:00Z');
@@ -18,9 +19,13 @@ test('times get the offset that applies on their date', () => {
 
 test.each([
   ['queue=mails age>5m', 'queue:mails age:>5m'],
+  ['age > 1m', 'age:>1m'],
+  ['failed mail', 'state:failed mail'],
+  ['key:order-42', 'order-42'],
+  ['key:order:42', '"order:42"'],
   ['state:failed OR state:waiting', 'state:failed,waiting'],
   ['error:timeout name:"Send welcome"', 'error:*timeout* name:*"Send welcome"*'],
   ['queue:mail* key:=a "queue=a"', undefined],
 ])('%s is corrected to %s', (filter, expected) => {
-  expect(noMatchHint(filter, ['queue', 'age'])?.filter).toBe(expected);
+  expect(noMatchHint(filter, JOBS_FIELDS)?.filter).toBe(expected);
 });

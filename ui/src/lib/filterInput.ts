@@ -1,5 +1,7 @@
 // Helps with a filter as it was typed: completes its times, and suggests a filter that is more likely to match.
 
+import type { FilterField } from './filter';
+
 const TIME_TERM =
   /("(?:[^"\\]|\\.)*")|((?:^|\s)-?(?:time|added|finished|ended):[<>=]*)(\d{4}-\d\d-\d\d)?[T ]?(\d\d?:\d\d(?::\d\d(?:\.\d+)?)?)?(?=\s|$)/gi;
 const pad = (value: number): string => String(value).padStart(2, '0');
@@ -25,14 +27,16 @@ export interface FilterHint {
   filter: string;
 }
 
-/** Suggests a correction for a valid filter that matches no rows. `fields` are the field names of the list. */
-export function noMatchHint(filter: string, fields: string[]): FilterHint | null {
-  const terms = filter.match(/(?:"(?:[^"\\]|\\.)*"|\S)+/g) ?? [];
+/** Suggests a correction for a valid filter that matches no rows. `fields` are the list's fields. */
+export function noMatchHint(filter: string, fields: FilterField[]): FilterHint | null {
+  const names = fields.map((field) => field.name).join('|');
+  const spacedComparison = new RegExp(`^(-?(?:${names})) +([<>=]+) *`, 'i');
+  const terms = filter.replace(spacedComparison, '$1$2').match(/(?:"(?:[^"\\]|\\.)*"|\S)+/g) ?? [];
   const rewritten = (reason: string, rewrite: (term: string, index: number) => string): FilterHint | null => {
     const changed = terms.map(rewrite).filter(Boolean).join(' ');
     return changed === terms.join(' ') ? null : { reason, filter: changed };
   };
-  const withoutColon = new RegExp(`^(-?(?:${fields.join('|')}))(?:==?|(?=[<>]))`, 'i');
+  const withoutColon = new RegExp(`^(-?(?:${names}))(?:==?|(?=[<>]))`, 'i');
   const fieldOf = (term: string): string | undefined =>
     /^(queue|name|key|state|decision|client):[^=]/i.exec(term)?.[1]?.toLowerCase();
   const valuesOf = (field: string): string =>
@@ -42,13 +46,20 @@ export function noMatchHint(filter: string, fields: string[]): FilterHint | null
       .join(',');
   return (
     rewritten('A field name must be followed by a colon.', (term) => term.replace(withoutColon, '$1:')) ??
+    rewritten('A word does not search states or decisions. Name the field.', (term) => {
+      const field = fields.find(({ values }) => values?.includes(term.toLowerCase()));
+      return field ? `${field.name}:${term}` : term;
+    }) ??
     rewritten('A row must match every term. Separate alternatives with commas.', (term, index) => {
       const field = fieldOf(term);
       if (!field) return /^(AND|OR)$/.test(term) ? '' : term;
       return terms.findIndex((other) => fieldOf(other) === field) === index ? `${field}:${valuesOf(field)}` : '';
     }) ??
+    rewritten('The key field does not match job IDs or parts of a key. A plain word does.', (term) =>
+      term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) => (/^[^"].*:/.test(key) ? `"${key}"` : key)),
+    ) ??
     rewritten('A field must match its entire value, unless you add wildcards.', (term) =>
-      term.replace(/^(queue|name|key|error|client):("[^"]+"|[^=*,'"‘“][^*,]*)$/i, '$1:*$2*'),
+      term.replace(/^(queue|name|error|client):("[^"]+"|[^=*,'"‘“][^*,]*)$/i, '$1:*$2*'),
     )
   );
 }

@@ -20,6 +20,11 @@
   const spec = $derived(FILE_TASKS[task]);
   const file = $derived(unquoted(path));
   const isMissing = $derived(file === '' || (task !== 'open' && /[\\/]$/.test(file)));
+  const problem = $derived.by(() => {
+    if (isMissing) return `${spec.label}: enter the path of a file.`;
+    const isRelative = /^[\w.]/.test(file) && !/^[a-z]:/i.test(file);
+    return isRelative ? `${spec.label}: enter an absolute path, or one that starts with ~/.` : null;
+  });
 
   async function browse(desktop: Shell): Promise<void> {
     try {
@@ -35,7 +40,7 @@
   verb={spec.verb}
   testid="settings.{task}.dialog"
   change={spec.change(file)}
-  problem={isMissing ? `${spec.label}: enter the path of a file.` : null}
+  {problem}
   {ondone}
   {onclose}
 >

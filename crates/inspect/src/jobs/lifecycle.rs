@@ -42,7 +42,7 @@ pub fn life_spans(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
 }
 
 pub fn wait_span(from: i64, to: Option<i64>) -> LifeSpan {
-    let text = if to.is_some() { "Waited for a worker" } else { "Waiting for a worker" };
+    let text = if to.is_some() { "Waited for a worker" } else { "Waiting to start" };
     LifeSpan { from, to, state: JobState::Waiting, text: text.to_owned(), worker: None }
 }
 
