@@ -17,7 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
 from drivers import BullMq, OnceoverLink  # noqa: E402
 
 from kit.broker import closed_port, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, contains, same  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
 
 checks = Checks("web UI")
@@ -73,7 +73,7 @@ def opens_connected(page, bullmq, other):
         for screen in ("keys", "jobs"):
             page.evaluate("screen => location.hash = location.hash.replace(/[a-z]+(\\?.*)?$/, screen)", screen)
             page.get_by_test_id(f"{screen}.row").first.click()
-            until("the drawer shows the queue", lambda: page.get_by_test_id(f"{screen}.drawer").get_by_role("link", name="in□voices").count())
+            page.get_by_test_id(f"{screen}.drawer").get_by_role("link", name="in□voices").first.wait_for()
             assert "\u202e" not in page.evaluate("document.body.textContent + [...document.querySelectorAll('[title]')].map((one) => one.title)")
         page.reload()
         page.get_by_test_id("jobs.row").first.wait_for()
