@@ -23,7 +23,7 @@ pub fn write(files: &[PathBuf], entry: Entry, seq: &OnceLock<u64>) -> Result<(),
     Err(first_error.unwrap_or_else(|| "Cannot write the activity log: this user has no home folder.".to_owned()))
 }
 
-/// Returns the file that [`write`] has been using, if any exists.
+/// Returns the file that [`write()`] has been using, if any exists.
 pub fn existing(files: &[PathBuf]) -> Option<&PathBuf> {
     let existing = || files.iter().filter(|path| path.is_file());
     existing().find(|path| OpenOptions::new().append(true).open(path).is_ok()).or_else(|| existing().next())

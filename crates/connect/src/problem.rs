@@ -32,7 +32,7 @@ impl Problem {
         Problem { field, message: message.into() }
     }
 
-    /// Explains an error of [`open`](crate::open) for a server that [`detect`](crate::detect) has reached.
+    /// Explains an error of [`open`](crate::open) for a server that [`detect`](crate::detect()) has reached.
     pub fn of_login(url: &ServerUrl, error: &Error) -> Problem {
         let (at, has_password) = (url.location(), url.secrets().password.is_some());
         if url.lacks_sentinel_password() {
