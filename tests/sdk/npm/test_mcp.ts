@@ -12,7 +12,9 @@ const CHANGING = ['promote_job', 'release_key', 'remove_job', 'replay_add', 'ret
 
 async function assistant(...flags: string[]) {
   const client = new Client({ name: 'test', version: '1' });
-  await client.connect(new StdioClientTransport({ command: program, args: ['mcp', '--port', port, ...flags] }));
+  // The SDK passes on only a few variables, and the activity log must stay out of the user's home folder.
+  const env = { ONCEOVER_ACTIVITY_LOG: process.env.ONCEOVER_ACTIVITY_LOG ?? '' };
+  await client.connect(new StdioClientTransport({ command: program, args: ['mcp', '--port', port, ...flags], env }));
   const ask = async (name: string, asked = {}) => {
     const answer = await client.callTool({ name, arguments: asked });
     const text = (answer.content as { text: string }[]).map((part) => part.text).join('\n');
