@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 pub const VARIABLE: &str = "ONCEOVER_ACTIVITY_LOG";
 const FILE_NAME: &str = "activity.jsonl";
 
-/// The place that the environment selects for the log.
+/// Where the log is stored, as selected by the environment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Location {
     Off,

@@ -51,8 +51,6 @@ export const ICONS = {
   mute: 'M2 6h3l3.5-3v10L5 10H2zM11 6.5l3 3M14 6.5l-3 3',
   edit: 'M2.5 13.5 3 10.5l8-8L13.5 5l-8 8zM9.5 4 12 6.5',
   download: 'M8 2.5v8M4.5 7 8 10.5 11.5 7M2.5 13.5h11',
-  folder: 'M2 3.5h4l1.5 2H14v7.5H2z',
-  external: 'M6 3.5h6.5V10M12.5 3.5 4 12',
 } as const;
 
 export type IconName = keyof typeof ICONS;
