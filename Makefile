@@ -115,7 +115,7 @@ screenshots: setup-test ui/dist/index.html ## Save screenshots of every screen t
 	@$(PYTHON) tests/screenshots.py
 
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
-	cargo build --release --workspace --bin onceover --bin onceoverd
+	cargo build --release --package onceover --package onceover-headless --bins
 
 package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, and npm tarballs
 	@scripts/package

@@ -94,7 +94,7 @@ def from_repository(display, folder):
 def from_package(display, folder):
     """the Debian package holds both programs and what belongs to them"""
     call("scripts/package", "debug")
-    package = os.path.join(TARGET, "debug", "bundle", "deb", "Onceover_0.1.0_amd64.deb")
+    package = os.path.join(TARGET, "debug", "bundle", "deb", "Onceover_0.2.0_amd64.deb")
     call("dpkg-deb", "--extract", package, folder)
     programs = os.path.join(folder, "usr", "bin")
     shown_in_browser(os.path.join(programs, "onceoverd"))
