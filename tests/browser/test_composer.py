@@ -4,6 +4,7 @@
 What is foreseen is compared with what then happens, what is replayed with what was logged, and a payload of ten megabytes is
 shown, copied, edited and sent.
 """
+import contextlib
 import json
 import os
 import sys
@@ -26,6 +27,7 @@ class Page:
     def __init__(self, browser, broker):
         self.broker, self.wire = broker, broker.connect()
         context = browser.new_context(viewport={"width": 1280, "height": 800}, permissions=["clipboard-read", "clipboard-write"])
+        context.set_default_timeout(PATIENCE_S * 1000)
         self.page = context.new_page()
         self.page.goto(f"{broker.url}/#token={broker.token}")
         expect(self.page.get_by_test_id("screen")).to_be_visible()
@@ -47,6 +49,16 @@ class Page:
         self.page.keyboard.press("Control+a")
         self.page.keyboard.insert_text(text)
 
+    @contextlib.contextmanager
+    def predictions_held(self):
+        """Delays the UI's requests for a prediction until the end of the block."""
+        held = []
+        self.page.route("**/rpc", lambda route: held.append(route) if "dryRun" in route.request.post_data else route.continue_())
+        yield
+        for route in held:
+            route.continue_()
+        self.page.unroute_all(behavior="wait")
+
     def close(self):
         self.page.keyboard.press("Escape")
         expect(self.at("composer")).to_have_count(0)
@@ -58,6 +70,11 @@ def foreseen(page):
     for decision in ("created", "existing.key"):
         page.page.keyboard.press("n")
         page.at("composer.queue").fill("mail")
+        expect(page.at("composer.ifSent")).to_have_attribute("aria-busy", "false")
+        with page.predictions_held():
+            page.at("composer.dedup.key").fill("user-4")
+            expect(page.at("composer.ifSent")).to_have_attribute("aria-busy", "true")
+            same(page.at("composer.ifSent").get_attribute("data-decision"), None)
         page.at("composer.dedup.key").fill("user-42")
         page.at("composer.dedup.ttl").fill("1 h")
         page.write('{"n": 9007199254740993}')
@@ -118,6 +135,9 @@ def replayed(page):
     expect(page.page.get_by_role("heading", name=f"Replay #{seq}")).to_be_visible()
     page.at("composer.times").fill("1000")
     page.at("composer.connections").fill("16")
+    # The buttons move when the payload and the prediction arrive.
+    expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
+    expect(page.at("composer.ifSent")).to_have_attribute("data-decision", "created")
     page.at("composer.send").click()
     page.at("composer.confirm.confirm").click()
     expect(page.at("composer.run")).to_contain_text("1,000 adds: 1 created, 999 deduplicated, 0 rejected in")

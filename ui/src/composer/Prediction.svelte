@@ -27,8 +27,10 @@
   const PAUSE_FACTOR = 10;
 
   let error = $state('');
+  /** Whether the draft has changed since the displayed prediction was requested. */
+  let isStale = $state(true);
+  let changes = 0;
   let isBusy = false;
-  let isOutdated = false;
   let isMounted = true;
   let timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -49,15 +51,16 @@
   }
 
   async function predict(): Promise<void> {
-    isOutdated = isBusy;
     if (isBusy) return;
     if (composer.draft.queue === '') {
       composer.dry = null;
       error = '';
+      isStale = false;
       return;
     }
     isBusy = true;
     const { edition } = composer;
+    const changesBefore = changes;
     const startedAt = performance.now();
     try {
       const result = await ask({ type: 'dryRun', ...$state.snapshot(composer.draft) });
@@ -67,11 +70,14 @@
       error = reason instanceof Error ? reason.message : String(reason);
     }
     isBusy = false;
-    schedule(isOutdated ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
+    isStale = changes !== changesBefore;
+    schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
   }
 
   $effect(() => {
     void [composer.edition, ...Object.values(composer.draft)];
+    changes += 1;
+    isStale = true;
     schedule(DEBOUNCE_MS);
   });
   $effect(() => () => {
@@ -92,7 +98,8 @@
   aria-label="Prediction"
   tabindex="0"
   data-testid="composer.ifSent"
-  data-decision={isCertain ? dry?.decision : undefined}
+  aria-busy={isStale}
+  data-decision={isCertain && !isStale ? dry?.decision : undefined}
 >
   <Icon name={problem ? 'warn' : (word?.icon ?? 'info')} size={16} />
   <div class="grow">
@@ -127,6 +134,11 @@
     min-height: 62px;
     max-height: 20vh;
     overflow: auto;
+  }
+  /* The delay avoids flicker while the user types. */
+  .callout[aria-busy='true'] {
+    filter: grayscale(1);
+    transition: filter 0s 500ms;
   }
   .detail {
     margin-top: 2px;
