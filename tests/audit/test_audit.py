@@ -122,6 +122,18 @@ def licences(_):
 
 
 @checks
+def release_features(_):
+    """the programs that `make build` compiles have no test features, and the manifests have one version"""
+    packages = re.search(r"^build:.*\n\tcargo build --release (.*) --bins$", read("Makefile"), re.MULTILINE)[1].split()
+    command = ["cargo", "tree", "--locked", *packages, "--edges", "normal", "--prefix", "none", "--format", "{lib} {f}"]
+    lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
+    features = {(line.split()[0], feature) for line in lines if line.strip() for feature in line.partition(" ")[2].removesuffix(" (*)").split(",")}
+    assert {("tokio", "net"), ("tauri", "wry")} <= features, "the features were not listed"
+    same({(crate, feature) for crate, feature in features if feature in ("sim", "test", "test-util", "devtools")}, set())
+    same(json.loads(read("ui/package.json"))["version"], tomllib.loads(read("Cargo.toml"))["workspace"]["package"]["version"])
+
+
+@checks
 def window(_):
     """the window's page may call the program's own commands and nothing else: no plugin, no remote page, no script but its own"""
     folder = os.path.join(ROOT, "src-tauri", "capabilities")

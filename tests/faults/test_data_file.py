@@ -311,7 +311,7 @@ def opened(number):
 
 @checks
 def released_formats():
-    """data files of formats 13 to 16, written before, open whole"""
+    """data files of formats 13 to 17, written before, open whole"""
     with opened(13):
         pass
     with opened(14) as (broker, wire):
@@ -325,6 +325,8 @@ def released_formats():
         same(broker.rpc({"type": "history", "period": "day", "queue": "ruled"})["total"]["absorbed"], 1)
     with opened(16) as (broker, wire):
         same(wire.call("GetState", id=wire.call("PUSH", queue="pay", name="n", data={}, dependsOn=["paid-1"])["id"])["state"], "waiting")
+    with opened(17) as (broker, wire):
+        same(wire.call("GetJob", id="from-bunqueue")["job"]["data"], {"n": 1})
 
 
 @checks
