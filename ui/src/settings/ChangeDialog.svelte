@@ -6,10 +6,10 @@
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import Modal from '../controls/Modal.svelte';
-  import { perform } from '../lib/actions';
   import { live } from '../lib/live.svelte';
   import { LOCAL } from '../lib/route.svelte';
   import { toasts } from '../lib/toasts.svelte';
+  import { changeSetting } from './changeSetting';
 
   interface Props {
     title: string;
@@ -41,9 +41,8 @@
     // A long import can finish after the dialog was closed, when its props are gone.
     const report = ondone ?? ((message: string): unknown => toasts.done(message));
     busy = true;
-    const result = await perform({ type: 'changeSetting', change }, true, LOCAL);
+    const result = await changeSetting(change);
     busy = false;
-    if (!result) return;
     if (result.ok) report(result.message);
     else if (isOpen) refusal = result.message;
     else toasts.error(result.message);

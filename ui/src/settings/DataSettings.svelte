@@ -3,12 +3,13 @@
   import type { ExportFormat } from '../bindings/ExportFormat';
   import type { SettingsView } from '../bindings/SettingsView';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
-  import { copyText, perform } from '../lib/actions';
+  import { copyText } from '../lib/actions';
   import { exportAdds } from '../lib/export';
   import { bytes, plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
+  import { changeSetting, type ChangeResult } from './changeSetting';
   import FileTaskDialog from './FileTaskDialog.svelte';
   import { backupName, choosePath, FILE_TASKS, type FileTask } from './fileTasks';
   import MoveDialog from './MoveDialog.svelte';
@@ -23,7 +24,7 @@
   let task = $state<FileTask | null>(null);
   let path = $state('');
   let dialogs = $state({ move: false, temporary: false });
-  let report = $state.raw<{ ok: boolean; message: string } | null>(null);
+  let report = $state.raw<ChangeResult | null>(null);
   let busy = $state(false);
   const hasFile = $derived(view.data !== 'memory');
   const canSwitch = $derived(hasFile && live.canAct);
@@ -69,9 +70,9 @@
     try {
       const chosen = await choosePath(shell, next, start);
       if (chosen === null) return;
-      // A backup changes nothing, so it needs no confirmation.
+      // A backup needs no confirmation, because the Save dialog asks before it returns an existing file.
       if (next !== 'backUp') askForPath(next, chosen);
-      else report = await perform({ type: 'changeSetting', change: FILE_TASKS.backUp.change(chosen) }, true);
+      else report = await changeSetting(FILE_TASKS.backUp.change(chosen));
     } catch (reason) {
       showError(reason);
       askForPath(next, suggestion);

@@ -1,25 +1,21 @@
 <!-- @component Moves queues to a bunqueue server, after a required preview. -->
 <script lang="ts">
-  import type { ActionResult } from '../bindings/ActionResult';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
-  import { perform } from '../lib/actions';
+  import { changeSetting, type ChangeResult } from './changeSetting';
   import MoveReport from './MoveReport.svelte';
 
-  let { open = $bindable(), ondone }: { open: boolean; ondone: (result: ActionResult) => void } = $props();
+  let { open = $bindable(), ondone }: { open: boolean; ondone: (result: ChangeResult) => void } = $props();
 
   let address = $state('');
   let queue = $state('');
   let moving = $state(false);
   /** The last preview, and what was typed for it. */
-  let seen = $state.raw<{ typed: string; result: ActionResult | null } | null>(null);
+  let seen = $state.raw<{ typed: string; result: ChangeResult } | null>(null);
   const typed = $derived(JSON.stringify([address, queue]));
   const preview = $derived(seen?.typed === typed ? seen.result : null);
 
   const send = (preview: boolean) =>
-    perform(
-      { type: 'changeSetting', change: { setting: 'moveOut', address, queue: queue.trim() || null, preview } },
-      true,
-    );
+    changeSetting({ setting: 'moveOut', address, queue: queue.trim() || null, preview });
 
   async function look(event: SubmitEvent) {
     event.preventDefault();
@@ -30,7 +26,7 @@
     moving = true;
     const result = await send(false);
     [moving, seen] = [false, null];
-    if (result) ondone(result);
+    ondone(result);
   }
 </script>
 

@@ -3,22 +3,30 @@
   import type { SettingsView } from '../bindings/SettingsView';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import CopyButton from '../components/CopyButton.svelte';
-  import { perform } from '../lib/actions';
+  import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import { plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import { toasts } from '../lib/toasts.svelte';
+  import { changeSetting } from './changeSetting';
 
   let { view }: { view: SettingsView } = $props();
 
   let token = $state('');
   let shown = $state(false);
   let removing = $state<string | null>(null);
+  let problem = $state<string | null>(null);
   const clients = $derived(live.overview?.counts.clients ?? 0);
 
-  const set = (tokens: string[]) => perform({ type: 'changeSetting', change: { setting: 'tokens', tokens } });
+  async function set(tokens: string[]): Promise<boolean> {
+    const { ok, message } = await changeSetting({ setting: 'tokens', tokens });
+    problem = ok ? null : message;
+    if (ok) toasts.done(message);
+    return ok;
+  }
 
   async function add() {
-    const result = await set([...view.authTokens, token.trim()]);
-    if (result?.ok) token = '';
+    if (await set([...view.authTokens, token.trim()])) token = '';
   }
 
   function invent() {
@@ -53,6 +61,7 @@
 {#if !live.readOnly}
   <form
     class="hstack"
+    oninput={() => (problem = null)}
     onsubmit={(event) => {
       event.preventDefault();
       if (token.trim()) void add();
@@ -68,11 +77,16 @@
       data-testid="settings.token"
       bind:value={token}
     />
-    <button class="btn" type="button" onclick={invent}>Generate</button>
+    <button class="btn" type="button" data-testid="settings.token.generate" onclick={invent}>Generate</button>
     <button class="btn primary" disabled={token.trim() === '' || !live.canAct} data-testid="settings.token.add"
       >Add token</button
     >
   </form>
+  {#if problem !== null}
+    <p class="callout tone-danger" role="alert" data-testid="settings.tokens.error">
+      <Icon name="warn" /><Sentence text={problem} />
+    </p>
+  {/if}
   {#if view.authTokenCount === 0 && clients > 0}
     <p class="warn">Adding the first token will disconnect {plural(clients, 'unauthenticated client')}.</p>
   {/if}

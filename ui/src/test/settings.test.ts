@@ -72,6 +72,22 @@ it('offers a path field if the file dialog fails', async () => {
   expect(toasts.list[0]?.text).toBe('No file dialog is available.');
 });
 
+it.each([
+  [['address.open', 'address.dialog.confirm'], 'address.dialog.error'],
+  [['restore', 'restore.dialog.confirm'], 'restore.dialog.error'],
+  [['backUp'], 'backup.done'],
+  [['tokens.open', 'token.generate', 'token.add'], 'tokens.error'],
+  [['export', 'move', 'move.look'], 'move.preview'],
+])('shows an invalid request where it was made: %s', async (buttons, report) => {
+  choose = () => Promise.resolve('/backups/a.db');
+  host.handlers.changeSetting = () => {
+    throw new Error('path: is invalid');
+  };
+  for (const button of buttons) await click(`settings.${button}`);
+  expect((await screen.findByTestId(`settings.${report}`)).textContent).toContain('path: is invalid');
+  expect(toasts.list).toEqual([]);
+});
+
 it('names the settings that flags override', async () => {
   const note = await screen.findByTestId('settings.kept');
   expect(note.textContent).toContain('override these settings at startup: port, tokens.');

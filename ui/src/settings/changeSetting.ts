@@ -1,0 +1,19 @@
+// Sends a change from a dialog that shows the result itself.
+import type { SettingChange } from '../bindings/SettingChange';
+import { act } from '../lib/live.svelte';
+import { LOCAL } from '../lib/route.svelte';
+
+export interface ChangeResult {
+  ok: boolean;
+  message: string;
+}
+
+/** Changes a setting of the local broker. Shows no toast and never rejects: an invalid or failed request is a result too. */
+export async function changeSetting(change: SettingChange): Promise<ChangeResult> {
+  try {
+    const { ok, message, detail } = await act({ type: 'changeSetting', change }, LOCAL);
+    return { ok, message: detail ? `${message} ${detail}` : message };
+  } catch (reason) {
+    return { ok: false, message: reason instanceof Error ? reason.message : String(reason) };
+  }
+}
