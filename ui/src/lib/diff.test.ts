@@ -12,6 +12,7 @@ it('shows what only one side has', () => {
     ' }',
   ]);
   expect(show('a\nb\nc', 'a\nc\nd')).toEqual([' a', '-b', ' c', '+d']);
+  expect(show('"i": 1,\n"x": 2', '"i": 1')).toEqual([' "i": 1,', '-"x": 2']);
   expect(show('same', 'same')).toEqual([' same']);
 });
 

@@ -14,12 +14,15 @@ export function diffLines(left: string, right: string): DiffLine[] | null {
   const a = left.split('\n');
   const b = right.split('\n');
   if (a.length > DIFF_LINES_MAX || b.length > DIFF_LINES_MAX) return null;
-  const common = longestCommon(a, b);
+  // A field is the same whether or not another one follows it.
+  const withoutComma = (line: string): string => line.replace(/,$/, '');
+  const [fieldsA, fieldsB] = [a.map(withoutComma), b.map(withoutComma)];
+  const common = longestCommon(fieldsA, fieldsB);
   const out: DiffLine[] = [];
   let i = 0;
   let j = 0;
   while (i < a.length || j < b.length) {
-    if (i < a.length && j < b.length && a[i] === b[j]) {
+    if (i < a.length && j < b.length && fieldsA[i] === fieldsB[j]) {
       out.push({ kind: 'same', text: a[i]! });
       i += 1;
       j += 1;
