@@ -2,7 +2,7 @@
 import { send, type Response } from './http.js';
 import { BrokerProcess } from './process.js';
 import type { Broker, BrokerOptions, Decision, DecisionCode, HeldKey, LoggedAdd } from './types.js';
-import { checkAddOptions, checkBrokerOptions, checkIdleOptions, checkInteger, checkString, toMilliseconds } from './validate.js';
+import { checkAddOptions, checkBrokerOptions, checkIdleOptions, checkInteger, checkQueueInPath, checkString, toMilliseconds } from './validate.js';
 
 /** Just under the 5s that Bun and Jest allow a test, so that the broker's error is shown instead of theirs. */
 const IDLE_TIMEOUT = '4s';
@@ -47,7 +47,7 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
       await api.call('/testing/faults', { queue, fault, count });
     },
     async add(queue, name, data = null, options = {}) {
-      checkString('queue', queue);
+      checkQueueInPath(queue);
       checkString('name', name);
       checkAddOptions(options);
       return toDecision(await api.send<AddResponse>(`/queues/${encodeURIComponent(queue)}/jobs`, { ...options, name, data }));

@@ -49,6 +49,15 @@ export function checkString(name: string, value: string): void {
   check(typeof value === 'string' && value !== '', name, 'a non-empty string', value);
 }
 
+/** Checks the name of a queue that becomes part of a URL's path, where `.` and `..` would refer to other routes. */
+export function checkQueueInPath(queue: string): void {
+  checkString('queue', queue);
+  check(/^[\w.:-]+$/.test(queue), 'queue', 'a name with only A-Z, a-z, 0-9 and _ - . :', queue);
+  if (queue === '.' || queue === '..') {
+    throw new TypeError(`Cannot add to the queue '${queue}': a URL cannot contain that name. Rename the queue, or use a bunqueue client.`);
+  }
+}
+
 export function checkBrokerOptions(options: BrokerOptions): void {
   checkOptions('options', options, BROKER_OPTIONS);
   const { port = 0, uiPort = 0, args = [], env = {}, binary, startTimeoutMs = 1 } = options;
