@@ -13,11 +13,11 @@ from playwright.sync_api import Error, expect, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import TARGET, Broker, free_port  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
 
 expect.set_options(timeout=PATIENCE_S * 1000)
 
 checks = Checks("browser")
-CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
 WINDOW = {"ttl": 600_000}
 
 
@@ -310,7 +310,7 @@ def no_trouble(page):
 def run(checks, subject=lambda page: page, args=()):
     """Runs checks on what `subject` makes of a page on a broker of its own. A failed one leaves a picture of the page."""
     with sync_playwright() as playwright, Broker(ui_port=free_port(), args=args) as broker:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         page = Page(browser, broker)
         code = checks.run(subject(page))
         if code:

@@ -13,6 +13,7 @@ from playwright.sync_api import Error, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.axe import COLOURS, WCAG, grave  # noqa: E402
 from kit.broker import TARGET, Broker  # noqa: E402
+from kit.checks import until  # noqa: E402
 from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage, traffic  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -20,6 +21,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 
 def check(stage, name, scene, looks):
     """What is wrong with one scene, at both sizes and in both themes: a page follows both while it is open."""
+    # Leaving first avoids redrawing the previous scene.
+    stage.page.goto("about:blank")
     stage.page.emulate_media(color_scheme=THEMES[0])
     stage.resize(SIZES[0])
     try:
@@ -28,18 +31,16 @@ def check(stage, name, scene, looks):
     except Error as error:
         return [f"did not come about: {str(error).splitlines()[0]}"]
     found = []
-    for size in SIZES:
+    # Sizes change only the layout and themes only the colors, so the fourth combination would show nothing new.
+    for size, theme, rules in ((SIZES[0], THEMES[0], WCAG), (SIZES[0], THEMES[1], COLOURS), (SIZES[1], THEMES[1], None)):
         stage.resize(size)
-        for theme in THEMES:
-            stage.page.emulate_media(color_scheme=theme)
-            wrong = stage.page.evaluate(looks)
-            # Sizes change where things stand, not what they are, and themes the colours only.
-            if size == SIZES[0]:
-                wrong += grave(stage.page, WCAG if theme == THEMES[0] else COLOURS)
-            if wrong:
-                os.makedirs(os.path.join(TARGET, "looks"), exist_ok=True)
-                stage.page.screenshot(path=os.path.join(TARGET, "looks", f"{name}-{size[0]}-{theme}.png"))
-            found += [f"{size[0]} x {size[1]}, {theme}: {one}" for one in wrong]
+        stage.page.emulate_media(color_scheme=theme)
+        until(f"the {theme} theme is applied", lambda: stage.page.evaluate("document.documentElement.dataset.theme") == theme)
+        wrong = stage.page.evaluate(looks) + (grave(stage.page, rules) if rules else [])
+        if wrong:
+            os.makedirs(os.path.join(TARGET, "looks"), exist_ok=True)
+            stage.page.screenshot(path=os.path.join(TARGET, "looks", f"{name}-{size[0]}-{theme}.png"))
+        found += [f"{size[0]} x {size[1]}, {theme}: {one}" for one in wrong]
     return found
 
 

@@ -160,7 +160,8 @@ def ids_look_different(page):
     for screen in ("adds", "keys", "jobs"):
         page.show(screen, q="queue:notifications")
         for width in WIDTHS:
-            wide(page, width)
+            # Each screenshot redraws the whole window, and these few rows fit into a low one.
+            wide(page, width, 800)
             for drawer in (False, True):
                 if drawer and width < 1920 and screen == "jobs":
                     # The key column is dropped.

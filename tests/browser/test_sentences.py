@@ -15,7 +15,8 @@ from playwright.sync_api import expect, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker, free_port  # noqa: E402
 from kit.checks import contains, same  # noqa: E402
-from test_browser import CHROMIUM, Page  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
+from test_browser import Page  # noqa: E402
 
 HOUR = {"id": "k", "ttl": 3_600_000}
 
@@ -271,7 +272,7 @@ def rejected_storage(browser):
 def main():
     failed = 0
     with sync_playwright() as playwright, Broker(ui_port=free_port()) as broker:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         page = Page(browser, broker)
         tests = [(code, make.__name__, lambda code=code, make=make, facts=facts: judge(page, broker.port, code, make, facts))
                  for code, make, facts in CASES]

@@ -2,7 +2,6 @@
 """Serves the broker under a sub-path of nginx, with the configuration from the manual. Another application owns the rest of the site."""
 import contextlib
 import json
-import os
 import re
 import shutil
 import socket
@@ -19,11 +18,11 @@ from playwright.sync_api import expect, sync_playwright
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from kit.broker import ROOT, Broker, free_port, program
 from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.scenes import CHROMIUM, FLAGS
 
 checks = Checks("proxy")
 expect.set_options(timeout=PATIENCE_S * 1000)
 TOKEN, PATH = "client-token", "/internal/queue"
-CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
 
 
 def is_listening(port):
@@ -62,7 +61,7 @@ def add(base, key):
 def web_ui(broker, site, _):
     """the page shows old and new adds, with or without the trailing slash, and after a reload"""
     add(site + PATH, "before")
-    with sync_playwright() as playwright, playwright.chromium.launch(executable_path=CHROMIUM) as browser:
+    with sync_playwright() as playwright, playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS) as browser:
         page = browser.new_page()
         page.goto(f"{site}{PATH}#token={broker.token}")
         page.get_by_role("link", name="Adds").click()

@@ -19,7 +19,8 @@ TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [TESTS, os.path.join(TESTS, "browser"), os.path.join(TESTS, "window")]
 from kit.broker import ROOT, TARGET, Broker, free_port  # noqa: E402
 from kit.checks import Checks, contains  # noqa: E402
-from test_browser import CHROMIUM, Page  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
+from test_browser import Page  # noqa: E402
 from test_window import App, at  # noqa: E402
 from webdriver import Display  # noqa: E402
 
@@ -58,7 +59,7 @@ def shown_in_browser(program):
     """The same of `onceoverd` and its page."""
     os.environ["ONCEOVERD"] = program
     with sync_playwright() as playwright, Broker(ui_port=free_port()) as broker:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         page = Page(browser, broker)
         page.add("emails", "first")
         page.show("adds")

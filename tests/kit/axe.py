@@ -17,7 +17,10 @@ with open(os.path.join(ROOT, "ui", "node_modules", "axe-core", "axe.min.js"), en
 def grave(page, rules=WCAG):
     """Sentences about what is seriously wrong, none when all is well."""
     if not page.evaluate("'axe' in window"):
-        page.evaluate(_AXE)
+        # `page.evaluate` would copy the library several times and serialize all that it returns.
+        session = page.context.new_cdp_session(page)
+        session.send("Runtime.evaluate", {"expression": f"{_AXE};0"})
+        session.detach()
     return page.evaluate(FIND, rules)
 
 

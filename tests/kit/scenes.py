@@ -13,7 +13,8 @@ from .controls import choose
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES
 
-CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
+# The headless shell has the same engine as the full browser, and needs far less CPU time because it draws no browser window.
+CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium-headless-shell")
 FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
 SIZES = [(1280, 800), (960, 600)]
 THEMES = ["dark", "light"]
