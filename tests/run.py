@@ -35,13 +35,17 @@ HANGS_AFTER_S, COMPILER_HANGS_AFTER_S = 20 * 60, 60 * 60
 
 @dataclasses.dataclass
 class Stage:
-    """Commands that all must succeed, once the stages in `needs` have. `cargo`: compiles, so it keeps the target folder to itself."""
+    """Commands that all must succeed, once the stages in `needs` have. `cargo`: compiles, so it keeps the target folder to itself.
+
+    `online`: runs npm against its registry.
+    """
 
     name: str
     about: str
     commands: list
     needs: tuple = ()
     cargo: bool = False
+    online: bool = False
 
 
 def npm(script):
@@ -76,7 +80,8 @@ STAGES = [
     Stage("unit", "Rust unit and integration tests", [[*CARGO, "test", "--quiet", "--workspace", "--tests", "--no-fail-fast"]], ("build",)),
     Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings",
           [python("tests/rustdoc.py", *BUILD)], ("build",)),
-    Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", [python("tests/install/test_install.py")], ("build",)),
+    Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", [python("tests/install/test_install.py")], ("build",),
+          online=True),
     Stage("instructions", "Instruction budget for each operation", [python("tests/budget/instructions.py")], ("build",)),
     Stage("looks", "Every UI view is legible, with no clipping or overflow", [python("tests/browser/test_looks.py")], ("build",)),
     Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
@@ -226,7 +231,7 @@ class Run:
         os.makedirs(os.path.dirname(log), exist_ok=True)
         with open(log, "wb") as file:
             for command in stage.commands:
-                code, seconds = call(command, None if self.jobs == 1 else file, COMPILER_HANGS_AFTER_S if stage.cargo else HANGS_AFTER_S)
+                code, seconds = call(command, None if self.jobs == 1 else file, stage)
                 passed, worked = passed and code == 0, worked + seconds
                 if not passed and stage.cargo:
                     break
@@ -250,13 +255,16 @@ def abort(process):
             os.kill(pid, signal.SIGABRT if pid == process.pid else signal.SIGKILL)
 
 
-def call(command, output, hangs_after_s):
+def call(command, output, stage):
     """Exit code, and seconds that the command and what it waited for kept a processor busy."""
     # One target folder for all cargo calls, the official Rust client's own project included.
     env = {**os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN, "PYTHONFAULTHANDLER": "1"}
     env["ONCEOVER_ACTIVITY_LOG"] = os.path.join(TARGET, "activity.jsonl")
+    if not stage.online:
+        # With this variable, Node parses all CA certificates at every start, which takes three times as long as the start itself.
+        env.pop("NODE_EXTRA_CA_CERTS", None)
     process = subprocess.Popen(command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=output and subprocess.STDOUT, env=env)
-    watchdog = threading.Timer(hangs_after_s, abort, [process])
+    watchdog = threading.Timer(COMPILER_HANGS_AFTER_S if stage.cargo else HANGS_AFTER_S, abort, [process])
     watchdog.start()
     _, status, used = os.wait4(process.pid, 0)
     watchdog.cancel()
