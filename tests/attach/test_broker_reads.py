@@ -129,7 +129,7 @@ def refresh(remote):
     with window(remote) as ask:
         def listed():
             page = ask(type="jobs", queue=queue, state="waiting", filter="", limit=50)
-            return sorted(row["id"].split("/")[-1] for row in page["rows"])
+            return page["next"] is None and sorted(row["id"].split("/")[-1] for row in page["rows"])
 
         def assert_refreshed(downloads):
             remote.proxy.reset()
@@ -153,7 +153,12 @@ def refresh(remote):
         # It returns to the front of the list.
         remote.call("Promote", id=delayed)
         jobs.append(delayed)
-        assert_refreshed(downloads=6)
+        # Reading the list now takes several requests of the UI, and must not start over with each of them.
+        remote.proxy.latency = 0.1
+        try:
+            assert_refreshed(downloads=6)
+        finally:
+            remote.proxy.latency = 0
 
 
 @checks

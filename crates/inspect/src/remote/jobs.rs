@@ -22,8 +22,8 @@ use std::time::{Duration, Instant};
 /// How long results are reused. Filtered searches are more expensive, so they are kept longer.
 const LIST_MAX_AGE: Duration = Duration::from_secs(1);
 const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
-/// How long a list without a filter is read before an empty page is returned, for example across many empty queues.
-const FIRST_ROW_TIME_MAX: Duration = Duration::from_secs(3);
+/// How long a list without a filter is read before an empty page is returned, or a page that is shorter than before the refresh.
+const LIST_TIME_MAX: Duration = Duration::from_secs(3);
 /// Searches that are kept for their next pages.
 const SEARCHES_MAX: usize = 4;
 
@@ -31,6 +31,10 @@ const SEARCHES_MAX: usize = 4;
 pub struct Search {
     base_query: JobsQuery,
     started: Instant,
+    /// When the last request ran out of time before its page was full.
+    interrupted_at: Option<Instant>,
+    /// The number of rows in the outdated search that this one replaces.
+    previous_rows: usize,
     /// Their data and errors are truncated.
     pub rows: Vec<Job>,
     /// For each row, where a searched word was found.
@@ -52,6 +56,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
     let filter = parse_filter(query)?;
     let mut search = search(connection, query, &filter);
     let started = Instant::now();
+    search.interrupted_at = None;
     while search.rows.len() <= from + limit && (limit > 0 || !filter.is_empty()) {
         let Some(rest) = &mut search.rest else { break };
         let batch = rest.next().await?;
@@ -73,8 +78,9 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
             }
         }
         drop(cache);
-        let awaits_first_row = filter.is_empty() && search.rows.len() <= from;
-        if started.elapsed() >= if awaits_first_row { FIRST_ROW_TIME_MAX } else { SEARCH_TIME_MAX } {
+        let awaits_rows = filter.is_empty() && search.rows.len() < search.previous_rows.max(from + 1);
+        if started.elapsed() >= if awaits_rows { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
+            search.interrupted_at = (search.rows.len() <= from + limit).then(Instant::now);
             break;
         }
     }
@@ -101,23 +107,28 @@ pub fn missing_jobs_note(omissions: &[Omission], unsearched: u64) -> Option<Stri
 /// Resumes a recent search for the same query, or starts a new one.
 fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> Search {
     let base_query = JobsQuery { after: None, limit: 0, ..query.clone() };
-    // A list that has yet to reach its first row would never get there if it started over.
-    let is_slow = |search: &Search| !filter.is_empty() || (search.rows.is_empty() && search.rest.is_some());
-    let is_recent =
-        |search: &Search| search.started.elapsed() < if is_slow(search) { SEARCH_MAX_AGE } else { LIST_MAX_AGE };
+    let is_recent = |search: &Search| match search.interrupted_at {
+        _ if !filter.is_empty() => search.started.elapsed() < SEARCH_MAX_AGE,
+        // On a slow connection, a list that started over would never fill its page.
+        Some(at) => at.elapsed() < SEARCH_MAX_AGE,
+        None => search.started.elapsed() < LIST_MAX_AGE,
+    };
     let is_current = |search: &Search| {
         let cache = connection.cache();
         let queue = query.queue.as_ref().and_then(|queue| cache.names.find(queue));
         is_recent(search) || cache.activity.is_unchanged(queue, search.started)
     };
     let mut searches = locked(&connection.searches);
-    if let Some(found) = searches.iter().position(|search| search.base_query == base_query && is_current(search)) {
+    let previous = searches.iter().position(|search| search.base_query == base_query);
+    if let Some(found) = previous.filter(|found| is_current(&searches[*found])) {
         return searches.remove(found);
     }
     let rest = connection.backend.jobs(backend_query(connection, query, filter));
     Search {
         base_query,
         started: Instant::now(),
+        interrupted_at: None,
+        previous_rows: previous.map_or(0, |found| searches[found].rows.len()),
         rows: Vec::new(),
         found: Vec::new(),
         scanned: 0,
