@@ -25,8 +25,8 @@ use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use onceover_args::USAGE;
 use onceover_args::desktop::{self, Action, Launch};
-use onceover_broker::DataPlace;
 use onceover_broker::signals::Signals;
+use onceover_broker::{DataPlace, STACK_BYTES};
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_terminal as terminal;
 use std::process::ExitCode;
@@ -76,6 +76,9 @@ fn maintain(command: Maintenance, target: TargetFlags, launch: &Launch) -> ExitC
 fn open(launch: Launch, log: LogTail) -> Result<(), ExitCode> {
     let Some(instance) = Instance::claim(&launch.config.data) else { return Ok(()) };
     display::connect().map_err(|text| fail(text, FAILURE))?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_stack_size(STACK_BYTES).build();
+    let runtime = runtime.map_err(|error| fail(&format!("cannot start threads: {error}"), FAILURE))?;
+    tauri::async_runtime::set(runtime.handle().clone());
     // Listens before the database is opened, so that an early signal is not missed.
     let signals = tauri::async_runtime::block_on(async { Signals::listen() })
         .map_err(|error| fail(&format!("cannot install signal handlers: {error}"), FAILURE))?;

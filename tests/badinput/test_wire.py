@@ -83,6 +83,22 @@ def nesting(broker):
 
 
 @checks
+def deepest_payload(broker):
+    """the most deeply nested payload that is allowed can be added, deduplicated, shown and pulled"""
+    for queue, start in (("deep-maps", b"\x81\xa1k"), ("deep-arrays", b"\x91")):
+        head = b"\x84\xa3cmd\xa4PUSH\xa5queue" + msgpack.packb(queue)
+        for dedup, leaf in (({"hash": True}, 1), ({"key": "k"}, 1), ({"key": "k"}, 2)):
+            answer = answer_to(broker, head + b"\xa5dedup" + msgpack.packb(dedup) + b"\xa4data" + start * 511 + bytes([leaf]))
+            assert answer["ok"], answer
+        rows = broker.rpc({"type": "adds", "filter": f"queue:{queue}", "limit": 9})["rows"]
+        same([row["decision"] for row in rows], ["existing.key", "created", "created"])
+        for request in ({"type": "add", "seq": rows[0]["seq"]}, {"type": "job", "id": answer["id"]}, {"type": "draft", "seq": rows[0]["seq"]}):
+            assert broker.rpc(request), request
+        same(answer_to(broker, msgpack.packb({"cmd": "PULL", "queue": queue}))["job"]["queue"], queue)
+    healthy(broker)
+
+
+@checks
 def oversized_frames(broker):
     """a frame over 64 MiB is refused by its header, the connection is closed, no memory is taken"""
     before = broker.memory_mib()

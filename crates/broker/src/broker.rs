@@ -37,6 +37,8 @@ use tokio::sync::{oneshot, watch};
 
 /// Tokio workers: they only move and decode bytes.
 const NET_THREADS: usize = 2;
+/// Stack size of threads that handle payloads. In an unoptimized build, the most deeply nested payload needs more than the default.
+pub const STACK_BYTES: usize = 8 * 1024 * 1024;
 /// How often a stop looks whether the last connection has ended.
 const STOP_LOOK_EVERY: Duration = Duration::from_millis(2);
 
@@ -75,13 +77,14 @@ impl Broker {
         file: PathBuf,
     ) -> Result<Broker, StartError> {
         let mut runtime = runtime::Builder::new_multi_thread();
-        runtime.worker_threads(NET_THREADS).thread_name("onceover-net");
+        runtime.worker_threads(NET_THREADS).thread_name("onceover-net").thread_stack_size(STACK_BYTES);
         let mut core = open_core(Box::new(storage), engine_config(&config))?;
         core.set_explainer(config.explainer);
         let Parts { runtime, core, thread } = Parts::of(config, core, file, runtime)?;
         let handle = thread.handle.clone();
         let core = thread::Builder::new()
             .name("onceover-core".to_owned())
+            .stack_size(STACK_BYTES)
             .spawn(move || thread.run(core))
             .map_err(StartError::System)?;
         Ok(Broker { handle, core: Some(core), runtime: Some(runtime) })

@@ -29,7 +29,7 @@ pub use crate::common::rate::Rate;
 pub use crate::core::message::Answered;
 pub use crate::observe::core_view::CoreView;
 pub use crate::webhook::body::RaisedAlarm;
-pub use broker::Broker;
+pub use broker::{Broker, STACK_BYTES};
 pub use data_file::restore_offline;
 pub use handle::{BrokerHandle, BrokerStatus};
 pub use onceover_store::{DATA_FORMAT, StoreError, alerts as alert_store};

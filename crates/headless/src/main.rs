@@ -14,7 +14,9 @@ use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
 use onceover_broker::common::config::default_data_folder;
 use onceover_broker::signals::{Asked, Signals};
-use onceover_broker::{Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, ListenError, StartError};
+use onceover_broker::{
+    Broker, BrokerConfig, BrokerHandle, BrokerStatus, DataPlace, ListenError, STACK_BYTES, StartError,
+};
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, RemoteAccess, Sockets};
 use onceover_inspect::{Connections, HttpHost, Inspector, Settings as UiSettings};
@@ -141,7 +143,7 @@ impl Error {
 
 /// Runs the HTTP server and the signal handler on this thread. The broker has its own threads.
 fn run(settings: Settings) -> Result<(), Error> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().thread_stack_size(STACK_BYTES).build()?;
     runtime.block_on(serve(settings))
 }
 

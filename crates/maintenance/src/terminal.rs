@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::target::TargetFlags;
 use onceover_activity::{ActivityLog, Ending, Location, Outcome, Server, Source};
 use onceover_broker::signals::Signals;
-use onceover_broker::{BrokerConfig, DataPlace, Progress};
+use onceover_broker::{BrokerConfig, DataPlace, Progress, STACK_BYTES};
 use onceover_terminal as terminal;
 use std::io;
 use std::path::Path;
@@ -86,7 +86,7 @@ async fn supervise(
 ) -> Result<String, Error> {
     let mut signals = Signals::listen()?;
     let (finish, mut finished) = oneshot::channel();
-    std::thread::Builder::new().spawn(move || finish.send(work()))?;
+    std::thread::Builder::new().stack_size(STACK_BYTES).spawn(move || finish.send(work()))?;
     loop {
         tokio::select! {
             result = &mut finished => return result.map_err(io::Error::other)?,
