@@ -15,7 +15,11 @@ from .history_scenes import HISTORY_SCENES
 
 # The headless shell has the same engine as the full browser, and needs far less CPU time because it draws no browser window.
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium-headless-shell")
-FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
+FLAGS = [
+    "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+    # Makes text as wide as in the full browser.
+    "--font-render-hinting=none",
+]
 SIZES = [(1280, 800), (960, 600)]
 THEMES = ["dark", "light"]
 # So long after a key was pressed the page has asked for what follows.
