@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Cron patterns over a year in five time zones, moment by moment, against Bun's calendar: the one bunqueue runs on.
 
-Changes of the clock included. Patterns that fire every minute are compared on the days around each change only. Where the
-two differ is listed, with the reason.
+Changes of the clock included. Patterns that fire every minute are compared on the days around each change only, and so are those
+that fire several times every day, except in the first zone; `--full` compares the latter all year in every zone. Where the two differ
+is listed, with the reason.
 """
 import os
 import subprocess
@@ -30,8 +31,11 @@ PATTERNS = [
 DENSE = ["* * * * *", "* 1-3 * * *", "*/2 * * * *", "15,45 */5 * * * *"]
 CHANGES = ["2026-03-08", "2026-03-29", "2026-04-04", "2026-09-06", "2026-10-03", "2026-10-25", "2026-11-01", "2027-03-14", "2027-03-28"]
 DAY = 86_400
+# These fire many times every day, and each day between two changes repeats the one before.
+FREQUENT = [*PATTERNS[:8], "*/10 2 * * *", "*/15 1-3 * * *", "0 0-22 * * *", "@hourly", "0,30 0 */4 * * *", "*/30 15 1,2 * * *"]
 # Moments only here and only there. 02:07 and 02:05 do not exist on one day; moved by half an hour they would come after 02:33
 # and 02:30, which exist and match. Bun goes to the moved one at once and loses the other; here the earlier one comes.
+DIFFERENT_ON = "2026-10-03"
 DIFFERENT = {("7-59/13 * * * *", "Australia/Lord_Howe"): (1, 1), ("5/25 1-4 * * *", "Australia/Lord_Howe"): (1, 1)}
 
 
@@ -43,11 +47,15 @@ def questions():
     """Each pattern, zone, and the time that is looked at."""
     begin, end = seconds("2026-01-01") - 1, seconds("2027-01-01")
     for zone in ZONES:
+        sampled = [] if zone == ZONES[0] or "--full" in sys.argv else FREQUENT
         for pattern in PATTERNS:
-            yield pattern, zone, begin, end
-        for pattern in DENSE:
-            for day in CHANGES:
+            if pattern not in sampled:
+                yield pattern, zone, begin, end
+        for day in CHANGES:
+            for pattern in DENSE:
                 yield pattern, zone, seconds(day) - DAY - 1, seconds(day) + DAY
+            for pattern in sampled:
+                yield pattern, zone, seconds(day) - 2 * DAY - 1, seconds(day) + 3 * DAY
 
 
 def asked(command, lines):
@@ -63,10 +71,11 @@ def main():
     ours, theirs = asked([OURS], lines), asked([BUN, os.path.join(HERE, "occurrences.ts")], lines)
     assert len(ours) == len(theirs) == len(every), (len(ours), len(theirs), len(every))
     moments, wrong = 0, 0
-    for (pattern, zone, *_), our, their in zip(every, ours, theirs):
+    for (pattern, zone, begin, end), our, their in zip(every, ours, theirs):
         moments += len(our.split())
         mine, other = set(our.split()), set(their.split())
-        if (len(mine - other), len(other - mine)) != DIFFERENT.get((pattern, zone), (0, 0)):
+        expected = DIFFERENT.get((pattern, zone), (0, 0)) if begin < seconds(DIFFERENT_ON) < end else (0, 0)
+        if (len(mine - other), len(other - mine)) != expected:
             wrong += 1
             shown = [datetime.fromtimestamp(int(at), timezone.utc).isoformat() for at in sorted(mine ^ other)[:4]]
             print(f"WRONG {pattern} in {zone}: {len(mine - other)} only here, {len(other - mine)} only there, first {shown}")
