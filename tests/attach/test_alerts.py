@@ -36,7 +36,7 @@ def stuck_key(broker, redis, _):
     make(redis, "stray-owner-lost")
     request = connect(broker, redis)
     [alert] = until("the alert is raised", lambda: request("alerts")["active"])
-    same((alert["title"], request("overview")["alerts"]), (f"1 stuck key in {STUCK}", {"count": 1, "severity": "error"}))
+    same((alert["title"], request("overview")["alerts"]), (f'1 stuck key in queue "{STUCK}"', {"count": 1, "severity": "error"}))
     contains(" ".join(entry["title"] for entry in request("alerts")["undetected"]), "Long wait time")
     same(request("muteQueue", queue=STUCK, muted=True, forMs=3_600_000)["ok"], True)
 
@@ -87,7 +87,7 @@ def counted_jobs(broker, redis, program):
     until("the queue is known", lambda: "refunds" in [row["name"] for row in request("queues")["rows"]])
     request("alerts")
     fail_jobs(program, "refunds", 5)
-    until("the failures raise an alert", lambda: "High failure rate on refunds" in [alert["title"] for alert in request("alerts")["active"]])
+    until("the failures raise an alert", lambda: 'High failure rate on queue "refunds"' in [alert["title"] for alert in request("alerts")["active"]])
     program.ask("clean", "bullmq5", "bull", "refunds", state="failed", limit=100)
     same(request("history", queue="refunds", period="day")["total"]["failed"], 5)
 

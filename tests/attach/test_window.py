@@ -72,7 +72,7 @@ def releases_and_undoes(fresh):
     window.connect(redis)
     window.click("keys.row", queue="at-delayed")
     window.click("keys.release")
-    contains(window.text("keys.release.preview"), "remains delayed", "creates a second job")
+    contains(window.text("keys.release.preview"), "stays delayed", "creates a second job")
     contains(window.text("allow.note"), "This connection is read-only")
     window.click("keys.release.confirm")
     window.see("toast.offer")

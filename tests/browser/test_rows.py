@@ -212,9 +212,9 @@ def what_was_lost(page):
     wide(page, 1280)
     page.show("adds", group="0")
     told = {
-        "existing.key": f'Payload discarded: subject "{INVOICE}"',
-        "existing.job_id": "Payload discarded: amount 24.9 (19.9 will run)",
-        "extended": "Payload discarded: rev 118 (112 will run)",
+        "existing.key": f'Payload discarded: subject="{INVOICE}"',
+        "existing.job_id": "Payload discarded: amount=24.9 (job will use 19.9)",
+        "extended": "Payload discarded: rev=118 (job will use 112)",
         "existing.elsewhere": "No job was created",
         "created.again": "May run twice",
         "created.twin": "May run twice",
@@ -264,7 +264,7 @@ def compact_rows(page):
     page.show("settings")
     page.at("settings.density.compact").click()
     page.show("adds", group="0")
-    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("Payload discarded: amount 24.9 (19.9 will run)")
+    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("Payload discarded: amount=24.9 (job will use 19.9)")
     same(height(), 28)
 
 

@@ -51,7 +51,7 @@ class Case:
 
 def created(case):
     case.add(deduplication=HOUR)
-    return ["Created: Key k was free in queue created."]
+    return ["Created: No job in queue created held key k."]
 
 
 def created_freed(case):
@@ -72,7 +72,7 @@ def created_twin(case):
     first = case.add(deduplication=HOUR)
     case.queue.connection.call({"cmd": "RemoveDeduplicationKey", "queue": case.name, "deduplicationId": "k"})
     case.add(deduplication=HOUR)
-    return ["Created, but", first.id[-6:], "is unfinished and also has key k", "had its key released by a client", "Both jobs can run"]
+    return ["Created, but", first.id[-6:], "is unfinished and also has key k", "lost the key when a client released it", "Both jobs can run"]
 
 
 def created_again(case):
@@ -155,7 +155,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, and the extend option only works before the job starts", "The TTL was still reset to"]
+    return ["is active, and the extend option only works before the job starts", "The TTL was reset to", "anyway"]
 
 
 def rejected_dependents(case):

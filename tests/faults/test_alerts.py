@@ -47,7 +47,7 @@ def outage(clock, broker):
     seen_at = broker.now()
     clock.set(OUTAGE_S)
     [alert] = until("the alert is raised", lambda: alerts(broker)["active"])
-    same((alert["title"], alert["text"]), ("No workers on reports", "3 jobs are waiting. Start a worker for this queue."))
+    same((alert["title"], alert["text"]), ('No workers on queue "reports"', "3 jobs are waiting. Start a worker for this queue."))
     assert alert["startedAt"] <= seen_at, alert
     same(through_read_only_link(broker, {"type": "overview"})["alerts"], {"count": 1, "severity": "error"})
     same(through_read_only_link(broker, {"type": "muteQueue", "queue": "reports", "muted": True})["code"], "readOnly")
@@ -70,7 +70,7 @@ def long_stop(clock, broker):
     broker.stop()
     clock.set(OUTAGE_S + STOP_S)
     [past] = alerts(broker.start())["resolved"]
-    same((past["startedAt"], past["end"], past["peak"]), (alert["startedAt"], "lastSeen", "3 jobs waited"))
+    same((past["startedAt"], past["end"], past["peak"]), (alert["startedAt"], "lastSeen", "peak backlog: 3 jobs"))
     view = history(broker)
     same(view["alerts"], [past])
     stopped = [point for point in view["points"] if past["endedAt"] < point["at"] < past["endedAt"] + (STOP_S - 120) * 1000]

@@ -121,7 +121,7 @@ def by_terminal(broker):
         same((args, done.returncode), (args, code))
         return done.stdout + done.stderr
 
-    text = "In queue `mails`, an add is a duplicate if it has the same `kind` and `user` as an earlier add in the last 10m. Duplicates are discarded."
+    text = "In queue `mails`, an add is a duplicate if it has the same job name, `kind` and `user` as an earlier add in the last 10m. Duplicates are discarded."
     contains(rule("mails", "--same", "user,kind", "--within", "10m"), text)
     contains(rule(), text)
     contains(rule("mails", "--json"), '"ttl":600000')

@@ -90,7 +90,7 @@ pub struct BrokerFlags {
     /// free ports unless you specify them
     #[arg(long, verbatim_doc_comment, overrides_with = "ephemeral")]
     pub ephemeral: bool,
-    /// Require TLS from clients, using this PEM certificate chain
+    /// The server's certificate chain, in PEM format. Turns on TLS
     #[arg(long, setting("FILE"), value_hint = ValueHint::FilePath)]
     tls_cert: Option<String>,
     /// Private key for the certificate, in PEM format

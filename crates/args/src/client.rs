@@ -258,7 +258,7 @@ pub(crate) enum ClientCommand {
         None,
     ))]
     Resume(QueueArgs),
-    /// Remove a queue's old jobs
+    /// Remove old jobs from a queue
     #[command(override_usage = "onceoverd clean [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
         &["clean emails --older-than 7d", "clean redis://localhost:6379 orders --state failed --limit 1000 --yes"],
         None,
@@ -266,7 +266,7 @@ pub(crate) enum ClientCommand {
     Clean(CleanArgs),
     /// Show, set or remove a queue's deduplication rule
     #[command(after_help = format!(
-        "A rule deduplicates adds that have no key or job ID. Only Onceover brokers support rules.\n\n{}",
+        "A rule applies deduplication to adds that have no key or job ID. Only Onceover brokers support rules.\n\n{}",
         footer(
             &["rule", "rule invoices --same invoice,event --within 10m --dry-run", "rule invoices --remove"],
             Some("The queue has no rule to remove"),
@@ -346,11 +346,11 @@ pub(crate) struct RuleArgs {
     server: ServerArgs,
     /// Name of the queue. Omit it to show all rules
     queue: Option<String>,
-    /// Treat adds as duplicates if these payload fields match, such as
-    /// invoice,data.object.id. Can be repeated
+    /// Treat adds as duplicates if their job names and these payload fields
+    /// match, such as invoice,data.object.id. Can be repeated
     #[arg(long, value_name = "FIELDS", verbatim_doc_comment)]
     same: Vec<String>,
-    /// Treat adds as duplicates if their entire payloads match
+    /// Treat adds as duplicates if their job names and entire payloads match
     #[arg(long, conflicts_with = "same")]
     all: bool,
     /// TTL of the rule's keys, such as 30s, 10m or 1h30m. By default, a key is

@@ -118,20 +118,21 @@ impl JobAction {
 
 impl fmt::Display for Refusal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let state_name = |state: &JobState| match state {
-            JobState::InNoList => "in no list",
-            JobState::WaitingChildren => "waiting for children",
-            state => state.as_str(),
+        let status = |state: &JobState| match state {
+            JobState::InNoList => "is in no list".to_owned(),
+            JobState::WaitingChildren => "is waiting for children".to_owned(),
+            JobState::Completed | JobState::Failed => format!("has {}", state.as_str()),
+            state => format!("is {}", state.as_str()),
         };
         formatter.write_str(match self {
             Refusal::NotFinished(state) => {
-                return write!(formatter, "The job is {}. Only finished jobs can be retried.", state_name(state));
+                return write!(formatter, "The job {}. Only finished jobs can be retried.", status(state));
             }
             Refusal::NotDelayed(state) => {
-                return write!(formatter, "The job is {}. Only delayed jobs can be promoted.", state_name(state));
+                return write!(formatter, "The job {}. Only delayed jobs can be promoted.", status(state));
             }
             Refusal::NotEditable(state) => {
-                return write!(formatter, "The job is {}, so a new payload would have no effect.", state_name(state));
+                return write!(formatter, "The job {}, so a new payload would have no effect.", status(state));
             }
             Refusal::Completed => "The job has completed. Completed jobs are retried only when they are selected explicitly.",
             Refusal::Gone => "The job's record no longer exists. Only its ID can be removed.",

@@ -46,7 +46,7 @@ fn add_and_duplicate_are_listed_with_explanations() {
     let bench = TestBroker::new("listed");
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
-    assert_eq!(first["message"], "Created: key `k` was free in queue `q`.");
+    assert_eq!(first["message"], "Created: no job in queue `q` held key `k`.");
     let second = bench.add(json!({ "dataText": "{\"n\": 2}" }));
     assert_eq!(second["jobId"], first["jobId"]);
     assert!(second["message"].as_str().unwrap().starts_with("Deduplicated: job …"));
@@ -145,7 +145,7 @@ fn logged_add_can_be_replayed() {
     assert_eq!(bench.call(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");
     let keys = bench.call(json!({ "type": "keys", "limit": 10 }));
     assert_eq!(keys["rows"][0]["attention"][0]["code"], "twin");
-    assert_eq!(keys["rows"][0]["attention"][0]["title"], "2 unfinished jobs have key `k`");
+    assert_eq!(keys["rows"][0]["attention"][0]["title"], "2 unfinished jobs share this key");
 }
 
 #[test]

@@ -28,9 +28,9 @@
       <Ident text={key.ownerId} id max={18} /> ({STATES[key.ownerState].text})
       <div class="t2">
         {#if key.expiresAt === null}No TTL
-        {:else}Until {clock(key.expiresAt, brokerNow(), settings.times === 'utc', false)}{key.ttlMs === null
+        {:else}Key held until {clock(key.expiresAt, brokerNow(), settings.times === 'utc', false)}{key.ttlMs === null
             ? ''
-            : `, TTL ${span(key.ttlMs)}`}{/if}
+            : ` (TTL ${span(key.ttlMs)})`}{/if}
       </div>
     {:else}None{/if}
   </dd>
@@ -58,8 +58,8 @@
     <dd data-testid="adds.jobId"><code>{visible(row.idText)}</code></dd>
   {/if}
   {#if changedKey}
-    {@render snapshot('Owner before', add.keyBefore, 'adds.keyBefore')}
-    {@render snapshot('Owner after', add.keyAfter, 'adds.keyAfter')}
+    {@render snapshot('Owner before add', add.keyBefore, 'adds.keyBefore')}
+    {@render snapshot('Owner after add', add.keyAfter, 'adds.keyAfter')}
   {:else if add.keyAfter}
     {@render snapshot('Key owner', add.keyAfter, 'adds.keyAfter')}
   {/if}

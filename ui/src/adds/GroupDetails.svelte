@@ -49,7 +49,7 @@
     {@const oldest = rows.at(-1) ?? newest}
     <DrawerAnswer tone={toneOf(newest)} icon={CHIPS[newest.chip].icon} title={capitalized(CHIPS[newest.chip].text)}>
       <p>
-        <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to {newest.queue}
+        <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to <code>{newest.queue}</code>
         {#if newest.idText}with <Ident text={newest.idText} max={40} />{/if}
         had the same decision{rows.length === total && newest.at > oldest.at
           ? ` within ${span(newest.at - oldest.at)}`

@@ -46,7 +46,7 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
   {
     ...FROM_LOG,
     id: 'replayMany',
-    label: 'Replay many times…',
+    label: 'Replay multiple times…',
     icon: 'redo',
     key: 'Shift R',
     changes: true,

@@ -45,10 +45,8 @@
       </button>
       {#if !live.readOnly}
         <DropdownMenu.Root>
-          <DropdownMenu.Trigger class="btn small ghost push alert-mute" data-testid="alerts.mute">
-            <Icon name="mute" size={16} /><span class="cut" title={visible(alert.queue)}
-              >Mute {visible(alert.queue)}</span
-            >
+          <DropdownMenu.Trigger class="btn small ghost push" data-testid="alerts.mute">
+            <Icon name="mute" size={16} />Mute queue
           </DropdownMenu.Trigger>
           <DropdownMenu.Portal>
             <DropdownMenu.Content class="popup menu" align="end" sideOffset={4} collisionPadding={8} loop>
@@ -100,9 +98,5 @@
   }
   .actions {
     margin: 6px -8px 0 0;
-  }
-  .actions :global(.alert-mute) {
-    min-width: 0;
-    max-width: 220px;
   }
 </style>

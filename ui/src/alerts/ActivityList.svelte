@@ -66,7 +66,7 @@
 {/if}
 {#if page}
   {#if page.notice}<Banner kind="warn" testid="activity.notice"><span>{page.notice}</span></Banner>{/if}
-  <PanelBody label="Activity" note="Changes made through Onceover, including the command line and MCP.">
+  <PanelBody label="Activity" note="Changes made through Onceover's UI, command line or MCP server.">
     {#each days as { day, rows }, index (index)}
       <h2 class="group-head">{day}{utc ? ' (UTC)' : ''}</h2>
       <ul>

@@ -16,7 +16,7 @@ title: string,
  */
 label: string, 
 /**
- * For example `412 jobs waited`.
+ * For example `peak backlog: 412 jobs`.
  */
 peak: string, startedAt: number, 
 /**

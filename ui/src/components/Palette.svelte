@@ -121,7 +121,7 @@
               id: 'job',
               kind: 'Job',
               name: wanted,
-              hint: `${STATES[job.row.state].text} in ${job.row.queue}`,
+              hint: `${STATES[job.row.state].text} in "${job.row.queue}"`,
               run: () => go('jobs', { open: wanted }),
             },
           ]
@@ -137,7 +137,7 @@
         id: `key ${idOf(row)}`,
         kind: row.kind === 'jobId' ? 'Job ID' : 'Key',
         name: row.key,
-        hint: `in ${row.queue}`,
+        hint: `in "${row.queue}"`,
         run: () => go('keys', { open: idOf(row) }),
       })),
       ...(why?.answers ?? []).flatMap((answer) =>
@@ -155,7 +155,7 @@
           id: `release ${row.queue} ${row.key}`,
           kind: 'Release key…',
           name: row.key,
-          hint: `in ${row.queue}`,
+          hint: `in "${row.queue}"`,
           run: () => openWith(row, 'release'),
         })),
     ];

@@ -86,7 +86,9 @@
   {#snippet note()}
     {#if add.dataText !== null}
       <span class="sub num" class:bad={composer.wrong === 'data'} data-testid="composer.dataState">
-        {#if composer.wrong === 'data'}Invalid{:else if dataBytes !== null}{bytes(dataBytes)} encoded{:else}JSON{/if}
+        {#if composer.wrong === 'data'}Invalid{:else if dataBytes !== null}Encoded size: {bytes(
+            dataBytes,
+          )}{:else}JSON{/if}
       </span>
       <button
         class="btn ghost small push"

@@ -14,7 +14,7 @@
   const HEADLINES: Record<Chip, string> = {
     created: 'This add will create a job.',
     returned: 'This add will be deduplicated.',
-    extended: 'This add will be deduplicated and reset the TTL.',
+    extended: 'This add will be deduplicated, and the TTL will be reset.',
     replaced: 'This add will replace a job.',
     moved: 'This add will create a job and take over the key.',
     held: 'This add will be deferred.',

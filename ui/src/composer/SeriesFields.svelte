@@ -20,7 +20,7 @@
 
 <div class="hstack">
   <NumberField
-    label="Times to send"
+    label="Number of adds"
     name="times"
     value={composer.times}
     min={1}

@@ -39,7 +39,7 @@
       (slow): Entry => ({
         name: slow.name,
         value: took(slow.p95),
-        details: `${plural(slow.jobs, 'job')} in ${slow.queue} · median ${took(slow.median)}`,
+        details: `${plural(slow.jobs, 'job')} in "${slow.queue}" · median ${took(slow.median)}`,
         open: () => showJobs(slow.queue, term('name', slow.name, '=')),
       }),
     ),
@@ -49,7 +49,7 @@
       (key): Entry => ({
         name: key.key,
         value: count(key.absorbed),
-        details: `${key.isJobId ? 'Job ID' : 'Key'} in ${key.queue}`,
+        details: `${key.isJobId ? 'Job ID' : 'Key'} in "${key.queue}"`,
         open: () => showAdds(key),
       }),
     ),

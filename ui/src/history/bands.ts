@@ -67,7 +67,7 @@ export function bandLabels(alerts: PastAlert[], range: TimeRange, plotWidth: num
   const labels: BandLabel[] = [];
   for (const alert of ranked) {
     const queue = withQueue ? `${middle(visible(alert.queue), 16)}: ` : '';
-    const text = `${queue}${alert.label} for ${alertDuration(alert)}${isLowerBound(alert) ? '+' : ''}`;
+    const text = `${queue}${alert.label} (${alertDuration(alert)}${isLowerBound(alert) ? '+' : ''})`;
     const width = text.length * CHARACTER_PX + PADDING_PX;
     const center = ((fractionOf(alert.startedAt, range) + fractionOf(alert.endedAt, range)) / 2) * plotWidth;
     const left = Math.max(0, Math.min(plotWidth - width, center - width / 2));

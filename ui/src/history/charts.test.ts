@@ -18,7 +18,12 @@ function point(minute: number, fields: Partial<HistoryPoint> = {}): HistoryPoint
 }
 
 function alert(from: number, to: number, fields: Partial<PastAlert> = {}): PastAlert {
-  const text = { queue: 'mail', title: 'No workers on mail', label: 'No workers', peak: '4 jobs waited' };
+  const text = {
+    queue: 'mail',
+    title: 'No workers on queue "mail"',
+    label: 'No workers',
+    peak: 'peak backlog: 4 jobs',
+  };
   const times = { startedAt: from * MINUTE, startKnown: true, endedAt: to * MINUTE };
   return { kind: 'no_worker', severity: 'error', end: 'resolved', ...text, ...times, ...fields };
 }
@@ -50,7 +55,7 @@ it('reads out an interval with its alerts', () => {
   const text = (index: number) =>
     readoutText(readoutAt(chart('queueDepth'), history, index, { compare: false, utc: true }));
   expect(text(0)).toBe('00:00–00:01 UTC: Waiting jobs 0, Created 0, Finished 0');
-  expect(text(1)).toBe('00:01–00:02 UTC: Waiting jobs 4, Created No data, Finished 3, No workers on mail');
+  expect(text(1)).toBe('00:01–00:02 UTC: Waiting jobs 4, Created No data, Finished 3, No workers on queue "mail"');
 });
 
 it('labels the y axis with round values', () => {
@@ -68,12 +73,12 @@ it('merges overlapping bands, and labels an outage before a longer key alert', (
     { from: 0, to: 60 * MINUTE + 1, tone: 'danger', thin: true },
   ]);
   const labels = bandLabels(alerts, { from: 0, to: 60 * MINUTE }, 600, false);
-  expect(labels.map((label) => label.text)).toEqual(['No workers for 12m']);
+  expect(labels.map((label) => label.text)).toEqual(['No workers (12m)']);
 });
 
 it('does not state the exact length of an alert whose start or end was not seen', () => {
   const details = (fields: Partial<PastAlert>) => alertDetails(alert(4, 10.5, fields), 0, true);
-  expect(details({})).toBe('Today at 00:04 UTC · lasted 6m · 4 jobs waited');
+  expect(details({})).toBe('Today at 00:04 UTC · lasted 6m · peak backlog: 4 jobs');
   expect(details({ end: 'lastSeen' })).toContain('lasted at least 6m');
   expect(details({ end: 'active', startKnown: false })).toContain('active for at least 6m');
 });

@@ -26,7 +26,7 @@
 
   const SKIPPED: Record<string, string> = {
     retry: 'A job can be retried only if it has finished and no other job holds its key.',
-    promote: 'Only delayed jobs can be run now.',
+    promote: 'Only delayed jobs can be run early.',
     remove: 'Active jobs cannot be removed.',
   };
 

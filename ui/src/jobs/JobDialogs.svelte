@@ -6,7 +6,7 @@
   import Ident from '../components/Ident.svelte';
   import { middle, shortId } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
-  import { STATES } from '../lib/words';
+  import { jobInState } from '../lib/words';
   import { asking } from './jobActions.svelte';
 
   let { job }: { job: JobDetail } = $props();
@@ -61,11 +61,11 @@
 >
   <dl class="facts-list">
     <dt>Will be deleted</dt>
-    <dd>The job ({STATES[row.state].text}), its payload, its result and its logs.</dd>
+    <dd>The {jobInState(row.state)} and its payload, result and logs.</dd>
     {#if row.key?.held}
       <dt>Will be released</dt>
       <dd>The key <Ident text={row.key.key} max={40} /></dd>
     {/if}
   </dl>
-  <p>This cannot be undone{job.addSeq === null ? '' : ', but you can replay its add from the add log'}.</p>
+  <p>This cannot be undone{job.addSeq === null ? '' : ', but you can replay the job from the Adds screen'}.</p>
 </ActionDialog>

@@ -13,7 +13,7 @@ import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
-import { STATES } from '../lib/words';
+import { STATES, stateVerb } from '../lib/words';
 import { replayJob } from './remoteReplay';
 
 /** What the drawer of a job has open besides itself, and of which job. */
@@ -35,7 +35,7 @@ const isOneOf = (row: JobRow, states: JobState[]) => states.includes(row.state);
 
 /** Why an action is not possible in the row's state; the broker says it at length. */
 function only(states: JobState[], what: string): (row: JobRow) => string | null {
-  return (row) => (isOneOf(row, states) ? null : `The job is ${STATES[row.state].text}. Only ${what}.`);
+  return (row) => (isOneOf(row, states) ? null : `The job ${stateVerb(row.state)}. Only ${what}.`);
 }
 
 const whyNotEditable = only(
@@ -95,7 +95,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     key: 'P',
     changes: true,
     can: 'promote',
-    blocked: only(['delayed'], 'delayed jobs can be run now'),
+    blocked: only(['delayed'], 'delayed jobs can be run early'),
     run: (row) => openWith(row, 'promote'),
     bulk: many('promote', (n) => `Run ${n} now…`),
   },
@@ -173,7 +173,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'fail',
     needs: 'failJobs',
-    blocked: only(['waiting', 'prioritized', 'delayed', 'active'], 'waiting and active jobs can be failed'),
+    blocked: only(['waiting', 'prioritized', 'delayed', 'active'], 'waiting and active jobs can be marked as failed'),
     run: (row) => openWith(row, 'fail'),
   },
   {

@@ -37,7 +37,7 @@ export function summarize(row: JobRow): string {
       return left > 0 ? `The job is due in ${timeLeft(left)}.` : 'The job is due now.';
     }
     case 'waiting-children':
-      return 'The job runs when the jobs that it depends on have completed.';
+      return 'This job will run once its dependencies have completed.';
     case 'gone':
       return 'The server does not list this job in any state.';
     case 'waiting':

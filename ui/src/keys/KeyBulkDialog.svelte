@@ -90,7 +90,7 @@
     <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="1.4fr 1fr 150px">
       {#snippet row(row)}
         <Ident text={row.key} strong /> <span class="t2 cut">{row.queue}</span>
-        <WordMark word={STATES[row.ownerState]} />
+        <WordMark word={{ ...STATES[row.ownerState], text: `job ${STATES[row.ownerState].text}` }} />
       {/snippet}
     </SampleList>
     <p class="t3">

@@ -18,12 +18,13 @@
   import { hrefTo } from '../lib/links';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { plainId, splitKey } from '../lib/route.svelte';
+  import { stateVerb } from '../lib/words';
   import AttentionCard from './AttentionCard.svelte';
   import { actionsFor, asking } from './keyActions.svelte';
   import KeyDialogs from './KeyDialogs.svelte';
   import KeyFacts from './KeyFacts.svelte';
   import KeyFixes from './KeyFixes.svelte';
-  import { headline, markOf, ownerVerb } from './keyStatus';
+  import { headline, markOf } from './keyStatus';
   import { isJobIdRow } from './why';
 
   interface Props {
@@ -90,7 +91,7 @@
 
   function explain(row: KeyRow): string {
     const id = shortId(plainId(row.ownerId));
-    const job = `Job ${id === visible(plainId(row.ownerId)) ? `\`${plainId(row.ownerId)}\`` : id} ${ownerVerb(row)}`;
+    const job = `Job ${id === visible(plainId(row.ownerId)) ? `\`${plainId(row.ownerId)}\`` : id} ${stateVerb(row.ownerState)}`;
     if (row.kind === 'jobId') return `${job}. Adds with this ID are deduplicated until the job finishes.`;
     return `${job}. It holds this key until ${row.expiresAt === null ? 'it finishes' : 'the TTL expires'}.`;
   }

@@ -7,7 +7,7 @@
   import Sentence from '../components/Sentence.svelte';
   import { middle, plural, shortId } from '../lib/format';
   import { plainId } from '../lib/route.svelte';
-  import { STATES } from '../lib/words';
+  import { jobInState } from '../lib/words';
   import { asking } from './keyActions.svelte';
   import ReleaseDialog from './ReleaseDialog.svelte';
   import TtlDialog from './TtlDialog.svelte';
@@ -45,7 +45,7 @@
 >
   <dl class="facts-list">
     <dt>Will be deleted</dt>
-    <dd>The job{row.ownerState === 'gone' ? '' : ` (${STATES[row.ownerState].text})`}, its payload and its logs.</dd>
+    <dd>The {jobInState(row.ownerState)} and its payload and logs.</dd>
     {#if row.kind === 'jobId'}
       <dt>Next add</dt>
       <dd>Creates a new job with this ID.</dd>

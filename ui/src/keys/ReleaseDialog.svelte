@@ -124,7 +124,7 @@
         </label>
       {/if}
       <p>
-        The key is in queue {row.queue}.
+        The key belongs to queue <code>{row.queue}</code>.
         {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This cannot be undone.'}
       </p>
     {/if}

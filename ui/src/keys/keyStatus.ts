@@ -6,7 +6,7 @@ import type { IconName } from '../lib/icons';
 import { plainId } from '../lib/route.svelte';
 import type { Section } from '../lib/sections';
 import type { Tone } from '../lib/table';
-import { STATES } from '../lib/words';
+import { STATES, stateVerb } from '../lib/words';
 
 const SECTIONS = {
   stuck: { rank: 0, title: 'Stuck keys', hint: 'These keys have no TTL and will never be released' },
@@ -42,17 +42,11 @@ export function warningOf(row: KeyRow): string {
   return row.stuck ? '' : (row.attention.find((alert) => alert.severity !== 'info')?.title ?? '');
 }
 
-/** Returns "is waiting", "has completed" or "no longer exists". */
-export function ownerVerb(row: KeyRow): string {
-  if (row.ownerState === 'gone') return STATES.gone.text;
-  return `${hasFinished(row) ? 'has' : 'is'} ${STATES[row.ownerState].text}`;
-}
-
 /** Describes a key's owner in a few words. */
 export function ownerText(row: KeyRow): string {
   // On a remote server, `gone` also covers a job that exists but has no state, or belongs to another key.
   if (row.ownerState === 'gone' && row.holder) return capitalized(row.holder.replace(/^Stuck: |\.( .*)?$/g, ''));
-  return `Job ${row.kind === 'jobId' ? '' : `${middle(shortId(plainId(row.ownerId)), 20)} `}${ownerVerb(row)}`;
+  return `Job ${row.kind === 'jobId' ? '' : `${middle(shortId(plainId(row.ownerId)), 20)} `}${stateVerb(row.ownerState)}`;
 }
 
 /** Returns the drawer's headline for a key that does not need a fix. */

@@ -32,7 +32,7 @@ export interface PaletteCommand {
 const THEMES: Theme[] = ['system', 'dark', 'light'];
 const DENSITIES: Density[] = ['normal', 'compact'];
 const SCREEN_DETAILS: Partial<Record<Screen, string>> = {
-  whatif: 'what if: try a deduplication rule',
+  whatif: 'test a deduplication rule',
   start: 'connect a client',
 };
 

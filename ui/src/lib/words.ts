@@ -33,6 +33,17 @@ export const STATES: Record<JobState, Word> = {
   gone: { text: 'no longer exists', icon: 'stateGone', color: 'danger' },
 };
 
+/** Returns a state as a predicate, such as "is waiting", "has completed" or "no longer exists". */
+export function stateVerb(state: JobState): string {
+  if (state === 'gone') return STATES.gone.text;
+  return `${state === 'completed' || state === 'failed' ? 'has' : 'is'} ${STATES[state].text}`;
+}
+
+/** Returns a phrase such as "failed job", or only "job" for a state that is not an adjective. */
+export function jobInState(state: JobState): string {
+  return state === 'gone' || state === 'waiting-children' ? 'job' : `${state} job`;
+}
+
 export const STRATEGIES: Record<Strategy, string> = {
   plain: 'default',
   extend: 'extend',

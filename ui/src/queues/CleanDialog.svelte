@@ -53,7 +53,7 @@
 
 <ConfirmDialog
   bind:open={() => true, close}
-  title="Clean jobs in {visible(queue)}"
+  title={`Clean queue "${visible(queue)}"`}
   verb={preview.value?.exact ? `Delete ${plural(preview.value.matching, 'job')}` : 'Delete jobs'}
   off={blocked}
   testid="queues.clean.dialog"
@@ -66,7 +66,7 @@
     </div>
     <p class="sub">
       Age is measured from when a job {jobState === 'completed' || jobState === 'failed' ? 'finished' : 'was added'}.
-      This cannot be undone.
+      Deleted jobs cannot be recovered.
     </p>
     <hr />
     <div class="preview" role="status" data-testid="queues.clean.preview">

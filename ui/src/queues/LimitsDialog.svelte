@@ -71,7 +71,7 @@
       if (!open) queueAsking.what = null;
     }
   }
-  title="Limits for queue {queueAsking.queue}"
+  title={`Limits for queue "${queueAsking.queue}"`}
   verb={most + max === '' ? 'Remove limits' : 'Set limits'}
   danger={false}
   off={wrong}

@@ -39,7 +39,7 @@
 
 <ConfirmDialog
   bind:open={isOpen('drain'), close}
-  title="Drain {name}"
+  title={`Drain queue "${name}"`}
   verb="Drain {plural((row?.waiting ?? 0) + (row?.delayed ?? 0), 'job')}"
   typed={name}
   off={gone}
@@ -76,7 +76,7 @@
 
 <ConfirmDialog
   bind:open={isOpen('pause'), close}
-  title="Pause {visible(name)}"
+  title={`Pause queue "${visible(name)}"`}
   verb="Pause queue"
   danger={false}
   off={gone}
@@ -91,7 +91,7 @@
 
 <ConfirmDialog
   bind:open={isOpen('obliterate'), close}
-  title="Obliterate {name}"
+  title={`Obliterate queue "${name}"`}
   verb="Obliterate queue ({plural(all, 'job')})"
   typed={name}
   off={gone}

@@ -77,7 +77,7 @@
 
 <ConfirmDialog
   bind:open={() => true, close}
-  title="Stall and dead-letter settings for {name}"
+  title={`Stall and dead-letter settings for "${name}"`}
   verb="Save"
   danger={false}
   off={problem}

@@ -105,7 +105,7 @@ const CONFIGURE: RowAction<QueueRow>[] = [
 ];
 
 const DELETE: RowAction<QueueRow>[] = [
-  { id: 'clean', label: 'Clean jobs…', icon: 'trash', needs: 'clean', blocked: said('clean'), run: asks('clean') },
+  { id: 'clean', label: 'Clean queue…', icon: 'trash', needs: 'clean', blocked: said('clean'), run: asks('clean') },
   { id: 'drain', label: 'Drain queue…', icon: 'download', needs: 'drain', blocked: said('drain'), run: asks('drain') },
   { id: 'obliterate', label: 'Obliterate queue…', icon: 'cross', needs: 'obliterate', run: asks('obliterate') },
 ];

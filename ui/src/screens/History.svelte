@@ -116,7 +116,7 @@
       <button class="btn" type="button" data-testid="history.showAdds" onclick={() => go('adds', { q: adds })}>
         View adds
       </button>
-      {#each [['added', 'View added jobs'], ['ended', 'View finished jobs']] as const as [field, label] (field)}
+      {#each [['added', 'View created jobs'], ['ended', 'View finished jobs']] as const as [field, label] (field)}
         <button
           class="btn"
           type="button"

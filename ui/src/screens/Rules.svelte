@@ -75,7 +75,7 @@
 <div class="list">
   <div class="bar ruled">
     <h1>Rules</h1>
-    {#if view?.queue || ruled.length > 0}<span class="t3 cut">A rule deduplicates adds without code changes.</span>{/if}
+    {#if view?.queue || ruled.length > 0}<span class="t3 cut">Deduplicate jobs without changing your code.</span>{/if}
   </div>
   {#if queues.error && live.connected}
     <Banner kind="bad" testid="whatif.rules.error"><span>Cannot load the active rules. {queues.error}</span></Banner>
@@ -150,7 +150,8 @@
     <div class="under" data-testid="whatif.empty">
       <EmptyState icon="rules" title={ruled.length > 0 ? 'No adds to test a rule on' : 'No rules'}>
         <p>
-          A rule deduplicates adds without code changes. Add some jobs, then test a rule on them before you enforce it.
+          Rules deduplicate jobs without changes to your code. Add some jobs, then test a rule on them before you
+          enforce it.
         </p>
         <button class="btn" type="button" onclick={() => go('start')}>View example code</button>
       </EmptyState>

@@ -226,7 +226,7 @@
           onclear={() => setParams({ q: '' })}
         >
           <p>
-            A schedule adds a job at an interval or by a cron pattern. Create one from a client with <code
+            A schedule adds jobs at a fixed interval or according to a cron pattern. Create one from a client with <code
               >upsertJobScheduler</code
             >.
           </p>

@@ -9,7 +9,7 @@
 
 <div class="scroller">
   <div class="start vstack">
-    <h1>Onceover is a job queue that explains deduplication.</h1>
+    <h1>Onceover is a job queue that shows why a job was deduplicated.</h1>
     <DemoCard />
     {#if live.overview}
       <div class="ways" class:both={places.allowed}>

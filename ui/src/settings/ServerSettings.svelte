@@ -106,7 +106,7 @@
   <SettingRow label="Webhooks" description="Send job events and alerts to a URL.">
     {@render opener('webhooks', live.readOnly ? 'View' : 'Manage', 'webhooks')}
   </SettingRow>
-  <SettingRow label="Release keys" testid="settings.dedupWindow">
+  <SettingRow label="When to release keys" testid="settings.dedupWindow">
     {#snippet description()}
       {#if view.dedupWindowNext !== view.dedupWindow}
         <span class="warn" data-testid="settings.needsRestart">Applies after a restart.</span>
@@ -118,7 +118,7 @@
     {/snippet}
     {#if view.kept && !live.readOnly}
       <Select
-        label="Release keys"
+        label="When to release keys"
         testid="settings.dedupWindowNext"
         options={KEY_RELEASES}
         bind:value={() => view.dedupWindowNext, (window) => void change({ setting: 'dedupWindow', window })}
@@ -141,7 +141,9 @@
   </SettingRow>
 </SettingsGroup>
 {#if !view.kept}
-  <p class="sub" data-testid="settings.kept">These settings reset when the broker exits. Use flags to keep them.</p>
+  <p class="sub" data-testid="settings.kept">
+    These settings reset when the broker exits. To make them permanent, use command-line flags.
+  </p>
 {:else if overridden}
   <p class="sub" data-testid="settings.kept">
     Changes are saved, but flags or environment variables currently override these settings at startup: {overridden}.

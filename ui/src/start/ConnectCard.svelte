@@ -42,7 +42,7 @@
       <li class="hstack t2"><span class="hstack good"><Icon name="check" size={16} /></span>{feature}</li>
     {/each}
   </ul>
-  <p class="sub">Bull, bunqueue and other Onceover servers work too.</p>
+  <p class="sub">Bull, bunqueue and remote Onceover brokers work too.</p>
 </section>
 
 <style>

@@ -136,7 +136,5 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
   );
   host.handlers.adds = () => addsPage([], { total: 0, hidden: 12_400 });
   await userEvent.setup().type(screen.getByTestId('adds.filter'), 'nothing');
-  await waitFor(() =>
-    expect(screen.getByTestId('adds.empty').textContent).toContain('12,400 are hidden by the filter'),
-  );
+  await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('The filter hides 12,400 adds'));
 });

@@ -58,7 +58,7 @@ it('finds a pasted job id, a queue and a key', async () => {
   await user.keyboard('{Control>}k{/Control}');
   await user.click(await screen.findByTestId('palette.input'));
   await user.paste(jobId(0x968a07));
-  const job = await screen.findByText('waiting in sync');
+  const job = await screen.findByText('waiting in "sync"');
   expect(screen.getAllByTestId('palette.found')[0]!.dataset.kind).toBe('Job');
   await user.click(job);
   expect(location.hash).toBe(`#/jobs?open=${jobId(0x968a07)}`);

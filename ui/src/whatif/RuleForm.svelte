@@ -21,7 +21,7 @@
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
   <fieldset>
-    <legend>Treat two adds as duplicates when</legend>
+    <legend>Adds with the same job name are duplicates if</legend>
     <label class="option">
       <input
         type="radio"

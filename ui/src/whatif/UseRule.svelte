@@ -37,7 +37,7 @@
 
 <ConfirmDialog
   bind:open
-  title="Apply rule to queue {visible(queue)}"
+  title={`Apply rule to queue "${visible(queue)}"`}
   verb={mark ? 'Start dry run' : 'Enforce rule'}
   danger={false}
   testid="whatif.use.dialog"

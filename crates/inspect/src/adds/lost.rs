@@ -92,17 +92,17 @@ pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
     summary.or_else(|| Some(line(lost, PREVIEW_CHARS_MAX)))
 }
 
-/// Returns the verb for the kept payload, in the tense that matches its job's state at the time of the add.
+/// Returns the words that introduce a kept value, in the tense that matches its job's state at the time of the add.
 fn run_verb(owner: Option<&OwnerSeen>) -> &'static str {
     match owner.and_then(|owner| owner.state) {
-        Some(JobState::Active) => "runs",
-        Some(JobState::Completed | JobState::Failed) | None => "ran",
-        Some(_) => "will run",
+        Some(JobState::Active) => "job uses",
+        Some(JobState::Completed | JobState::Failed) | None => "job used",
+        Some(_) => "job will use",
     }
 }
 
-/// Summarizes the differences whose path satisfies `include`, for example `amount 24.9 (19.9 will run)`. Returns `None`
-/// if there are none or a payload cannot be parsed.
+/// Summarizes the differences whose path satisfies `include`, for example `amount=24.9 (job will use 19.9)`. Returns
+/// `None` if there are none or a payload cannot be parsed.
 pub fn difference(lost: &[u8], kept: &[u8], verb: &str, include: &dyn Fn(&str) -> bool) -> Option<String> {
     let mut diffs = Vec::new();
     compare("", Raw::parse(lost).ok()?, Raw::parse(kept).ok()?, DEPTH_MAX, &mut diffs);
@@ -125,10 +125,11 @@ struct FieldDiff<'a> {
 impl FieldDiff<'_> {
     fn describe(&self, verb: &str) -> String {
         let kept_text = self.kept.map(|kept| line(kept.bytes(), KEPT_CHARS_MAX)).filter(|text| !text.ends_with('…'));
-        let kept_text = kept_text.map_or_else(String::new, |text| format!(" ({text} {verb})"));
+        let kept_text = kept_text.map_or_else(String::new, |text| format!(" ({verb} {text})"));
         let path: String = visible(&self.path).chars().take(LOST_CHARS_MAX).collect();
         match self.lost {
-            Some(lost) => format!("{path} {}{kept_text}", line(lost.bytes(), LOST_CHARS_MAX)).trim_start().to_owned(),
+            Some(lost) if path.is_empty() => line(lost.bytes(), LOST_CHARS_MAX) + &kept_text,
+            Some(lost) => format!("{path}={}{kept_text}", line(lost.bytes(), LOST_CHARS_MAX)),
             None => format!("no {path}{kept_text}"),
         }
     }

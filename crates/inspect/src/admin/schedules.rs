@@ -113,7 +113,14 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
 
 /// Corrects two unidiomatic phrases in the cron library's description of a pattern.
 fn reword(description: &str) -> String {
-    description.replace("At every ", "Every ").replace(", on day ", ", on day-of-month ")
+    let text = description.replace("At every ", "Every ");
+    let Some((time, rest)) = text.split_once(", on day ") else { return text };
+    let is_digit = |character: char| character.is_ascii_digit();
+    // The days are a list such as `1, 5-7, and 15`, which other clauses may follow.
+    let list = rest.split(|character| !is_digit(character) && !", -and".contains(character)).next().unwrap_or(rest);
+    let (days, others) = rest.split_at(list.rfind(is_digit).map_or(0, |last| last + 1));
+    let noun = if days.chars().all(is_digit) { "day" } else { "days" };
+    format!("{time}, on {noun} {days} of the month{others}")
 }
 
 fn outcome_label(outcome: RunOutcome) -> &'static str {

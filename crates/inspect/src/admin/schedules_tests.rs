@@ -107,5 +107,7 @@ fn pagination_returns_each_schedule_once_in_every_order() {
 fn steps_and_days_of_the_month_are_described_idiomatically() {
     let describe = |text| super::reword(&Pattern::parse(text, None).unwrap().words());
     assert_eq!(describe("*/5 * * * *"), "Every 5 minutes");
-    assert_eq!(describe("0 0 1,15 * *"), "At 00:00, on day-of-month 1 and 15");
+    assert_eq!(describe("0 0 1,15 * *"), "At 00:00, on days 1 and 15 of the month");
+    assert_eq!(describe("0 0 1 1 *"), "At 00:00, on day 1 of the month, in January");
+    assert_eq!(describe("0 0 1,5-7,15 * *"), "At 00:00, on days 1, 5-7, and 15 of the month");
 }

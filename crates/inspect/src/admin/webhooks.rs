@@ -40,7 +40,7 @@ fn row(hook: &Webhook, error: Option<&str>, read_only: bool) -> WebhookRow {
     }
 }
 
-/// Adds a webhook. An invalid field is refused with the same message that a client would receive.
+/// Adds a webhook. Fields are checked as they are for a client.
 pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
     let mut fields = json!({ "cmd": "AddWebhook", "url": new.url, "events": new.events });
     for (name, value) in [("queue", &new.queue), ("secret", &new.secret)] {
@@ -50,7 +50,11 @@ pub async fn add(broker: &BrokerHandle, new: NewWebhook) -> Outcome {
     }
     let mut frame = BytesMut::new();
     write_json(&mut frame, &fields);
+    let scheme = new.url.split(':').next().unwrap_or_default().trim().to_ascii_lowercase();
     let result = match decode(&frame).result {
+        Err(_) if !new.url.is_empty() && !matches!(&*scheme, "http" | "https") => {
+            refused(RefusalCode::Rejected, "The webhook URL must start with http:// or https://.".to_owned())
+        }
         Err(error) => refused(RefusalCode::Rejected, error.text),
         Ok(Request::Engine(command)) => match act_with_reply(broker, command).await? {
             Ok(_) => done("Added the webhook.".to_owned()),

@@ -35,7 +35,7 @@ fn webhook_is_added_disabled_enabled_and_removed() {
 }
 
 #[test]
-fn invalid_fields_return_the_protocol_errors() {
+fn invalid_fields_are_refused() {
     let bench = TestBroker::new("webhooks-bad");
     let texts = [
         add(&bench, "", json!(["job.failed"])),
@@ -47,7 +47,7 @@ fn invalid_fields_return_the_protocol_errors() {
         result["message"].as_str().unwrap().to_owned()
     });
     assert_eq!(texts[0], "Webhook URL is required");
-    assert_eq!(texts[1], "Webhook URL must use http or https protocol");
+    assert_eq!(texts[1], "The webhook URL must start with http:// or https://.");
     assert!(texts[2].starts_with("Invalid webhook event(s): job.eaten"), "{}", texts[2]);
     assert_eq!(rows(&bench).len(), 0);
 }

@@ -86,7 +86,7 @@ impl AlertKind {
             AlertKind::StuckJobIds => "Stuck job IDs",
             AlertKind::BlockedKeys => "Blocked flows",
             AlertKind::FailuresRise => "High failure rate",
-            AlertKind::RenewedKeys => "Keys held by renewals",
+            AlertKind::RenewedKeys => "Keys kept alive by duplicates",
             AlertKind::LongWait => "Long wait time",
             AlertKind::PostponedJobs => "Endless debouncing",
             AlertKind::WorkerGone => "Disconnected workers",
@@ -97,7 +97,7 @@ impl AlertKind {
 
     /// `affected` is the number of jobs or keys.
     pub(super) fn title(self, queue: &str, affected: u64) -> String {
-        let (queue, keys) = (visible(queue), plural(affected, "key"));
+        let (queue, keys) = (format!("queue \"{}\"", visible(queue)), plural(affected, "key"));
         match self {
             AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::PostponedJobs => {
                 format!("{} on {queue}", self.label())
@@ -105,8 +105,10 @@ impl AlertKind {
             AlertKind::StuckKeys => format!("{} in {queue}", plural(affected, "stuck key")),
             AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
             AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
-            AlertKind::RenewedKeys => format!("{keys} held by renewals in {queue}"),
-            AlertKind::WorkerGone => format!("Worker disconnected from {} in {queue}", plural(affected, "job")),
+            AlertKind::RenewedKeys => format!("{keys} kept alive by duplicates in {queue}"),
+            AlertKind::WorkerGone => {
+                format!("{} interrupted by a worker disconnect in {queue}", plural(affected, "job"))
+            }
             AlertKind::LeaseLost => format!("{} stalled repeatedly in {queue}", plural(affected, "job")),
             AlertKind::Twin => format!("{keys} shared by several jobs in {queue}"),
         }
@@ -115,7 +117,7 @@ impl AlertKind {
     fn peak(self, affected: u64) -> String {
         let (jobs, keys) = (plural(affected, "job"), plural(affected, "key"));
         match self {
-            AlertKind::NoWorker | AlertKind::LongWait => format!("{jobs} waited"),
+            AlertKind::NoWorker | AlertKind::LongWait => format!("peak backlog: {jobs}"),
             AlertKind::FailuresRise => format!("{jobs} failed"),
             AlertKind::PostponedJobs => format!("{jobs} postponed"),
             AlertKind::StuckKeys | AlertKind::BlockedKeys | AlertKind::RenewedKeys => {

@@ -99,16 +99,16 @@ fn describe(cause: AlertCause, queue: &str, Group { count, job_ids, .. }: Group)
     let (name, jobs) = (code(queue), plural(count, "job"));
     let text = match cause {
         AlertCause::StuckKeys => {
-            format!("{name} has {} blocking new jobs.", stuck_rows(count - job_ids, job_ids).unwrap_or_default())
+            format!("Queue {name} has {} blocking new jobs.", stuck_rows(count - job_ids, job_ids).unwrap_or_default())
         }
-        AlertCause::NoWorker => format!("{name} has {jobs} ready to run but no workers."),
+        AlertCause::NoWorker => format!("Queue {name} has {jobs} waiting but no workers."),
         AlertCause::FailuresRise => {
-            format!("{jobs} in {name} failed permanently in the last {}.", exact_duration(Millis(RECENT_PERIOD)))
+            format!("{jobs} in queue {name} failed permanently in the last {}.", exact_duration(Millis(RECENT_PERIOD)))
         }
         AlertCause::LongWait => {
-            format!("A job in {name} has been waiting for more than {}.", exact_duration(Millis(WAIT_MAX)))
+            format!("A job in queue {name} has been waiting for more than {}.", exact_duration(Millis(WAIT_MAX)))
         }
-        AlertCause::PostponedJobs => format!("New adds keep postponing {jobs} in {name}."),
+        AlertCause::PostponedJobs => format!("New adds keep postponing {jobs} in queue {name}."),
     };
     AlertedQueue { queue: queue.to_owned(), text }
 }

@@ -94,7 +94,7 @@ fn an_outage_is_logged_from_its_first_check_with_its_peak() {
         _ => queue(0, true),
     };
     assert_eq!(run(&mut tracker, 0..30, outage), [(8, AlertCause::NoWorker)]);
-    assert_eq!(log(&mut tracker, 30), [(5, 12, AlertEnd::Resolved, "412 jobs waited".to_owned())]);
+    assert_eq!(log(&mut tracker, 30), [(5, 12, AlertEnd::Resolved, "peak backlog: 412 jobs".to_owned())]);
     assert!(tracker.view(0, 30 * MINUTE).resolved[0].start_known);
 }
 
@@ -141,7 +141,7 @@ fn an_alert_keeps_its_start_across_a_short_restart_only() {
 
     let mut later = folder.start();
     assert_eq!(run(&mut later, 40..43, |_| queue(4, false)), [(42, AlertCause::NoWorker)]);
-    assert_eq!(log(&mut later, 43), [(1, 19, AlertEnd::LastSeen, "9 jobs waited".to_owned())]);
+    assert_eq!(log(&mut later, 43), [(1, 19, AlertEnd::LastSeen, "peak backlog: 9 jobs".to_owned())]);
     let view = later.view(0, 43 * MINUTE);
     assert_eq!((view.active[0].started_at, view.active[0].start_known), (40 * MINUTE, false));
 }
@@ -151,7 +151,7 @@ fn an_alert_that_cleared_between_checks_ends_when_it_was_last_seen() {
     let mut tracker = tracker();
     run(&mut tracker, 0..5, |_| queue(1, false));
     run(&mut tracker, 7..8, |_| queue(0, true));
-    assert_eq!(log(&mut tracker, 8), [(0, 4, AlertEnd::LastSeen, "1 job waited".to_owned())]);
+    assert_eq!(log(&mut tracker, 8), [(0, 4, AlertEnd::LastSeen, "peak backlog: 1 job".to_owned())]);
 }
 
 #[test]
@@ -220,5 +220,5 @@ fn alerts_stay_in_memory_while_the_file_cannot_be_written() {
     std::fs::remove_dir(folder.file()).unwrap();
     tracker.save();
     assert_eq!(tracker.view(0, 6 * MINUTE).storage_error, None);
-    assert_eq!(log(&mut folder.start(), 6), [(0, 4, AlertEnd::Resolved, "1 job waited".to_owned())]);
+    assert_eq!(log(&mut folder.start(), 6), [(0, 4, AlertEnd::Resolved, "peak backlog: 1 job".to_owned())]);
 }

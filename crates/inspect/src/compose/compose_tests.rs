@@ -56,7 +56,7 @@ fn dry_run_predicts_the_decision_without_side_effects() {
     let first = bench.call(build_request("dryRun", &add, json!({})));
     assert_eq!(
         (&first["decision"], &first["why"]),
-        (&json!("created"), &json!("Created: key `k` was free in queue `q`."))
+        (&json!("created"), &json!("Created: no job in queue `q` held key `k`."))
     );
     assert_eq!(bench.call(json!({ "type": "adds" }))["total"], json!(0), "a dry run is not logged");
     bench.call(build_request("sendAdd", &add, json!({})));

@@ -90,7 +90,7 @@ fn failing_an_active_job_clears_its_holder() {
         (&json!("failed"), &Value::Null, &json!("unknown"))
     );
     let again = bench.call(json!({ "type": "failJob", "id": "a" }));
-    assert_eq!(again["message"], "The job is failed. Only waiting and active jobs can be failed.");
+    assert_eq!(again["message"], "The job has failed. Only waiting and active jobs can be marked as failed.");
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn bulk_action_reports_skipped_jobs() {
     assert_eq!(promoted["message"], "Promoted 1 job. 2 were skipped.");
     let reasons: Vec<&Value> =
         promoted["leftAlone"].as_array().unwrap().iter().map(|skipped| &skipped["reason"]).collect();
-    assert_eq!(reasons, ["The job is active. Only delayed jobs can be run now.", "Job `nobody` no longer exists."]);
+    assert_eq!(reasons, ["The job is active. Only delayed jobs can be run early.", "Job `nobody` no longer exists."]);
 
     let removed = bench.call(json!({ "type": "bulkJobs", "action": "remove", "jobs": all }));
     assert_eq!((&removed["ok"], &removed["message"]), (&json!(true), &json!("Removed 1,200 jobs. 1 was skipped.")));

@@ -26,7 +26,7 @@ pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
 
 pub fn retry_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     if job.is_live() {
-        return Some(format!("The job is {}. Only completed and failed jobs can be retried.", state(core, job)));
+        return Some(format!("The job {}. Only completed and failed jobs can be retried.", status(core, job)));
     }
     let holder = job.dedup_key.as_ref().and_then(|key| core.engine.key(&job.spec.queue, key, core.now))?;
     let is_live = core.engine.job_by_key(holder.owner).is_some_and(Job::is_live);
@@ -37,11 +37,11 @@ pub fn retry_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
 
 pub fn remove_refusal(job: &Job) -> Option<String> {
     let active = job.delivery.is_some();
-    active.then(|| "The job is active. Wait for it to finish, or fail it first.".to_owned())
+    active.then(|| "The job is active. Wait for it to finish, or mark it as failed first.".to_owned())
 }
 
 pub fn promote_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
-    let reason = || format!("The job is {}. Only delayed jobs can be run now.", state(core, job));
+    let reason = || format!("The job {}. Only delayed jobs can be run early.", status(core, job));
     (job.state_name(core.now) != JobState::Delayed).then(reason)
 }
 
@@ -49,7 +49,7 @@ pub fn edit_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match job.state {
         StoredState::Queued | StoredState::Blocked => None,
         StoredState::Active | StoredState::Completed | StoredState::Failed => {
-            Some(format!("The job is {}. A payload can be edited only before the job starts.", state(core, job)))
+            Some(format!("The job {}. A payload can be edited only before the job starts.", status(core, job)))
         }
     }
 }
@@ -58,14 +58,14 @@ pub fn fail_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match job.state {
         StoredState::Queued | StoredState::Active => None,
         StoredState::Blocked | StoredState::Completed | StoredState::Failed => {
-            Some(format!("The job is {}. Only waiting and active jobs can be failed.", state(core, job)))
+            Some(format!("The job {}. Only waiting and active jobs can be marked as failed.", status(core, job)))
         }
     }
 }
 
 pub fn return_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     if job.delivery.is_none() {
-        return Some(format!("The job is {}. Only active jobs can be moved back to waiting.", state(core, job)));
+        return Some(format!("The job {}. Only active jobs can be moved back to waiting.", status(core, job)));
     }
     let is_connected = KeyInspector::new(core).worker_left_at(job).is_none();
     is_connected.then(|| "The job's worker is still connected.".to_owned())
@@ -78,6 +78,11 @@ fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     }
 }
 
-fn state(core: &CoreView<'_>, job: &Job) -> &'static str {
-    job.state_name(core.now).as_str()
+/// Returns the job's state as a predicate, such as `is waiting` or `has failed`.
+fn status(core: &CoreView<'_>, job: &Job) -> String {
+    match job.state_name(core.now) {
+        state @ (JobState::Completed | JobState::Failed) => format!("has {}", state.as_str()),
+        JobState::WaitingChildren => "is waiting for children".to_owned(),
+        state => format!("is {}", state.as_str()),
+    }
 }

@@ -112,7 +112,7 @@ fn alerts_are_grouped_and_sorted_by_severity() {
             .collect()
     };
     let lost = |title: &str, keys| ("lost".to_owned(), keys, title.to_owned());
-    let twin = ("twin".to_owned(), 1, "2 unfinished jobs have key `twin`".to_owned());
+    let twin = ("twin".to_owned(), 1, "2 unfinished jobs share this key".to_owned());
     assert_eq!(groups(&view), [twin.clone(), lost("1 duplicate had a different payload", 1)]);
     assert_eq!(view["total"], 2);
 

@@ -87,8 +87,8 @@ fn group_view(
 fn group_alert(group: AlertGroup, queue: &str) -> KeyAlert {
     let (keys, adds) = (plural(group.keys, "key"), adds_were(group.adds));
     let (title, text) = match group.code {
-        KeyAlertCode::NoWorker => (format!("No workers on {queue}"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
-        KeyAlertCode::Paused => (format!("{queue} is paused"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
+        KeyAlertCode::NoWorker => (format!("No workers on queue {queue}"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
+        KeyAlertCode::Paused => (format!("Queue {queue} is paused"), format!("{keys} are held by waiting jobs, and {adds} deduplicated.")),
         KeyAlertCode::DataLost => (
             format!("{queue}: {} had a different payload", plural(group.adds, "duplicate")),
             format!("This affects {keys}. Discarded payloads are available only in the add log."),
@@ -107,7 +107,7 @@ fn group_alert(group: AlertGroup, queue: &str) -> KeyAlert {
             "Remove the jobs so that new adds create jobs.".to_owned(),
         ),
         KeyAlertCode::Renewed => (
-            format!("{queue}: {keys} are held by renewals"),
+            format!("{queue}: {keys} are kept alive by duplicates"),
             "Their jobs have finished, but adds with `extend` keep resetting the TTL and create no job.".to_owned(),
         ),
         KeyAlertCode::Blocked => (

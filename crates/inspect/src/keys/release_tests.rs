@@ -8,15 +8,15 @@ fn preview_describes_the_owner_and_the_next_add() {
     let cases = [
         (
             Some(JobState::Waiting),
-            "Job …a1b2c3 remains waiting. The next add with key `k` creates a second job, and both will run.",
+            "Job …a1b2c3 stays in the queue. The next add with key `k` creates a second job, and both will run.",
         ),
         (
             Some(JobState::Prioritized),
-            "Job …a1b2c3 remains prioritized. The next add with key `k` creates a second job, and both will run.",
+            "Job …a1b2c3 stays in the queue. The next add with key `k` creates a second job, and both will run.",
         ),
         (
             Some(JobState::Delayed),
-            "Job …a1b2c3 remains delayed. The next add with key `k` creates a second job, which may run before job …a1b2c3.",
+            "Job …a1b2c3 stays delayed. The next add with key `k` creates a second job, which may run before job …a1b2c3.",
         ),
         (
             Some(JobState::WaitingChildren),
@@ -24,7 +24,7 @@ fn preview_describes_the_owner_and_the_next_add() {
         ),
         (
             Some(JobState::Active),
-            "Job …a1b2c3 remains active on `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
+            "Job …a1b2c3 keeps running on `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
         ),
         (
             Some(JobState::Completed),

@@ -82,7 +82,7 @@ pub fn find(lanes: &[History<'_>], steps: &[ScriptStep], payloads: &Payloads) ->
 fn at_add(a: &History<'_>, b: &History<'_>, payloads: &Payloads) -> Option<(i64, String)> {
     let (left, right) = a.adds.iter().zip(b.adds).find(|(left, right)| left.effect != right.effect)?;
     let (payload, first, second) = (payloads.name(left.v), a.spec.rules.name(), b.spec.rules.name());
-    let cause = format!("when {payload} was added: {first} {}, but {second} {}", left.predicate, right.predicate);
+    let cause = format!("when {payload} was added. {first} {}. {second} {}", left.predicate, right.predicate);
     Some((left.t, cause))
 }
 

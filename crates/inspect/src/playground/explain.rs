@@ -20,7 +20,7 @@ pub fn sentence(rules: RuleSet, record: &AddRecord) -> String {
             format!("Rejected by {system}: {}.", record.decision.refusal.as_deref().unwrap_or("the add is invalid"))
         }
         DecisionCode::ExistingKey if record.add.spec.dedup.replace => {
-            format!("{text} In {system}, `replace` applies only to a delayed job.")
+            format!("{text} In {system}, `replace` applies only to delayed jobs.")
         }
         DecisionCode::ExistingKey | DecisionCode::Extended if !table.keeps_key_on_retry => {
             format!("{text} {system} releases the key as soon as an attempt completes or fails.")
@@ -68,7 +68,7 @@ pub fn predicate(rules: RuleSet, record: &AddRecord) -> String {
         | DecisionCode::Moved => format!("created a job because {}", creation_reason(rules, record, &job)),
         DecisionCode::Replaced => format!("replaced {job}"),
         DecisionCode::ExistingKey if record.add.spec.dedup.replace => {
-            format!("kept {job} and its old payload because its `replace` applies only to delayed jobs")
+            format!("kept {job} and its old payload because it replaces only delayed jobs")
         }
         DecisionCode::ExistingKey | DecisionCode::ExistingHash | DecisionCode::ExtendedNoTtl => match is_finished {
             true if record.add.spec.dedup.ttl.is_some() => deduplicated("a key with a TTL outlives its job"),

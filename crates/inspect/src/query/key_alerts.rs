@@ -6,7 +6,7 @@
 use crate::api::view::{KeyAlert, KeyAlertCode, Severity};
 use crate::query::local_key;
 use crate::text::key::holder;
-use crate::text::words::{code, duration, plural, short_id};
+use crate::text::words::{duration, plural, short_id};
 use onceover_backend::{JobState, Key, KeyKind, Owner, StuckReason};
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{BlockerCache, QueueView};
@@ -144,7 +144,7 @@ pub fn stuck_alert(key: &Key) -> Option<KeyAlert> {
     let title = match (key.stuck()?, key.kind) {
         (StuckReason::Stray, _) => "Stuck key",
         (StuckReason::Retained, _) => "Job ID is held by a retained job",
-        (StuckReason::Renewed { .. }, _) => "Key is held by renewals",
+        (StuckReason::Renewed { .. }, _) => "Key is kept alive by duplicates",
         (StuckReason::Blocked(_), KeyKind::Key) => "Key is held by a blocked job",
         (StuckReason::Blocked(_), KeyKind::JobId) => "Job ID is held by a blocked job",
     };
@@ -283,7 +283,6 @@ impl<'a> KeyInspector<'a> {
 
     /// Returns `None` if a key is no longer stuck, which is possible because `alert_code` may come from an earlier scan.
     fn describe(&self, alert_code: KeyAlertCode, entry: &KeyEntry, owner: Option<&Job>) -> Option<KeyAlert> {
-        let (key, queue) = (code(&entry.key), code(&self.queue(entry.queue).name));
         let owner_id = short_id(&entry.owner_id);
         let duplicates =
             format!("A waiting job holds this key, and {} deduplicated.", adds_were(entry.stats().collapsed));
@@ -318,10 +317,10 @@ impl<'a> KeyInspector<'a> {
                 let ids = others.iter().filter_map(|key| self.core.engine.job_by_key(*key)).map(|job| short_id(&job.id));
                 let ids: Vec<String> = ids.take(3).collect();
                 let text = format!("Only job {owner_id} holds the key, so {} can run at the same time.", ids.join(", "));
-                (format!("{} unfinished jobs have key {key}", others.len() + 1), text, entry.registered_at)
+                (format!("{} unfinished jobs share this key", others.len() + 1), text, entry.registered_at)
             }
-            KeyAlertCode::NoWorker => (format!("No workers on {queue}"), duplicates, run_at),
-            KeyAlertCode::Paused => (format!("{queue} is paused"), duplicates, run_at),
+            KeyAlertCode::NoWorker => ("The queue has no workers".to_owned(), duplicates, run_at),
+            KeyAlertCode::Paused => ("The queue is paused".to_owned(), duplicates, run_at),
             KeyAlertCode::Starving => {
                 let (verb, times) = match entry.stats().replaced >= entry.stats().extended {
                     true => ("Replaced", entry.stats().replaced),

@@ -7,12 +7,12 @@ pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 #[must_use]
 pub fn sentence(rule: &DeduplicationRule) -> String {
     let equal = match rule.same.as_deref() {
-        None => "the same payload".to_owned(),
-        Some([field]) => format!("the same {}", code(field)),
+        None => "the same job name and payload".to_owned(),
+        Some([field]) => format!("the same job name and {}", code(field)),
         Some(fields) => {
             let named: Vec<String> = fields.iter().map(|field| code(field)).collect();
             let (last, others) = named.split_last().map_or(("", &named[..]), |(last, others)| (last.as_str(), others));
-            format!("the same {} and {last}", others.join(", "))
+            format!("the same job name, {} and {last}", others.join(", "))
         }
     };
     let within = rule.ttl.map_or_else(
@@ -21,7 +21,7 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
     );
     let action = match (rule.replace, rule.extend) {
         (true, _) => "replace the waiting job",
-        (false, true) => "are discarded and reset the TTL",
+        (false, true) => "are discarded, and the TTL is reset",
         (false, false) => "are discarded",
     };
     let effect = if rule.mark {
@@ -48,12 +48,12 @@ mod rule_tests {
             replace: true,
             mark: false,
         };
-        let text = "In queue `invoices`, an add is a duplicate if it has the same payload as an unfinished job. Duplicates replace the waiting job.";
+        let text = "In queue `invoices`, an add is a duplicate if it has the same job name and payload as an unfinished job. Duplicates replace the waiting job.";
         assert_eq!(sentence(&all), text);
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "In queue `invoices`, an add is a duplicate if it has the same `a`, `b.c` and `d` as an earlier add in the last 10m. Dry run: every add still creates a job. Once the rule is enforced, duplicates are discarded and reset the TTL.";
+        let text = "In queue `invoices`, an add is a duplicate if it has the same job name, `a`, `b.c` and `d` as an earlier add in the last 10m. Dry run: every add still creates a job. Once the rule is enforced, duplicates are discarded, and the TTL is reset.";
         assert_eq!(sentence(&fields), text);
     }
 }

@@ -85,7 +85,7 @@ impl Analysis {
             difference(self.payload(ignored), self.payload(kept), "kept", &is_compared)
         });
         match example {
-            Some(example) => format!("{}: {example}", if self.rule.replace { "replaced" } else { "ignored" }),
+            Some(example) => format!("{} {example}", if self.rule.replace { "replaced" } else { "discarded" }),
             None if group.different_payloads > 0 => "differs only in ignored fields".to_owned(),
             None => "identical payloads".to_owned(),
         }

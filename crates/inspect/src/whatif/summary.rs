@@ -64,7 +64,9 @@ pub fn payload_effect(analysis: &Analysis) -> String {
             let (duplicates, verb) =
                 (plural(different, "duplicate"), if different == 1 { "differs" } else { "differ" });
             let kept = if analysis.rule.replace { "newest" } else { "first" };
-            format!("{duplicates} {verb} only in ignored fields. Each job runs with the values of its {kept} add.")
+            format!(
+                "{duplicates} {verb} only in ignored fields. In each set of duplicates, the {kept} payload is used."
+            )
         }
     }
 }

@@ -147,7 +147,7 @@ pub struct PastAlert {
     pub title: String,
     /// The name of its kind, for a chart.
     pub label: String,
-    /// For example `412 jobs waited`.
+    /// For example `peak backlog: 412 jobs`.
     pub peak: String,
     pub started_at: i64,
     /// If false, `startedAt` is when the alert was first seen.

@@ -99,13 +99,13 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         None => "The owner no longer exists",
     };
     let effect = match record.decision.code {
-        DecisionCode::Replaced => "it is removed",
-        DecisionCode::Moved => "it keeps running, and the key is transferred to the new job",
-        DecisionCode::Created => "the key is transferred to the new job",
-        DecisionCode::Extended => "the key's TTL is reset",
-        DecisionCode::NextHeld | DecisionCode::NextUpdated => "the add is deferred until the owner finishes",
-        DecisionCode::RejectedExtend => "the add is rejected, but it resets the key's TTL",
-        DecisionCode::RejectedDependents => "unfinished jobs depend on it, so it cannot be replaced",
+        DecisionCode::Replaced => "It is removed",
+        DecisionCode::Moved => "It keeps running, and the key is transferred to the new job",
+        DecisionCode::Created => "The key is transferred to the new job",
+        DecisionCode::Extended => "The key's TTL is reset",
+        DecisionCode::NextHeld | DecisionCode::NextUpdated => "The add is deferred until the owner finishes",
+        DecisionCode::RejectedExtend => "The add is rejected, but the key's TTL is reset anyway",
+        DecisionCode::RejectedDependents => "Unfinished jobs depend on it, so it cannot be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash
         | DecisionCode::ExtendedNoTtl
@@ -119,7 +119,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         | DecisionCode::RejectedLimit
         | DecisionCode::RejectedStorage => return steps,
     };
-    steps.push(format!("{status}: {effect}."));
+    steps.push(format!("{status}. {effect}."));
     steps
 }
 

@@ -67,14 +67,17 @@ fn created_with_a_key_that_became_free() {
         (freed_key_record(FreedBy::Completed, 12_400, Some(41_000)), "Created job …d4e5f6"),
         (
             freed_key_record(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
-            "Created: this key was free. Job …a1b2c3 had its key released by a client 12m 34s ago.",
+            "Created: this key was free. Job …a1b2c3 lost the key when a client released it 12m 34s ago.",
         ),
         (freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)), "Created job …d4e5f6"),
         (
             twin(FreedBy::WindowEnded),
-            "Created, but job …a1b2c3 is still waiting with this key: it lost the key when the TTL expired. Both can run.",
+            "Created, but job …a1b2c3 is still waiting. It lost the key when the TTL expired. Both jobs can run.",
         ),
-        (twin(FreedBy::RuleStopped), "Created, but job …a1b2c3 is still waiting with this key. Both can run."),
+        (
+            twin(FreedBy::RuleStopped),
+            "Created, but job …a1b2c3 is still waiting. It lost the key when its rule was removed. Both jobs can run.",
+        ),
     ]);
 }
 
@@ -155,7 +158,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 is active, but `extend` needs a waiting job. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 is active, so it is too late for `extend`. The TTL was reset to 1m anyway.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),
