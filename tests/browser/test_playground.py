@@ -307,8 +307,44 @@ def files(play):
     expect(there.at("scenario")).to_have_attribute("data-value", "pasted")
     there.at("share").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
-    expect(other.get_by_test_id("toast").first).to_contain_text("Invalid scenario: title: invalid type: integer 7, expected a string at line 1")
+    expect(there.at("share.error")).to_contain_text("Invalid scenario: title: invalid type: integer 7, expected a string at line 1")
+    expect(other.get_by_test_id("toast")).to_have_count(0)
     other.close()
+
+
+@checks
+def own_scenario(play):
+    """manual adds survive a lane change; an edited copy of a built-in scenario is saved, listed and restored as edited"""
+    play.open("custom")
+    play.press("Space", "Space")
+    expect(play.lane(2, "figure.jobs")).to_have_text("jobs 2")
+    play.lane(0, "strategy").click()
+    play.at("strategy.options").locator('[data-option="none"]').click()
+    expect(play.at("clock")).to_have_attribute("data-clock", "ready")
+    play.press("r")
+    expect(play.lane(0, "figure.jobs")).to_have_text("jobs 2")
+    expect(play.at("decisions")).to_contain_text("created")
+    play.at("restore").click()
+    expect(play.at("empty")).to_be_visible()
+    text = json.dumps({**FILE, "id": "custom", "lanes": [{"strategy": "hash"}]})
+    play.at("share").click()
+    play.at("share.text").get_by_test_id("editor").press("Control+a")
+    play.page.keyboard.insert_text(text)
+    with play.page.expect_download() as download:
+        play.at("share.save").click()
+    same(download.value.path().read_text(), text)
+    play.at("share.take").click()
+    expect(play.at("scenario")).to_have_attribute("data-value", "my-custom")
+    expect(play.at("restore")).to_have_count(0)
+    choose(play.page, "playground.scenario", "custom")
+    expect(play.at("lane")).to_have_count(3)
+    play.page.reload()
+    choose(play.page, "playground.scenario", "my-custom")
+    expect(play.at("lane")).to_have_count(1)
+    play.at("more").click()
+    play.at("restore").click()
+    expect(play.at("lane")).to_have_count(1)
+    expect(play.at("title")).to_have_text("A file")
 
 
 @checks

@@ -94,6 +94,6 @@
     z-index: 60;
     min-width: var(--bits-select-anchor-width);
     max-width: min(480px, calc(100vw - 16px));
-    max-height: min(360px, var(--bits-select-content-available-height));
+    max-height: min(400px, var(--bits-select-content-available-height));
   }
 </style>

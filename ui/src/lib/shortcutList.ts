@@ -44,6 +44,7 @@ const PLAYGROUND: Shortcut[] = [
   ['C', 'Complete a job'],
   ['F', 'Fail a job'],
   ['1 or 2 or 3', 'Apply W, C and F to one lane'],
+  ['R', 'Run or pause'],
   ['S', 'Step'],
   ['0', 'Reset'],
 ];

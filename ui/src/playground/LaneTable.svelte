@@ -66,6 +66,14 @@
     border-bottom: 1px solid var(--line);
     vertical-align: top;
   }
+  /* Aligns the columns of all lanes. */
+  th:not(:last-child) {
+    width: 60px;
+    min-width: 60px;
+  }
+  th:nth-child(3) {
+    min-width: 132px;
+  }
   td:nth-child(3) {
     white-space: nowrap;
   }

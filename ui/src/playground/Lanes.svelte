@@ -17,6 +17,7 @@
   import LaneTable from './LaneTable.svelte';
   import { axisOf, domainOf, jobText, keyText, seconds, type Thing } from './layout';
   import { play } from './play.svelte';
+  import { withLanes } from './share';
   import { draftOf, retainsJobId } from './strategies';
 
   interface Props {
@@ -44,7 +45,11 @@
       label: 'Remove lane',
       icon: 'trash',
       hidden: () => run.lanes.length === 1,
-      run: (at) => play.setLanes(specs().filter((_, i) => i !== at)),
+      run: (at) =>
+        setLanes(
+          specs().filter((_, i) => i !== at),
+          at,
+        ),
     },
   ];
 
@@ -53,6 +58,7 @@
   let root = $state<HTMLElement>();
   let pointed = $state.raw<{ lane: number; thing: Thing } | null>(null);
   const payloads = $derived(run.scenario.payloads);
+  const decisions = $derived(new Set(run.lanes.flatMap(({ adds }) => adds.map(({ chip }) => chip))));
   const retained = ({ spec }: LaneView) => retainsJobId(spec, play.ruleSet(spec.rules));
   const divergedAt = (at: number) => run.differences.find(({ lanes }) => lanes.includes(at))?.t;
   const domain = $derived(domainOf(run, t));
@@ -77,10 +83,11 @@
   }
 
   const specs = () => run.lanes.map((lane) => lane.spec);
-  const changed = (at: number, spec: LaneSpec) => play.setLanes(specs().map((old, i) => (i === at ? spec : old)));
+  const setLanes = (lanes: LaneSpec[], removed?: number) => play.setLanes(withLanes(run, lanes, removed));
+  const changed = (at: number, spec: LaneSpec) => setLanes(specs().map((old, i) => (i === at ? spec : old)));
 
   function addLane() {
-    play.setLanes([
+    setLanes([
       ...specs(),
       { rules: play.system, strategy: 'replace', ttlMs: null, delayMs: 0, removeWhenFinished: false },
     ]);
@@ -170,7 +177,10 @@
       >
     {:else if run.newestV === 0}
       <span class="t2">Click Run to send the same adds to every lane, or press Space to add a job yourself.</span>
-    {:else}
+    {:else if !table}
+      <span class="decisions" aria-hidden="true" data-testid="playground.decisions">
+        {#each decisions as chip (chip)}<WordMark word={CHIPS[chip]} quiet />{/each}
+      </span>
       <span class="t3">Hover over a timeline, or use the arrow keys, to see each decision.</span>
     {/if}
   </span>
@@ -241,6 +251,11 @@
     min-width: 0;
     max-height: 36px;
     overflow-y: auto;
+  }
+  .decisions {
+    display: flex;
+    gap: 10px;
+    font-size: 12px;
   }
   .where {
     margin-right: 4px;

@@ -16,9 +16,8 @@
 
   const scenarios = $derived.by(() => {
     const current = play.run?.scenario;
-    const isBuiltIn = !current || play.scenarios.some(({ id }) => id === current.id);
-    const all = isBuiltIn ? play.scenarios : [current, ...play.scenarios];
-    // A scenario from a file can have a built-in scenario's ID and its own title.
+    const unlisted = current && !play.original(current.id) ? [current] : [];
+    const all = [...unlisted, ...play.files, ...play.scenarios];
     return all.map(({ id, title }) => ({ value: id, label: visible(id === current?.id ? current.title : title) }));
   });
   const chosen = $derived(route.place.params.s ?? play.run?.scenario.id ?? '');
@@ -39,7 +38,13 @@
       bind:value={() => chosen, onscenario}
     />
   </div>
-  <button class="btn primary run" type="button" data-testid="playground.run" onclick={() => play.toggle()}>
+  <button
+    class="btn primary run"
+    type="button"
+    title="Run or pause (R)"
+    data-testid="playground.run"
+    onclick={() => play.toggle()}
+  >
     <Icon name={clock === 'running' ? 'pause' : 'live'} />
     {runLabel}
   </button>
@@ -91,6 +96,11 @@
     min-width: 0;
   }
   /* A long title wraps instead of being cut. */
+  .scenario :global(.btn) {
+    height: auto;
+    min-height: 28px;
+    padding-block: 3px;
+  }
   .scenario :global(.cut) {
     line-height: 16px;
     text-align: left;

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { PlayRun } from '../bindings/PlayRun';
   import JsonEditor from '../components/JsonEditor.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import type { Choice } from '../controls/choice';
   import Modal from '../controls/Modal.svelte';
   import { copyText } from '../lib/actions';
@@ -20,7 +21,13 @@
     lane = $bindable(),
     run,
     ontext,
-  }: { open?: boolean; shows: ShareTab; lane: number; run: PlayRun; ontext: (text: string) => void } = $props();
+  }: {
+    open?: boolean;
+    shows: ShareTab;
+    lane: number;
+    run: PlayRun;
+    ontext: (text: string, onError: (text: string) => void) => void;
+  } = $props();
 
   const TABS: Choice<ShareTab>[] = [
     { value: 'file', label: 'Scenario' },
@@ -33,14 +40,24 @@
   /** What stands in the box: the scenario, until another one is pasted over it. */
   let written = $derived(text);
 
+  /** Why a scenario could not be opened, and what the editor held then. An edit hides the error. */
+  let failure = $state.raw<{ message: string; written: string } | null>(null);
+  $effect(() => {
+    if (!open) failure = null;
+  });
+
+  function load(json: string) {
+    ontext(json, (message) => (failure = { message, written }));
+  }
+
   function save() {
-    void saveFile(scenarioFileName(run), [text], 'application/json');
+    void saveFile(scenarioFileName(run), [written], 'application/json');
   }
 
   function chosen(event: { currentTarget: HTMLInputElement }) {
     const file = event.currentTarget.files?.[0];
     event.currentTarget.value = '';
-    if (file) void readText(file).then(ontext);
+    if (file) void readText(file).then(load);
   }
 </script>
 
@@ -68,6 +85,9 @@
       open a shared scenario, paste it over the JSON below or drop its file on the playground.
     </p>
     <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
+    {#if failure?.written === written}
+      <p class="bad" role="alert" data-testid="playground.share.error"><Sentence text={failure.message} /></p>
+    {/if}
   {/if}
   <input
     hidden
@@ -86,7 +106,7 @@
         class="btn push"
         type="button"
         data-testid="playground.share.copy"
-        onclick={() => copyText(text, 'the scenario')}>Copy</button
+        onclick={() => copyText(written, 'the scenario')}>Copy</button
       >
       <button
         class="btn"
@@ -96,7 +116,7 @@
         onclick={save}>Save as file</button
       >
       {#if written !== text}
-        <button class="btn primary" type="button" data-testid="playground.share.take" onclick={() => ontext(written)}
+        <button class="btn primary" type="button" data-testid="playground.share.take" onclick={() => load(written)}
           >Load JSON</button
         >
       {/if}

@@ -10,8 +10,9 @@
 
   const differences = $derived(play.isRunning ? [] : run.differences);
   const isDone = $derived(play.view?.clock === 'done');
-  const builtIn = $derived(play.scenarios.find(({ id }) => id === run.scenario.id));
-  const isEdited = $derived(builtIn && JSON.stringify(builtIn.lanes) !== JSON.stringify(run.scenario.lanes));
+  const original = $derived(play.original(run.scenario.id));
+  const setup = ({ lanes, script }: PlayRun['scenario']) => JSON.stringify([lanes, script]);
+  const isEdited = $derived(original && setup(original) !== setup(run.scenario));
 </script>
 
 <div class="story" class:presenting={presentation.on}>
@@ -19,6 +20,9 @@
     {#each run.scenario.text as line, i (i)}
       <p class:answered={run.explanation.length > 0} data-testid="playground.text"><Sentence text={line} /></p>
     {/each}
+    {#if isEdited && run.scenario.text.length === 0}
+      <p class="t2">You changed this scenario.</p>
+    {/if}
     <div aria-live="polite">
       {#each differences as difference (difference.lanes.join())}
         <p class="callout tone-warn" data-testid="playground.difference">
@@ -38,13 +42,13 @@
           Save as SVG
         </button>
       {/if}
-      {#if builtIn && isEdited}
+      {#if original && isEdited}
         <button
           class="btn"
           type="button"
-          title="Restore the scenario's own lanes and its explanation"
+          title="Restore the scenario's own lanes, adds and explanation"
           data-testid="playground.restore"
-          onclick={() => play.act({ do: 'load', scenario: builtIn })}>Restore lanes</button
+          onclick={() => play.act({ do: 'load', scenario: original })}>Restore scenario</button
         >
       {/if}
     </div>

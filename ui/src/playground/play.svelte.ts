@@ -1,6 +1,5 @@
 // This window's run in the playground: asks the broker's program how it stands, sends what the user does, and keeps a clock
 // between two answers. The run itself lives in the program; it stands still while nobody looks.
-import type { LaneSpec } from '../bindings/LaneSpec';
 import type { PlaygroundAction } from '../bindings/PlaygroundAction';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { PlayRun } from '../bindings/PlayRun';
@@ -24,6 +23,9 @@ const FRAME_MS = 50;
 const FRAME_SHARE = 0.25;
 const NAME_KEY = 'onceover.playground';
 const SYSTEM_KEY = 'onceover.playground.system';
+const FILES_KEY = 'onceover.playground.files';
+/** The most scenario files that stay in the list. */
+const FILES_MAX = 10;
 
 export type LaneChoice = number | null;
 
@@ -32,6 +34,8 @@ class Play {
   run = $state.raw<PlayRun | null>(null);
   /** The built-in scenarios for `system`. Empty until they are loaded. */
   scenarios = $state.raw<Scenario[]>([]);
+  /** The scenarios that were opened from a file or pasted, newest first. */
+  files = $state.raw(JSON.parse(sessionStorage.getItem(FILES_KEY) ?? '[]') as Scenario[]);
   ruleSets = $state.raw<RuleSetView[]>([]);
   /** The connected system, whose rules new lanes use. */
   system: RuleSet = 'onceover';
@@ -81,9 +85,9 @@ class Play {
   }
 
   /** One thing after another, so that answers come in order. True when it was done. */
-  act(act: PlaygroundAction): Promise<boolean> {
+  act(act: PlaygroundAction, onError = (text: string) => toasts.error(text)): Promise<boolean> {
     this.waiting += 1;
-    const done = this.queue.then(() => this.ask(act));
+    const done = this.queue.then(() => this.ask(act, onError));
     this.queue = done;
     return done;
   }
@@ -105,10 +109,30 @@ class Play {
   }
 
   /** Other lanes start at the beginning: only then have all of them seen the same. */
-  setLanes(lanes: LaneSpec[]): void {
-    if (!this.run) return;
-    if (this.lane !== null && this.lane >= lanes.length) this.lane = null;
-    void this.act({ do: 'load', scenario: { ...this.run.scenario, lanes, explanation: [] } });
+  setLanes(scenario: Scenario): void {
+    if (this.lane !== null && this.lane >= scenario.lanes.length) this.lane = null;
+    void this.act({ do: 'load', scenario });
+  }
+
+  /** Returns a built-in or opened scenario as it was before any changes. */
+  original(id: string | undefined): Scenario | undefined {
+    return [...this.scenarios, ...this.files].find((scenario) => scenario.id === id);
+  }
+
+  /** Loads a scenario from its JSON and adds it to the list. Returns its ID, or null if it is invalid. */
+  async openFile(text: string, onError?: (text: string) => void): Promise<string | null> {
+    if (!(await this.act({ do: 'open', text }, onError)) || !this.run) return null;
+    let { scenario } = this.run;
+    const builtIn = this.scenarios.find(({ id }) => id === scenario.id);
+    if (JSON.stringify(builtIn) === JSON.stringify(scenario)) return scenario.id;
+    if (builtIn) {
+      // An edited copy needs its own ID, or the built-in scenario would replace it.
+      scenario = { ...scenario, id: `my-${scenario.id}` };
+      await this.act({ do: 'load', scenario });
+    }
+    this.files = [scenario, ...this.files.filter(({ id }) => id !== scenario.id)].slice(0, FILES_MAX);
+    sessionStorage.setItem(FILES_KEY, JSON.stringify(this.files));
+    return scenario.id;
   }
 
   ruleSet(id: RuleSet): RuleSetView | undefined {
@@ -145,7 +169,7 @@ class Play {
     }
   }
 
-  private async ask(act: PlaygroundAction): Promise<boolean> {
+  private async ask(act: PlaygroundAction, onError: (text: string) => void): Promise<boolean> {
     clearTimeout(this.timer);
     try {
       const view = await theHost().rpc({ type: 'playground', session: sessionName(), act });
@@ -160,7 +184,7 @@ class Play {
       this.waiting -= 1;
       const text = reason instanceof Error ? reason.message : String(reason);
       const refused = reason instanceof HostError && reason.code === 'badRequest';
-      if (act.do !== 'look') toasts.error(text);
+      if (act.do !== 'look') onError(text);
       if (!refused) this.trouble = text;
       this.later(refused ? LOOK_MS : RETRY_MS);
       return false;

@@ -14,7 +14,7 @@ import '../screens/Playground.svelte';
 import { FakeHost } from '../test/fakeHost';
 import { laneSpec, playLane, playRun, playScenario, playView, RULE_SETS } from '../test/playground';
 import { play } from './play.svelte';
-import { sharedScenario } from './share';
+import { sharedScenario, withLanes } from './share';
 import { draftOf, withRules } from './strategies';
 
 const other = playScenario({ id: 'double-click', title: 'Double click on Pay', text: ['One.', 'Two.', 'Three.'] });
@@ -46,6 +46,7 @@ beforeEach(() => {
   play.run = null;
   play.view = null;
   play.lane = null;
+  play.files = [];
   const lanes = [playLane({ adds: [created, returned], held: 1 }), playLane({ title: 'replace', ready: 1 })];
   view = playView({ run: playRun({ lanes, newestV: 2 }) });
   host = new FakeHost({
@@ -264,4 +265,19 @@ it('what was done by hand is part of what is shared', () => {
   const played = [{ atMs: 200, act: { do: 'add' as const, v: 1, key: null, queue: null }, note: null }];
   expect(sharedScenario(playRun())).toEqual(playScenario());
   expect(sharedScenario(playRun({ played }))).toMatchObject({ id: 'my-custom', script: played, lengthMs: 3_200 });
+});
+
+it('keeps manual actions and the rest of the script when lanes change', () => {
+  const add = (atMs: number) => ({ atMs, act: { do: 'add' as const, v: 1, key: null, queue: null }, note: null });
+  const pull = (lane: number) => ({
+    atMs: 200,
+    act: { do: 'work' as const, what: 'pickUp' as const, lane },
+    note: null,
+  });
+  const scenario = playScenario({ script: [add(100), add(900)], lengthMs: 1_000 });
+  const run = playRun({ scenario, played: [add(100), pull(0), pull(1), pull(2)] });
+  const lane = { ...scenario.lanes[0]!, delayMs: 5_000 };
+  const changed = withLanes(run, [lane, lane], 1);
+  expect(changed.script).toEqual([add(100), pull(0), pull(1), add(900)]);
+  expect(changed.lengthMs).toBe(5_900 + scenario.worker.durationMs);
 });

@@ -1,6 +1,8 @@
 // Sharing a run: the scenario as a file, what was done by hand included.
+import type { LaneSpec } from '../bindings/LaneSpec';
 import type { PlayRun } from '../bindings/PlayRun';
 import type { Scenario } from '../bindings/Scenario';
+import type { ScriptStep } from '../bindings/ScriptStep';
 import { saveFile } from '../lib/export';
 import { slideOf } from './slide';
 
@@ -8,6 +10,8 @@ import { slideOf } from './slide';
 const AFTER_MS = 3_000;
 /** The longest run there is, in ms. */
 const LENGTH_MAX_MS = 600_000;
+/** The most steps that a script can have. */
+const STEPS_MAX = 200;
 
 /** The scenario that plays this run again, its members in the order in which one reads them. */
 export function sharedScenario(run: PlayRun): Scenario {
@@ -36,9 +40,24 @@ function withHandwork(run: PlayRun): Scenario {
     id: `my-${run.scenario.id}`.slice(0, 60),
     title: mine(run.scenario.title),
     explanation: [],
-    script: run.played,
+    script: [...run.played, ...run.scenario.script.filter(({ atMs }) => atMs > last)],
     lengthMs,
   };
+}
+
+/** Returns a scenario that repeats the run, including its manual actions, on other lanes. `removed` is a removed lane's index. */
+export function withLanes(run: PlayRun, lanes: LaneSpec[], removed = Infinity): Scenario {
+  const { script: steps, lengthMs, worker } = withHandwork(run);
+  const script = steps.slice(0, STEPS_MAX).flatMap((step): ScriptStep[] => {
+    const { act } = step;
+    if (act.do !== 'work' || act.lane === null || act.lane < removed) return [step];
+    return act.lane === removed ? [] : [{ ...step, act: { ...act, lane: act.lane - 1 } }];
+  });
+  // A longer delay must not move the last job past the end of the run.
+  const last = script.at(-1);
+  const needed = last ? last.atMs + Math.max(...lanes.map(({ delayMs }) => delayMs)) + worker.durationMs : 0;
+  const length = Math.min(LENGTH_MAX_MS, Math.max(lengthMs, needed));
+  return { ...run.scenario, lanes, explanation: [], script, lengthMs: length };
 }
 
 function mine(title: string): string {

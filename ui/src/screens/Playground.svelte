@@ -19,7 +19,7 @@
   /** The area that a presentation scales to the window: the bar, three lanes and a few lines of text. */
   const SLIDE_WIDTH = 860;
   const SLIDE_HEIGHT = 584;
-  const OURS = /^[ s0wcf123]$/;
+  const OURS = /^[ rs0wcf123]$/;
 
   let share = $state(false);
   let shareTab = $state<ShareTab>('file');
@@ -41,12 +41,11 @@
   });
   onDestroy(() => present(false));
 
-  // The URL names the scenario, so links and the Back button work. A scenario from a file has an ID that no link can open.
+  // The URL names the scenario, so links and the Back button work. The ID of a file works only in this window.
   $effect(() => {
     const wanted = route.place.params.s;
     if (!run || system === null || play.scenarios.length === 0 || wanted === opened) return;
-    const builtIn = (id: string | undefined) => play.scenarios.find((one) => one.id === id);
-    const scenario = builtIn(wanted) ?? builtIn(run.scenario.id);
+    const scenario = play.original(wanted) ?? play.original(run.scenario.id);
     const isStale = opened === null && play.needsReload(scenario);
     if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
       next.v = '';
@@ -96,6 +95,7 @@
 
   function pressed(key: string) {
     if (key === ' ') add();
+    else if (key === 'r') void play.toggle();
     else if (key === 's') void play.act({ do: 'step' });
     else if (key === '0') void play.act({ do: 'reset' });
     else if (key === 'w') void play.work('pickUp');
@@ -110,6 +110,13 @@
     if (event.detail > 0 && focused instanceof HTMLButtonElement && !focused.ariaHasPopup) focused.blur();
   }
 
+  /** Takes the focus from a list after a choice with the mouse, so that Space does not reopen the list. */
+  function released({ target }: PointerEvent) {
+    const focused = document.activeElement;
+    if (share || !(target instanceof Element) || !target.closest('[role="option"]')) return;
+    if (focused instanceof HTMLButtonElement && focused.closest('.playground')) focused.blur();
+  }
+
   async function dropped(event: DragEvent) {
     dropping = false;
     const file = event.dataTransfer?.files[0];
@@ -118,15 +125,21 @@
     await openText(await readText(file));
   }
 
-  async function openText(text: string) {
-    if (!(await play.act({ do: 'open', text }))) return;
+  async function openText(text: string, onError?: (text: string) => void) {
+    const id = await play.openFile(text, onError);
+    if (id === null) return;
     share = false;
     next.v = '';
-    if (play.run) tell(play.run.scenario.id);
+    tell(id);
   }
 </script>
 
-<svelte:window onkeydown={keydown} bind:innerWidth={windowWidth} bind:innerHeight={windowHeight} />
+<svelte:window
+  onkeydown={keydown}
+  onpointerup={released}
+  bind:innerWidth={windowWidth}
+  bind:innerHeight={windowHeight}
+/>
 <svelte:document
   onfullscreenchange={() => {
     // The browser's own ways out lead out of the presentation, too.
