@@ -302,6 +302,21 @@ def filter_help(page):
 
 
 @checks
+def long_key(page):
+    """a long key does not push the Queue column out of Adds beside the drawer; a day can be named in the filter"""
+    for _ in range(2):
+        page.add("long-keys", "student-" + "x" * 120)
+    page.show("adds", q="queue:long-keys added:today,yesterday")
+    expect(page.at("adds.row")).to_have_count(2)
+    page.at("adds.row").first.click()
+    expect(page.page.get_by_role("columnheader", name="Payload")).to_have_count(0)
+    expect(page.page.get_by_role("columnheader", name="Queue")).to_be_visible()
+    page.show("adds", q="queue:long-keys added:<yesterday")
+    expect(page.at("adds.row")).to_have_count(0)
+    expect(page.at("adds.filter.problem")).to_have_count(0)
+
+
+@checks
 def columns_and_menu(page):
     """a column is switched on, widened and remembered; Shift F10 has the row's actions"""
     page.show("keys", q="queue:help")

@@ -17,6 +17,16 @@ test('times get the offset that applies on their date', () => {
     expect(local(kept)).toBe(kept);
 });
 
+test('today and yesterday are the dates in the time zone that the UI shows', () => {
+  vi.stubEnv('TZ', 'Europe/Berlin');
+  const local = (filter: string) => withUtcOffsets(filter, false, NOW);
+  expect(local('added:today mail ')).toBe('added:2026-12-25+01:00 mail ');
+  expect(local('-finished:>=Yesterday 14:30')).toBe('-finished:>=2026-12-24T14:30+01:00');
+  expect(local('time:yesterday,2026-07-01')).toBe('time:2026-12-24+01:00,2026-07-01+02:00');
+  expect(withUtcOffsets('added:today', true, NOW)).toBe('added:2026-12-24+00:00');
+  for (const kept of ['today', 'key:today', '"added:today"', 'added:todays', 'added:']) expect(local(kept)).toBe(kept);
+});
+
 test.each([
   ['queue=mails age>5m', 'queue:mails age:>5m'],
   ['age > 1m', 'age:>1m'],

@@ -2,22 +2,36 @@
 
 import type { FilterField } from './filter';
 
-const TIME_TERM =
-  /("(?:[^"\\]|\\.)*")|((?:^|\s)-?(?:time|added|finished|ended):[<>=]*)(\d{4}-\d\d-\d\d)?[T ]?(\d\d?:\d\d(?::\d\d(?:\.\d+)?)?)?(?=\s|$)/gi;
+const TIME_VALUE = /([<>=]*)(\d{4}-\d\d-\d\d|today|yesterday)?(?:[T ]?(\d\d?:\d\d(?::\d\d(?:\.\d+)?)?))?/gi;
+const TIME_TERM = new RegExp(
+  String.raw`"(?:[^"\\]|\\.)*"|((?:^|\s)-?(?:time|added|finished|ended):)((?:${TIME_VALUE.source},)*${TIME_VALUE.source})(?=\s|$)`,
+  'gi',
+);
+const DAY_MS = 86_400_000;
 const pad = (value: number): string => String(value).padStart(2, '0');
 
-/** Gives each date or time in a filter the UTC offset in which the UI shows times. A time without a date means today. */
+/**
+ * Gives each date or time in a filter the UTC offset in which the UI shows times, and replaces `today` and `yesterday` with
+ * their dates. A time without a date means today.
+ */
 export function withUtcOffsets(filter: string, utc: boolean, now: number): string {
   const minutesAhead = (at: Date): number => (utc ? 0 : -at.getTimezoneOffset());
-  const today = new Date(now + minutesAhead(new Date(now)) * 60_000).toISOString().slice(0, 10);
-  return filter.replace(TIME_TERM, (all, quoted?: string, field?: string, date?: string, time?: string) => {
-    if (quoted !== undefined || (!date && !time)) return all;
-    const clock = time ? `T${time.replace(/^\d:/, '0$&')}` : '';
-    const ahead = minutesAhead(new Date(`${date ?? today}${clock || 'T00:00'}`));
+  const dateOf = (day = 'today'): string => {
+    if (/^\d/.test(day)) return day;
+    const back = /^y/i.test(day) ? DAY_MS : 0;
+    return new Date(now + minutesAhead(new Date(now)) * 60_000 - back).toISOString().slice(0, 10);
+  };
+  const complete = (all: string, operator: string, day?: string, time?: string): string => {
+    if (!day && !time) return all;
+    const [date, clock] = [dateOf(day), time ? `T${time.replace(/^\d:/, '0$&')}` : ''];
+    const ahead = minutesAhead(new Date(`${date}${clock || 'T00:00'}`));
     if (Number.isNaN(ahead)) return all;
     const offset = `${ahead < 0 ? '-' : '+'}${pad(Math.floor(Math.abs(ahead) / 60))}:${pad(Math.abs(ahead) % 60)}`;
-    return `${field}${date ?? today}${clock}${offset}${all.endsWith(' ') ? ' ' : ''}`;
-  });
+    return `${operator}${date}${clock}${offset}`;
+  };
+  return filter.replace(TIME_TERM, (all, field: string | undefined, values: string) =>
+    field ? field + values.replace(TIME_VALUE, complete) : all,
+  );
 }
 
 export interface FilterHint {

@@ -19,6 +19,8 @@ export interface Column<Row = unknown> {
   grow?: number;
   /** Columns with the highest number go first when space is short; absent for a column that always stays. */
   drop?: number;
+  /** Before this column is dropped, other columns that do not wrap are cut to this width, in px. */
+  cutsOthersTo?: number;
   align?: 'right';
   /** Name of the order this heading switches to. */
   sort?: string;
@@ -129,11 +131,15 @@ export function measureContent<Row>(columns: Column<Row>[], rows: Row[], known: 
 export function layoutColumns(columns: Column<never>[], content: ContentWidths, width: number): SizedColumn[] {
   const whole = (c: Column<never>) => Math.max(c.width, (content[c.id] ?? 0) + CELL_PADDING);
   const wanted = (c: Column<never>) => Math.min(whole(c), c.max ?? Infinity);
-  const total = (of: Column<never>[]) => of.reduce((sum, c) => sum + Math.min(wanted(c), c.by ?? Infinity), 0);
+  const total = (of: Column<never>[], cutTo = Infinity) =>
+    of.reduce((sum, c) => sum + Math.min(wanted(c), c.by ?? (c.wraps ? Infinity : cutTo)), 0);
   const all = columns.filter((c) => !c.sparse || content[c.id]);
   let kept = all;
   const optional = all.filter((c) => c.drop !== undefined).sort((a, b) => b.drop! - a.drop!);
-  for (const column of optional) if (width > 0 && total(kept) > width) kept = kept.filter((c) => c !== column);
+  for (const column of optional) {
+    if (width === 0 || total(kept, column.cutsOthersTo) <= width) break;
+    kept = kept.filter((c) => c !== column);
+  }
 
   const sized = kept.map((c) => ({ ...c, size: c.by ?? wanted(c) }));
   if (width === 0) return sized;

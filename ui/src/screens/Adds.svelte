@@ -42,7 +42,15 @@
   const COLUMNS: Column<AddRow>[] = [
     { id: 'when', label: 'Time', width: 70, fit: (row) => timeOf(row, brokerNow()).length * 7 },
     { id: 'client', label: 'Client', width: 60, fit: (row) => textWidth(row.client), max: 170, sparse: true, drop: 4 },
-    { id: 'queue', label: 'Queue', width: 64, fit: (row) => textWidth(row.queue), max: 150, drop: 1 },
+    {
+      id: 'queue',
+      label: 'Queue',
+      width: 64,
+      fit: (row) => textWidth(row.queue),
+      max: 150,
+      drop: 1,
+      cutsOthersTo: 150,
+    },
     { id: 'name', label: 'Job name', width: 76, fit: (row) => textWidth(row.name), max: 150, drop: 6, off: true },
     {
       id: 'key',
