@@ -177,7 +177,9 @@
       >
     {:else if run.newestV === 0}
       <span class="t2">Click Run to send the same adds to every lane, or press Space to add a job yourself.</span>
-    {:else if !table}
+    {:else if table}
+      <span class="t3">Each lane lists its adds, then its jobs and keys.</span>
+    {:else}
       <span class="decisions" aria-hidden="true" data-testid="playground.decisions">
         {#each decisions as chip (chip)}<WordMark word={CHIPS[chip]} quiet />{/each}
       </span>
