@@ -15,12 +15,11 @@ from playwright.sync_api import expect, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, same, until  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
 
 expect.set_options(timeout=PATIENCE_S * 1000)
 
 checks = Checks("composer")
-CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
-FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run"]
 
 
 class Page:
