@@ -4,6 +4,9 @@ use std::path::Path;
 
 /// Characters of a name that a sentence repeats.
 const NAME_CHARS_MAX: usize = 120;
+/// The items that a sentence about many items names, and the characters of each. Together they fit in an entry.
+const SELECTED_ITEMS_MAX: usize = 5;
+const SELECTED_CHARS_MAX: usize = 32;
 
 /// What is done to a change's object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +71,23 @@ impl Change {
     pub fn in_queue<'a>(self, queue: impl Into<Option<&'a str>>) -> Change {
         let Some(queue) = queue.into() else { return self };
         Change { place: format!(" in {}", quoted(queue)), queue: Some(queue.to_owned()), ..self }
+    }
+
+    /// Names the first of the selected items, which are pairs of a queue and a name. Call it after [`Change::in_queue`].
+    #[must_use]
+    pub fn with_selection<'a>(self, items: impl ExactSizeIterator<Item = (&'a str, &'a str)>) -> Change {
+        let (total, short) = (items.len(), |name| quoted(&shortened(name, SELECTED_CHARS_MAX)));
+        let describe = |(queue, name)| match self.queue {
+            Some(_) => short(name),
+            None => format!("{} in {}", short(name), short(queue)),
+        };
+        let names = items.take(SELECTED_ITEMS_MAX).map(describe).collect::<Vec<_>>().join(", ");
+        let more = match total {
+            0 => return self,
+            1..=SELECTED_ITEMS_MAX => String::new(),
+            _ => format!(" and {} more", grouped((total - SELECTED_ITEMS_MAX) as u64)),
+        };
+        Change { place: format!("{} (selected: {names}{more})", self.place), ..self }
     }
 
     /// Sets the entry's target without repeating it in the sentence.

@@ -169,3 +169,13 @@ fn an_ephemeral_or_disabled_log_writes_no_file() {
     );
     assert!(ephemeral.notice().is_some() && off.notice().is_some());
 }
+
+#[test]
+fn a_change_to_many_items_names_the_first() {
+    let release = || Change::many(Verb::RELEASE, "key");
+    let spread = release().with_selection([("mail", "a"), ("sync", "b")].into_iter());
+    assert_eq!(spread.result(Some(2)), "Released 2 keys (selected: `a` in `mail`, `b` in `sync`)");
+    let many =
+        release().in_queue("mail").with_selection(["a", "b", "c", "d", "e", "f"].map(|key| ("mail", key)).into_iter());
+    assert_eq!(many.result(Some(6)), "Released 6 keys in `mail` (selected: `a`, `b`, `c`, `d`, `e` and 1 more)");
+}

@@ -61,7 +61,7 @@ fn keys(verb: Verb, refs: &[KeyRef]) -> Change {
     let queue = refs.first().map(|key| &*key.queue).filter(|queue| refs.iter().all(|key| key.queue == *queue));
     match refs {
         [only] => Change::named(verb, "key", &only.key).in_queue(queue),
-        _ => Change::many(verb, "key").in_queue(queue),
+        _ => Change::many(verb, "key").in_queue(queue).with_selection(refs.iter().map(|key| (&*key.queue, &*key.key))),
     }
 }
 
