@@ -1,4 +1,4 @@
-//! Runs read-only transactions, even on a server that refuses `MULTI`. Redis 6 and 7 reject every command in a transaction
+//! Runs read-only transactions, even on a server that refuses `MULTI` or `EXEC`. Redis 6 and 7 reject every command in a transaction
 //! while they are out of memory.
 
 use crate::connection::Connection;
@@ -26,7 +26,7 @@ pub async fn query(conn: &Connection, commands: &Pipeline) -> Result<Vec<Value>,
         if is_full {
             conn.record_full();
         }
-        if is_full || error::is_unavailable(&responses[multi]) {
+        if is_full || error::is_unavailable(&responses[multi]) || error::is_exec_denied(&responses[exec]) {
             refused.push(multi..exec);
         }
         from = exec;

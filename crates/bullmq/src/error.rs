@@ -121,6 +121,11 @@ pub fn is_unavailable(response: &Value) -> bool {
         || ["unknown command", "unknown subcommand", "not allowed"].iter().any(|text| details.contains(text))
 }
 
+/// Returns whether a response says that this user may not run `EXEC`. Redis has then discarded the transaction.
+pub fn is_exec_denied(response: &Value) -> bool {
+    matches!(response, Value::ServerError(error) if error.code() == "EXECABORT" && details(response).contains("NOPERM"))
+}
+
 fn unreachable(message: String) -> Error {
     Error::new(ErrorKind::Unreachable, message)
 }
@@ -145,6 +150,7 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
             ),
         ),
         "NOPERM" => (ErrorKind::Forbidden, explain_noperm(detail)),
+        "EXECABORT" if detail.contains("NOPERM") => (ErrorKind::Forbidden, explain_noperm(detail)),
         "READONLY" => (
             ErrorKind::Forbidden,
             format!("{address} is a read-only replica. To make changes, connect to its primary."),
