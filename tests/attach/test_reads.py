@@ -90,6 +90,60 @@ def forbidden_queue(t):
 
 
 @checks
+def without_exec(t):
+    """a user who may not run EXEC can read, with and without scripts, and a release names the permission"""
+    redis = t.reset()
+    t.bullmq("add", "exec", key="held")
+    url = f"redis://noexec:secret@127.0.0.1:{redis.port}"
+    for denied in ("-exec", "-@scripting"):
+        redis("ACL", "SETUSER", "noexec", "on", ">secret", "~*", "+@all", "-exec", denied)
+        same([(row["key"], row["ownerState"]) for row in rows("keys", url)], [("held", "waiting")])
+    code, _, message = onceoverd("release", url, "--queue", "exec", "held", "--yes")
+    same((code, redis("EXISTS", "bull:exec:de:held")), (1, 1))
+    contains(message, "`+exec`")
+
+
+@checks
+def same_name_under_two_prefixes(t):
+    """a lookup that finds nothing under the default prefix names the other queue"""
+    redis = t.reset()
+    t.bullmq("add", "orders", key="other")
+    t.program.ask("add", "bullmq5", "shop", "orders", key="cart")
+    [answer] = rows("why", redis.url, "--queue", "orders", "cart")
+    same((answer["prefix"], answer["blocked"]), ("bull", False))
+    contains(answer["explanation"], "`shop:orders`")
+    for command in ("release", "remove", "replay"):
+        code, _, message = onceoverd(command, redis.url, "--queue", "orders", "cart", "--yes")
+        same(code, 3)
+        contains(message, "`shop:orders`")
+    [entry] = [row for row in rows("activity", redis.url, "--queue", "orders") if row["action"] == "release"]
+    contains(entry["detail"], "Key cart is not held")
+    assert "shop" not in rows("why", redis.url, "--queue", "bull:orders", "cart")[0]["explanation"]
+    contains(onceoverd("remove", redis.url, "--queue", "orders", "1")[2], "in bull:orders")
+
+
+@checks
+def owner_that_cannot_start(t):
+    """`why` and a key's details say that the owner's queue has no workers or is paused"""
+    redis = t.reset()
+    # The test program would connect a worker.
+    redis("HSET", "bull:idle:meta", "opts.maxLenEvents", 10000)
+    redis("HSET", "bull:idle:1", "deid", "held", "timestamp", 1)
+    redis("RPUSH", "bull:idle:wait", 1)
+    redis("SET", "bull:idle:de:held", 1)
+    ui = t.open("obstacles")
+
+    def expect(code, sentence):
+        contains(rows("why", redis.url, "--queue", "idle", "held")[0]["explanation"], sentence)
+        ui.wait(code, lambda: [alert["code"] for alert in ui.ask("key", queue="idle", key="held")["row"]["attention"]] == [code])
+
+    expect("no_worker", "found no worker")
+    contains(onceoverd("queues", redis.url)[1], "no workers")
+    same(onceoverd("pause", redis.url, "idle", "--yes")[0], 0)
+    expect("paused", "The queue is paused")
+
+
+@checks
 def changes_without_events(t):
     """a release, a drain and a deleted queue reach the UI although they write no event"""
     redis = t.reset()

@@ -74,7 +74,8 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
 
 fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &Plan) {
     let jobs: Vec<&Job> = plan.allowed.iter().chain(plan.refused.iter().map(|(job, _)| job)).collect();
-    let place = format!("in {} on {}", visible(&args.queue), backend.title());
+    let queue = jobs.first().map_or_else(|| args.queue.clone(), |job| job.queue.to_string());
+    let place = format!("in {} on {}", visible(&queue), backend.title());
     if let [job] = jobs[..] {
         note(&format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
         return note(&format!("{} {}", visible(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
@@ -124,7 +125,7 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
             let hint = if can_retry { " To run it again, add --state completed." } else { "" };
             note(&format!("Job {} is {}, not {}.{hint}", visible(id), job.state.as_str(), state_names(args)));
         }
-        None => note(&format!("Job {} was not found in {}.", visible(id), visible(&args.queue))),
+        None => note(&actions::not_found(backend, &args.queue, id).await),
     }
     Ok(Vec::new())
 }

@@ -4,6 +4,7 @@ use crate::adds::{table_time, time};
 use crate::listing::Listing;
 use crate::{CHANGED, note};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
+use onceover_inspect::actions::jobs::not_found;
 use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::content::text_or_size;
 use onceover_inspect::text::queue::GONE_JOB;
@@ -123,7 +124,7 @@ pub async fn show(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> R
     let detail = match load(backend, queue, id).await {
         Ok(Some(detail)) => detail,
         Ok(None) => {
-            note(&format!("Job {} was not found in {}.", visible(id), visible(queue)));
+            note(&not_found(backend, queue, id).await);
             if let Some(hint) = queue_name::check(backend, queue).await.unwrap_or_else(|error| Some(error.message)) {
                 note(&hint);
             }

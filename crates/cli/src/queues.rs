@@ -3,7 +3,7 @@
 use crate::listing::Listing;
 use crate::{note, progress, scan_progress};
 use onceover_backend::{Backend, Error, JobState, Queue};
-use onceover_inspect::text::queue::throttle_label;
+use onceover_inspect::text::queue::{lacks_workers, throttle_label};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde_json::{Map, Value, json};
 
@@ -43,6 +43,7 @@ fn cells(queue: &Queue) -> [Text; 9] {
     let cell = |number: Option<u64>| Text::from(number.map_or_else(|| "?".to_owned(), |number| number.to_string()));
     let status = match (queue.is_paused, queue.throttle()) {
         (Some(true), _) => Text::styled(Style::Warning, "paused"),
+        _ if lacks_workers(queue) => Text::styled(Style::Warning, "no workers"),
         (_, Some(throttle)) => throttle_label(throttle).into(),
         (_, None) => Text::default(),
     };

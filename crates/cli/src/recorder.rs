@@ -7,7 +7,7 @@ use onceover_broker::common::config::data_file;
 use onceover_connect::ServerUrl;
 use onceover_inspect::actions::queues::clean_change;
 use onceover_terminal as terminal;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 const CHANGED: &str = "A key, job or rule was missing, had changed, or did not allow the change.";
 
@@ -15,6 +15,8 @@ const CHANGED: &str = "A key, job or rule was missing, had changed, or did not a
 pub struct Recorder {
     recording: Arc<Recording>,
     counter: Arc<ChangeCounter>,
+    /// Why the command refused its change without sending it.
+    refusal: OnceLock<String>,
 }
 
 /// How the command or tool ended, apart from the changes that it sent.
@@ -44,7 +46,7 @@ impl Recorder {
             ActivityLog::open(&Location::from_env(&env), fallback.as_deref(), source).with_warnings(terminal::warn);
         let recording = Arc::new(log.record(server, change));
         let started = Arc::clone(&recording);
-        Recorder { recording, counter: Arc::new(ChangeCounter::new(move || started.start())) }
+        Recorder { recording, counter: Arc::new(ChangeCounter::new(move || started.start())), refusal: OnceLock::new() }
     }
 
     /// Returns a handle that can make changes. This crate grants write access nowhere else.
@@ -59,6 +61,11 @@ impl Recorder {
         self.recording.start();
     }
 
+    /// Sets the reason for [`Completion::Skipped`]. It must not quote a payload.
+    pub fn explain_refusal(&self, reason: &str) {
+        self.refusal.get_or_init(|| reason.to_owned());
+    }
+
     pub fn refuse_as_read_only(&self) {
         self.recording.finish(Ending::new(Outcome::ReadOnly));
     }
@@ -66,10 +73,11 @@ impl Recorder {
     /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
     pub fn finish(&self, completion: Completion) {
         let tally = self.counter.tally();
+        let refusal = tally.refusal.as_ref().or(self.refusal.get()).map_or(CHANGED, String::as_str);
         let error = match completion {
             Completion::Normal if !self.recording.is_started() => return,
             Completion::Normal => None,
-            Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, tally.refusal.as_deref().unwrap_or(CHANGED))),
+            Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
             Completion::Error(error) => Some(error),
         };

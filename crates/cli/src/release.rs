@@ -1,6 +1,7 @@
 //! `onceoverd release`: previews the release of a key, asks for confirmation, and applies it.
 
 use crate::change::exit_code;
+use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error};
@@ -10,10 +11,15 @@ use onceover_inspect::text::key::holder;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-pub async fn release(backend: &dyn Backend, args: &ReleaseOptions) -> Result<u8, Error> {
+pub async fn release(backend: &dyn Backend, args: &ReleaseOptions, recorder: Option<&Recorder>) -> Result<u8, Error> {
     let key = match actions::find(backend, &args.queue, &args.key, args.owner.as_deref()).await {
         Ok(key) => key,
-        Err(error) => return exit_code(error),
+        Err(error) => {
+            if let (ActionError::Refused(reason), Some(recorder)) = (&error, recorder) {
+                recorder.explain_refusal(reason);
+            }
+            return exit_code(error);
+        }
     };
     let deferred = if args.drop_deferred { DeferredAdd::Discard } else { DeferredAdd::Keep };
     if key.owner.is_none() && deferred == DeferredAdd::Keep {

@@ -1,6 +1,6 @@
 //! Retries, promotes and removes jobs.
 
-use crate::actions::{ActionError, Report, SkipReason};
+use crate::actions::{ActionError, Report, SkipReason, queue_name};
 use crate::jobs::bulk::{BulkAction, count_with_verb};
 use crate::query::limits::REMOTE_BATCH_SIZE;
 use crate::text::words::{plural, visible};
@@ -26,8 +26,16 @@ pub struct Plan {
 /// # Errors
 /// Refuses if the job does not exist.
 pub async fn find(backend: &dyn Backend, queue: &str, id: &str) -> Result<JobDetail, ActionError> {
-    let job = backend.job(queue, id).await?;
-    job.ok_or_else(|| ActionError::Refused(format!("Job {} was not found in {}.", visible(id), visible(queue))))
+    match backend.job(queue, id).await? {
+        Some(job) => Ok(job),
+        None => Err(ActionError::Refused(not_found(backend, queue, id).await)),
+    }
+}
+
+/// Says that a queue has no such job, and names any other queues with the same name.
+pub async fn not_found(backend: &dyn Backend, queue: &str, id: &str) -> String {
+    let message = format!("Job {} was not found in {}.", visible(id), visible(queue));
+    queue_name::with_other_prefixes(backend, queue, message).await
 }
 
 /// Returns "retried", "promoted" or "removed". The command line also uses these as JSON keys.

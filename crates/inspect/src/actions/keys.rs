@@ -1,6 +1,6 @@
 //! Releases and restores deduplication keys.
 
-use crate::actions::{ActionError, Report, SkipReason};
+use crate::actions::{ActionError, Report, SkipReason, queue_name};
 use crate::query::limits::REMOTE_BATCH_SIZE;
 use crate::text::key;
 use crate::text::words::{code, visible};
@@ -40,7 +40,9 @@ pub async fn find(
     let Some(found) = backend.key(queue, name).await? else {
         let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));
         // The key is free either way, so a failed lookup only shortens the message.
-        let Ok(Some(job_id)) = backend.job_id(queue, name).await else { return Err(ActionError::Refused(not_held)) };
+        let Ok(Some(job_id)) = backend.job_id(queue, name).await else {
+            return Err(ActionError::Refused(queue_name::with_other_prefixes(backend, queue, not_held).await));
+        };
         let fix = "A job ID cannot be released. To free it, remove the job. `onceoverd why` shows the command.";
         return Err(ActionError::Refused(format!("{not_held} It is a job ID. {} {fix}", key::holder(&job_id))));
     };

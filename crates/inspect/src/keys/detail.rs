@@ -65,6 +65,7 @@ fn diagnosis(key: &Key) -> Option<Diagnosis> {
         server: None,
         discards_deferred: false,
         cannot_remove: None,
+        obstacle: None,
     };
     needs_fix(key).then(|| diagnose(key, context))
 }

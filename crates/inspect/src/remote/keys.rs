@@ -21,8 +21,11 @@ use crate::remote::key_limits;
 use crate::remote::names::qualified_id;
 use crate::remote::{adds, why};
 use crate::text::key::holder;
+use crate::text::queue::Obstacle;
 use crate::text::words::plural;
-use onceover_backend::{Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Owner, Verdict};
+use onceover_backend::{
+    Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Owner, Queue, Verdict,
+};
 use std::time::Duration;
 
 /// A visible row is reread when it is older than this.
@@ -103,7 +106,8 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
     let (name, diagnosis) = (key_name(&now), why::diagnosis(connection, &now).await?);
     let mut cache = connection.cache();
     cache.insert_key(now.clone());
-    let row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
+    let mut row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
+    row.attention.extend(cache.queues.get(&now.queue).and_then(|queue| obstacle_alert(&now, queue)));
     // The list has only the IDs of retained jobs.
     if now.kind == BackendKind::JobId && now.verdict() != Verdict::Retained {
         cache.take_key(&name);
@@ -120,6 +124,17 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
         can: connection.can(),
         row,
     })
+}
+
+/// Returns the alert for a key whose owner cannot start because of its queue.
+fn obstacle_alert(key: &Key, queue: &Queue) -> Option<KeyAlert> {
+    let obstacle = Obstacle::of(queue).filter(|_| key.owner.as_ref().is_some_and(Obstacle::affects))?;
+    let (code, severity, title) = match obstacle {
+        Obstacle::Paused => (KeyAlertCode::Paused, Severity::Info, "Queue paused"),
+        Obstacle::NoWorkers => (KeyAlertCode::NoWorker, Severity::Warn, "No workers"),
+    };
+    let (title, text) = (title.to_owned(), obstacle.sentence().to_owned());
+    Some(KeyAlert { code, severity, title, text, since: None, heals_at: None })
 }
 
 fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {

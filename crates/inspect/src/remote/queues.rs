@@ -9,7 +9,7 @@ use crate::payload::Needle;
 use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
-use crate::text::queue::{throttle_label, throttle_sentence};
+use crate::text::queue::{lacks_workers, throttle_label, throttle_sentence};
 use crate::text::words::exact_duration;
 use onceover_backend::{Backend, Capabilities, Capability, JobState, Omission, Queue, Schedule};
 use onceover_engine::time::Millis;
@@ -40,10 +40,9 @@ pub fn view(connection: &Connection) -> QueuesView {
 fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let jobs_in = |state| queue.counts.get(&state).copied().unwrap_or_default();
     let waiting = jobs_in(JobState::Waiting) + jobs_in(JobState::Prioritized);
-    let is_idle = waiting > 0 && queue.workers == Some(0) && queue.counts.get(&JobState::Active) == Some(&0);
     let note = match queue.throttle() {
         _ if queue.is_paused == Some(true) => Some("paused"),
-        _ if is_idle => Some("no workers"),
+        _ if lacks_workers(queue) => Some("no workers"),
         throttle => throttle.map(throttle_label),
     };
     let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });

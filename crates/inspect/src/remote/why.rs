@@ -50,6 +50,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
         server: None,
         discards_deferred: key.verdict() != Verdict::Held,
         cannot_remove: cannot_remove.as_deref(),
+        obstacle: None,
     };
     let mut diagnosis = diagnose(key, context);
     let cache = connection.cache();

@@ -88,7 +88,7 @@ pub fn time_left(key: &Key) -> String {
         (_, Some(0)) if key.is_ttl_minimum => "unknown".to_owned(),
         (_, Some(ttl)) if key.is_ttl_minimum => format!("at least {}", remaining_time(millis(ttl))),
         (_, Some(ttl)) => remaining_time(millis(ttl)),
-        (Verdict::Stray | Verdict::Retained, None) => "never expires".to_owned(),
+        (Verdict::Stray | Verdict::Retained, None) if !key.heals_on_next_add => "never expires".to_owned(),
         (_, None) => "no TTL".to_owned(),
     }
 }

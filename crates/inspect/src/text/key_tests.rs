@@ -19,6 +19,11 @@ fn each_verdict_has_a_description() {
         (key(JobState::Completed, None), "Stuck: job 7 completed without releasing the key.", "never expires"),
         (key(JobState::OtherJob, None), "Stuck: job 7 does not reference this key.", "never expires"),
         (key(JobState::InNoList, None), "Stuck: job 7 has no state, so it will never run.", "never expires"),
+        (
+            Key { heals_on_next_add: true, ..key(JobState::Gone, None) },
+            "The next add frees the key, because job 7 no longer exists.",
+            "no TTL",
+        ),
     ];
     for (key, text, time) in rows {
         assert_eq!((holder(&key).as_str(), time_left(&key).as_str()), (text, time));

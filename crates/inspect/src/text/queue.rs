@@ -1,13 +1,51 @@
 //! Explains what keeps a remote queue's jobs from running.
 
 use crate::text::words::{count, duration, exact_duration, plural};
-use onceover_backend::{Job, JobState, Limits, Queue, Throttle};
+use onceover_backend::{Job, JobState, Limits, Owner, Queue, Throttle};
 use onceover_engine::time::Millis;
 
 /// Explains a job in the state [`JobState::Gone`].
 pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the queue still counts and which you can remove. Its data \
      was deleted or evicted from Redis, or was stored under another name because of the ioredis option `keyPrefix`, which BullMQ \
      does not support.";
+
+/// Why a queue starts no jobs until somebody acts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    Paused,
+    NoWorkers,
+}
+
+impl Obstacle {
+    /// Returns `None` if the queue can start jobs, or if the server does not report whether it can.
+    pub fn of(queue: &Queue) -> Option<Obstacle> {
+        match (queue.is_paused, queue.workers) {
+            (Some(true), _) => Some(Obstacle::Paused),
+            (_, Some(0)) => Some(Obstacle::NoWorkers),
+            _ => None,
+        }
+    }
+
+    /// Returns whether an obstacle in its queue would be what keeps a key's owner from running.
+    pub fn affects(owner: &Owner) -> bool {
+        owner.abandoned || matches!(owner.state, JobState::Waiting | JobState::Prioritized)
+    }
+
+    /// Gives the cause and the fix, for a job that the obstacle affects.
+    pub fn sentence(self) -> &'static str {
+        match self {
+            Obstacle::Paused => "The queue is paused. Resume it to let the job run.",
+            Obstacle::NoWorkers => "Onceover found no worker for the queue. Check that one is running.",
+        }
+    }
+}
+
+/// Returns whether jobs are waiting although the queue has neither a worker nor an active job.
+pub fn lacks_workers(queue: &Queue) -> bool {
+    let count = |state| queue.counts.get(&state).copied();
+    let is_waiting = [JobState::Waiting, JobState::Prioritized].into_iter().any(|state| count(state) > Some(0));
+    is_waiting && queue.workers == Some(0) && count(JobState::Active) == Some(0)
+}
 
 /// Returns a few words for a list of queues.
 pub fn throttle_label(throttle: Throttle) -> &'static str {

@@ -6,6 +6,7 @@ use crate::query::core_access::{not_found, read_core};
 use crate::query::limits::WHY_LOCAL_QUEUES_MAX;
 use crate::query::local_key;
 use crate::text::decision::sentence;
+use crate::text::queue::Obstacle;
 use crate::text::words::visible;
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{EMPTY_TEXT, Facts, is_held_in, search_result};
@@ -66,7 +67,7 @@ fn arguments(broker: &BrokerHandle) -> Option<Vec<String>> {
 fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
     let job = core.engine.job_by_id(&JobId::parse(text)).filter(|job| job.is_live());
     let mut blockers = BlockerCache::default();
-    Facts {
+    let facts = Facts {
         queue: local_key::queue(queue),
         text: text.to_owned(),
         system: System::Onceover,
@@ -74,8 +75,13 @@ fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
         key: core.engine.key(queue, text, core.now).map(|entry| local_key::key(core, entry, &mut blockers)),
         job_id: job.map(|job| local_key::job_id(core, job, &mut blockers)),
         cannot_remove: job.and_then(|job| removal_refusal(core, job)).map(|refusal| refusal.to_string()),
+        obstacle: None,
         recent: RecentAdds::default(),
-    }
+    };
+    // Clients can pull jobs without registering, so the lack of a registered worker proves nothing.
+    let is_paused =
+        facts.has_waiting_owner() && core.engine.queues().iter().any(|view| view.paused && *view.name == *queue);
+    Facts { obstacle: is_paused.then_some(Obstacle::Paused), ..facts }
 }
 
 /// Returns why `onceoverd remove` would refuse an unfinished job.

@@ -12,6 +12,7 @@ pub use server::ask;
 
 use crate::api::view::{Diagnosis, Why, WhySearch};
 use crate::text::diagnosis::{Context, diagnose, unused};
+use crate::text::queue::Obstacle;
 use crate::text::rule::{self, DeduplicationRule};
 use crate::text::words::{code, count, plural};
 use crate::why::recent::RecentAdds;
@@ -60,6 +61,7 @@ struct Facts {
     job_id: Option<Key>,
     /// Why the job that holds the job ID cannot be removed.
     cannot_remove: Option<String>,
+    obstacle: Option<Obstacle>,
     recent: RecentAdds,
 }
 
@@ -76,6 +78,7 @@ impl Facts {
             server,
             discards_deferred: false,
             cannot_remove: self.cannot_remove.as_deref(),
+            obstacle: self.obstacle,
         };
         let mut held: Vec<&Key> = self.key.iter().chain(&self.job_id).collect();
         held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds()));
@@ -100,6 +103,12 @@ impl Facts {
             recent_adds_note: self.recent.note,
         };
         Answer { why, adds: self.recent.rows.unwrap_or_default() }
+    }
+
+    /// Returns whether the answer depends on the queue's [`Obstacle`], which takes another read.
+    fn has_waiting_owner(&self) -> bool {
+        let held = self.key.iter().chain(&self.job_id).filter(|key| key.queue == self.queue);
+        held.filter_map(|key| key.owner.as_ref()).any(Obstacle::affects)
     }
 
     /// Returns whether there is an answer although the server does not list the queue. A rule, or an ID that is in use in another

@@ -4,6 +4,7 @@ use crate::actions::queue_name;
 use crate::api::view::{Why, WhySearch};
 use crate::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX};
 use crate::text::content::incomplete_note;
+use crate::text::queue::Obstacle;
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
 use onceover_backend::{
@@ -20,7 +21,13 @@ use std::time::Instant;
 pub async fn ask(backend: &dyn Backend, address: &ServerUrl, queue: &str, text: &str) -> Result<Answer, Error> {
     let mut facts = read_checked(backend, queue, text).await?;
     facts.recent = recent_adds(backend, &facts.queue.to_string(), text).await;
-    Ok(facts.answer(Some(&address.arguments())))
+    let mut answer = facts.answer(Some(&address.arguments()));
+    let diagnosis = &mut answer.why.diagnosis;
+    if !diagnosis.blocked {
+        let explanation = std::mem::take(&mut diagnosis.explanation);
+        diagnosis.explanation = queue_name::with_other_prefixes(backend, queue, explanation).await;
+    }
+    Ok(answer)
 }
 
 /// Answers like [`ask`], without recent adds and without commands.
@@ -64,7 +71,13 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, E
         Some(id) => removal_refusal(backend, id).await?,
         None => None,
     };
-    Ok(Facts { queue, text: text.to_owned(), system, rule, key, job_id, cannot_remove, recent: RecentAdds::default() })
+    let (text, recent) = (text.to_owned(), RecentAdds::default());
+    let mut facts = Facts { queue, text, system, rule, key, job_id, cannot_remove, obstacle: None, recent };
+    if facts.has_waiting_owner() {
+        // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
+        facts.obstacle = backend.queue(&name).await.ok().as_ref().and_then(Obstacle::of);
+    }
+    Ok(facts)
 }
 
 /// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key.

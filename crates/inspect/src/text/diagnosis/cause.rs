@@ -2,6 +2,7 @@
 
 use crate::text::diagnosis::Context;
 use crate::text::key::millis;
+use crate::text::queue::Obstacle;
 use crate::text::words::{ago, code, duration, plural, remaining_time};
 use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
 use onceover_engine::time::Millis;
@@ -50,6 +51,10 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         Some(format!("{add} will not create a job. {cause}")),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
         owner.abandoned.then(|| "No worker is processing the job.".to_owned()),
+        context
+            .obstacle
+            .filter(|_| key.queue == *context.queue && Obstacle::affects(owner))
+            .map(|obstacle| obstacle.sentence().to_owned()),
         key.has_deferred_add.then(|| "A deferred add is stored with the key.".to_owned()),
         duplicates(key),
         other_strategies(key, owner, context.system).map(str::to_owned),

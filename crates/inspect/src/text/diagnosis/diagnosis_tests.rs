@@ -1,7 +1,7 @@
 //! The explanation, fixes and prevention for each way in which an add can be blocked.
 
 use super::*;
-use onceover_backend::{Blocker, Duplicates, JobState, Owner};
+use onceover_backend::{Blocker, Dedup, Duplicates, JobState, Owner};
 use std::sync::LazyLock;
 
 const NOW: i64 = 10_000_000;
@@ -20,7 +20,7 @@ fn job_id(state: JobState) -> Key {
 }
 
 fn context(queue: &QueueName, system: System) -> Context<'_> {
-    Context { queue, system, server: Some(&SERVER[..]), discards_deferred: false, cannot_remove: None }
+    Context { queue, system, server: Some(&SERVER[..]), discards_deferred: false, cannot_remove: None, obstacle: None }
 }
 
 fn on(system: System, key: &Key) -> Diagnosis {
@@ -105,4 +105,34 @@ fn only_a_failed_child_can_be_retried() {
     assert_eq!(commands(&behind(JobState::Failed))[1], "onceoverd retry db:1 --queue steps 9");
     assert_eq!(code(&behind(JobState::Failed))[0], "failParentOnFailure: true");
     assert_eq!(behind(JobState::Gone).fixes.len(), 1);
+}
+
+#[test]
+fn a_key_that_lost_its_ttl_is_not_told_to_get_one() {
+    let dedup = Some(Dedup { ttl_ms: Some(60_000), ..Dedup::default() });
+    let lost = key(Owner { dedup, ..Owner::new("1", JobState::Completed) });
+    assert_eq!(code(&on(System::BullMq, &lost)), ["deduplication: { id, keepLastIfActive: true }"]);
+}
+
+#[test]
+fn an_early_release_names_its_risk() {
+    let warns = |ttl_ms| {
+        let held = Key { ttl_ms, ..key(Owner::new("1", JobState::Completed)) };
+        on(System::BullMq, &held).fixes[0].effect.contains("only if the work may be repeated")
+    };
+    assert_eq!((warns(Some(60_000)), warns(None)), (true, false));
+}
+
+#[test]
+fn an_obstacle_is_named_only_if_it_keeps_the_owner_from_running() {
+    let orders = queue("orders");
+    let names_it = |key: Key| {
+        let context = Context { obstacle: Some(Obstacle::NoWorkers), ..context(&orders, System::BullMq) };
+        diagnose(&key, context).explanation.contains(Obstacle::NoWorkers.sentence())
+    };
+    assert!(names_it(job_id(JobState::Waiting)));
+    assert!(names_it(key(Owner { abandoned: true, ..Owner::new("1", JobState::Active) })));
+    assert!(!names_it(key(Owner::new("1", JobState::Active))));
+    assert!(!names_it(job_id(JobState::Failed)));
+    assert!(!names_it(Key { queue: queue("mail"), ..job_id(JobState::Waiting) }));
 }

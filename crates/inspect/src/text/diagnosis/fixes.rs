@@ -38,7 +38,11 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
             (true, true) => " The deferred add is discarded.",
             (true, false) => " The deferred add also becomes a job when that job finishes.",
         };
-        format!("Once the key is released, the next add will create a job.{deferred}")
+        let risk = match key.is_stuck() {
+            true => "",
+            false => " Release it only if the work may be repeated before the TTL expires.",
+        };
+        format!("Once the key is released, the next add will create a job.{risk}{deferred}")
     };
     let queue = key.queue.to_string();
     let flags = [("queue", queue.as_str()), ("owner", owner.id.as_str())];

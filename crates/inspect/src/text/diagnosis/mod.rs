@@ -7,6 +7,7 @@ mod fixes;
 mod prevention;
 
 use crate::api::view::{BlockKind, Diagnosis};
+use crate::text::queue::Obstacle;
 use onceover_backend::{Key, KeyKind, QueueName, System, Verdict};
 
 /// The facts about a question that the key itself does not have.
@@ -21,6 +22,8 @@ pub struct Context<'a> {
     pub discards_deferred: bool,
     /// Why the job that holds a job ID cannot be removed.
     pub cannot_remove: Option<&'a str>,
+    /// Why `queue` starts no jobs.
+    pub obstacle: Option<Obstacle>,
 }
 
 /// Describes what an add with this key or job ID would do now.

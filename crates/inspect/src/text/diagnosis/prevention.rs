@@ -50,8 +50,8 @@ fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
 }
 
 fn stray(owner: &Owner, system: System) -> Vec<Prevention> {
-    // BullMQ ignores the TTL of such a key.
-    if owner.dedup.is_some_and(|dedup| dedup.keep_last) {
+    // BullMQ ignores the TTL of such a key. A duplicate with these options also removes the TTL that the owner gave the key.
+    if owner.dedup.is_some_and(|dedup| dedup.keep_last || (system == System::BullMq && dedup.ttl_ms.is_some())) {
         let text = "Do not combine `keepLastIfActive` with `ttl` and `extend`. Such an add makes a finished job's key permanent.";
         return vec![change(text, "deduplication: { id, keepLastIfActive: true }")];
     }
