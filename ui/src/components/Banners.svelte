@@ -48,7 +48,8 @@
   <Banner kind="bad" testid="banner.away">
     <span class="num">
       {#if away.away}Not connected to {placeName(place)} since {at(away.since)}. Showing the last known state.{/if}
-      <Sentence text={away.text} />
+      <!-- The button replaces the rest of a login error, which is advice for the command line. -->
+      <Sentence text={away.password ? away.text.replace(/\. .*/, '.') : away.text} />
     </span>
     {#if away.password}
       <button class="btn" type="button" data-testid="banner.away.password" onclick={() => askForPassword(place.address)}

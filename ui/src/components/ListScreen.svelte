@@ -125,7 +125,8 @@
   const chips = $derived(p.chips.map(withCount));
   const hint = $derived(page?.total === 0 && !p.pager.error ? noMatchHint(filter, p.fields ?? []) : null);
   const loaded = $derived(p.reasonOf ? standing.rows : p.pager.rows);
-  const grouped = $derived(p.sectionOf && groupRows(loaded, p.sectionOf, page?.total ?? 0));
+  const isRemoved = (row: Row) => standing.ended.has(p.rowKey(row));
+  const grouped = $derived(p.sectionOf && groupRows(loaded, p.sectionOf, page?.total ?? 0, isRemoved));
   const rows = $derived(grouped?.rows ?? loaded);
   // Rows that change places stand still only in that; all others do not change at all.
   const held = $derived(hold === 'choosing' || (hold === 'pointing' && !p.reasonOf));

@@ -28,6 +28,7 @@
   }
   li {
     display: grid;
+    align-items: center;
     gap: 8px;
     padding: 2px 0;
   }

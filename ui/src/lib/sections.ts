@@ -11,11 +11,15 @@ export interface Section {
   isRest?: boolean;
 }
 
-/** Sorts rows by section, and returns the headings by row index. A list of only ordinary rows has no heading. */
+/**
+ * Sorts rows by section, and returns the headings by row index. A list of only ordinary rows has no heading.
+ * `isRemoved` marks the rows that stay visible briefly although `total` no longer includes them.
+ */
 export function groupRows<Row>(
   loaded: Row[],
   sectionOf: (row: Row) => Section,
   total: number,
+  isRemoved: (row: Row) => boolean = () => false,
 ): { rows: Row[]; headings: Map<number, Heading> } {
   const groups = new Map<Section, Row[]>();
   for (const row of loaded) {
@@ -28,11 +32,14 @@ export function groupRows<Row>(
   const hasRest = sections.some(([section]) => section.isRest);
   const headings = new Map<number, Heading>();
   if (hasRest && sections.length === 1) return { rows: loaded, headings };
+  const isComplete = hasRest || loaded.filter((row) => !isRemoved(row)).length >= total;
   let index = 0;
+  let counted = 0;
   for (const [{ title, hint, isRest }, rows] of sections) {
-    const size = isRest ? Math.max(0, total - index) : rows.length;
-    headings.set(index, { title, hint, count: hasRest || loaded.length >= total ? count(size) : '' });
+    const size = isRest ? Math.max(0, total - counted) : rows.filter((row) => !isRemoved(row)).length;
+    headings.set(index, { title, hint, count: isComplete ? count(size) : '' });
     index += rows.length;
+    counted += size;
   }
   return { rows: sections.flatMap(([, rows]) => rows), headings };
 }

@@ -38,6 +38,8 @@ describe('rows', () => {
     expect(counts('sosh', 50)).toEqual(['0 Stuck 2', '2 Other 1', '3 Held 47']);
     expect(counts('sos', 50)).toEqual(['0 Stuck ', '2 Other ']);
     expect(counts('hh', 2)).toEqual([]);
+    const withoutOther = groupRows([...'sosh'], sectionOf, 49, (row) => row === 'o').headings;
+    expect([...withoutOther].map(([at, { count }]) => `${at} ${count}`)).toEqual(['0 2', '2 0', '3 47']);
   });
 });
 

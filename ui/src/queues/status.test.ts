@@ -22,6 +22,8 @@ function queue(fields: Partial<QueueRow>): QueueRow {
 it.each<[Partial<QueueRow>, string]>([
   [{}, 'Running'],
   [{ workers: 0 }, 'Idle'],
+  [{ workers: 0, active: 1 }, 'Active jobs'],
+  [{ workers: null, active: 1 }, 'Running'],
   [{ workers: 0, waiting: 3, note: 'no workers' }, 'No workers'],
   [{ workers: null, waiting: 3 }, 'Not paused'],
   [{ unknown: ['paused'] }, 'Unknown'],

@@ -37,6 +37,10 @@ export function statusOf(row: QueueRow): QueueStatus {
   if (!isKnown(row, 'paused')) {
     return { label: 'Unknown', tone: 'gray', title: 'The server did not report whether this queue is paused' };
   }
+  if (row.active > 0 && row.workers === 0) {
+    const title = 'Jobs are active, but no worker was found. Their worker may have crashed, or may not identify itself';
+    return { label: 'Active jobs', tone: 'gray', title };
+  }
   if (row.active > 0 || (row.workers ?? 0) > 0) return { label: 'Running', tone: 'ok' };
   if (row.waiting === 0 && isKnown(row, 'waiting') && isKnown(row, 'active')) {
     return { label: 'Idle', tone: 'gray', title: 'No jobs are waiting or active' };
