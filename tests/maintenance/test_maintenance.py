@@ -24,7 +24,7 @@ from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
 from kit.proxy import Proxy  # noqa: E402
 
 checks = Checks("maintenance")
-USAGE, INTERRUPTED = 2, 130
+USAGE, DATA_NOT_USABLE, INTERRUPTED = 2, 5, 130
 
 
 class Home:
@@ -148,6 +148,9 @@ def relative_paths(server):
                 assert (home.cwd / name.replace("~", "..")).is_file(), name
                 home.run("reset")
                 home.run("restore", name)
+            missing = f"the folder {home.cwd / 'new'} does not exist"
+            for name, error in (("new/jobs.db", missing), ("new/", "names a folder"), ("a b", "names a folder"), ("jobs.db", "already exists")):
+                contains(home.run("backup", name, code=DATA_NOT_USABLE), error)
             home.run("import", "bunq.db")
             if not is_running:
                 broker.start()

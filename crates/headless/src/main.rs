@@ -132,7 +132,8 @@ impl Error {
             Error::Maintenance(error) => match error {
                 maintenance::Error::Target(_) | maintenance::Error::Ephemeral => USAGE,
                 maintenance::Error::Data(StartError::DataInUse(_)) | maintenance::Error::Unresponsive(_) => DATA_IN_USE,
-                maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_)) => DATA_NOT_USABLE,
+                maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_))
+                | maintenance::Error::BackupPath(_) => DATA_NOT_USABLE,
                 maintenance::Error::Interrupted(_) => INTERRUPTED,
                 _ => FAILURE,
             },

@@ -11,6 +11,9 @@ pub enum Error {
     /// The database or the named file cannot be used.
     #[error(transparent)]
     Data(#[from] StartError),
+    /// A backup's path is a folder, or is in a folder that does not exist.
+    #[error("{0}")]
+    BackupPath(String),
     /// The command ran and failed.
     #[error("{0}")]
     Failed(String),

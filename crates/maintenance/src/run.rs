@@ -13,6 +13,9 @@ pub(crate) async fn run(
     config: &BrokerConfig,
     progress: &Progress,
 ) -> Result<String, Error> {
+    if let Maintenance::Backup(target) = command {
+        check_backup_path(target)?;
+    }
     // A backup only reads, and its file should belong to the caller, so the broker is not involved unless it has to be.
     let is_direct = matches!(command, Maintenance::Backup(_)) && onceover_store::is_in_use(database);
     if !is_direct && let Some(client) = Client::connect(database).await? {
@@ -25,6 +28,18 @@ pub(crate) async fn run(
         }
         result => result,
     }
+}
+
+fn check_backup_path(target: &Path) -> Result<(), Error> {
+    let is_folder = target.is_dir() || target.to_string_lossy().ends_with(std::path::is_separator);
+    let problem = match target.parent() {
+        _ if is_folder => "the path names a folder. Add a file name, such as jobs.db.".to_owned(),
+        Some(folder) if matches!(folder.try_exists(), Ok(false)) => {
+            format!("the folder {} does not exist. Create it, or choose another folder.", folder.display())
+        }
+        _ => return Ok(()),
+    };
+    Err(Error::BackupPath(format!("cannot back up to {}: {problem}", target.display())))
 }
 
 async fn run_here(
