@@ -123,7 +123,12 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
         Some(job) => {
             let can_retry = args.change == JobChange::Retry && job.state == JobState::Completed;
             let hint = if can_retry { " To run it again, add --state completed." } else { "" };
-            note(&format!("Job {} is {}, not {}.{hint}", visible(id), job.state.as_str(), state_names(args)));
+            note(&format!(
+                "The state of job {} is {}, not {}.{hint}",
+                visible(id),
+                job.state.as_str(),
+                state_names(args)
+            ));
         }
         None => note(&actions::not_found(backend, &args.queue, id).await),
     }

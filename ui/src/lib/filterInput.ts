@@ -60,7 +60,7 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
       .join(',');
   return (
     rewritten('A field name must be followed by a colon.', (term) => term.replace(withoutColon, '$1:')) ??
-    rewritten('A word does not search states or decisions. Name the field.', (term) => {
+    rewritten('To filter by state or decision, add the field name.', (term) => {
       const field = fields.find(({ values }) => values?.includes(term.toLowerCase()));
       return field ? `${field.name}:${term}` : term;
     }) ??
@@ -69,7 +69,7 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
       if (!field) return /^(AND|OR)$/.test(term) ? '' : term;
       return terms.findIndex((other) => fieldOf(other) === field) === index ? `${field}:${valuesOf(field)}` : '';
     }) ??
-    rewritten('The key field does not match job IDs or parts of a key. A plain word does.', (term) =>
+    rewritten('Remove `key:` to search job IDs and partial keys.', (term) =>
       term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) => (/^[^"].*:/.test(key) ? `"${key}"` : key)),
     ) ??
     rewritten('A field must match its entire value, unless you add wildcards.', (term) =>

@@ -34,7 +34,7 @@ const TABLES: Shortcut[] = [
   ['Ctrl C', 'Copy ID'],
   ['Space', 'Select'],
   ['Shift ↑ or Shift ↓', 'Select a range'],
-  ['Ctrl A', 'Select loaded rows, then all'],
+  ['Ctrl A', 'Select loaded rows; press again for all'],
   ['Shift F10', 'Open the context menu'],
 ];
 

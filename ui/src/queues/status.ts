@@ -61,8 +61,8 @@ function limitStatus(row: QueueRow): QueueStatus | null {
   };
 }
 
-/** Returns the short rate limit if the queue has one that its status does not show, or else an empty string. */
+/** Returns a text such as `limit 5/s` if the queue's status does not show its rate limit, or else an empty string. */
 export function rateBesideStatus(row: QueueRow): string {
   const rate = rateOf(row, true);
-  return statusOf(row).label.includes(rate) ? '' : rate;
+  return statusOf(row).label.includes(rate) ? '' : `limit ${rate}`;
 }

@@ -145,16 +145,16 @@ pub(crate) fn release_effect(
     match state {
         Some(EngineState::Active) => {
             let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
-            format!("Job {owner} remains active{on}. {second}, and both may run at the same time.")
+            format!("Job {owner} keeps running{on}. {second}, and both may run at the same time.")
         }
         Some(EngineState::Delayed) => {
-            format!("Job {owner} remains delayed. {second}, which may run before job {owner}.")
+            format!("Job {owner} stays delayed. {second}, which may run before job {owner}.")
         }
         Some(EngineState::WaitingChildren) => {
             format!("Job {owner} keeps waiting for its children. {second}, which may run before job {owner}.")
         }
-        Some(state @ (EngineState::Waiting | EngineState::Prioritized)) => {
-            format!("Job {owner} remains {}. {second}, and both will run.", state.as_str())
+        Some(EngineState::Waiting | EngineState::Prioritized) => {
+            format!("Job {owner} stays in the queue. {second}, and both will run.")
         }
         Some(EngineState::Completed) => finished("has completed"),
         Some(EngineState::Failed) => finished("has failed permanently"),

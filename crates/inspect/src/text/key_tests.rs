@@ -47,7 +47,7 @@ fn a_release_is_described_as_for_the_local_broker() {
     let effect = release(&key(JobState::Waiting, None), false);
     assert_eq!(
         effect,
-        "Job `7` remains waiting. The next add with key `order-42` creates a second job, and both will run."
+        "Job `7` stays in the queue. The next add with key `order-42` creates a second job, and both will run."
     );
     let effect = release(&key(JobState::Completed, Some(41_000)), false);
     let text =

@@ -13,7 +13,7 @@ pub fn title(key: &Key) -> &'static str {
     let Some(owner) = key.owner.as_ref().filter(|_| key.blocks_adds()) else { return NOT_BLOCKED };
     match (key.stuck(), key.kind) {
         (Some(StuckReason::Stray), _) => "Stuck key",
-        (Some(StuckReason::Renewed { .. }), _) => "Stuck key, held by renewals",
+        (Some(StuckReason::Renewed { .. }), _) => "Stuck key, kept alive by duplicates",
         (Some(StuckReason::Blocked(_)), _) => "Stuck behind another job",
         (Some(StuckReason::Retained), _) if owner.state == JobState::Failed => "Stuck job ID, held by a failed job",
         (Some(StuckReason::Retained), _) => "Stuck job ID, held by a job that cannot run",
