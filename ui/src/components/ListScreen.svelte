@@ -349,7 +349,7 @@
           title={p.emptyTitle}
           filtered={filter !== '' || (chip !== '' && !p.explainsTabs) || narrowed}
           hidden={page?.hidden ?? 0}
-          partial={route.place.at !== undefined && p.pager.note !== null}
+          partial={p.pager.note !== null}
           hint={hint?.reason}
           onclear={clearFilter}
         >
