@@ -291,9 +291,9 @@ fn the_playground_needs_no_broker() {
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let call = |request| runtime.block_on(inspector.call(request)).unwrap();
     let scenarios = call(json!({ "type": "scenarios" }));
-    assert_eq!(scenarios["scenarios"].as_array().unwrap().len(), 11);
+    assert_eq!(scenarios["scenarios"].as_array().unwrap().len(), 12);
     call(
-        json!({ "type": "playground", "session": "w", "act": { "do": "load", "scenario": scenarios["scenarios"][3] } }),
+        json!({ "type": "playground", "session": "w", "act": { "do": "load", "scenario": scenarios["scenarios"][4] } }),
     );
     for _ in 0..100 {
         call(json!({ "type": "playground", "session": "w", "act": { "do": "step" } }));

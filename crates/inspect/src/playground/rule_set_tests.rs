@@ -73,6 +73,7 @@ fn builtin_scenarios_run_as_explained_for_every_system() {
             "webhook-storm",
             ["11111111 111111 1", "11111111 111111 1", "11111111 111111 111111", "11111111 111111 111111"],
         ),
+        ("ttl-extend-replace", ["14 1 5", "14 1 35", "14 1 5", "1 14"]),
         ("search-as-you-type", ["123456 1 6", "123456 1 6", "123456 1 6", "123456 1 123456"]),
         ("latest-settings-win", ["1 14 14", "1 1 14", "1 14", "1234 1"]),
         ("worker-dies", ["11 131 1231", "11 131 11", "11 131 1231", "11 131"]),
@@ -100,8 +101,8 @@ fn builtin_scenarios_run_as_explained_for_every_system() {
 #[test]
 fn retained_job_id_blocks_the_next_add_in_bullmq() {
     let run = play(builtin("retained-job-id"));
-    let expected = "BullMQ and Onceover diverged at 2.4s, when `Tuesday` was added: BullMQ deduplicated it because the completed \
-        job keeps its ID until it is removed, but Onceover created a job because it frees a job ID as soon as the job finishes.";
+    let expected = "BullMQ and Onceover diverged at 2.4s, when `Tuesday` was added. BullMQ deduplicated it because the completed \
+        job keeps its ID until it is removed. Onceover created a job because it frees a job ID as soon as the job finishes.";
     assert_eq!(differences(&run), [expected]);
     assert_eq!((run.differences[0].lanes, run.differences[0].t), ([0, 1], 2_400));
     let sentences: Vec<_> = [0, 2].iter().flat_map(|lane| &run.lanes[*lane].adds).map(|add| &*add.why).collect();
@@ -117,16 +118,16 @@ fn retained_job_id_blocks_the_next_add_in_bullmq() {
 #[test]
 fn replace_without_a_delay_runs_the_old_payload_in_bullmq() {
     let run = play(builtin("replace-without-delay"));
-    let expected = "BullMQ and Onceover diverged at 1.3s, when `final` was added: BullMQ kept the waiting job and its old payload \
-        because its `replace` applies only to delayed jobs, but Onceover replaced the waiting job.";
+    let expected = "BullMQ and Onceover diverged at 1.3s, when `final` was added. BullMQ kept the waiting job and its old payload \
+        because it replaces only delayed jobs. Onceover replaced the waiting job.";
     assert_eq!(differences(&run), [expected]);
-    assert!(run.lanes[0].adds[2].why.ends_with("In BullMQ, `replace` applies only to a delayed job."));
+    assert!(run.lanes[0].adds[2].why.ends_with("In BullMQ, `replace` applies only to delayed jobs."));
 }
 
 #[test]
 fn extend_after_the_job_has_finished_differs_in_three_systems() {
-    let start = "diverged at 2s, when `95%` was added: BullMQ deduplicated it and reset the TTL because the completed job still \
-        held the key, but";
+    let start = "diverged at 2s, when `95%` was added. BullMQ deduplicated it and reset the TTL because the completed job still \
+        held the key.";
     let expected = [
         format!(
             "BullMQ and Onceover {start} Onceover rejected it because its `extend` fails when the job has finished."
@@ -148,7 +149,7 @@ fn difference_names_the_rule() {
             Bunqueue,
             &plain,
             "+k pull fail +k",
-            "keeps its key between attempts, but bunqueue created a job because it releases the key when an attempt fails.",
+            "keeps its key between attempts. bunqueue created a job because it releases the key when an attempt fails.",
         ),
         (Bunqueue, &plain, "+k pull crash . . . . . . . . . . +k", "it releases the key when a lock expires."),
         (BullMq, &debounce, "+k +k +k +k", "the TTL had expired (its `replace` resets the TTL only with `extend`)."),
@@ -156,7 +157,7 @@ fn difference_names_the_rule() {
             BullMq,
             &LaneSpec::new(LaneStrategy::Ttl, Some(0)),
             "+k +k",
-            "a TTL of 0 expires immediately, but BullMQ deduplicated it because the waiting job still held the key.",
+            "a TTL of 0 expires immediately. BullMQ deduplicated it because the waiting job still held the key.",
         ),
         (BullMq, &job_id, "+42", "BullMQ rejected it because a job ID cannot be an integer."),
         (Conveyor, &job_id, "+k +k", "a stored job (waiting) has the same ID, and its SQL stores require unique IDs."),

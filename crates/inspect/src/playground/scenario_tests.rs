@@ -80,6 +80,8 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
     assert_eq!(run_summaries(&run)[2], "Only the newest payload (`coffee`) ran.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
+    assert!(run.lanes[1].adds[1].why.ends_with("The TTL is reset from 1.4s to 1.5s."));
+    assert!(run.lines.iter().any(|line| line.text == "Key `search-box` is no longer held: its TTL expired."));
 }
 
 #[test]
@@ -157,7 +159,7 @@ fn builtin_scenarios_have_unique_ids_an_introduction_and_an_explanation() {
     let all = builtin();
     let mut ids: Vec<_> = all.iter().map(|scenario| &scenario.id).collect();
     ids.dedup();
-    assert_eq!(ids.len(), 11);
+    assert_eq!(ids.len(), 12);
     let (custom, scripted) = all.split_last().unwrap();
     assert!(scripted.iter().all(|scenario| (scenario.text.len(), scenario.explanation.len()) == (1, 2)));
     assert!(custom.id == "custom" && !custom.is_scripted());

@@ -18,7 +18,7 @@ use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as EngineJobState;
-use onceover_engine::model::key::{DecisionCode, Outcome};
+use onceover_engine::model::key::{DecisionCode, FreedBy, Outcome};
 use onceover_engine::time::Timestamp;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -335,8 +335,12 @@ impl Timeline {
     fn log_release(&mut self, index: usize, snapshot: &Snapshot<'_>) {
         let Identifier::Key { queue, key } = &self.identifiers[index] else { return };
         let Some(freed) = snapshot.engine.freed(queue, key) else { return };
-        let owner = self.job_label(&freed.owner_id);
-        let text = format!("Key {} is no longer held: its owner {owner} {}.", words::code(key), words::freed(freed.by));
+        let cause = if freed.by == FreedBy::WindowEnded {
+            "its TTL expired".to_owned()
+        } else {
+            format!("its owner {} {}", self.job_label(&freed.owner_id), words::freed(freed.by))
+        };
+        let text = format!("Key {} is no longer held: {cause}.", words::code(key));
         self.push_line(snapshot.now, None, text);
     }
 

@@ -71,10 +71,11 @@ pub fn duration(millis: Millis) -> String {
     }
 }
 
-/// Formats a remaining time, rounded up to whole seconds so that it never reads 0 too early.
+/// Formats a remaining time, rounded up so that it never reads 0 too early: to tenths below 10s, else to whole seconds.
 pub fn remaining_time(millis: Millis) -> String {
-    let seconds = millis.0.max(1).saturating_add(SECOND - 1) / SECOND;
-    duration(Millis(seconds.saturating_mul(SECOND)))
+    let unit = if millis.0 < 10 * SECOND { SECOND / 10 } else { SECOND };
+    let units = millis.0.max(1).saturating_add(unit - 1) / unit;
+    duration(Millis(units.saturating_mul(unit)))
 }
 
 /// Formats an age like [`ago`], but in milliseconds below one second: `22ms ago`.

@@ -23,7 +23,17 @@ fn durations_have_at_most_two_parts_and_always_a_unit() {
 
 #[test]
 fn time_left_is_rounded_up() {
-    let table = [(0, "1s"), (1, "1s"), (1_000, "1s"), (40_001, "41s"), (59_999, "1m"), (600_000, "10m")];
+    let table = [
+        (0, "100ms"),
+        (1, "100ms"),
+        (1_000, "1s"),
+        (1_320, "1.4s"),
+        (2_999, "3s"),
+        (9_999, "10s"),
+        (40_001, "41s"),
+        (59_999, "1m"),
+        (600_000, "10m"),
+    ];
     for (ms, text) in table {
         assert_eq!(remaining_time(Millis(ms)), text);
     }
