@@ -25,6 +25,7 @@ use onceover_activity::Source;
 use onceover_args::client::{Operation, Request};
 use onceover_backend::{Backend, Error};
 use onceover_connect::ServerUrl;
+use onceover_inspect::text::decision::with_advice;
 use onceover_terminal::{self as terminal, is_confirmed, progress};
 use serde::Serialize;
 
@@ -41,7 +42,7 @@ pub fn run(request: Request) -> u8 {
         Err(error) => Err(format!("operating system error: {error}")),
     };
     result.unwrap_or_else(|message| {
-        terminal::error("onceoverd", &message);
+        terminal::error("onceoverd", &with_advice(&message));
         FAILURE
     })
 }

@@ -190,7 +190,8 @@ pub fn row(entry: &AddEntry) -> AddRow {
                 (None, Some(id)) => (IdKind::JobId, id.clone()),
                 (None, None) => (IdKind::None, String::new()),
             };
-            let (why, short) = (words::visible(&refused.text), decision::short_rejection(&refused.text));
+            let (why, short) =
+                (decision::with_advice(&words::visible(&refused.text)), decision::short_rejection(&refused.text));
             AddRow { id_kind, id_text, why, short, ..base }
         }
         LoggedAdd::Decided(record) => {

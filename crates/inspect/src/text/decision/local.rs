@@ -217,8 +217,9 @@ impl<'a> Describer<'a> {
     /// Uses the present tense, which suits both the add log and a preview.
     fn extended(&self) -> String {
         let (owner, rule, ttl) = (self.owner(), self.rule(), self.ttl());
-        let reset = match self.remaining() {
-            Some(time) => format!("The TTL is reset from {} to {ttl}.", remaining_time(time)),
+        let reset = match self.remaining().map(remaining_time) {
+            Some(time) if time == ttl => format!("The TTL is reset to {ttl}."),
+            Some(time) => format!("The TTL is reset from {time} to {ttl}."),
             None => format!("The key now has a TTL of {ttl}."),
         };
         match (self.has_rule_key(), self.is_short) {

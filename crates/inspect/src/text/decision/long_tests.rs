@@ -153,6 +153,10 @@ fn extended_replaced_transferred_and_deferred() {
             "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset from 13s to 1m.",
         ),
         (
+            held_key_record(Code::Extended, waiting, Some(59_990)),
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset to 1m.",
+        ),
+        (
             held_key_record(Code::Extended, waiting, None),
             "Extended: job …a1b2c3 (waiting) keeps the key. The key now has a TTL of 1m.",
         ),

@@ -11,6 +11,7 @@ mod remote;
 pub(crate) use details::{facts, key_states, steps, warns};
 pub use local::sentence;
 pub(crate) use local::{short_rejection, short_sentence};
+pub use phrases::with_advice;
 pub use remote::{add_result_sentence, remote_sentence};
 
 #[cfg(test)]

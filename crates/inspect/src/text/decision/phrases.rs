@@ -48,3 +48,12 @@ pub fn deferred_again(owner: &str, verb: &str) -> String {
 fn by(rule: Option<&str>) -> String {
     rule.map_or_else(String::new, |rule| format!(" by {rule}"))
 }
+
+/// Adds the missing advice to a broker's error message, whose wording must match bunqueue's.
+#[must_use]
+pub fn with_advice(error: &str) -> String {
+    match error.ends_with("Queue name contains invalid characters") {
+        true => format!("{error}. Use only A-Z, a-z, 0-9 and `_ - . :`."),
+        false => error.to_owned(),
+    }
+}

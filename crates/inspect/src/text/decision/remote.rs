@@ -11,6 +11,10 @@ use onceover_engine::time::Millis;
 /// Describes the decision for an add, followed by any warnings. The first word names the decision.
 pub fn remote_sentence(add: &Add) -> String {
     let mut text = add.explanation.as_deref().map_or_else(|| decision(add), sanitized);
+    // For an invalid add, the broker's explanation is only the error that the client received.
+    if add.decision.as_str().starts_with("rejected") && !text.starts_with("Rejected") {
+        text = format!("Rejected: {}", phrases::with_advice(&text));
+    }
     if let Some(field) = &add.missing_rule_field {
         let note = rule_not_applied(&SkipCause::Missing(field.as_str().into()));
         if !text.contains(&note) {

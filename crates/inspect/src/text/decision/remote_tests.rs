@@ -73,3 +73,18 @@ fn a_servers_explanation_keeps_its_code_marks_and_is_not_repeated() {
     assert_eq!(remote_sentence(&Add { missing_rule_field: Some("id".to_owned()), ..explained(why) }), why);
     assert_eq!(remote_sentence(&explained("Created `a\u{1b}b`.")), "Created `a\u{241b}b`.");
 }
+
+#[test]
+fn an_error_is_named_as_a_rejection() {
+    for (why, text) in [
+        ("dedup.ttl must be a number", "Rejected: dedup.ttl must be a number"),
+        ("Rejected: job `7` is active.", "Rejected: job `7` is active."),
+        (
+            "Queue name contains invalid characters",
+            "Rejected: Queue name contains invalid characters. Use only A-Z, a-z, 0-9 and `_ - . :`.",
+        ),
+    ] {
+        let rejected = add(Decision::Other("rejected.invalid".to_owned()));
+        assert_eq!(remote_sentence(&Add { explanation: Some(why.to_owned()), ..rejected }), text);
+    }
+}
