@@ -80,6 +80,19 @@ fn truncated_deep_and_long_payloads_are_shown_partially() {
 }
 
 #[test]
+fn the_start_of_a_large_payload_looks_like_the_whole_payload() {
+    for json in [r#"{"body": "TEXT", "n": 1}"#, r#"{"body": "TEXT"}"#] {
+        let whole = parse(&json.replace("TEXT", &"é".repeat(100_000)), None).unwrap();
+        for cut in [1000, 1001] {
+            assert_eq!(text(&whole[..cut], 100), text(&whole, 100));
+            assert_eq!(line(&whole[..cut], 14), "{\"body\": \"ééé…");
+        }
+    }
+    assert_eq!(text(b"\xa5ab", 100).text, "\"ab\"<unexpected end of payload>");
+    assert_eq!(line(&[0x91, 0xc6, 0, 0x10, 0, 0, 7], 100), "[<bytes 1,048,576>…");
+}
+
+#[test]
 fn a_length_beyond_the_payload_allocates_nothing() {
     assert!(!text(&[0xdd, 0xff, 0xff, 0xff, 0xff], 1000).complete);
     assert!(!text(&[0xc6, 0xff, 0xff, 0xff, 0xff], 1000).complete);

@@ -78,7 +78,12 @@ impl Printer {
             return Err(Stop::Full);
         }
         let is_f32 = reader.rest().first() == Some(&FLOAT32);
-        match reader.token()? {
+        let start = reader.rest();
+        let Ok(token) = reader.token() else {
+            *reader = Reader::new(&[]);
+            return self.cut_value(start);
+        };
+        match token {
             Token::Array(length) => self.container(reader, depth, length, '[', ']', false),
             Token::Map(length) => self.container(reader, depth, length, '{', '}', true),
             scalar => {
@@ -86,6 +91,27 @@ impl Printer {
                 Ok(())
             }
         }
+    }
+
+    /// Prints a string or binary value whose end is missing, because the add log keeps only the start of a large payload.
+    fn cut_value(&mut self, encoded: &[u8]) -> Result<(), Stop> {
+        let bytes = match *encoded {
+            [0xa0..=0xbf, ref bytes @ ..]
+            | [0xd9, _, ref bytes @ ..]
+            | [0xda, _, _, ref bytes @ ..]
+            | [0xdb, _, _, _, _, ref bytes @ ..] => bytes,
+            [0xc6, a, b, c, d, ..] => {
+                self.put(format_args!("<bytes {}>", count(u64::from(u32::from_be_bytes([a, b, c, d])))));
+                return Err(Stop::Full);
+            }
+            _ => return Err(Stop::Malformed),
+        };
+        // The cut can fall inside a character.
+        let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+        let fills_output = self.out.len() + text.len() > self.bytes_max;
+        self.string(text.as_bytes());
+        // If the output is full, it looks the same as for the complete payload.
+        if fills_output { Ok(()) } else { Err(Stop::Malformed) }
     }
 
     fn container(
