@@ -103,6 +103,7 @@ pub async fn shell<R: Runtime>(
         ShellRequest::ChooseSavePath { name, options } => {
             path = file_dialog::choose(&window, options, Some(name)).await?;
             path.iter().for_each(|path| state.allow_saving_to(path));
+            state.inspector().confirm_save_path(path.as_deref());
         }
         ShellRequest::Save { text, first, last, path: Some(path), .. } => {
             if !state.may_save_to(&path) {

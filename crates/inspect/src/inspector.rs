@@ -98,6 +98,11 @@ impl Inspector {
         Inspector { activity, ..self }
     }
 
+    /// Records the result of the system's Save dialog. If the file exists, the user has agreed to replace it, so the next backup may.
+    pub fn confirm_save_path(&self, chosen: Option<&Path>) {
+        self.settings.swap_replaceable(chosen.filter(|path| path.exists()).map(Path::to_owned));
+    }
+
     #[must_use]
     pub fn activity(&self) -> &ActivityLog {
         &self.activity

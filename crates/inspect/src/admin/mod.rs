@@ -1,5 +1,6 @@
 //! Administration of the local broker: queues, clients, rules, schedules, webhooks and settings.
 
+mod backup;
 pub(crate) mod clean;
 pub(crate) mod clients;
 pub(crate) mod ephemeral;

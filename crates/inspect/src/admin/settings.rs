@@ -3,8 +3,8 @@
 //! Most changes take effect immediately. If the host program supplies a [`SaveSettings`] callback, they are also saved
 //! for the next start.
 
-use crate::admin::ephemeral;
 use crate::admin::http::{self, HttpHost};
+use crate::admin::{backup, ephemeral};
 use crate::api::view::{
     ActionResult, ApiError, ApiErrorCode, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
 };
@@ -13,7 +13,7 @@ use crate::text::words::{code, plural};
 use onceover_activity::Ending;
 use onceover_broker::Progress;
 use onceover_broker::common::config::parse_path;
-use onceover_broker::{BrokerHandle, BrokerStatus, DataError, DataPlace};
+use onceover_broker::{BrokerHandle, BrokerStatus, DataPlace};
 use onceover_engine::api::command::{ChunkedCommand, Command};
 use onceover_migrate::{Import, Move};
 use serde::{Deserialize, Serialize};
@@ -64,6 +64,8 @@ struct Inner {
     on_save: Option<SaveSettings>,
     /// Weak to avoid a cycle: the server holds an inspector, which holds these settings.
     http: OnceLock<Weak<dyn HttpHost>>,
+    /// The file that the next backup may replace. No request can set it, so the web UI cannot overwrite files.
+    replaceable: Mutex<Option<PathBuf>>,
 }
 
 impl Settings {
@@ -83,7 +85,7 @@ impl Settings {
             pinned,
             saved: Mutex::new(saved),
             on_save: Some(on_save),
-            http: OnceLock::new(),
+            ..Inner::default()
         };
         Settings(Arc::new(inner))
     }
@@ -100,6 +102,11 @@ impl Settings {
     /// Returns the HTTP API's URL, or `None` if it is off.
     pub(crate) fn http_url(&self) -> Option<String> {
         self.http_host()?.addr().map(|addr| format!("http://{addr}"))
+    }
+
+    /// Sets the file that the next backup may replace, and returns the previous one.
+    pub(crate) fn swap_replaceable(&self, file: Option<PathBuf>) -> Option<PathBuf> {
+        std::mem::replace(&mut self.0.replaceable.lock().unwrap_or_else(PoisonError::into_inner), file)
     }
 
     pub(crate) fn is_persistent(&self) -> bool {
@@ -202,8 +209,8 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         SettingChange::Empty => clear_workspace(broker).await?,
         SettingChange::BackUp { path } => {
             let target = absolute_path(&path)?;
-            let message = format!("Saved the backup to {}.", code(&target.display().to_string()));
-            database_result(broker.back_up(target).await.map(|()| message))
+            let may_replace = settings.swap_replaceable(None).as_ref() == Some(&target);
+            database_result(backup::back_up(broker, &target, may_replace).await)
         }
         SettingChange::Restore { path } => {
             let restored = broker.restore(absolute_path(&path)?, Progress::default()).await;
@@ -296,7 +303,7 @@ fn transfer_result(result: Result<impl ToString, onceover_migrate::Error>, progr
     }
 }
 
-fn database_result(result: Result<String, DataError>) -> ActionResult {
+fn database_result(result: Result<String, impl ToString>) -> ActionResult {
     match result {
         Ok(message) => done(message),
         Err(error) => {

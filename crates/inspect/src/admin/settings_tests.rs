@@ -118,6 +118,39 @@ fn restore_and_reset_preserve_the_previous_database() {
 }
 
 #[test]
+fn a_backup_replaces_only_the_confirmed_file_and_never_a_database() {
+    let bench = TestBroker::new("settings-replace");
+    bench.add(json!({}));
+    let back_up = |path: &Path| {
+        change(&bench, json!({ "setting": "backUp", "path": path }))["message"].as_str().unwrap().to_owned()
+    };
+    let confirm_and_back_up = |path: &Path| {
+        bench.inspector.confirm_save_path(Some(path));
+        back_up(path)
+    };
+    let [old, other, lock] = ["old.db", "other.db", "other.db.lock"].map(|name| bench.folder.join(name));
+    for file in [&old, &other, &lock] {
+        std::fs::write(file, "old").unwrap();
+    }
+    bench.inspector.confirm_save_path(Some(&old));
+    assert!(back_up(&other).contains("already exists"));
+    assert!(confirm_and_back_up(&old).starts_with("Saved the backup"));
+    assert!(back_up(&old).contains("already exists"), "a confirmation applies once");
+
+    let live = bench.call(json!({ "type": "settings" }))["dataFile"].as_str().unwrap().to_owned();
+    for path in [live.clone().into(), format!("{live}-wal").into(), other.clone(), lock] {
+        assert!(confirm_and_back_up(&path).contains("belongs to a broker's database"), "{}", path.display());
+    }
+    assert_eq!(std::fs::read_to_string(&other).unwrap(), "old");
+    assert!(confirm_and_back_up(&bench.folder).contains("is a folder"));
+    assert!(back_up(&bench.folder.join("none/a.db")).contains("none` does not exist. Create it"));
+
+    bench.add(json!({ "queue": "later" }));
+    assert_eq!(change(&bench, json!({ "setting": "restore", "path": old }))["ok"], true);
+    assert_eq!(bench.call(json!({ "type": "overview" }))["counts"]["jobs"], 1);
+}
+
+#[test]
 fn an_emptied_workspace_has_no_queues() {
     let bench = TestBroker::new("settings-empty");
     bench.add(json!({}));

@@ -1,0 +1,71 @@
+//! Backups that the UI requests, including those that replace a file.
+
+use crate::text::words::code;
+use onceover_broker::BrokerHandle;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// Suffixes of the files that SQLite and the broker keep next to a database.
+const COMPANION_SUFFIXES: [&str; 5] = ["-wal", "-shm", "-journal", ".lock", ".control"];
+
+/// Copies the database to `target`, and returns a report. With `may_replace`, an existing file is replaced in one step, after the
+/// copy is complete.
+///
+/// # Errors
+/// The message says why `target` is unchanged.
+pub async fn back_up(broker: &BrokerHandle, target: &Path, may_replace: bool) -> Result<String, String> {
+    let shown = code(&target.display().to_string());
+    if target.is_dir() {
+        return Err(format!("{shown} is a folder. Add a file name to the path."));
+    }
+    if let Some(folder) = target.parent().filter(|folder| matches!(folder.try_exists(), Ok(false))) {
+        let folder = code(&folder.display().to_string());
+        return Err(format!("The folder {folder} does not exist. Create it, or choose another folder."));
+    }
+    let saved = format!("Saved the backup to {shown}.");
+    if !may_replace {
+        return broker.back_up(target.to_owned()).await.map(|()| saved).map_err(|error| error.to_string());
+    }
+    if belongs_to_database(target, &broker.data_file()) {
+        return Err(format!(
+            "{shown} belongs to a broker's database, so a backup cannot replace it. Choose another name."
+        ));
+    }
+    let copy = with_suffix(target, &format!(".new-{}", std::process::id()));
+    broker.back_up(copy.clone()).await.map_err(|error| error.to_string())?;
+    if let Err(error) = fs::rename(&copy, target) {
+        // The rename's error is the one to report.
+        let _ = fs::remove_file(&copy);
+        return Err(format!("Cannot replace {shown}: {error}."));
+    }
+    Ok(match sync_folder(target) {
+        Ok(()) => saved,
+        Err(error) => format!("{saved} Its folder could not be synced, so a power failure may undo this: {error}."),
+    })
+}
+
+/// Returns whether `path` is the `live` database, another database that a broker or SQLite has opened, or a companion file of one.
+/// Opens no file, because closing a database's file would release this process's SQLite locks.
+fn belongs_to_database(path: &Path, live: &Path) -> bool {
+    let live = live.canonicalize().ok();
+    let is_database = |path: &Path| {
+        path.canonicalize().is_ok_and(|path| {
+            Some(&path) == live.as_ref() || COMPANION_SUFFIXES.iter().any(|suffix| with_suffix(&path, suffix).exists())
+        })
+    };
+    let name = path.to_string_lossy();
+    let mut owners = COMPANION_SUFFIXES.iter().filter_map(|suffix| name.strip_suffix(suffix));
+    is_database(path) || owners.any(|owner| is_database(Path::new(owner)))
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    name.into()
+}
+
+/// Makes a rename durable. Windows cannot open a folder as a file.
+fn sync_folder(file: &Path) -> io::Result<()> {
+    file.parent().filter(|_| cfg!(unix)).map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+}
