@@ -195,6 +195,6 @@ fn log_says_when_a_system_releases_its_keys_early() {
     let run = play(scripted(&[Bunqueue, Conveyor], LaneSpec::new(LaneStrategy::Ttl, Some(9_000)), "+k +k pull fail"));
     assert!(run.lanes[0].adds[1].why.ends_with("bunqueue releases the key as soon as an attempt completes or fails."));
     assert!(run.lanes[1].adds[1].why.ends_with("Conveyor releases the key earlier if the job finishes."));
-    let releases: Vec<_> = run.lines.iter().filter(|line| line.text.contains("is no longer held")).collect();
+    let releases: Vec<_> = run.lines.iter().filter(|line| line.text.contains("` was released")).collect();
     assert!(matches!(releases[..], [line] if line.lane == Some(0) && line.text.ends_with("failed an attempt.")));
 }

@@ -335,12 +335,12 @@ impl Timeline {
     fn log_release(&mut self, index: usize, snapshot: &Snapshot<'_>) {
         let Identifier::Key { queue, key } = &self.identifiers[index] else { return };
         let Some(freed) = snapshot.engine.freed(queue, key) else { return };
-        let cause = if freed.by == FreedBy::WindowEnded {
-            "its TTL expired".to_owned()
-        } else {
-            format!("its owner {} {}", self.job_label(&freed.owner_id), words::freed(freed.by))
+        let cause = match freed.by {
+            FreedBy::WindowEnded => "when its TTL expired".to_owned(),
+            FreedBy::ReleasedByClient | FreedBy::ReleasedByHand => "on request".to_owned(),
+            by => format!("when job {} {}", self.job_label(&freed.owner_id), words::freed(by)),
         };
-        let text = format!("Key {} is no longer held: {cause}.", words::code(key));
+        let text = format!("Key {} was released {cause}.", words::code(key));
         self.push_line(snapshot.now, None, text);
     }
 

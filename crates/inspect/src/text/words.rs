@@ -175,8 +175,8 @@ pub fn freed(by: FreedBy) -> &'static str {
         FreedBy::Obliterated => "was obliterated with its queue",
         FreedBy::JobExpired => "expired before it started",
         FreedBy::WindowEnded => "lost the key when the TTL expired",
-        FreedBy::ReleasedByClient => "had its key released by a client",
-        FreedBy::ReleasedByHand => "had its key released manually",
+        FreedBy::ReleasedByClient => "lost the key when a client released it",
+        FreedBy::ReleasedByHand => "lost the key in a manual release",
         FreedBy::RuleStopped => "lost the key when its rule was removed",
         FreedBy::AttemptFailed => "failed an attempt",
     }

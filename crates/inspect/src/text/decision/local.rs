@@ -139,7 +139,7 @@ impl<'a> Describer<'a> {
             };
         }
         if add.dedup_key.is_some() {
-            let was_free = format!("{created}: {key} was free in queue {}.", code(&add.spec.queue));
+            let was_free = format!("{created}: no job in queue {} held {key}.", code(&add.spec.queue));
             return match (add.spec.dedup.ttl, self.is_short) {
                 (Some(Millis(0)), false) => {
                     format!("{was_free} With a `ttl` of 0 the key is not held, so the next add also creates a job.")
@@ -184,10 +184,11 @@ impl<'a> Describer<'a> {
                 "Created, but job {id} is unfinished and also has {key}. Earlier, that job {cause}. Both jobs can run."
             );
         }
-        let is_active = self.state() == Some(JobState::Active);
-        let text =
-            format!("Created, but job {id} is still {} with this key", if is_active { "running" } else { "waiting" });
-        self.fit(format!("{text}: it {cause}. Both can run."), format!("{text}. Both can run."))
+        let status = if self.state() == Some(JobState::Active) { "running" } else { "waiting" };
+        self.fit(
+            format!("Created, but job {id} is still {status}. It {cause}. Both jobs can run."),
+            format!("Created, but the previous owner, job {id}, is still {status}. Both jobs can run."),
+        )
     }
 
     /// Describes the reuse of a finished job's ID, which surprises users who treat the ID as a deduplication key.
@@ -256,7 +257,7 @@ impl<'a> Describer<'a> {
 
     fn rejected_extend(&self) -> String {
         let cause = match self.is_short {
-            true => "but `extend` needs a waiting job",
+            true => "so it is too late for `extend`",
             false => "and the `extend` option only works before the job starts",
         };
         let status = match self.state() {
@@ -264,7 +265,7 @@ impl<'a> Describer<'a> {
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("has {}", state.as_str()),
             Some(state) => format!("is {}", state.as_str()),
         };
-        format!("Rejected: job {} {status}, {cause}. The TTL was still reset to {}.", self.owner_id(), self.ttl())
+        format!("Rejected: job {} {status}, {cause}. The TTL was reset to {} anyway.", self.owner_id(), self.ttl())
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

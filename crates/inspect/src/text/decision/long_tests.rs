@@ -20,12 +20,12 @@ fn created() {
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
     let table = [
-        (plain, "Created: key `k` was free in queue `q`."),
+        (plain, "Created: no job in queue `q` held key `k`."),
         (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
         (keyless, "Created: the add has no deduplication key or job ID."),
         (
             zero,
-            "Created: key `k` was free in queue `q`. With a `ttl` of 0 the key is not held, so the next add also creates a job.",
+            "Created: no job in queue `q` held key `k`. With a `ttl` of 0 the key is not held, so the next add also creates a job.",
         ),
         (
             taken_over,
@@ -83,9 +83,9 @@ fn created_with_a_key_that_became_free() {
             FreedBy::ReleasedByClient,
             1_000,
             Some(500),
-            "had its key released by a client 1s ago, 1s before the key would have expired",
+            "lost the key when a client released it 1s ago, 1s before the key would have expired",
         ),
-        (FreedBy::ReleasedByHand, 1_000, None, "had its key released manually 1s ago"),
+        (FreedBy::ReleasedByHand, 1_000, None, "lost the key in a manual release 1s ago"),
     ];
     for (by, ago, unused, text) in table {
         assert_eq!(
@@ -96,7 +96,7 @@ fn created_with_a_key_that_became_free() {
     let mut twin = freed_key_record(FreedBy::ReleasedByHand, 1_000, None);
     twin.decision.code = DecisionCode::CreatedTwin;
     twin.decision.owner = Some(owner(Some(EngineJobState::Waiting)));
-    let text = "Created, but job …a1b2c3 is unfinished and also has key `k`. Earlier, that job had its key released manually. Both jobs can run.";
+    let text = "Created, but job …a1b2c3 is unfinished and also has key `k`. Earlier, that job lost the key in a manual release. Both jobs can run.";
     assert_eq!(sentence(&twin), text);
 }
 
@@ -193,7 +193,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 is active, and the `extend` option only works before the job starts. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 is active, and the `extend` option only works before the job starts. The TTL was reset to 1m anyway.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
@@ -219,7 +219,7 @@ fn steps_explain_the_decision() {
         [
             "Key lookup: `k` is held by job …a1b2c3 (active), with 41s remaining.",
             "Both `replace` and `extend` are set. `replace` takes precedence.",
-            "The owner is active: it keeps running, and the key is transferred to the new job.",
+            "The owner is active. It keeps running, and the key is transferred to the new job.",
             "Job …d4e5f6 was created.",
         ]
     );
