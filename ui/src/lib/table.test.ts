@@ -68,6 +68,12 @@ describe('columns', () => {
     expect(layout(180, [5000])).toBe('key 180');
   });
 
+  it('can stay at the expense of long content', () => {
+    const firm = columns.map((column) => (column.id === 'last' ? { ...column, cutsOthersTo: 150 } : column));
+    expect(layout(300, [5000], firm)).toBe('key 200, last 100');
+    expect(layout(249, [5000], firm)).toBe('key 249');
+  });
+
   it('set by hand have that width and do not push others out', () => {
     const wide = columns.map((column) => (column.id === 'key' ? { ...column, by: 400 } : column));
     expect(layout(300, [], wide)).toBe('key 400, queue 100, last 100');
