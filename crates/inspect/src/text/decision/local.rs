@@ -234,22 +234,23 @@ impl<'a> Describer<'a> {
     }
 
     fn replaced(&self) -> String {
-        let (id, state, job) = (self.owner_id(), self.owner_state(), self.new_id());
+        let (id, state, job) = (self.owner_id(), self.owner_state(), self.new_job());
         let count = self.record.decision.owner.as_ref().map_or(0, |owner| owner.attempts);
         let attempts = plural(u64::from(count), "attempt");
         if !self.is_short {
+            let new_id = self.new_id().map_or_else(String::new, |id| format!(", {id},"));
             return format!(
-                "Replaced: job {id} ({state}, {attempts} made) is removed. The new job, {job}, has the new payload."
+                "Replaced: job {id} ({state}, {attempts} made) is removed. The new job{new_id} has the new payload."
             );
         }
         phrases::replaced(
             &format!("job {id} ({state}, {})", if count == 0 { "never started" } else { &attempts }),
-            &format!("job {job}"),
+            &job,
         )
     }
 
     fn transferred(&self) -> String {
-        let job = format!("job {} ({})", self.new_id(), initial_state(&self.record.add.spec).as_str());
+        let job = format!("{} ({})", self.new_job(), initial_state(&self.record.add.spec).as_str());
         let text =
             if self.is_short { format!("Key transferred to {job}") } else { phrases::transferred(&self.key(), &job) };
         format!("{text}. Job {} is active and keeps running.", self.owner_id())
@@ -305,8 +306,13 @@ impl<'a> Describer<'a> {
         id.map_or_else(|| "this ID".to_owned(), |id| format!("the ID {}", code(&id.to_string())))
     }
 
-    fn new_id(&self) -> String {
-        self.record.decision.job.as_ref().map_or_else(|| "(unknown)".to_owned(), |id| self.id(id))
+    /// Returns `None` in a prediction, because the job does not have an ID yet.
+    fn new_id(&self) -> Option<String> {
+        self.record.decision.job.as_ref().map(|id| self.id(id))
+    }
+
+    fn new_job(&self) -> String {
+        self.new_id().map_or_else(|| "the new job".to_owned(), |id| format!("job {id}"))
     }
 
     fn owner(&self) -> String {

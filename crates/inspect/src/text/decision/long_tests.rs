@@ -83,7 +83,7 @@ fn created_with_a_key_that_became_free() {
             FreedBy::ReleasedByClient,
             1_000,
             Some(500),
-            "lost the key when a client released it 1s ago, 1s before the key would have expired",
+            "lost the key when a client released it 1s ago, 500ms before the key would have expired",
         ),
         (FreedBy::ReleasedByHand, 1_000, None, "lost the key in a manual release 1s ago"),
     ];
@@ -147,7 +147,20 @@ fn extended_replaced_transferred_and_deferred() {
     let mut replaced = held_key_record(Code::Replaced, Some(EngineJobState::Delayed), None);
     replaced.decision.owner.as_mut().unwrap().attempts = 1;
     let moved = with_spec(held_key_record(Code::Moved, active, None), |spec| spec.delay = Millis(5));
+    let predicted = |code, state| {
+        let mut record = held_key_record(code, state, None);
+        record.decision.job = None;
+        record
+    };
     let table = [
+        (
+            predicted(Code::Replaced, waiting),
+            "Replaced: job …a1b2c3 (waiting, 0 attempts made) is removed. The new job has the new payload.",
+        ),
+        (
+            predicted(Code::Moved, active),
+            "Key transferred: key `k` now belongs to the new job (waiting). Job …a1b2c3 is active and keeps running.",
+        ),
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
             "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset from 13s to 1m.",
