@@ -152,7 +152,7 @@ fn failing_every_attempt_fails_the_job_permanently() {
 
 #[test]
 fn poll_rate_does_not_affect_the_run() {
-    let scenario = builtin().remove(4);
+    let scenario = builtin().into_iter().find(|scenario| scenario.id == "worker-dies").unwrap();
     let at = Instant::now();
     let [mut fast, mut slow] = [1, 1].map(|base| Session::new(scenario.clone(), base, at));
     fast.run(at);
