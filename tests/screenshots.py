@@ -16,7 +16,8 @@ from attach.servers import Program, Redis  # noqa: E402
 from kit import night, showcase  # noqa: E402
 from kit.broker import ROOT, TARGET, Broker  # noqa: E402
 from kit.clock import Clock  # noqa: E402
-from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage, traffic  # noqa: E402
+from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage  # noqa: E402
+from kit.traffic import traffic  # noqa: E402
 
 FOLDER = os.path.join(TARGET, "screenshots")
 SHOWN = {"showcase-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach",

@@ -12,7 +12,8 @@ from playwright.sync_api import TimeoutError, sync_playwright
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker  # noqa: E402
 from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage, traffic  # noqa: E402
+from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+from kit.traffic import traffic  # noqa: E402
 
 checks = Checks("keyboard")
 FOCUS = """() => {

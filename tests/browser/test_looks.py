@@ -14,7 +14,8 @@ sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.axe import COLOURS, WCAG, grave  # noqa: E402
 from kit.broker import TARGET, Broker  # noqa: E402
 from kit.checks import until  # noqa: E402
-from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage, traffic  # noqa: E402
+from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage  # noqa: E402
+from kit.traffic import traffic  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
