@@ -1,7 +1,7 @@
 //! What has arrived for the core, and who runs the turn for it.
 //!
-//! To wake another thread takes longer than most commands. So a connection that brings one short command while nothing else is
-//! to do runs the turn on its own thread. The core's thread does everything else: what is long, what comes together with more,
+//! To wake another thread takes longer than most commands. So a connection that brings a few short commands while the core is
+//! idle runs the turn on its own thread. The core's thread does everything else: what is long, what comes together with more,
 //! what is due by the clock. One of them has the turn runner at a time, and nobody waits for it but the core's thread: the
 //! others leave their message to whoever has it, who looks once more after letting go.
 
@@ -19,6 +19,8 @@ use std::time::{Duration, Instant};
 
 /// Longest message whose turn its bringer runs, in bytes.
 const SMALL_BYTES_MAX: usize = 16 * 1024;
+/// Most requests in such a message. The official worker sends its heartbeat, its next pull and its acknowledgments together.
+const SMALL_FRAMES_MAX: usize = 8;
 
 /// A client is alone when no other has sent a request for so long. With several that do at the same time one commit for what
 /// all of them change is better than one each: the core's thread collects it.
@@ -177,19 +179,16 @@ impl Arrived {
         let since = self.last.filter(|(last, _)| last == conn).map_or(*read_at, |(_, since)| since);
         self.last = Some((*conn, since));
         let is_alone = read_at.saturating_duration_since(since) >= ALONE_AFTER;
-        match &frames[..] {
-            [Frame { ask, .. }] if *bytes <= SMALL_BYTES_MAX && !last => match ask {
-                CoreRequest::Hello | CoreRequest::Ping | CoreRequest::Confirm => true,
-                CoreRequest::Engine(Command::Query(_)) => true,
-                CoreRequest::Engine(command) => is_alone && !command.is_chunked(),
-                CoreRequest::Chunk(_) => is_alone,
-                CoreRequest::Subscribe(_)
-                | CoreRequest::Unsubscribe
-                | CoreRequest::Monitor(_)
-                | CoreRequest::Refuse(_) => false,
-            },
-            _ => false,
-        }
+        let is_short = |Frame { ask, .. }: &Frame| match ask {
+            CoreRequest::Hello | CoreRequest::Ping | CoreRequest::Confirm => true,
+            CoreRequest::Engine(Command::Query(_)) => frames.len() == 1,
+            CoreRequest::Engine(command) => is_alone && !command.is_chunked(),
+            CoreRequest::Chunk(_) => is_alone,
+            CoreRequest::Subscribe(_) | CoreRequest::Unsubscribe | CoreRequest::Monitor(_) | CoreRequest::Refuse(_) => {
+                false
+            }
+        };
+        frames.len() <= SMALL_FRAMES_MAX && *bytes <= SMALL_BYTES_MAX && !last && frames.iter().all(is_short)
     }
 }
 

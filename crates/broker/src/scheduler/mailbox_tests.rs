@@ -107,6 +107,9 @@ fn a_client_that_is_alone_runs_its_turns_itself() {
     for _ in 0..3 {
         assert!(askers[0].asks(&mailbox, vec![add(0)]));
     }
+    let adds = |count| (0..count).map(|_| add(0)).collect();
+    assert!(askers[0].asks(&mailbox, adds(SMALL_FRAMES_MAX)));
+    assert!(!askers[0].asks(&mailbox, adds(SMALL_FRAMES_MAX + 1)));
 }
 
 #[test]

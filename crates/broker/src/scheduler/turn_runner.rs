@@ -1,6 +1,6 @@
 //! Runs turns of the core: with the clock it reads, the answers it lets go, and what waits for a turn.
 //!
-//! It has no thread of its own. The core's thread runs most turns; a connection that brings one short message while nothing
+//! It has no thread of its own. The core's thread runs most turns; a connection that brings a short message while nothing
 //! else is to do runs the turn itself (see [`crate::scheduler::mailbox`]).
 
 use crate::common::clock::Clock;
