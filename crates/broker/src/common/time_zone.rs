@@ -30,14 +30,18 @@ struct System {
 
 impl System {
     fn find() -> Option<System> {
-        let given = std::env::var_os("TZDIR").map(PathBuf::from);
-        given.into_iter().chain(FOLDERS.map(PathBuf::from)).find_map(|folder| {
+        folders().find_map(|folder| {
             // This fails for an empty folder. Listing the zones would also open each of 600 files, and double the startup time.
             let rules = TimeZoneDatabase::from_dir(&folder).ok()?;
             let version = version_of(&folder);
             Some(System { folder, rules, version })
         })
     }
+}
+
+/// Returns the folders that may have the system's rules, in order of preference.
+fn folders() -> impl Iterator<Item = PathBuf> {
+    std::env::var_os("TZDIR").map(PathBuf::from).into_iter().chain(FOLDERS.map(PathBuf::from))
 }
 
 fn version_of(folder: &Path) -> Option<String> {
@@ -103,7 +107,9 @@ impl ZoneWatch {
     pub fn new() -> ZoneWatch {
         let given = std::env::var("TZ").ok().map(|text| PathBuf::from(text.trim().trim_start_matches(':')));
         let own = given.filter(|file| file.is_absolute()).unwrap_or_else(|| PathBuf::from(LOCALTIME));
-        let folder = System::find().map_or_else(|| PathBuf::from(FOLDERS[0]), |system| system.folder);
+        // `System::find` would walk the whole folder a second time during startup.
+        let has_files = |folder: &PathBuf| folder.read_dir().is_ok_and(|mut files| files.next().is_some());
+        let folder = folders().find(has_files).unwrap_or_else(|| PathBuf::from(FOLDERS[0]));
         let files = [own, folder.join(VERSION_FILES[0])];
         ZoneWatch { looked: Instant::now(), seen: files.each_ref().map(|file| mark(file)), files }
     }
