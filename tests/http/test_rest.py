@@ -74,7 +74,8 @@ def decisions(broker):
     contains(shown[0], "nothing was added to `decided-too`")
     same([add["why"] for add in client.good("POST", "/commands/ListAdds", {"limit": 6})["data"]["adds"]], shown)
     printed = subprocess.run([program(), "adds", "--port", str(broker.port), "--json"], capture_output=True, text=True, check=True).stdout
-    same([json.loads(line)["why"] for line in printed.splitlines()[:-7:-1]], shown)
+    discarded = " This add had a different payload, which was discarded."
+    same([json.loads(line)["why"] for line in printed.splitlines()[:-7:-1]], [shown[0] + discarded, *shown[1:]])
     same((batch["ids"][:2], batch["ignored"]), (["twice", "twice"], ["delai"]))
     same(client.good("GET", "/jobs/twice")["job"]["maxAttempts"], 4)
     same("decision" in client.good("POST", "/queues/decided/pause"), False)

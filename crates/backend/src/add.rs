@@ -37,6 +37,8 @@ pub struct Add {
     pub missing_rule_field: Option<String>,
     /// The first payload field whose number was rounded; empty if the payload itself is that number.
     pub rounded_field: Option<String>,
+    /// Whether the server reports that it discarded a payload that differs from the existing job's.
+    pub is_payload_discarded: bool,
 }
 
 impl Add {
@@ -61,6 +63,7 @@ impl Add {
             explanation: None,
             missing_rule_field: None,
             rounded_field: None,
+            is_payload_discarded: false,
         }
     }
 }

@@ -122,6 +122,7 @@ impl Describer {
                 explanation: None,
                 missing_rule_field: None,
                 rounded_field: None,
+                is_payload_discarded: false,
             });
         }
         crate::lookup::attach_job_ids(conn, &mut self.waiting, keyspace, &mut adds).await?;

@@ -93,6 +93,7 @@ fn parse_add(row: &Value) -> Option<Add> {
         explanation: parse::string(&row["why"]).or_else(|| parse::string(&row["error"])),
         missing_rule_field: parse::string(&row["missingRuleField"]),
         rounded_field: parse::string(&row["roundedField"]),
+        is_payload_discarded: row["payloadDiscarded"] == true,
         ..Add::new(queue, at, row["seq"].to_string(), Decision::parse(row["decision"].as_str()?))
     })
 }

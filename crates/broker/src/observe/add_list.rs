@@ -61,6 +61,9 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
             if decision.code == DecisionCode::Replaced {
                 row["replaced"] = decision.owner.as_ref().map(|owner| owner.id.to_string()).into();
             }
+            if decision.facts.data_differs {
+                row["payloadDiscarded"] = true.into();
+            }
             if let Some(SkipCause::Missing(field)) = record.add.rule_skipped().map(|skipped| &skipped.cause) {
                 row["missingRuleField"] = field.to_string().into();
             }

@@ -126,6 +126,7 @@ fn logged_add(entry: &AddEntry, queue: &str, code: &str) -> Add {
         key: entry.key().map(str::to_owned),
         explanation: Some(explanation),
         rounded_field: entry.decided().and_then(|record| record.add.rounded()).map(|rounded| rounded.field.clone()),
+        is_payload_discarded: entry.decided().is_some_and(|record| record.decision.facts.data_differs),
         ..Add::new(local_key::queue(queue), entry.at().0, entry.seq.to_string(), Decision::parse(code))
     }
 }

@@ -15,6 +15,9 @@ pub fn remote_sentence(add: &Add) -> String {
     if add.decision.as_str().starts_with("rejected") && !text.starts_with("Rejected") {
         text = format!("Rejected: {}", phrases::with_advice(&text));
     }
+    if add.is_payload_discarded {
+        text += " This add had a different payload, which was discarded.";
+    }
     if let Some(field) = &add.missing_rule_field {
         let note = rule_not_applied(&SkipCause::Missing(field.as_str().into()));
         if !text.contains(&note) {
