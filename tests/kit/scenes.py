@@ -11,7 +11,7 @@ from .checks import PATIENCE_S
 from .controls import choose
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES
-from .traffic import LONG, LONG_QUEUE
+from .traffic import LONG_QUEUE
 
 # The headless shell has the same engine as the full browser, and needs far less CPU time because it draws no browser window.
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium-headless-shell")

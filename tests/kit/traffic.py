@@ -1,6 +1,6 @@
 """Fills a broker with sample adds, jobs and settings for the scenes in `scenes.py`."""
 import os
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 LONG = "user-with-a-very-long-key-" + "0123456789abcdef" * 8
 LONG_QUEUE = "queue-with-a-very-long-name-" + "0123456789abcdef" * 5
@@ -73,7 +73,7 @@ def invoices(client):
         for again in range(1 + number % 5):
             amount = 19.9 + number + (10 if again == 3 else 0)
             data = {"invoice": f"2026-{number:05}", "event": "updated", "amount": amount, "customer": {"id": number % 4, "name": "Ada"}}
-            client.call("PUSH", queue="invoices", name="sync", data={**data, "sentAt": datetime.now(timezone.utc).isoformat()})
+            client.call("PUSH", queue="invoices", name="sync", data={**data, "sentAt": datetime.now(UTC).isoformat()})
     for queue, mark in (("orders", True), ("a-queue-with-a-rather-long-name", False)):
         client.call("SetDeduplicationRule", queue=queue, same=["order", "customer.id"], ttl=600_000, mark=mark)
 
