@@ -88,10 +88,10 @@ def main():
     for _ in range(options.rounds):
         for name, rounds in rows.items():
             rounds.append(measure(*ROWS[name], options.jobs))
-    print("| jobs a second | adds | absorbed adds | worked off | server's processor |\n|---|---:|---:|---:|---:|")
+    print("| Server | Adds/s | Duplicate adds/s | Jobs processed/s | Server CPU time |\n|---|---:|---:|---:|---:|")
     for name, rounds in rows.items():
         *rates, seconds = map(statistics.median, zip(*rounds))
-        print(f"| {name} | " + " | ".join(f"{round(rate, -2):,.0f}" for rate in rates) + f" | {seconds:.1f} s |")
+        print(f"| {name} | " + " | ".join(f"{round(rate, -2):,.0f}" for rate in rates) + f" | {seconds:.1f}s |")
     print("\n" + ", ".join(f"{name} {version}" for name, version in versions()))
 
 
