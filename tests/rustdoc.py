@@ -53,8 +53,16 @@ class Build:
         for name, dependency in used:
             paths = self.libraries.get(dependency, [])
             if len(paths) > 1:
-                sys.exit(f"{name} was compiled {len(paths)} times, so it is unclear which build {crate_name(artifact)} uses: {paths}")
+                paths = [path for path in paths if self.is_used_by_members(path)]
+                if len(paths) != 1:
+                    sys.exit(f"{name} was compiled several times, and it is unclear which build {crate_name(artifact)} uses: {paths}")
             yield from (f"{name}={path}" for path in paths)
+
+    def is_used_by_members(self, library):
+        """Tells a library's build for our crates from its build for build scripts. A crate's metadata has its dependencies' file suffixes."""
+        suffix = library.stem.rpartition("-")[2].encode()
+        members = (paths[0] for package, paths in self.libraries.items() if package in self.members)
+        return any(suffix in path.read_bytes() for path in members)
 
     def environment(self, artifact):
         """Returns the variables that Cargo sets for `env!` and procedural macros."""
