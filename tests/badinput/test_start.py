@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, ROOT, Broker, free_port, program  # noqa: E402
+from kit.broker import NAMES, ROOT, VERSION, Broker, free_port, program  # noqa: E402
 from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
 from kit.wire import Gone  # noqa: E402
 
@@ -91,7 +91,7 @@ def help_and_version():
     same(code, 0)
     contains(text, "--host", "--port", "--ui-port", "--data", "--help", "TCP_PORT", "HTTP_PORT", "HOST", "BUNQUEUE_DATA_PATH", "AUTH_TOKENS", "Exit codes")
     code, text = run("--version")
-    assert re.fullmatch(r"onceoverd 0\.1\.0\ncommit [0-9a-f]{7,}\ndata format \d+\ntime zones \d{4}[a-z].*\n", text), text
+    assert re.fullmatch("onceoverd " + re.escape(VERSION) + r"\ncommit [0-9a-f]{7,}\ndata format \d+\ntime zones \d{4}[a-z].*\n", text), text
     same(code, 0)
 
 

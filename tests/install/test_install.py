@@ -17,7 +17,7 @@ from playwright.sync_api import expect, sync_playwright
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [TESTS, os.path.join(TESTS, "browser"), os.path.join(TESTS, "window")]
-from kit.broker import ROOT, TARGET, Broker, free_port  # noqa: E402
+from kit.broker import ROOT, TARGET, VERSION, Broker, free_port  # noqa: E402
 from kit.checks import Checks, contains  # noqa: E402
 from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
 from test_browser import Page  # noqa: E402
@@ -95,7 +95,7 @@ def from_repository(display, folder):
 def from_package(display, folder):
     """the Debian package holds both programs and what belongs to them"""
     call("scripts/package", "debug")
-    package = os.path.join(TARGET, "debug", "bundle", "deb", "Onceover_0.2.0_amd64.deb")
+    package = os.path.join(TARGET, "debug", "bundle", "deb", f"Onceover_{VERSION}_amd64.deb")
     call("dpkg-deb", "--extract", package, folder)
     programs = os.path.join(folder, "usr", "bin")
     shown_in_browser(os.path.join(programs, "onceoverd"))

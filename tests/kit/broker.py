@@ -14,6 +14,7 @@ import subprocess
 import tempfile
 import threading
 import time
+import tomllib
 import urllib.error
 import urllib.request
 from contextlib import contextmanager
@@ -23,6 +24,8 @@ from .checks import PATIENCE_S
 from .wire import Wire
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+with open(os.path.join(ROOT, "Cargo.toml"), "rb") as _manifest:
+    VERSION = tomllib.load(_manifest)["workspace"]["package"]["version"]
 # Where cargo builds, and where tests leave pictures.
 TARGET = os.path.abspath(os.environ.get("CARGO_TARGET_DIR", os.path.join(ROOT, "target")))
 # Names the broker reads from the environment; a test sets them itself or not at all.
