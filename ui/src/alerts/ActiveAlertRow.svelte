@@ -15,8 +15,8 @@
   let { alert }: { alert: ActiveAlert } = $props();
 
   const DURATIONS = [
-    { id: 'hour', label: 'For 1h', forMs: 3_600_000 },
-    { id: 'day', label: 'For 1d', forMs: 86_400_000 },
+    { id: 'hour', label: 'For 1 hour', forMs: 3_600_000 },
+    { id: 'day', label: 'For 1 day', forMs: 86_400_000 },
     { id: 'forever', label: 'Until I unmute', forMs: undefined },
   ];
 

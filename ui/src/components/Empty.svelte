@@ -32,7 +32,7 @@
 {#if filtered && (hidden > 0 || hint)}
   <EmptyState icon="search" title="No {what} match{incomplete ? ' in the part that was read' : ''}">
     {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
-    {#if hidden > 0 && !incomplete}<p>The filter hides {plural(hidden, what.slice(0, -1))}.</p>{/if}
+    {#if hidden > 0 && !incomplete}<p>The filter is hiding {plural(hidden, what.slice(0, -1))}.</p>{/if}
     <div class="row-buttons fixes">
       {@render fixes?.()}<button class="btn" type="button" data-testid="filter.clear" onclick={onclear}
         >Clear filter</button

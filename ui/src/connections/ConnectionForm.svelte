@@ -189,7 +189,7 @@
     name="readOnly"
     label="Connect as read-only"
     hint={isProduction
-      ? 'In production, you can allow changes for 15m at a time.'
+      ? 'In production, you can allow changes for 15 minutes at a time.'
       : draft.readOnly
         ? 'You can allow changes until you leave the connection.'
         : 'Changes are allowed as soon as you connect.'}

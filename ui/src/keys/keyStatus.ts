@@ -9,7 +9,7 @@ import type { Tone } from '../lib/table';
 import { STATES, stateVerb } from '../lib/words';
 
 const SECTIONS = {
-  stuck: { rank: 0, title: 'Stuck keys', hint: 'These keys have no TTL and will never be released' },
+  stuck: { rank: 0, title: 'Stuck keys', hint: 'These keys have no TTL and must be released manually' },
   retained: { rank: 1, title: 'Blocked job IDs', hint: 'A retained job holds the ID until the job is removed' },
   blocked: { rank: 2, title: 'Blocked by a flow', hint: 'The job waits for a child that will not complete' },
   renewed: { rank: 3, title: 'Held by renewals', hint: '`extend` keeps resetting the TTL of a finished job' },

@@ -69,7 +69,7 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
       if (!field) return /^(AND|OR)$/.test(term) ? '' : term;
       return terms.findIndex((other) => fieldOf(other) === field) === index ? `${field}:${valuesOf(field)}` : '';
     }) ??
-    rewritten('Remove `key:` to search job IDs and partial keys.', (term) =>
+    rewritten('To match job IDs and partial keys, omit `key:`.', (term) =>
       term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) => (/^[^"].*:/.test(key) ? `"${key}"` : key)),
     ) ??
     rewritten('A field must match its entire value, unless you add wildcards.', (term) =>

@@ -136,10 +136,12 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
   );
   host.handlers.adds = () => addsPage([], { total: 0, hidden: 12_400 });
   await userEvent.setup().type(screen.getByTestId('adds.filter'), 'nothing');
-  await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('The filter hides 12,400 adds'));
+  await waitFor(() =>
+    expect(screen.getByTestId('adds.empty').textContent).toContain('The filter is hiding 12,400 adds'),
+  );
   host.handlers.adds = () =>
     addsPage([], { total: 0, hidden: 12_400, next: '1', note: 'Searched 10,000 of 12,400 adds.' });
   await userEvent.setup().type(screen.getByTestId('adds.filter'), '2');
   await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('in the part that was read'));
-  expect(screen.getByTestId('adds.empty').textContent).not.toContain('The filter hides');
+  expect(screen.getByTestId('adds.empty').textContent).not.toContain('The filter is hiding');
 });
