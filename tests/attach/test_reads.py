@@ -196,7 +196,7 @@ def older_versions(t):
     ui = t.open("older")
     same([(row["name"], row["waiting"]) for row in ui.ask("queues")["rows"]], [("jobs:daily", 0)])
     schedules = [(row["jobName"], row["pattern"], row["zone"], row["words"]) for row in ui.ask("schedules", limit=5)["rows"]]
-    same(schedules, [("ping", None, "", "Every 5s"), ("report", "25 * * * *", "Europe/Berlin", "")])
+    same(schedules, [("ping", None, "", "Every 5 seconds"), ("report", "25 * * * *", "Europe/Berlin", "")])
 
 
 @checks

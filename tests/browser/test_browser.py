@@ -73,7 +73,7 @@ def sentence_of_an_add(page):
     returned.click()
     sentence = page.page.get_by_test_id("adds.why").inner_text()
     contains(sentence, "Deduplicated", first[-6:], "waiting", "order-1")
-    assert re.search(r"for another (9m|10m|59\ds)", sentence), sentence
+    assert re.search(r"expires in (9m|10m|59\ds)", sentence), sentence
     same(page.at("adds.drawer").inner_text().count("Payload discarded"), 1)
     expect(page.at("adds.keyBefore")).to_have_count(0)
     page.at("adds.tab.request").click()

@@ -48,7 +48,7 @@ def many_keys(page):
     page.at("table.checkAll").click()
     expect(page.at("keys.bulk")).to_contain_text("All 1,000 matches")
     page.at("keys.bulk.release").click()
-    expect(page.at("keys.bulk.groups")).to_contain_text("1,000 owners are waiting")
+    expect(page.at("keys.bulk.groups")).to_contain_text("1,000 keys held by waiting jobs")
     for n in range(10):
         page.add("bulk", f"b-{n * 90:04}", {"n": "other"}, dedup={**WINDOW, "replace": True})
     expect(page.at("keys.bulk.changed")).to_contain_text("10 of the selected keys changed")
@@ -132,7 +132,7 @@ def left_out(page):
     for box in page.at("keys.check").all():
         box.click()
     page.at("keys.bulk.release").click()
-    contains(page.at("keys.bulk.groups").inner_text(), "1 owner is waiting", "1 owner is active", "a new job may run alongside the owner")
+    contains(page.at("keys.bulk.groups").inner_text(), "1 key held by a waiting job", "1 key held by an active job", "a second job may run at the same time")
     page.at("keys.bulk.leaveOut").check()
     expect(page.at("keys.bulk.dialog.confirm")).to_have_text("Release 1 key")
     page.at("keys.bulk.dialog.confirm").click()
@@ -353,8 +353,8 @@ def schedules(page):
     page.show("schedules")
     row = page.at("schedules.row", schedule="nightly")
     expect(row).to_be_visible()
-    contains(row.inner_text(), "0 3 * * *", "At 03:00", "Europe/Berlin", "0 of 7", "in ")
-    contains(page.at("schedules.row", schedule="tick").inner_text(), "Every 1h", "in ")
+    contains(row.inner_text(), "0 3 * * *", "Daily at 03:00", "Europe/Berlin", "0 of 7", "in ")
+    contains(page.at("schedules.row", schedule="tick").inner_text(), "Every hour", "in ")
     row.focus()
     page.page.keyboard.press("r")
     expect(page.at("schedules.run.dialog.confirm")).to_be_focused()

@@ -51,28 +51,28 @@ class Case:
 
 def created(case):
     case.add(deduplication=HOUR)
-    return ["Created: No job in queue created held key k."]
+    return ["Created: The key k was not in use."]
 
 
 def created_freed(case):
     first = case.add(deduplication={"id": "k"})
     case.complete(case.start())
     case.add(deduplication={"id": "k"})
-    return ["Created: Key k was free. The previous owner, job", first.id[-6:], "completed"]
+    return ["Created: The key k was not in use. The previous owner, job", first.id[-6:], "completed"]
 
 
 def created_freed_by_a_client(case):
     case.add(deduplication=HOUR)
     case.queue.remove(case.queue.get_waiting()[0].id)
     case.add(deduplication=HOUR)
-    return ["Key k was free", "was canceled", "before the key would have expired"]
+    return ["The key k was not in use", "was canceled", "before the TTL would have expired"]
 
 
 def created_twin(case):
     first = case.add(deduplication=HOUR)
     case.queue.connection.call({"cmd": "RemoveDeduplicationKey", "queue": case.name, "deduplicationId": "k"})
     case.add(deduplication=HOUR)
-    return ["Created, but", first.id[-6:], "is unfinished and also has key k", "lost the key when a client released it", "Both jobs can run"]
+    return ["Created: Job", first.id[-6:], "has not finished, but its key k was released by a client", "Both jobs can run"]
 
 
 def created_again(case):
@@ -85,20 +85,20 @@ def created_again(case):
 def existing_key(case):
     first = case.add(deduplication=HOUR)
     case.add(deduplication=HOUR)
-    return ["Deduplicated: No job was created. Job", first.id[-6:], "(waiting) holds key k for another", "another 59m|another 1h"]
+    return ["Deduplicated: No job was created. Job", first.id[-6:], "(waiting) holds the key k, which expires in", "expires in 59m|expires in 1h"]
 
 
 def existing_key_until_it_ends(case):
     case.add(deduplication={"id": "k"})
     case.start()
     case.add(deduplication={"id": "k"})
-    return ["(active) holds key k until it finishes"]
+    return ["(active) holds the key k until it finishes"]
 
 
 def existing_job_id(case):
     case.add(job_id="order-123")
     case.add(job_id="order-123")
-    return ["Deduplicated: No job was created. Job order-123 (waiting) has the same job ID and has not finished."]
+    return ["Deduplicated: No job was created. A waiting job already has the ID order-123."]
 
 
 def existing_elsewhere(case):
@@ -116,26 +116,26 @@ def existing_hash(case):
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: No job was created. Job", "(waiting) keeps the key. The TTL is reset from ", " to 1m."]
+    return ["Extended: No job was created. Job", "(waiting) keeps the key. The TTL was reset from ", " to 1m."]
 
 
 def extended_no_ttl(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={"id": "k", "extend": True})
-    return ["`extend` had no effect because the add has no `ttl`.".replace("`", "")]
+    return ["`extend` had no effect because the add had no `ttl`.".replace("`", "")]
 
 
 def replaced(case):
     first = case.add(deduplication=HOUR)
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Replaced: Job", first.id[-6:], "(waiting, 0 attempts made) is removed. The new job, ", ", has the new payload"]
+    return ["Replaced: Job", first.id[-6:], "(waiting, never started) was removed. The new job, ", ", has the new payload"]
 
 
 def moved(case):
     first = case.add(deduplication=HOUR)
     case.start()
     case.add({"n": 2}, deduplication={**HOUR, "replace": True})
-    return ["Key transferred: Key k now belongs to job", "(waiting)", f"{first.id[-6:]} is active and keeps running."]
+    return ["Key transferred: The key k now belongs to job", "(waiting)", f"{first.id[-6:]} is active and keeps running."]
 
 
 def next_held(case):
@@ -155,7 +155,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["is active, and the extend option only works before the job starts", "The TTL was reset to", "anyway"]
+    return ["extend failed because job", "had already started. Despite the error, the TTL was reset to 1h."]
 
 
 def rejected_dependents(case):
@@ -210,7 +210,7 @@ def data_differs(case):
 def key_not_taken(case):
     case.add(job_id="order-125")
     case.add(job_id="order-125", deduplication=HOUR)
-    return ["Deduplicated: No job was created. Job order-125"]
+    return ["Deduplicated: No job was created. A waiting job already has the ID order-125"]
 
 
 def job_id_not_used(case):

@@ -104,7 +104,7 @@ def refusals(page):
     page.at("settings.backUp").click()
     page.at("settings.backUp.path").fill(os.path.join(page.broker.data, "onceover.db"))
     page.at("settings.backUp.path").press("Enter")
-    expect(page.at("settings.backUp.dialog.error")).to_contain_text("Nothing was changed")
+    expect(page.at("settings.backUp.dialog.error")).to_contain_text("No backup was created")
     page.at("settings.backUp.dialog.cancel").click()
     same(count_jobs(page), count)
 

@@ -61,7 +61,7 @@ def decisions(broker):
     client = Client(broker)
     body = {"data": {"user": 42}, "deduplication": {"id": "user-42", "ttl": 60000}}
     first = client.good("POST", "/queues/decided/jobs", body)
-    same(first["decision"], {"code": "created", "why": "Created: no job in queue `decided` held key `user-42`."})
+    same(first["decision"], {"code": "created", "why": "Created: the key `user-42` was not in use."})
     again = client.good("POST", "/queues/decided/jobs", {**body, "prioriti": 5})
     same((again["id"], again["decision"]["code"], again["ignored"]), (first["id"], "existing.key", ["prioriti"]))
     rows = broker.rpc({"type": "adds", "limit": 5})["rows"]

@@ -53,7 +53,7 @@ def every_way(broker):
             same(wire.call("PUSHB", queue=queue, jobs=[add, add])["ids"], [first, first])
             again = client.good("POST", f"/queues/{queue}/jobs", add)
             same(again["id"], first)
-            contains(again["decision"]["why"], "Deduplicated by the `every-way` rule", "holds the key for another")
+            contains(again["decision"]["why"], "Deduplicated by the `every-way` rule", "holds the key, which expires in")
             same(client.good("POST", f"/queues/{queue}/jobs/bulk", {"jobs": [add, add]})["ids"], [first, first])
         same(socket.ask("PUSH", queue=queue, **adds[0])["id"], first)
         socket.close()
@@ -121,7 +121,7 @@ def by_terminal(broker):
         same((args, done.returncode), (args, code))
         return done.stdout + done.stderr
 
-    text = "In queue `mails`, an add is a duplicate if it has the same job name, `kind` and `user` as an earlier add in the last 10m. Duplicates are discarded."
+    text = "In the `mails` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `kind` and `user`. Duplicates are discarded."
     contains(rule("mails", "--same", "user,kind", "--within", "10m"), text)
     contains(rule(), text)
     contains(rule("mails", "--json"), '"ttl":600000')

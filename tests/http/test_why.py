@@ -42,7 +42,7 @@ def rule(broker):
     client.good("POST", "/queues/invoices/jobs", {"name": "paid", "data": {"invoice": "in_1"}})
     answer = why(broker, "invoices", "in_1")
     same(answer["blocked"], False)
-    contains(answer["explanation"], "the same job name and `invoice`", key)
+    contains(answer["explanation"], "the same job name and the same value for `invoice`", key)
     same(why(broker, "invoices", key)["blocked"], True)
 
 

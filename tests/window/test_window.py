@@ -83,7 +83,7 @@ def whole_slice(display, data):
         first = app.add("emails", "order-1")
         same(app.add("emails", "order-1", {"n": 2}), first)
         app.window.click(at("adds.row", key="order-1", decision="existing.key"))
-        contains(app.window.text(at("adds.why")), "Deduplicated", first[-6:], "order-1", "for another")
+        contains(app.window.text(at("adds.why")), "Deduplicated", first[-6:], "order-1", "which expires in")
         owner = {"queue": "emails", "deduplicationId": "order-1"}
 
         app.show("keys", "queue:emails")
