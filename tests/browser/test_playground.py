@@ -94,7 +94,7 @@ class Play:
 
     def figures(self, at):
         texts = self.lane(at, "figure.jobs").inner_text(), self.lane(at, "figure.runs").inner_text()
-        return [int(text.split()[-1]) for text in texts]
+        return [int(text.split()[0]) for text in texts]
 
 
 @checks
@@ -217,13 +217,13 @@ def by_hand(play):
     expect(play.at("auto")).not_to_be_checked()
     play.page.evaluate("document.activeElement.blur()")
     play.press("Space", "Space")
-    expect(play.lane(2, "figure.jobs")).to_have_text("jobs 2")
-    expect(play.lane(0, "figure.absorbed")).to_have_text("deduplicated 1")
+    expect(play.lane(2, "figure.jobs")).to_have_text("2 jobs")
+    expect(play.lane(0, "figure.absorbed")).to_have_text("1 deduplicated")
     play.press("1")
     expect(play.at("where")).to_have_text("Lane 1:")
     play.press("w")
-    expect(play.lane(0, "figure.runs")).to_have_text("runs 1")
-    expect(play.lane(1, "figure.runs")).to_have_text("runs 0")
+    expect(play.lane(0, "figure.runs")).to_have_text("1 run")
+    expect(play.lane(1, "figure.runs")).to_have_text("0 runs")
     play.press("c")
     expect(play.lane(0, "ran")).to_contain_text("Only the first payload (v1) ran.")
     play.press("1", "3", "w", "f")
@@ -317,12 +317,12 @@ def own_scenario(play):
     """manual adds survive a lane change; an edited copy of a built-in scenario is saved, listed and restored as edited"""
     play.open("custom")
     play.press("Space", "Space")
-    expect(play.lane(2, "figure.jobs")).to_have_text("jobs 2")
+    expect(play.lane(2, "figure.jobs")).to_have_text("2 jobs")
     play.lane(0, "strategy").click()
     play.at("strategy.options").locator('[data-option="none"]').click()
     expect(play.at("clock")).to_have_attribute("data-clock", "ready")
     play.press("r")
-    expect(play.lane(0, "figure.jobs")).to_have_text("jobs 2")
+    expect(play.lane(0, "figure.jobs")).to_have_text("2 jobs")
     expect(play.at("decisions")).to_contain_text("created")
     play.at("restore").click()
     expect(play.at("empty")).to_be_visible()
@@ -365,13 +365,13 @@ def windows(play):
     """two windows have runs of their own, and a reload keeps a window's run"""
     play.open("custom", "1")
     play.at("add").click()
-    expect(play.lane(0, "figure.jobs")).to_have_text("jobs 1")
+    expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
     other = play.page.context.new_page()
     other.goto(f"{play.all.broker.url}/#/playground?s=custom")
-    expect(other.get_by_test_id("playground.figure.jobs").first).to_have_text("jobs 0")
+    expect(other.get_by_test_id("playground.figure.jobs").first).to_have_text("0 jobs")
     other.close()
     play.page.reload()
-    expect(play.lane(0, "figure.jobs")).to_have_text("jobs 1")
+    expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
 
 
 @checks
@@ -444,11 +444,11 @@ def calm(play):
     play.load(full)
     play.at("run").click()
     expect(play.at("v")).to_have_attribute("placeholder", "201")
-    expect(play.lane(0, "figure.jobs")).to_have_text("jobs 200")
+    expect(play.lane(0, "figure.jobs")).to_have_text("200 jobs")
     play.page.evaluate(COUNT)
     (ticks, nodes), began = passed(play, TICKS), passed(play, 0)
     play.press("w")
-    expect(play.lane(2, "figure.runs")).to_have_text("runs 1")
+    expect(play.lane(2, "figure.runs")).to_have_text("1 run")
     more = [after - before for before, after in zip(began, passed(play, 1))]
     each = nodes / ticks
     print(f"     {each:.1f} nodes a tick, {more[1] - each * more[0]:.0f} for a job taken in each lane")

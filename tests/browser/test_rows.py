@@ -135,7 +135,7 @@ def measured(page):
 
 @checks
 def sentences_are_whole(page):
-    """in windows of 960, 1280 and 1920 px, with a drawer and without, no sentence is cut and each id has its end"""
+    """in windows of 960, 1280 and 1920 px, with a drawer and without, no sentence or warning is cut and each id has its end"""
     page.show("adds", group="0")
     expect(page.at("adds.row").first).to_be_visible()
     total = page.broker.rpc({"type": "adds", "limit": 0})["total"]
@@ -149,6 +149,8 @@ def sentences_are_whole(page):
             same((len(rows), {row["decision"] for row in rows}), (total, DECISIONS))
             cut = [row["text"] for row in rows if row["cut"] or row["idCut"]]
             assert not cut, f"{width} px, {'with' if drawer else 'without'} a drawer: {len(cut)} of {len(rows)} are cut: {cut}"
+            overflowing = "(all) => all.filter((p) => p.scrollWidth > p.clientWidth || p.scrollHeight > p.clientHeight).map((p) => p.title)"
+            same(page.at("adds.lost").evaluate_all(overflowing), [])
             if drawer:
                 page.page.keyboard.press("Escape")
                 expect(page.at("adds.drawer")).to_have_count(0)

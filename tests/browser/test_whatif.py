@@ -94,7 +94,7 @@ def plays(page):
     choose(page.page, "playground.speed", 5)
     page.at("playground.run").click()
     expect(page.at("playground.clock")).to_have_attribute("data-clock", "done")
-    jobs = [int(text.split()[-1]) for text in page.at("playground.figure.jobs").all_inner_texts()]
+    jobs = [int(text.split()[0]) for text in page.at("playground.figure.jobs").all_inner_texts()]
     assert jobs[1] < jobs[0], jobs
 
 

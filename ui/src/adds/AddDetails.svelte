@@ -57,7 +57,7 @@
     hidden: () => hasLog,
     blocked: () => {
       if (!replayedId) return 'The payload of this add is not available.';
-      if (job.gone) return 'The job whose options the add would use no longer exists.';
+      if (job.gone) return 'The options are not available because the job no longer exists.';
       return job.value ? replayRefusal(job.value) : (job.error ?? 'The job is still loading.');
     },
     run: (row) => replayedId && openReplay(replayedId, add?.data?.text ?? '', row.decision === 'created'),
@@ -132,7 +132,7 @@
         <Tabs.Content value="response">
           <div class="vstack" data-testid="adds.answered">
             <pre class="card card-row"><Highlighted text={add.answered} /></pre>
-            <p class="sub num">Sent after {count(row.tookUs)}µs</p>
+            <p class="sub num">Response sent after {count(row.tookUs)}µs</p>
           </div>
         </Tabs.Content>
       </Tabs.Root>

@@ -3,7 +3,7 @@
   import type { AddRow } from '../bindings/AddRow';
   import Sentence from '../components/Sentence.svelte';
   import { plainText } from '../lib/textWidth';
-  import { isOrdinary, leadingWord, rowSentence, sentenceLines, toneOf, warningOf } from './decision';
+  import { isOrdinary, leadingWord, rowSentence, sentenceLines, toneOf, warningLines, warningOf } from './decision';
 
   let { row, width, compact }: { row: AddRow; width: number; compact: boolean } = $props();
 
@@ -27,7 +27,16 @@
       text={sentence.slice(word.length)}
     />{:else}{sentence.slice(word.length)}{/if}
 </p>
-{#if warning}<p class="warning" class:compact title={warning} data-testid="adds.lost">{warning}</p>{/if}
+{#if warning}<p
+    class="warning"
+    class:compact
+    class:wraps={!compact}
+    style:--lines={warningLines(row, width)}
+    title={warning}
+    data-testid="adds.lost"
+  >
+    {warning}
+  </p>{/if}
 
 <style>
   p {

@@ -56,9 +56,9 @@
   >
     <p>Live capture shows the client, job name and payload of each add, including duplicates.</p>
     <p class="gap">
-      During the capture, the server needs two to three times as long for each add. Onceover receives every command that
-      the server runs, including other applications' data. The capture stops when the time is up or this window is
-      hidden.
+      During the capture, the server takes two to three times as long to process each add. Onceover receives every
+      command that the server runs, including other applications' data. The capture stops when the time is up or this
+      window is hidden.
     </p>
     <div class="gap">
       <Segmented bind:value={minutes} options={CHOICES} label="Duration" testid="adds.closely.minutes" />

@@ -8,11 +8,13 @@ import { CHIPS } from '../lib/words';
 
 /** Must match `describe` in crates/inspect/src/adds/lost.rs. */
 const WHOLE_ADD = 'the entire add';
-/** Heights in px of a further line of the sentence, and of the warning below it. */
+/** Heights in px of a further line of the sentence, and of each line of the warning below it. */
 const [LINE_PX, WARNING_PX] = [20, 18];
 /** Allows for the bold first word and for errors in the estimate, in px. */
 const MARGIN_PX = 6;
 const LINES_MAX = 5;
+/** The warning's font size relative to the sentence's. */
+const WARNING_SCALE = 12 / 13;
 
 /** Returns whether an add simply created a job, so that its row is gray. */
 export function isOrdinary(row: AddRow): boolean {
@@ -53,7 +55,13 @@ export function sentenceLines(row: AddRow, width: number): number {
   return Math.min(lineCount(text, Math.max(width - MARGIN_PX, 1)), LINES_MAX);
 }
 
+/** Returns the number of lines that a row's warning takes in `width` px, or 0 if it has none. */
+export function warningLines(row: AddRow, width: number): number {
+  const warning = warningOf(row);
+  return warning ? Math.min(lineCount(warning, Math.max(width - MARGIN_PX, 1) / WARNING_SCALE), LINES_MAX) : 0;
+}
+
 /** Returns the height that a row needs beyond its first line, in px. */
 export function extraHeight(row: AddRow, width: number): number {
-  return (sentenceLines(row, width) - 1) * LINE_PX + (warningOf(row) ? WARNING_PX : 0);
+  return (sentenceLines(row, width) - 1) * LINE_PX + warningLines(row, width) * WARNING_PX;
 }

@@ -15,7 +15,7 @@
 
 <Drawer label={process ? `Client ${visible(process.label)}` : 'Client'} testid="clients" {grab} {onclose}>
   {#snippet title()}
-    Client{process?.pid ? ` with pid ${process.pid}` : ''}
+    Client{process?.pid ? ` (PID ${process.pid})` : ''}
   {/snippet}
 
   {#if !process}

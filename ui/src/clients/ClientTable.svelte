@@ -23,7 +23,7 @@
       width: 150,
       grow: 1,
       max: 280,
-      fit: (row) => textWidth(`${row.label}  pid ${row.pid}`),
+      fit: (row) => textWidth(`${row.label}  PID ${row.pid}`),
     },
     { id: 'role', label: 'Role', width: 90, grow: 0.5, fit: (row) => textWidth(rolesOf(row)) },
     { id: 'last', label: 'Last command', width: 130, drop: 3, fit: (row) => monoWidth(row.lastCommand) + 76 },
@@ -57,7 +57,7 @@
   {#snippet cell(row, column)}
     {#if column === 'who'}
       <span class="medium" title={visible(row.label)}>{visible(row.label)}</span>
-      {#if row.pid !== null}<span class="t3 gap-left">pid {row.pid}</span>{/if}
+      {#if row.pid !== null}<span class="t3 gap-left">PID {row.pid}</span>{/if}
     {:else if column === 'role'}<span class="t2">{rolesOf(row)}</span>
     {:else if column === 'last' && row.lastCommand}
       <code>{visible(row.lastCommand)}</code>

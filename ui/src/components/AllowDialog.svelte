@@ -6,7 +6,7 @@
   import ConfirmDialog from './ConfirmDialog.svelte';
 
   const place = $derived(here());
-  const verb = $derived(place && isProduction(place) ? 'Allow for 15m' : 'Allow changes');
+  const verb = $derived(place && isProduction(place) ? 'Allow for 15 minutes' : 'Allow changes');
 </script>
 
 {#if place}
@@ -21,6 +21,6 @@
   >
     This connection is read-only. If you allow changes, you can change the queues, jobs and keys on
     <code>{visible(shortAddress(place.address))}</code>. The connection returns to read-only
-    {isProduction(place) ? 'after 15m, or when you leave it' : 'when you leave it'}.
+    {isProduction(place) ? 'after 15 minutes, or when you switch connections' : 'when you switch connections'}.
   </ConfirmDialog>
 {/if}

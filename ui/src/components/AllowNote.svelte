@@ -10,8 +10,8 @@
   <p class="allow" data-testid="allow.note">
     <Icon name="lock" />
     <span>
-      This connection is read-only. If you continue, changes to {nameOf(place)} will be allowed{isProduction(place)
-        ? ' for 15m'
+      This connection is read-only. Continuing allows changes to "{nameOf(place)}"{isProduction(place)
+        ? ' for 15 minutes'
         : ''}.
     </span>
   </p>

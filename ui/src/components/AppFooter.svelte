@@ -3,7 +3,7 @@
   import { address, brokerWord } from '../lib/broker';
   import { bytes, plural } from '../lib/format';
   import { live } from '../lib/live.svelte';
-  import { colorOf, goHome, here } from '../lib/places.svelte';
+  import { goHome, here } from '../lib/places.svelte';
   import { go } from '../lib/route.svelte';
 
   let { onshortcuts }: { onshortcuts: () => void } = $props();
@@ -12,13 +12,13 @@
   const overview = $derived(live.overview);
   const place = $derived(here());
   const server = $derived(overview?.place?.title ?? place?.address);
-  const isConnected = $derived(live.connected && overview?.place !== undefined);
+  const isConnected = $derived(live.connected && overview?.place !== undefined && !overview.place.trouble?.away);
 </script>
 
 <footer>
   {#if place}
-    <span class="hstack medium toned tone-{colorOf(place)}" data-testid="footer.place">
-      <i class="dot"></i><span class="cut" title={server}
+    <span class="hstack" data-testid="footer.place">
+      <i class="dot tone-{isConnected ? 'ok' : 'danger'}"></i><span class="cut" title={server}
         >{isConnected ? 'Connected to' : 'Not connected to'} {server}</span
       >
     </span>

@@ -3,7 +3,7 @@
   import AlertsButton from '../alerts/AlertsButton.svelte';
   import AccessButton from '../connections/AccessButton.svelte';
   import ConnectionSwitcher from '../connections/ConnectionSwitcher.svelte';
-  import { count, rate } from '../lib/format';
+  import { plural, rate } from '../lib/format';
   import { live } from '../lib/live.svelte';
   import { go } from '../lib/route.svelte';
   import Icon from './Icon.svelte';
@@ -48,8 +48,8 @@
     onclick={() => live.setPaused(!live.paused)}
   >
     {#if !live.connected}<i class="dot tone-danger"></i>Not connected
-    {:else if live.paused}<span class="pair warn"><Icon name="pause" />Paused</span>
-      <span class="num t3">{count(waiting)} new</span>
+    {:else if live.paused}<span class="pair warn"><Icon name="pause" />Updates paused</span>
+      <span class="num t3">{plural(waiting, 'new add')}</span>
     {:else}<i class="dot tone-ok"></i>Live <span class="num t3">{rate(live.overview?.addsPerS ?? 0)} adds/s</span>{/if}
   </button>
   <AlertsButton />

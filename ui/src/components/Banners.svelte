@@ -48,8 +48,8 @@
   <Banner kind="bad" testid="banner.away">
     <span class="num">
       {#if away.away}Not connected to {placeName(place)} since {at(away.since)}. Showing the last known state.{/if}
-      <!-- The button replaces the rest of a login error, which is advice for the command line. -->
-      <Sentence text={away.password ? away.text.replace(/\. .*/, '.') : away.text} />
+      <!-- A login error's text gives advice for the command line. The button replaces it. -->
+      <Sentence text={away.password ? 'The password or token is missing or was rejected.' : away.text} />
     </span>
     {#if away.password}
       <button class="btn" type="button" data-testid="banner.away.password" onclick={() => askForPassword(place.address)}

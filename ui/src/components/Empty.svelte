@@ -30,7 +30,7 @@
 </script>
 
 {#if filtered && (hidden > 0 || hint)}
-  <EmptyState icon="search" title="No {what} match{incomplete ? ' in the part that was read' : ''}">
+  <EmptyState icon="search" title="No {what} match{incomplete ? ' in the data that was scanned' : ''}">
     {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
     {#if hidden > 0 && !incomplete}<p>The filter is hiding {plural(hidden, what.slice(0, -1))}.</p>{/if}
     <div class="row-buttons fixes">
@@ -40,7 +40,7 @@
     </div>
   </EmptyState>
 {:else if incomplete}
-  <p>No {what} in the part that was read.</p>
+  <p>No {what} in the data that was scanned.</p>
 {:else if icon && title}
   <EmptyState {icon} {title}>{@render children()}</EmptyState>
 {:else}

@@ -185,7 +185,10 @@
   >
     <span class="hstack" class:t3={reason !== null}>
       {#if tone}<i class="dot tone-{tone}"></i>{/if}
-      <span class="cut">{visible(label)} <span class="t3">{visible(detail ?? '')}</span></span>
+      <span class="cut"
+        >{visible(label)}
+        {#if detail}<span class="t3">· {visible(detail)}</span>{/if}</span
+      >
     </span>
     {#if reason !== null}<span class="sub reason"><Sentence text={reason} /></span>
     {:else if hint}<kbd>{hint}</kbd>{/if}

@@ -104,7 +104,7 @@
       <p class="message t2" data-testid="{testid}.notLoaded">
         {whole
           ? 'Large values are loaded only on request, to protect the server.'
-          : 'This value was too large to keep.'}
+          : 'This value was too large to store.'}
       </p>
     {/if}
   {:else}

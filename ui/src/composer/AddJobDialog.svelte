@@ -40,7 +40,9 @@
   const { origin } = $derived(composer.draft);
   const isSeries = $derived(composer.times > 1 && supports('loadRuns'));
   const problem = $derived(Object.values(composer.problems)[0]);
-  const title = $derived(!canSend ? 'Write an add as code' : origin === null ? 'Add job' : `Replay #${origin}`);
+  const title = $derived(
+    !canSend ? 'Generate code to add a job' : origin === null ? 'Add job' : `Replay add #${origin}`,
+  );
   const verb = $derived.by(() => {
     if (isSeries) return `${origin === null ? 'Add' : 'Replay'} ${count(composer.times)} times`;
     return origin === null ? 'Add job' : 'Replay';
@@ -158,6 +160,7 @@
     bottom: calc(-1 * var(--s4));
     margin: calc(-1 * var(--s2)) calc(-1 * var(--s4)) calc(-1 * var(--s4));
     padding: var(--s2) var(--s4) var(--s3);
+    border-top: 1px solid var(--line);
     background: var(--bg1);
   }
   .fields :global(:is(input, button, summary)) {

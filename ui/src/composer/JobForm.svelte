@@ -35,7 +35,7 @@
     STRATEGIES.filter(({ extend, replace }) => (!extend || shows('extend')) && (!replace || shows('replace'))),
   );
   const strategyHint = $derived(
-    `Extend resets the TTL with each duplicate. Replace swaps the job for the duplicate if it ${
+    `Extend resets the TTL with each duplicate. Replace swaps in the duplicate if the existing job ${
       connectedSystem() === 'bullmq' ? 'is delayed' : 'has not started'
     }.`,
   );
@@ -101,7 +101,7 @@
   {#if add.dataText === null}
     <p class="card card-row hstack">
       <span class="t2 grow" data-testid="composer.untouched">
-        Original payload of #{add.origin} ({bytes(composer.originBytes)})
+        Original payload of add #{add.origin} ({bytes(composer.originBytes)})
       </span>
       <LoadPayload label="Edit payload" />
     </p>

@@ -42,7 +42,7 @@
 
 {#if composer.draft.dataText === null}
   <p class="t2">
-    The payload of #{composer.draft.origin} is not shown here. It is sent unchanged unless you edit it on the Form tab.
+    The payload of add #{composer.draft.origin} is not shown here. It is sent unchanged unless you edit it on the Form tab.
   </p>
 {/if}
 <JsonEditor bind:value={() => text, typed} label="Command JSON" testid="composer.json" />

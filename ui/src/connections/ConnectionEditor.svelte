@@ -38,7 +38,8 @@
   async function refresh(): Promise<void> {
     try {
       const { warning, persistent } = await loadSaved();
-      notice = warning ?? (persistent ? null : 'This broker is temporary. Connections are kept only until it stops.');
+      notice =
+        warning ?? (persistent ? null : 'This broker is temporary, so saved connections are deleted when it stops.');
     } catch (error) {
       notice = `Cannot load the saved connections. ${messageOf(error)}`;
     }

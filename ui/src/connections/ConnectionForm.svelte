@@ -108,7 +108,9 @@
     {#if draft.existing}
       <p class="sub cut" data-testid="connect.existing">Already saved as {visible(draft.existing.name)}.</p>
     {:else if draft.pasted}
-      <p class="sub" data-testid="connect.concealed">The {secret} is hidden. Editing the URL discards it.</p>
+      <p class="sub" data-testid="connect.concealed">
+        The {secret} is hidden. If you edit the URL, you must enter the {secret} again.
+      </p>
     {:else}
       <p class="sub">Paste a Redis URL, a bunqueue URL, an Onceover link, or host:port.</p>
     {/if}
@@ -191,7 +193,7 @@
     hint={isProduction
       ? 'In production, you can allow changes for 15 minutes at a time.'
       : draft.readOnly
-        ? 'You can allow changes until you leave the connection.'
+        ? 'If you allow changes, they stay allowed until you switch connections.'
         : 'Changes are allowed as soon as you connect.'}
     checked={draft.readOnly || isProduction}
     disabled={isProduction}

@@ -22,13 +22,13 @@
 
 <EmptyState icon="database" title={isConnecting ? `Connecting to ${name}…` : `Not connected to ${name}`}>
   {#if !isConnecting && !places.allowed}
-    <p data-testid="connect.refused">This link is read-only, and cannot connect to other servers.</p>
+    <p data-testid="connect.refused">This link is read-only and cannot connect to other servers.</p>
     <button class="btn" type="button" onclick={() => goHome()}>Back to local broker</button>
   {:else if !isConnecting}
     {#if failure}
       <p role="alert" data-testid="closed.error"><Sentence text={failure} /></p>
     {:else if !isSaved}
-      <p>This server is not a saved connection. Onceover connects as read-only, and treats it as production.</p>
+      <p>This server is not a saved connection. Onceover will open it read-only and treat it as production.</p>
     {/if}
     <div class="row-buttons">
       <button class="btn primary" type="button" data-testid="closed.connect" onclick={() => void connectTo(address)}>

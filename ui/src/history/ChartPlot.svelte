@@ -176,7 +176,7 @@
   }
   .label {
     position: absolute;
-    top: -12px;
+    top: -24px;
     display: flex;
     justify-content: center;
     pointer-events: none;

@@ -6,7 +6,11 @@
   let { readout, x, plot }: { readout: Readout; x: number; plot: HTMLElement } = $props();
 
   const [WIDTH, GAP, WINDOW_MARGIN] = [184, 12, 24];
-  const fitsRight = $derived(plot.getBoundingClientRect().left + x + GAP + WIDTH <= innerWidth - WINDOW_MARGIN);
+  // The tooltip stays inside its own chart if either side has room for it.
+  const fitsRight = $derived(
+    x + GAP + WIDTH <=
+      (x < GAP + WIDTH ? innerWidth - WINDOW_MARGIN - plot.getBoundingClientRect().left : plot.clientWidth),
+  );
 </script>
 
 <div

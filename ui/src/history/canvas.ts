@@ -8,7 +8,7 @@ import { formatTick, type ChartData, type ChartSpec, type Series } from './chart
 import type { TimeRange } from './periods';
 
 /** The space around the plot area, in pixels. The axes are drawn in it. */
-export const MARGIN = { top: 14, right: 16, bottom: 22, left: 46 };
+export const MARGIN = { top: 22, right: 16, bottom: 22, left: 46 };
 
 const FONT = "11px 'Inter Variable', system-ui, sans-serif";
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];

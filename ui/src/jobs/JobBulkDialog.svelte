@@ -75,7 +75,9 @@
     <ul class="states" data-testid="jobs.bulk.states">
       {#each STATES_SHOWN as [member, state] (state)}
         {#if seen.counts[member] > 0}
-          <li><span class="num n">{count(seen.counts[member])}</span> <WordMark word={STATES[state]} /></li>
+          <li class="num">
+            <WordMark word={{ ...STATES[state], text: `${count(seen.counts[member])} ${STATES[state].text}` }} />
+          </li>
         {/if}
       {/each}
     </ul>
@@ -107,10 +109,7 @@
     flex-wrap: wrap;
     gap: 4px 16px;
   }
-  .n {
-    font-weight: 600;
-    color: var(--text);
-  }
+
   p {
     margin-top: 8px;
   }

@@ -60,10 +60,10 @@
   run={(send) => send({ type: 'removeJob', id })}
 >
   <dl class="facts-list">
-    <dt>Will be deleted</dt>
+    <dt>This deletes:</dt>
     <dd>The {jobInState(row.state)} and its payload, result and logs.</dd>
     {#if row.key?.held}
-      <dt>Will be released</dt>
+      <dt>This releases:</dt>
       <dd>The key <Ident text={row.key.key} max={40} /></dd>
     {/if}
   </dl>

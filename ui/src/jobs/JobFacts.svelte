@@ -50,7 +50,7 @@
     <dt>Client</dt>
     <dd>
       {#if holder.client}<code>{visible(holder.client)}</code>{#if holder.pid !== null}<span class="t2 gap-left num"
-            >pid {holder.pid}</span
+            >PID {holder.pid}</span
           >{/if}
       {:else}<span class="t2">connection closed</span>{/if}
     </dd>
@@ -124,7 +124,7 @@
     <dt>Duplicates</dt>
     <dd class="line" data-testid="jobs.duplicates">
       {#if !here()}{plural(key.absorbed, 'add')}
-      {:else if key.absorbed > 0}{plural(key.absorbed, 'add')} seen
+      {:else if key.absorbed > 0}At least {plural(key.absorbed, 'add')}
       {:else}<span class="t3" title="The server does not count duplicates">{key.held ? 'None seen' : 'Unknown'}</span
         >{/if}
       <button

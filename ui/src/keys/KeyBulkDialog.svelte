@@ -77,7 +77,7 @@
     {#if seen.active > 0}
       <label class="leave">
         <input type="checkbox" data-testid="keys.bulk.leaveOut" bind:checked={leaveOut} />
-        Skip keys whose owner is active
+        Skip keys held by active jobs
       </label>
     {/if}
     {#if seen.changed > 0}
@@ -87,7 +87,7 @@
     {/if}
     {#if seen.note}<p class="warn">{seen.note}</p>{/if}
     {#if seen.outlook}<p>{seen.outlook}</p>{/if}
-    <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="1.4fr 1fr 150px">
+    <SampleList rows={seen.sample} total={held} rowKey={(row) => `${row.queue}/${row.key}`} columns="2.4fr 1fr 150px">
       {#snippet row(row)}
         <Ident text={row.key} strong /> <span class="t2 cut">{row.queue}</span>
         <WordMark word={{ ...STATES[row.ownerState], text: `job ${STATES[row.ownerState].text}` }} />

@@ -24,7 +24,7 @@
   const PREVIEW_CHARS = 120;
   const row = $derived(key.row);
   const duplicates = $derived.by(() => {
-    if (here()) return row.collapsed === 0 ? 'None seen' : `${plural(row.collapsed, 'add')} seen`;
+    if (here()) return row.collapsed === 0 ? 'None seen' : `At least ${plural(row.collapsed, 'add')}`;
     return (
       plural(row.collapsed, 'add') + (row.dataDiffers > 0 ? `, ${count(row.dataDiffers)} with a different payload` : '')
     );

@@ -10,9 +10,9 @@ import { STATES, stateVerb } from '../lib/words';
 
 const SECTIONS = {
   stuck: { rank: 0, title: 'Stuck keys', hint: 'These keys have no TTL and must be released manually' },
-  retained: { rank: 1, title: 'Blocked job IDs', hint: 'A retained job holds the ID until the job is removed' },
-  blocked: { rank: 2, title: 'Blocked by a flow', hint: 'The job waits for a child that will not complete' },
-  renewed: { rank: 3, title: 'Held by renewals', hint: '`extend` keeps resetting the TTL of a finished job' },
+  retained: { rank: 1, title: 'Blocked job IDs', hint: 'These IDs cannot be reused until their jobs are removed' },
+  blocked: { rank: 2, title: 'Blocked by a flow', hint: 'The job is waiting for a child that will not complete' },
+  renewed: { rank: 3, title: 'Held by renewals', hint: 'The job has finished, but `extend` keeps resetting the TTL' },
   held: { rank: 4, title: 'Held', hint: 'These keys are released automatically', isRest: true },
 } satisfies Record<string, Section>;
 

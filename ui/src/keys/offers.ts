@@ -68,7 +68,7 @@ const SHOW_BOTH: Offer = {
 };
 const REMOVE_ONE: Offer = {
   id: 'removeTwin',
-  label: 'Remove one…',
+  label: 'Remove one job…',
   changes: true,
   run: (row) => void removeTwin(row),
 };
@@ -77,6 +77,7 @@ const RESUME: Offer = {
   id: 'resume',
   label: 'Resume queue',
   changes: true,
+  can: 'resume',
   run: (row) => void perform({ type: 'resumeQueue', queue: row.queue }),
 };
 const RUN_NOW: Offer = {

@@ -32,8 +32,8 @@ export interface PaletteCommand {
 const THEMES: Theme[] = ['system', 'dark', 'light'];
 const DENSITIES: Density[] = ['normal', 'compact'];
 const SCREEN_DETAILS: Partial<Record<Screen, string>> = {
-  whatif: 'test a deduplication rule',
-  start: 'connect a client',
+  whatif: 'Test a deduplication rule',
+  start: 'Connect a client',
 };
 
 /** Returns the commands for the focused row and the current connection, in display order. */
@@ -82,7 +82,7 @@ function jobCommands(): PaletteCommand[] {
   return [
     command('failed', 'Failed jobs', () => go('jobs', { state: 'failed' })),
     command('add', 'Add job', () => openComposer(), { hint: 'N', reason }),
-    ...(needsCode ? [command('code', 'Write an add as code', writeCode)] : []),
+    ...(needsCode ? [command('code', 'Generate code to add a job', writeCode)] : []),
   ];
 }
 

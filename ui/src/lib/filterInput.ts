@@ -72,7 +72,7 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
     rewritten('To match job IDs and partial keys, omit `key:`.', (term) =>
       term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) => (/^[^"].*:/.test(key) ? `"${key}"` : key)),
     ) ??
-    rewritten('A field must match its entire value, unless you add wildcards.', (term) =>
+    rewritten('A field filter matches the whole value. Use wildcards for a partial match.', (term) =>
       term.replace(/^(queue|name|error|client):("[^"]+"|[^=*,'"‘“][^*,]*)$/i, '$1:*$2*'),
     )
   );

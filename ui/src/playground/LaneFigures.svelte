@@ -16,7 +16,7 @@
   <div class="counts num">
     {#each countsOf(figures) as { id, name, count } (id)}
       <span data-testid="playground.figure.{id}" class:bad={id === 'rejected' || id === 'failed'}
-        ><span class="t2">{name}</span> <b>{count}</b></span
+        ><b>{count}</b> <span class="t2">{name}</span></span
       >
     {/each}
   </div>

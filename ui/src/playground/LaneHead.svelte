@@ -46,8 +46,8 @@
       class="btn icon"
       type="button"
       aria-pressed={chosen}
-      aria-label="Apply the worker buttons to lane {at + 1} only"
-      title="Apply the worker buttons to this lane only ({at + 1})"
+      aria-label="Pull, complete and fail jobs in lane {at + 1} only"
+      title="Pull, complete and fail jobs in this lane only ({at + 1})"
       data-testid="playground.lane.choose"
       onclick={onchoose}>{at + 1}</button
     >

@@ -103,8 +103,9 @@
         class="diverged"
         data-testid="playground.diverged"
         x={scale({ from, to }, width)(divergedAt) - 8}
+        y={ADDS_PX}
         width="16"
-        height={LANE_PX}
+        height={LANE_PX - ADDS_PX}
         rx="4"
       />
     {/if}

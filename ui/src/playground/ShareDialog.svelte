@@ -74,7 +74,7 @@
     {/each}
   </div>
   {#if shows === 'code'}
-    <p class="t2">A program that sends a lane's add to that lane's system.</p>
+    <p class="t2">A program that adds a job with the selected lane's options.</p>
     <LaneCode {run} bind:at={lane} />
   {:else if shows === 'image'}
     <p class="t2">A self-contained SVG image of the run, for slides and documents.</p>

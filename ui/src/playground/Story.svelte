@@ -46,7 +46,7 @@
         <button
           class="btn"
           type="button"
-          title="Restore the scenario's own lanes, adds and explanation"
+          title="Restore the scenario's original lanes, adds and explanation"
           data-testid="playground.restore"
           onclick={() => play.act({ do: 'load', scenario: original })}>Restore scenario</button
         >

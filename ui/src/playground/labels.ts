@@ -33,5 +33,8 @@ const COUNTS = ['jobs', 'runs', 'absorbed', 'removed', 'rejected', 'failed'] as 
 /** Returns the counts to display: jobs and runs always, and the others unless they are zero. */
 export function countsOf(totals: LaneTotals): { id: (typeof COUNTS)[number]; name: string; count: number }[] {
   const shown = COUNTS.filter((id) => totals[id] > 0 || id === 'jobs' || id === 'runs');
-  return shown.map((id) => ({ id, name: id === 'absorbed' ? 'deduplicated' : id, count: totals[id] }));
+  return shown.map((id) => {
+    const name = id === 'absorbed' ? 'deduplicated' : id;
+    return { id, name: totals[id] === 1 ? name.replace(/s$/, '') : name, count: totals[id] };
+  });
 }

@@ -281,3 +281,18 @@ it('keeps manual actions and the rest of the script when lanes change', () => {
   expect(changed.script).toEqual([add(100), pull(0), pull(1), add(900)]);
   expect(changed.lengthMs).toBe(5_900 + scenario.worker.durationMs);
 });
+
+it('reports the steps that a lane change cannot keep', () => {
+  const adds = Array.from({ length: 201 }, (_, atMs) => ({
+    atMs,
+    act: { do: 'add' as const, v: 1, key: null, queue: null },
+    note: null,
+  }));
+  const scenario = playScenario({ script: [] });
+  const change = (played: typeof adds) => withLanes(playRun({ scenario, played }), scenario.lanes).script;
+  const warnings = () => toasts.list.map(({ text }) => text).filter((text) => text.includes('200 steps'));
+  expect(change(adds.slice(0, 200))).toHaveLength(200);
+  expect(warnings()).toEqual([]);
+  expect(change(adds)).toEqual(adds.slice(0, 200));
+  expect(warnings()).toEqual(['A scenario is limited to 200 steps. Only the first 200 of 201 were kept.']);
+});

@@ -4,6 +4,7 @@ import type { PlayRun } from '../bindings/PlayRun';
 import type { Scenario } from '../bindings/Scenario';
 import type { ScriptStep } from '../bindings/ScriptStep';
 import { saveFile } from '../lib/export';
+import { toasts } from '../lib/toasts.svelte';
 import { slideOf } from './slide';
 
 /** Time a shared run goes on after its last step, in ms. */
@@ -45,14 +46,23 @@ function withHandwork(run: PlayRun): Scenario {
   };
 }
 
-/** Returns a scenario that repeats the run, including its manual actions, on other lanes. `removed` is a removed lane's index. */
+/**
+ * Returns a scenario that repeats the run, including its manual actions, on other lanes. `removed` is a removed lane's index.
+ * Tells the user if the run has more steps than a scenario can hold.
+ */
 export function withLanes(run: PlayRun, lanes: LaneSpec[], removed = Infinity): Scenario {
   const { script: steps, lengthMs, worker } = withHandwork(run);
-  const script = steps.slice(0, STEPS_MAX).flatMap((step): ScriptStep[] => {
+  const script = steps.flatMap((step): ScriptStep[] => {
     const { act } = step;
     if (act.do !== 'work' || act.lane === null || act.lane < removed) return [step];
     return act.lane === removed ? [] : [{ ...step, act: { ...act, lane: act.lane - 1 } }];
   });
+  if (script.length > STEPS_MAX) {
+    toasts.error(
+      `A scenario is limited to ${STEPS_MAX} steps. Only the first ${STEPS_MAX} of ${script.length} were kept.`,
+    );
+    script.length = STEPS_MAX;
+  }
   // A longer delay must not move the last job past the end of the run.
   const last = script.at(-1);
   const needed = last ? last.atMs + Math.max(...lanes.map(({ delayMs }) => delayMs)) + worker.durationMs : 0;

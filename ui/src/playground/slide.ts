@@ -94,7 +94,7 @@ function resultOf({ figures }: LaneView, payloads: string[], y: number): Column 
   if (figures.lastRun !== null) {
     column.add(`Last run: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.text, true);
   }
-  const counts = countsOf(figures).map(({ name, count }) => `${name}\u00a0${count}`);
+  const counts = countsOf(figures).map(({ name, count }) => `${count}\u00a0${name}`);
   return column.add(counts.join(', '), 14, COLORS.text).add(quoted(figures.ran), 14, COLORS.text2);
 }
 

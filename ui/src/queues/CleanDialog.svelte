@@ -18,10 +18,10 @@
   const HOUR_MS = 3_600_000;
   const AGES: Choice<number>[] = [
     { value: 0, label: 'Any age' },
-    { value: 60_000, label: 'Older than 1m' },
-    { value: HOUR_MS, label: 'Older than 1h' },
-    { value: 24 * HOUR_MS, label: 'Older than 1d' },
-    { value: 7 * 24 * HOUR_MS, label: 'Older than 7d' },
+    { value: 60_000, label: 'Older than 1 minute' },
+    { value: HOUR_MS, label: 'Older than 1 hour' },
+    { value: 24 * HOUR_MS, label: 'Older than 1 day' },
+    { value: 7 * 24 * HOUR_MS, label: 'Older than 7 days' },
   ];
 
   const preview = new Detail<CleanPreview>();
@@ -72,9 +72,9 @@
     <div class="preview" role="status" data-testid="queues.clean.preview">
       {#if preview.value}
         <dl class="facts-list">
-          <dt>Will be deleted</dt>
+          <dt>This deletes:</dt>
           <dd><Sentence text={preview.value.deleted} /></dd>
-          <dt>Will be kept</dt>
+          <dt>This keeps:</dt>
           <dd><Sentence text={preview.value.kept} /></dd>
         </dl>
       {:else if error}<p class="bad"><Sentence text={error} /></p>

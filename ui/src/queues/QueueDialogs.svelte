@@ -48,7 +48,7 @@
 >
   {#if row}
     <dl class="facts-list">
-      <dt>Will be deleted</dt>
+      <dt>This deletes:</dt>
       <dd>
         <ul>
           <li>
@@ -57,7 +57,7 @@
           <li>The keys that these jobs hold</li>
         </ul>
       </dd>
-      <dt>Will be kept</dt>
+      <dt>This keeps:</dt>
       <dd>
         <ul>
           <li>
@@ -65,7 +65,7 @@
               row.completed,
             )} completed
           </li>
-          <li>The queue and its entries in the add log</li>
+          <li>The queue and its history on the Adds screen</li>
         </ul>
       </dd>
     </dl>
@@ -100,7 +100,7 @@
 >
   {#if row}
     <dl class="facts-list">
-      <dt>Will be deleted</dt>
+      <dt>This deletes:</dt>
       <dd>
         <ul>
           <li>All jobs ({all.toLocaleString('en-US')}), with their payloads, results and logs</li>
@@ -113,10 +113,10 @@
           <li>The queue's settings{row.paused ? ', including its paused state' : ''}</li>
         </ul>
       </dd>
-      <dt>Will be kept</dt>
+      <dt>This keeps:</dt>
       <dd>
         <ul>
-          <li>Other queues, connected clients and the add log</li>
+          <li>Other queues, connected clients and the history on the Adds screen</li>
         </ul>
       </dd>
     </dl>

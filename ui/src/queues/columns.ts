@@ -54,7 +54,14 @@ export const COLUMNS: Column<QueueRow>[] = [
     align: 'right',
     drop: 6,
   },
-  { id: 'oldest', label: 'Oldest', title: 'Wait time of the oldest waiting job', width: 68, align: 'right', drop: 5 },
+  {
+    id: 'oldest',
+    label: 'Longest wait',
+    title: 'Wait time of the oldest waiting job',
+    width: 92,
+    align: 'right',
+    drop: 5,
+  },
   {
     id: 'spark',
     label: 'Throughput (1m)',

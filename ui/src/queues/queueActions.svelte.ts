@@ -86,7 +86,7 @@ const VIEW: RowAction<QueueRow>[] = [
   { id: 'history', label: 'View history', icon: 'history', run: (row) => go('history', { queue: row.name }) },
   {
     id: 'whatif',
-    label: 'Try a deduplication rule',
+    label: 'Test a deduplication rule',
     icon: 'rules',
     needs: 'rules',
     run: (row) => go('whatif', { queue: row.name }),

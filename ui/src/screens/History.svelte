@@ -82,7 +82,7 @@
         onchange={(value) => setParams({ queue: value }, true)}
       />
     </div>
-    <span class="sub push hint">Drag across a chart to inspect a period</span>
+    <span class="sub push cut hint">Drag across a chart to inspect a period</span>
     <label class="pair sub compare" title="Show the previous period as a dashed line">
       <input
         type="checkbox"
@@ -90,7 +90,7 @@
         data-testid="history.compare"
         bind:checked={() => compare, (on) => setParams({ compare: on ? '1' : '' })}
       />
-      Previous period
+      Compare with previous period
     </label>
     <Segmented
       value={period}
@@ -159,10 +159,10 @@
   }
   .hint,
   .compare {
-    flex: none;
     margin-right: var(--s2);
   }
   .compare {
+    flex: none;
     color: var(--text2);
     cursor: pointer;
   }

@@ -75,7 +75,13 @@
       drop: 1,
     },
     lease: { label: 'Lock expires', width: 92, fit: (row) => (row.holder ? 1 : 0), sparse: true, drop: 4 },
-    attempts: { label: 'Attempts', title: 'Attempts made / maximum, and stalls', width: 76, align: 'right', drop: 7 },
+    attempts: {
+      label: 'Attempts',
+      title: 'Attempts made out of the maximum, and the number of stalls',
+      width: 76,
+      align: 'right',
+      drop: 7,
+    },
     when: {
       label: 'Timing',
       width: 124,

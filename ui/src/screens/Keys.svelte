@@ -146,7 +146,7 @@
     { id: '', label: 'All', n: counts?.all },
     // A remote connection has no other alerts, so there the two chips would be the same.
     { id: hasAlerts || chip === 'stuck' ? 'stuck' : 'attention', label: 'Stuck', n: counts?.stuck, warn: true },
-    ...(hasAlerts ? [{ id: 'attention', label: 'Flagged', n: counts?.attention }] : []),
+    ...(hasAlerts ? [{ id: 'attention', label: 'Warnings', n: counts?.attention }] : []),
     { id: 'jobIds', label: 'Job IDs', n: counts?.jobIds },
     { id: 'expiring', label: 'Expiring soon', n: counts?.expiring },
     { id: 'noTtl', label: 'No TTL', n: counts?.noTtl },
@@ -230,7 +230,7 @@
   {/snippet}
   {#snippet nothing()}
     {#if chip === 'jobIds' && route.place.at}
-      <p>No retained job is known to have blocked an add. To check one job ID, type it into the filter.</p>
+      <p>No adds are known to have been blocked by a finished job. To check one job ID, type it into the filter.</p>
     {:else if chip === 'jobIds'}
       <p>
         An ID appears here when a job is added with <code>jobId</code> and remains until the job finishes.

@@ -30,9 +30,17 @@
   const COLUMNS: Column<ScheduleRow>[] = [
     { id: 'name', label: 'Schedule', width: 140, grow: 1, max: 180, fit: (row) => monoWidth(row.name), sort: 'name' },
     { id: 'queue', label: 'Queue', width: 90, max: 110, fit: (row) => textWidth(row.queue), sort: 'queue', drop: 2 },
-    { id: 'when', label: 'Frequency', width: 150, grow: 2, max: 280, fit: (row) => textWidth(row.words) },
+    {
+      id: 'when',
+      label: 'Frequency',
+      width: 150,
+      grow: 2,
+      max: 340,
+      fit: (row) =>
+        Math.max(textWidth(row.words), row.pattern ? monoWidth(row.pattern) + textWidth(` · ${row.zone}`) : 0),
+    },
     { id: 'next', label: 'Next run', width: 104, sort: 'next' },
-    { id: 'executions', label: 'Total runs', width: 100, align: 'right', sort: 'executions', drop: 4 },
+    { id: 'executions', label: 'Total runs', width: 100, sort: 'executions', drop: 4 },
     {
       id: 'last',
       label: 'Last run',

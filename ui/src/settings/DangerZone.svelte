@@ -57,13 +57,15 @@
   run={(send) => send({ type: 'changeSetting', change: { setting: 'empty' } })}
 >
   <dl class="facts-list">
-    <dt>Will be deleted</dt>
+    <dt>This deletes:</dt>
     <dd>
       {queues} with {jobs}, their payloads and results, and {plural(counts.keys, 'key')}. Active jobs are also deleted,
       and their workers' acknowledgments will be rejected.
     </dd>
-    <dt>Will be kept</dt>
-    <dd>{isInMemory ? 'Settings' : 'The database file, settings'}, client connections and the add log.</dd>
+    <dt>This keeps:</dt>
+    <dd>
+      {isInMemory ? 'Settings' : 'The database file, settings'}, client connections and the history on the Adds screen.
+    </dd>
   </dl>
 </ConfirmDialog>
 <ConfirmDialog

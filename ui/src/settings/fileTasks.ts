@@ -38,7 +38,7 @@ export const FILE_TASKS: Record<FileTask, FileTaskSpec> = {
     verb: 'Import',
     label: 'bunqueue database',
     description:
-      "Adds the database's jobs, keys, schedules and settings to this broker, except for jobs that were imported earlier. " +
+      "Copies the database's jobs, keys, schedules and settings to this broker. Jobs that were imported earlier are skipped. " +
       'Stop bunqueue first. Its database is not changed.',
     restarts: false,
     change: (path) => ({ setting: 'import', path }),
@@ -49,7 +49,7 @@ export const FILE_TASKS: Record<FileTask, FileTaskSpec> = {
     label: 'Database file or data folder',
     description:
       'Switches the broker to this database. If the file does not exist, it is created. ' +
-      'A file that is not an Onceover database is not changed.',
+      'If the file is not an Onceover database, it is left unchanged.',
     restarts: true,
     change: (path) => ({ setting: 'data', data: { kind: 'file', path } }),
   },

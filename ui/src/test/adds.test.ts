@@ -142,6 +142,6 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
   host.handlers.adds = () =>
     addsPage([], { total: 0, hidden: 12_400, next: '1', note: 'Searched 10,000 of 12,400 adds.' });
   await userEvent.setup().type(screen.getByTestId('adds.filter'), '2');
-  await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('in the part that was read'));
+  await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('in the data that was scanned'));
   expect(screen.getByTestId('adds.empty').textContent).not.toContain('The filter is hiding');
 });

@@ -66,7 +66,7 @@ it('says who has an active job, and how often it lost its worker', async () => {
   const holder = await screen.findByTestId('jobs.holder');
   expect(holder.textContent).toContain('mailer-1');
   expect(holder.textContent).toContain('node #3');
-  expect(holder.textContent).toContain('pid 4123');
+  expect(holder.textContent).toContain('PID 4123');
   expect(holder.textContent).toMatch(/of 30s, renewed 4 times/);
   expect(screen.getByTestId('jobs.stalls').textContent).toContain('2 times');
 });

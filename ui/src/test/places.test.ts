@@ -177,14 +177,43 @@ it('asks before the first change, in the same question, and leads back', async (
 it('keeps what was seen while nobody answers there', async () => {
   await connect();
   await screen.findByTestId('keys.row');
+  const footer = screen.getByTestId('footer.place');
+  expect(footer.outerHTML).toContain('tone-ok');
+  expect(footer.outerHTML).not.toContain('tone-danger');
   there = { ...there, trouble: { since: 0, text: 'Nothing listens there.', away: true, password: false } };
   live.refreshAll();
   expect((await screen.findByTestId('banner.away')).textContent).toContain('Not connected to Shop');
+  expect(footer.textContent).toContain('Not connected');
+  expect(footer.outerHTML).toContain('tone-danger');
   expect(live.canAct).toBe(false);
   expect(screen.getAllByTestId('keys.row')).toHaveLength(1);
   there = { ...there, trouble: null };
   live.refreshAll();
   await waitFor(() => expect(screen.queryByTestId('banner.away')).toBeNull());
+});
+
+it('offers a password prompt instead of command-line advice when a login fails', async () => {
+  await connect();
+  await screen.findByTestId('keys.row');
+  there = { ...there, trouble: { since: 0, text: 'Set REDISCLI_AUTH', away: true, password: true } };
+  live.refreshAll();
+  await screen.findByTestId('banner.away.password');
+  expect(screen.getByTestId('banner.away').textContent).toContain('The password or token is missing or was rejected.');
+  expect(screen.getByTestId('banner.away').textContent).not.toContain('REDISCLI_AUTH');
+});
+
+it('resumes a paused remote queue from the alert on its key', async () => {
+  const row = keyRow({
+    attention: [{ code: 'paused', severity: 'info', title: 'Queue paused', text: '', since: null, healsAt: null }],
+  });
+  there = { ...there, mayChange: true, can: [...there.can, { action: 'resume', allowed: true, reason: null }] };
+  host.handlers.keys = () => keysPage([row]);
+  host.handlers.key = () => keyDetail(row);
+  host.handlers.resumeQueue = () => done('Resumed.');
+  const user = await connect();
+  await user.click(await screen.findByTestId('keys.row'));
+  await user.click(await screen.findByTestId('attention.resume'));
+  await waitFor(() => expect(host.sent('resumeQueue')).toMatchObject([{ at: ADDRESS, queue: row.queue }]));
 });
 
 it('asks only for the password of a saved connection, and stays where it is until then', async () => {

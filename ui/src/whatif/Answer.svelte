@@ -40,8 +40,7 @@
       {#if equal > 0}<li><i class="dot tone-dedup"></i>{plural(equal, 'duplicate')} with the same payload</li>{/if}
       {#if view.otherData > 0}
         <li>
-          <i class="dot tone-accent"></i>{plural(view.otherData, 'duplicate differs', 'duplicates differ')} only in ignored
-          fields
+          <i class="dot tone-accent"></i>{plural(view.otherData, 'duplicate')} with a different payload
         </li>
       {/if}
     </ul>

@@ -21,7 +21,7 @@
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
   <fieldset>
-    <legend>Adds with the same job name are duplicates if</legend>
+    <legend>Match adds by job name and</legend>
     <label class="option">
       <input
         type="radio"
@@ -30,7 +30,7 @@
         data-testid="whatif.all"
         onchange={() => onchange({ ...rule, same: null })}
       />
-      their entire payloads match
+      the entire payload
     </label>
     {#if parts.length > 0}
       <label class="option">
@@ -45,7 +45,7 @@
               same: chosen.length > 0 ? chosen : parts.slice(0, PARTS_MAX).map((part) => part.name),
             })}
         />
-        these payload fields match
+        these payload fields
       </label>
       <ul class:off={rule.same === null}>
         {#each parts as part (part.name)}
@@ -134,7 +134,7 @@
     display: grid;
     grid-template-columns: 24px minmax(0, 1fr) auto;
     align-items: center;
-    min-height: 26px;
+    min-height: 24px;
     padding-right: 6px;
     border-radius: 5px;
     cursor: pointer;
