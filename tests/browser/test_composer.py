@@ -84,7 +84,7 @@ def foreseen(page):
         row = page.newest()
         same(row["decision"], decision)
         same(row["dataPreview"], '{"n": 9007199254740993}')
-        assert row["why"].split(": ", 1)[1].replace("`", "")[:20].lower() in chip.lower(), (row["why"], chip)
+        assert row["why"].split(": ", 1)[1].replace("`", "").replace(" was not ", " is not ")[:20].lower() in chip.lower(), (row["why"], chip)
         same(page.broker.rpc({"type": "draft", "seq": row["seq"]})["add"]["ttlMs"], 3_600_000)
 
 

@@ -244,7 +244,7 @@ def pointing(play):
         play.press("ArrowRight")
         if "deduplicated" in play.at("said").inner_text():
             break
-    sentence = "Deduplicated: job order-123 (active) has the same job ID and has not finished."
+    sentence = "Deduplicated: an active job already has the ID order-123."
     contains(play.at("said").inner_text(), "t=0.75s", "job ID", sentence)
     contains(play.at("log").inner_text(), sentence)
     play.press("Escape")
