@@ -46,7 +46,7 @@ fn add_and_duplicate_are_listed_with_explanations() {
     let bench = TestBroker::new("listed");
     let first = bench.add(json!({}));
     assert_eq!((&first["ok"], &first["seq"]), (&json!(true), &json!(1)));
-    assert_eq!(first["message"], "Created: no job in queue `q` held key `k`.");
+    assert_eq!(first["message"], "Created: the key `k` was not in use.");
     let second = bench.add(json!({ "dataText": "{\"n\": 2}" }));
     assert_eq!(second["jobId"], first["jobId"]);
     assert!(second["message"].as_str().unwrap().starts_with("Deduplicated: job …"));
@@ -139,7 +139,7 @@ fn logged_add_can_be_replayed() {
     assert_eq!(bench.call(json!({ "type": "add", "seq": 2 }))["row"]["replayOf"], 1);
     bench.call(bench.key_action("releaseKey"));
     let created = bench.call(json!({ "type": "replayAdd", "seq": 1 }));
-    assert!(created["message"].as_str().unwrap().starts_with("Created, but job …"), "{created}");
+    assert!(created["message"].as_str().unwrap().contains("has not finished, but its key"), "{created}");
     let job = bench.call(json!({ "type": "job", "id": created["jobId"] }));
     assert_eq!((&job["data"]["text"], &job["priority"]), (&json!("{\n  \"big\": 9007199254740993\n}"), &json!(5)));
     assert_eq!(bench.call(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");
@@ -161,7 +161,7 @@ fn rejected_adds_report_the_client_error() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("and the `extend` option only works before the job starts"));
+    assert!(extended["detail"].as_str().unwrap().contains("`extend` failed because job"));
 }
 
 #[test]

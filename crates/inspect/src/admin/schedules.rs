@@ -4,7 +4,8 @@ use crate::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSo
 use crate::api::view::{ApiError, ApiErrorCode, RefusalCode, ScheduleRow, SchedulesView};
 use crate::payload::Needle;
 use crate::query::core_access::{Outcome, act_with_reply, done, read_core, refused};
-use crate::text::words::{code, exact_duration};
+use crate::text::schedule::describe;
+use crate::text::words::code;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
@@ -85,12 +86,9 @@ fn bad_cursor() -> ApiError {
 
 fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
     let rule = &*schedule.rule;
-    let (pattern, words, zone) = match &rule.timing {
-        Timing::Every(every) => (None, format!("Every {}", exact_duration(*every)), None),
-        Timing::Calendar(pattern) => {
-            let zone = pattern.zone().unwrap_or(local_zone);
-            (Some(pattern.text().to_string()), reword(&pattern.words()), Some(zone))
-        }
+    let (pattern, zone) = match &rule.timing {
+        Timing::Every(_) => (None, None),
+        Timing::Calendar(pattern) => (Some(pattern.text().to_string()), Some(pattern.zone().unwrap_or(local_zone))),
     };
     let last = schedule.last.as_ref();
     ScheduleRow {
@@ -98,7 +96,7 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
         queue: rule.spec.queue.to_string(),
         job_name: rule.spec.name.to_string(),
         pattern,
-        words,
+        words: describe(&rule.timing),
         zone: zone.map(Arc::to_string).unwrap_or_default(),
         own_zone: zone.is_some() && rule.timezone.is_none(),
         next_run: schedule.next_run.0,
@@ -109,18 +107,6 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
         last: last.map_or("", |last| outcome_label(last.outcome)).to_owned(),
         last_job: last.and_then(|last| Some(last.job.as_ref()?.to_string())),
     }
-}
-
-/// Corrects two unidiomatic phrases in the cron library's description of a pattern.
-fn reword(description: &str) -> String {
-    let text = description.replace("At every ", "Every ");
-    let Some((time, rest)) = text.split_once(", on day ") else { return text };
-    let is_digit = |character: char| character.is_ascii_digit();
-    // The days are a list such as `1, 5-7, and 15`, which other clauses may follow.
-    let list = rest.split(|character| !is_digit(character) && !", -and".contains(character)).next().unwrap_or(rest);
-    let (days, others) = rest.split_at(list.rfind(is_digit).map_or(0, |last| last + 1));
-    let noun = if days.chars().all(is_digit) { "day" } else { "days" };
-    format!("{time}, on {noun} {days} of the month{others}")
 }
 
 fn outcome_label(outcome: RunOutcome) -> &'static str {

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::testing::TestBroker;
+use crate::text::words::exact_duration;
 use onceover_engine::api::command::SaveSchedule;
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::Rule;
@@ -49,7 +50,7 @@ fn a_schedule_is_listed_run_and_deleted() {
     save(&bench, "tick", Timing::Every(Millis(90_000)), None, None);
     let all = list(&bench, "");
     let words: Vec<&Value> = all["rows"].as_array().unwrap().iter().map(|row| &row["words"]).collect();
-    assert_eq!(words, ["At 08:00, on Monday", "At 00:00", "Every 1m 30s"]);
+    assert_eq!(words, ["Mondays at 08:00", "Daily at 00:00", "Every 1m 30s"]);
     assert_eq!((&all["rows"][0]["zone"], &all["rows"][0]["ownZone"]), (&json!("Asia/Tokyo"), &json!(false)));
     assert_eq!((&all["rows"][1]["ownZone"], &all["rows"][2]["zone"]), (&json!(true), &json!("")));
     let found = list(&bench, "NIGHT");
@@ -101,13 +102,4 @@ fn pagination_returns_each_schedule_once_in_every_order() {
         assert_eq!(forward, backward, "{sort}");
     }
     bench.call_err(json!({ "type": "schedules", "after": "x" }));
-}
-
-#[test]
-fn steps_and_days_of_the_month_are_described_idiomatically() {
-    let describe = |text| super::reword(&Pattern::parse(text, None).unwrap().words());
-    assert_eq!(describe("*/5 * * * *"), "Every 5 minutes");
-    assert_eq!(describe("0 0 1,15 * *"), "At 00:00, on days 1 and 15 of the month");
-    assert_eq!(describe("0 0 1 1 *"), "At 00:00, on day 1 of the month, in January");
-    assert_eq!(describe("0 0 1,5-7,15 * *"), "At 00:00, on days 1, 5-7, and 15 of the month");
 }

@@ -210,7 +210,12 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
         SettingChange::BackUp { path } => {
             let target = absolute_path(&path)?;
             let may_replace = settings.swap_replaceable(None).as_ref() == Some(&target);
-            database_result(backup::back_up(broker, &target, may_replace).await)
+            match backup::back_up(broker, &target, may_replace).await {
+                Ok(message) => done(message),
+                Err(error) => {
+                    refused(RefusalCode::NotPossible, format!("No backup was created. {}", capitalize(&error)))
+                }
+            }
         }
         SettingChange::Restore { path } => {
             let restored = broker.restore(absolute_path(&path)?, Progress::default()).await;

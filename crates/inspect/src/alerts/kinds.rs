@@ -3,7 +3,7 @@
 use crate::alerts::monitor::{Problem, RECENT_PERIOD, WAIT_MAX};
 use crate::api::view::{AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity};
 use crate::query::key_alerts::code_name;
-use crate::text::words::{code, count, exact_duration, plural, visible};
+use crate::text::words::{code, count, period, plural, spelled_duration, visible};
 use onceover_broker::alert_store::LoggedAlert;
 use onceover_engine::time::Millis;
 
@@ -121,9 +121,9 @@ impl AlertKind {
             AlertKind::FailuresRise => format!("{jobs} failed"),
             AlertKind::PostponedJobs => format!("{jobs} postponed"),
             AlertKind::StuckKeys | AlertKind::BlockedKeys | AlertKind::RenewedKeys => {
-                format!("{keys} blocked new jobs")
+                format!("new jobs blocked by {keys}")
             }
-            AlertKind::StuckJobIds => format!("{} blocked new jobs", plural(affected, "job ID")),
+            AlertKind::StuckJobIds => format!("new jobs blocked by {}", plural(affected, "job ID")),
             AlertKind::WorkerGone | AlertKind::LeaseLost => format!("{jobs} interrupted"),
             AlertKind::Twin => format!("{keys} shared"),
         }
@@ -140,11 +140,11 @@ impl Problem {
             AlertKind::NoWorker => format!("{jobs} {} waiting. Start a worker for this queue.", pick("is", "are")),
             AlertKind::FailuresRise => format!(
                 "{jobs} failed permanently in the last {}. Check their errors before you retry them.",
-                exact_duration(Millis(RECENT_PERIOD))
+                period(Millis(RECENT_PERIOD))
             ),
             AlertKind::LongWait => format!(
                 "A job has been waiting for more than {}. Add workers or raise the queue's limits.",
-                exact_duration(Millis(WAIT_MAX))
+                spelled_duration(Millis(WAIT_MAX))
             ),
             AlertKind::StuckKeys => pick(
                 "{key} never expires and blocks new jobs. Release the key.",
@@ -155,28 +155,28 @@ impl Problem {
                 "Jobs that will not run still hold the IDs. Retry or remove the jobs.",
             ),
             AlertKind::BlockedKeys => pick(
-                "The owner of {key} waits for a job that failed or no longer exists. Retry that job, or remove the owner.",
-                "The owners wait for jobs that failed or no longer exist. Retry those jobs, or remove the owners.",
+                "The job that holds {key} depends on a job that failed or no longer exists. Retry the failed job, or remove the blocked job.",
+                "The jobs that hold these keys depend on jobs that failed or no longer exist. Retry the failed jobs, or remove the blocked jobs.",
             ),
             AlertKind::RenewedKeys => pick(
                 "Duplicates keep renewing the TTL of {key} although its job has finished. Release the key.",
                 "Duplicates keep renewing the TTLs although the jobs have finished. Release the keys.",
             ),
             AlertKind::PostponedJobs => pick(
-                "New adds keep replacing the job of {key} before it runs. Run it now, or shorten its delay.",
+                "New adds keep replacing the job that holds {key} before it runs. Run the job now, or shorten its delay.",
                 &format!("New adds keep replacing {jobs} before they run. Run them now, or shorten their delay."),
             ),
             AlertKind::WorkerGone => pick(
-                "The job is still active and holds {key}. Return it to waiting if it does not recover.",
-                "The jobs are still active and hold their keys. Return them to waiting if they do not recover.",
+                "The job is still active and holds {key}. If the worker does not reconnect, move the job back to waiting.",
+                "The jobs are still active and hold their keys. If the workers do not reconnect, move the jobs back to waiting.",
             ),
             AlertKind::LeaseLost => pick(
-                "The job that holds {key} keeps losing its worker. Check whether the worker crashes or blocks.",
-                "The jobs keep losing their workers. Check whether the workers crash or block.",
+                "The job that holds {key} keeps losing its worker. Check whether the worker is crashing or hanging.",
+                "The jobs keep losing their workers. Check whether the workers are crashing or hanging.",
             ),
             AlertKind::Twin => pick(
-                "Unfinished jobs with key {key} might run at the same time. Remove those that should not run.",
-                "Unfinished jobs with the same key can run at the same time. Remove those that should not run.",
+                "Several unfinished jobs have the key {key} and may run at the same time. Remove any that should not run.",
+                "Each key is shared by unfinished jobs that may run at the same time. Remove any jobs that should not run.",
             ),
         }
     }

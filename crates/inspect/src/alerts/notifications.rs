@@ -4,7 +4,7 @@ use crate::alerts::log::OpenAlert;
 use crate::alerts::monitor::{MINUTE, RECENT_PERIOD, WAIT_MAX};
 use crate::api::view::{AlertCause, AlertKind, AlertedQueue};
 use crate::text::key::stuck_rows;
-use crate::text::words::{code, exact_duration, plural};
+use crate::text::words::{code, period, plural, spelled_duration};
 use onceover_engine::time::Millis;
 use std::collections::BTreeMap;
 
@@ -103,10 +103,10 @@ fn describe(cause: AlertCause, queue: &str, Group { count, job_ids, .. }: Group)
         }
         AlertCause::NoWorker => format!("Queue {name} has {jobs} waiting but no workers."),
         AlertCause::FailuresRise => {
-            format!("{jobs} in queue {name} failed permanently in the last {}.", exact_duration(Millis(RECENT_PERIOD)))
+            format!("{jobs} in queue {name} failed permanently in the last {}.", period(Millis(RECENT_PERIOD)))
         }
         AlertCause::LongWait => {
-            format!("A job in queue {name} has been waiting for more than {}.", exact_duration(Millis(WAIT_MAX)))
+            format!("A job in queue {name} has been waiting for more than {}.", spelled_duration(Millis(WAIT_MAX)))
         }
         AlertCause::PostponedJobs => format!("New adds keep postponing {jobs} in queue {name}."),
     };

@@ -44,14 +44,14 @@ fn replacement_note(job: &Job) -> String {
 pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
     let Simulation { revision, record, replaces } = simulation;
     let decision = record.decision.code;
-    let facts: Vec<Fact> = decision::facts(record, 0);
+    let facts: Vec<Fact> = decision::predicted_facts(record);
     DryRun {
         revision: *revision,
         now: record.at.0,
         decision,
         chip: words::chip(decision),
         warn: decision::warns(record),
-        why: decision::sentence(record),
+        why: decision::prediction(record),
         facts,
         field: record.decision.refusal.as_deref().and_then(rejected_field),
         data_bytes: record.add.data.as_ref().map(|data| data.len() as u64),

@@ -119,11 +119,15 @@ impl Hotspots {
             })
         });
         let (jobs, adds) = (plural(self.jobs, "finished job"), plural(self.adds, "deduplicated add"));
+        let note = match self.jobs + self.adds {
+            0 => "No finished jobs or deduplicated adds are stored for this period.".to_owned(),
+            _ => format!("These lists cover the {jobs} and {adds} that are still stored for this period."),
+        };
         HotspotsView {
             errors: top_rows(self.errors.into_values(), |group| group.jobs),
             slowest: top_rows(slow, |name| name.p95.unsigned_abs()),
             keys: top_rows(keys, |key| key.absorbed),
-            note: format!("Based on retained data for this period: {jobs} and {adds}."),
+            note,
         }
     }
 

@@ -74,7 +74,7 @@ pub fn return_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
 fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
     match creating_add(core, job) {
         Some(entry) => can_replay(entry, full_payload(core, entry).is_some()).reason,
-        None => Some("The job's add is no longer in the add log.".to_owned()),
+        None => Some("The add that created this job is no longer in the add log.".to_owned()),
     }
 }
 

@@ -29,7 +29,7 @@ fn bulk_release_skips_changed_keys_and_can_be_undone() {
     }
     let preview = bench.call(json!({ "type": "keysPreview", "keys": { "by": "refs", "keys": loaded } }));
     assert_eq!((&preview["changed"], &preview["groups"][0]["keys"]), (&json!(10), &json!(990)));
-    assert_eq!(preview["groups"][0]["owners"], "990 owners are waiting");
+    assert_eq!(preview["groups"][0]["owners"], "990 keys held by waiting jobs");
     assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
 
     let released = bench.call(json!({ "type": "releaseKeys", "keys": loaded, "leaveOutActive": false }));
@@ -60,7 +60,7 @@ fn bulk_release_can_skip_active_owners() {
         preview["groups"].as_array().unwrap().iter().map(|g| g["state"].as_str().unwrap()).collect();
     assert_eq!((states, &preview["active"]), (vec!["waiting", "delayed", "active"], &json!(1)));
     let released = bench.call(json!({ "type": "releaseKeys", "keys": preview["keys"], "leaveOutActive": true }));
-    assert_eq!(released["message"], "Released 2 keys. 1 with an active owner was skipped.");
+    assert_eq!(released["message"], "Released 2 keys. Skipped 1 key because its job is active.");
     assert_eq!(bench.call(json!({ "type": "key", "queue": "q", "key": "k0" }))["row"]["ownerState"], "active");
 }
 

@@ -10,7 +10,7 @@ use crate::keys::search::MatchAll;
 use crate::query::core_access::{Outcome, done, read_core, refused};
 use crate::query::key_alerts::KeyInspector;
 use crate::query::limits::{BULK_BATCH_SIZE, BULK_KEYS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use crate::text::words::{count, plural, state_view, state_word};
+use crate::text::words::{count, job_in_state, jobs_in_state, plural, state_view};
 use onceover_activity::Ending;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::Command;
@@ -132,30 +132,14 @@ fn risk(state: Option<JobState>) -> u8 {
 
 /// Describes the owners in this state, and what the next add does after the release.
 pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
-    let owners = plural(keys, "owner");
-    let are = if keys == 1 { "is" } else { "are" };
-    let have = if keys == 1 { "has" } else { "have" };
-    let (owners, next) = match state {
-        None => (
-            format!("{owners} no longer {}", if keys == 1 { "exists" } else { "exist" }),
-            "the next add creates a job immediately",
-        ),
-        Some(JobState::Completed | JobState::Failed) => {
-            (format!("{owners} {have} {}", state_word(state)), "the next add creates a job immediately")
-        }
-        Some(JobState::Waiting) => (format!("{owners} {are} waiting"), "the next add creates a second waiting job"),
-        Some(JobState::Prioritized) => {
-            (format!("{owners} {are} prioritized"), "the next add creates a second waiting job")
-        }
-        Some(JobState::WaitingChildren) => (
-            format!("{owners} {are} waiting for children"),
-            "the next add creates a second job, which may run before the owner",
-        ),
-        Some(JobState::Delayed) => {
-            (format!("{owners} {are} delayed"), "the next add creates a second job, which may run before the owner")
-        }
-        Some(JobState::Active) => (format!("{owners} {are} active"), "a new job may run alongside the owner"),
+    let next = match state {
+        None | Some(JobState::Completed | JobState::Failed) => "the next add creates a job immediately",
+        Some(JobState::Waiting | JobState::Prioritized) => "the next add creates a second waiting job",
+        Some(JobState::WaitingChildren | JobState::Delayed) => "the next add creates a second job, which may run first",
+        Some(JobState::Active) => "a second job may run at the same time",
     };
+    let jobs = if keys == 1 { job_in_state(state) } else { jobs_in_state(state) };
+    let owners = format!("{} held by {jobs}", plural(keys, "key"));
     KeyGroup { state: state_view(state), keys, owners, next: next.to_owned() }
 }
 
@@ -197,7 +181,8 @@ impl ReleaseSummary<'_> {
         let ReleaseSummary { keys, active, changed, error } = *self;
         let mut message = format!("Released {}.", plural(keys, "key"));
         if active > 0 {
-            message.push_str(&format!(" {} with an active owner {} skipped.", count(active), were(active)));
+            let jobs = if active == 1 { "its job is" } else { "their jobs are" };
+            message.push_str(&format!(" Skipped {} because {jobs} active.", plural(active, "key")));
         }
         if changed > 0 {
             message.push_str(&format!(" {} had changed and {} skipped.", count(changed), were(changed)));

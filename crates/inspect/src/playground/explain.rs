@@ -3,7 +3,7 @@
 
 use crate::api::scenario::RuleSet;
 use crate::text::decision;
-use crate::text::words::{code, short_id, state_word};
+use crate::text::words::{code, job_in_state, short_id};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, DedupWindow, FreedBy};
@@ -44,8 +44,8 @@ fn job_id_sentence(rules: RuleSet, record: &AddRecord) -> Option<String> {
             Some(format!("Created again: the previous job with the ID {id} was removed when it completed."))
         }
         DecisionCode::ExistingJobId => Some(format!(
-            "Deduplicated: job {id} ({}) has the same job ID. {} keeps an ID in use until its job is removed.",
-            state_word(owner_state(record)),
+            "Deduplicated: {} already has the ID {id}. {} keeps an ID in use until its job is removed.",
+            job_in_state(owner_state(record)),
             rules.name()
         )),
         _ => None,
@@ -58,7 +58,7 @@ pub fn predicate(rules: RuleSet, record: &AddRecord) -> String {
     let job = format!("the {} job", state.map_or("removed", JobState::as_str));
     let is_finished = matches!(state, None | Some(JobState::Completed | JobState::Failed));
     let is_retrying = record.decision.owner.as_ref().is_some_and(|owner| owner.attempts > 0);
-    let deduplicated = |reason: &str| format!("deduplicated it because {reason}");
+    let deduplicated = |reason: &str| format!("deduplicated the add because {reason}");
     match record.decision.code {
         DecisionCode::Created
         | DecisionCode::CreatedFreed
@@ -68,27 +68,27 @@ pub fn predicate(rules: RuleSet, record: &AddRecord) -> String {
         | DecisionCode::Moved => format!("created a job because {}", creation_reason(rules, record, &job)),
         DecisionCode::Replaced => format!("replaced {job}"),
         DecisionCode::ExistingKey if record.add.spec.dedup.replace => {
-            format!("kept {job} and its old payload because it replaces only delayed jobs")
+            format!("kept {job} and its old payload because its `replace` option applies only to delayed jobs")
         }
         DecisionCode::ExistingKey | DecisionCode::ExistingHash | DecisionCode::ExtendedNoTtl => match is_finished {
             true if record.add.spec.dedup.ttl.is_some() => deduplicated("a key with a TTL outlives its job"),
             false if is_retrying => deduplicated("a job keeps its key between attempts"),
             _ => deduplicated(&format!("{job} still held the key")),
         },
-        DecisionCode::Extended => format!("deduplicated it and reset the TTL because {job} still held the key"),
+        DecisionCode::Extended => format!("deduplicated the add and reset the TTL because {job} still held the key"),
         DecisionCode::ExistingJobId if is_finished => deduplicated(&format!("{job} keeps its ID until it is removed")),
         DecisionCode::ExistingJobId => deduplicated(&format!("{job} had the same ID")),
         DecisionCode::ExistingElsewhere => deduplicated("its job IDs are shared by all queues"),
-        DecisionCode::NextHeld | DecisionCode::NextUpdated => format!("deferred it until {job} finishes"),
+        DecisionCode::NextHeld | DecisionCode::NextUpdated => format!("deferred the add until {job} finishes"),
         DecisionCode::RejectedExtend => {
             let status = if is_finished { "has finished" } else { "is active" };
-            format!("rejected it because its `extend` fails when the job {status}")
+            format!("rejected the add because its `extend` fails when the job {status}")
         }
         DecisionCode::RejectedDependents
         | DecisionCode::RejectedInvalid
         | DecisionCode::RejectedLimit
         | DecisionCode::RejectedStorage => {
-            format!("rejected it because {}", record.decision.refusal.as_deref().unwrap_or("it is invalid"))
+            format!("rejected the add because {}", record.decision.refusal.as_deref().unwrap_or("the add is invalid"))
         }
     }
 }

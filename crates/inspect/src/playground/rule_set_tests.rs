@@ -101,13 +101,13 @@ fn builtin_scenarios_run_as_explained_for_every_system() {
 #[test]
 fn retained_job_id_blocks_the_next_add_in_bullmq() {
     let run = play(builtin("retained-job-id"));
-    let expected = "BullMQ and Onceover diverged at 2.4s, when `Tuesday` was added. BullMQ deduplicated it because the completed \
+    let expected = "BullMQ and Onceover diverged at 2.4s, when `Tuesday` was added. BullMQ deduplicated the add because the completed \
         job keeps its ID until it is removed. Onceover created a job because it frees a job ID as soon as the job finishes.";
     assert_eq!(differences(&run), [expected]);
     assert_eq!((run.differences[0].lanes, run.differences[0].t), ([0, 1], 2_400));
     let sentences: Vec<_> = [0, 2].iter().flat_map(|lane| &run.lanes[*lane].adds).map(|add| &*add.why).collect();
     let created = "Created: no job in `reports` had the ID `daily-report`.";
-    let deduplicated = "Deduplicated: job `daily-report` (completed) has the same job ID. BullMQ keeps an ID in use until its job is removed.";
+    let deduplicated = "Deduplicated: a completed job already has the ID `daily-report`. BullMQ keeps an ID in use until its job is removed.";
     let again = "Created again: the previous job with the ID `daily-report` was removed when it completed.";
     assert_eq!(sentences, [created, deduplicated, created, again]);
     let id = &run.lanes[0].keys[0];
@@ -119,18 +119,18 @@ fn retained_job_id_blocks_the_next_add_in_bullmq() {
 fn replace_without_a_delay_runs_the_old_payload_in_bullmq() {
     let run = play(builtin("replace-without-delay"));
     let expected = "BullMQ and Onceover diverged at 1.3s, when `final` was added. BullMQ kept the waiting job and its old payload \
-        because it replaces only delayed jobs. Onceover replaced the waiting job.";
+        because its `replace` option applies only to delayed jobs. Onceover replaced the waiting job.";
     assert_eq!(differences(&run), [expected]);
     assert!(run.lanes[0].adds[2].why.ends_with("In BullMQ, `replace` applies only to delayed jobs."));
 }
 
 #[test]
 fn extend_after_the_job_has_finished_differs_in_three_systems() {
-    let start = "diverged at 2s, when `95%` was added. BullMQ deduplicated it and reset the TTL because the completed job still \
+    let start = "diverged at 2s, when `95%` was added. BullMQ deduplicated the add and reset the TTL because the completed job still \
         held the key.";
     let expected = [
         format!(
-            "BullMQ and Onceover {start} Onceover rejected it because its `extend` fails when the job has finished."
+            "BullMQ and Onceover {start} Onceover rejected the add because its `extend` fails when the job has finished."
         ),
         format!(
             "BullMQ and bunqueue {start} bunqueue created a job because it releases the key when the job finishes, even before \
@@ -157,9 +157,9 @@ fn difference_names_the_rule() {
             BullMq,
             &LaneSpec::new(LaneStrategy::Ttl, Some(0)),
             "+k +k",
-            "a TTL of 0 expires immediately. BullMQ deduplicated it because the waiting job still held the key.",
+            "a TTL of 0 expires immediately. BullMQ deduplicated the add because the waiting job still held the key.",
         ),
-        (BullMq, &job_id, "+42", "BullMQ rejected it because a job ID cannot be an integer."),
+        (BullMq, &job_id, "+42", "BullMQ rejected the add because a job ID cannot be an integer."),
         (Conveyor, &job_id, "+k +k", "a stored job (waiting) has the same ID, and its SQL stores require unique IDs."),
         (
             Conveyor,

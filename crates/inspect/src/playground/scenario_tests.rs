@@ -80,7 +80,7 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
     assert_eq!(run_summaries(&run)[2], "Only the newest payload (`coffee`) ran.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
-    assert!(run.lanes[1].adds[1].why.ends_with("The TTL is reset from 1.4s to 1.5s."));
+    assert!(run.lanes[1].adds[1].why.ends_with("The TTL was reset from 1.4s to 1.5s."));
     assert!(run.lines.iter().any(|line| line.text == "Key `search-box` was released when its TTL expired."));
 }
 

@@ -107,11 +107,11 @@ async fn predict(
     }
     let rule = policy.and_then(|policy| serde_json::from_str::<DeduplicationRule>(&policy.rule?).ok());
     let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.mark)) {
-        (Some(_), ..) => "No job holds its key.",
-        (None, Some(_), _) => "Its job ID is free.",
-        (None, None, None) => "It has no key or job ID.",
+        (Some(_), ..) => "The key is not in use.",
+        (None, Some(_), _) => "The job ID is not in use.",
+        (None, None, None) => "Deduplication does not apply, because the add has no key or job ID.",
         (None, None, Some(rule)) => {
-            return Ok((None, format!("The queue's rule will decide this add. {}", rule::sentence(&rule))));
+            return Ok((None, format!("The decision depends on the queue's rule. {}", rule::sentence(&rule))));
         }
     };
     Ok((Some(DecisionCode::Created), format!("This add will create a job. {reason}")))
@@ -123,7 +123,7 @@ fn predict_duplicate(job: &NewJob, held: &Key, system: System) -> (Option<Decisi
     let is_bullmq = system == System::BullMq;
     let (decision, outcome) = match (job.replace, job.extend) {
         (true, _) if state == Some(JobState::Delayed) || (is_queued && !is_bullmq) => {
-            (Some(DecisionCode::Replaced), "This add will replace the job that holds its key.")
+            (Some(DecisionCode::Replaced), "This add will replace the job that holds the key.")
         }
         (true, _) if is_bullmq => (
             Some(DecisionCode::ExistingKey),
@@ -133,7 +133,7 @@ fn predict_duplicate(job: &NewJob, held: &Key, system: System) -> (Option<Decisi
             (Some(DecisionCode::Extended), "This add will be deduplicated, and will reset the key's TTL.")
         }
         (false, false) => (Some(DecisionCode::ExistingKey), "This add will be deduplicated."),
-        _ => (None, "The decision cannot be predicted, because the key's owner is no longer waiting."),
+        _ => (None, "The decision cannot be predicted, because the job that holds the key is no longer waiting."),
     };
     (decision, format!("{outcome} {}", holder(held)))
 }

@@ -102,7 +102,14 @@ async fn a_bulk_release_of_stuck_keys_skips_changed_ones_and_has_no_undo() {
         panic!("no preview");
     };
     let owners: Vec<&str> = preview.groups.iter().map(|group| group.owners.as_str()).collect();
-    assert_eq!(owners, ["1 owner has completed", "1 owner no longer exists", "1 owner has no state"]);
+    assert_eq!(
+        owners,
+        [
+            "1 key held by a completed job",
+            "1 key held by a job that no longer exists",
+            "1 key held by a job with no state"
+        ]
+    );
     assert!(!preview.undoable);
     // Another job takes one of them before the button is pressed.
     fake.change(|content| {

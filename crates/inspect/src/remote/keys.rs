@@ -308,7 +308,7 @@ impl<'a> KeyItem<'a> {
                 code: KeyAlertCode::WorkerGone,
                 severity: Severity::Warn,
                 title: "Worker lost".to_owned(),
-                text: "The key's owner is active, but no worker is processing it. Any running worker will return the job to waiting within a minute."
+                text: "The job that holds this key is active but has no worker. Any running worker will return the job to waiting within a minute."
                     .to_owned(),
                 since: None,
                 heals_at: None,

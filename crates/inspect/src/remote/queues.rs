@@ -10,8 +10,9 @@ use crate::remote::cache::Cache;
 use crate::remote::connection::Connection;
 use crate::text::content::incomplete_note;
 use crate::text::queue::{lacks_workers, throttle_label, throttle_sentence};
-use crate::text::words::exact_duration;
+use crate::text::schedule::describe;
 use onceover_backend::{Backend, Capabilities, Capability, JobState, Omission, Queue, Schedule};
+use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -170,7 +171,7 @@ fn schedule_row(cache: &Cache, schedule: &Schedule) -> ScheduleRow {
         queue: cache.names.display(&schedule.queue).to_owned(),
         job_name: schedule.name.clone().unwrap_or_default(),
         pattern: schedule.pattern.clone(),
-        words: every.map_or_else(String::new, |every| format!("Every {}", exact_duration(Millis(every)))),
+        words: every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),
         zone: schedule.time_zone.clone().unwrap_or_default(),
         own_zone: false,
         next_run: schedule.next_at.unwrap_or(i64::MAX),

@@ -80,11 +80,12 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
 
 fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
     let next = "the next add creates a job immediately".to_owned();
-    let (has, does, carries) = if keys == 1 { ("has", "does", "its key") } else { ("have", "do", "their keys") };
+    let (jobs, do_not) = if keys == 1 { ("a job", "does not reference it") } else { ("jobs", "do not reference them") };
+    let subject = plural(keys, "key");
     let owners = match owner {
-        None => format!("{} deferred with no owner", plural(keys, "add")),
-        Some(JobState::OtherJob) => format!("{} {does} not reference {carries}", plural(keys, "owner")),
-        Some(JobState::InNoList) => format!("{} {has} no state", plural(keys, "owner")),
+        None => format!("{subject} with only a deferred add"),
+        Some(JobState::OtherJob) => format!("{subject} held by {jobs} that {do_not}"),
+        Some(JobState::InNoList) => format!("{subject} held by {jobs} with no state"),
         Some(listed) => return describe_owners(state_name(state(listed)), keys),
     };
     let next = match owner {

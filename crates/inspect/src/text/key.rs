@@ -55,14 +55,14 @@ pub fn holder(key: &Key) -> String {
 fn job_id_holder(key: &Key, owner: &Owner) -> String {
     let id = visible(&owner.id);
     let status = match owner.state {
-        JobState::Completed => format!("Job {id} has completed, and blocks its ID until it is removed."),
-        JobState::Failed => format!("Stuck: job {id} has failed, and blocks its ID until it is removed."),
+        JobState::Completed => format!("Job {id} has completed. Its ID stays in use until the job is removed."),
+        JobState::Failed => format!("Stuck: job {id} has failed. Its ID stays in use until the job is removed."),
         state if state.is_unfinished() => format!("Job {id} ({}) holds its ID.", state.as_str()),
-        _ => format!("Stuck: job {id} has no state and will never run, but blocks its ID until it is removed."),
+        _ => format!("Stuck: job {id} has no state and will never run. Its ID stays in use until the job is removed."),
     };
     match key.duplicates.filter(|adds| adds.count > 0) {
         Some(adds) => format!(
-            "{status} It has blocked {}{}.",
+            "{status} The ID has blocked {}{}.",
             if adds.is_minimum { "at least " } else { "" },
             plural(adds.count, "add")
         ),

@@ -11,6 +11,7 @@ pub(crate) mod notes;
 pub(crate) mod options;
 pub mod queue;
 pub mod rule;
+pub(crate) mod schedule;
 pub(crate) mod shell;
 pub(crate) mod words;
 

@@ -1,7 +1,7 @@
 //! Sentences about an add's rounded numbers, unknown options and injected fault, and about a rule that was not applied to it.
 
 use crate::api::view::Fact;
-use crate::text::words::{code, plural};
+use crate::text::words::{Tense, code, plural};
 use onceover_engine::model::add_notes::{Rounded, SkipCause};
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::job_spec::Add;
@@ -10,13 +10,13 @@ pub const INJECTED_FAULT: &str = "injected fault";
 pub const ROUNDING_ADVICE: &str = "Send long numbers as strings to keep all digits.";
 
 /// Explains why the queue's rule gave the add no key, if that happened.
-pub fn rule_skipped(add: &Add) -> Option<String> {
-    Some(rule_not_applied(&add.rule_skipped()?.cause))
+pub fn rule_skipped(add: &Add, tense: Tense) -> Option<String> {
+    Some(rule_not_applied(&add.rule_skipped()?.cause, tense))
 }
 
-pub fn rule_not_applied(cause: &SkipCause) -> String {
+pub fn rule_not_applied(cause: &SkipCause, tense: Tense) -> String {
     let advice = if matches!(cause, SkipCause::Imprecise(_)) { " Send it as a string." } else { "" };
-    format!("The rule was not applied: {}.{advice}", skip_cause(cause))
+    format!("The rule {} applied: {}.{advice}", tense.pick("was not", "will not be"), skip_cause(cause))
 }
 
 /// Words the cause as a clause, such as "the payload has no `id`".
@@ -64,9 +64,9 @@ pub fn field_or_payload(path: &str) -> String {
 }
 
 /// Returns the remarks for the add's row.
-pub fn facts(add: &Add) -> impl Iterator<Item = Fact> {
+pub fn facts(add: &Add, tense: Tense) -> impl Iterator<Item = Fact> {
     let texts = [
-        ("rule not applied", rule_skipped(add)),
+        ("rule not applied", rule_skipped(add, tense)),
         ("number rounded", add.rounded().map(rounded)),
         ("unknown option", unknown_options(add)),
     ];

@@ -1,6 +1,6 @@
 //! Describes a queue's deduplication rule.
 
-use crate::text::words::{code, exact_duration};
+use crate::text::words::{code, join_list, period};
 pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 
 /// Describes which adds the rule treats as duplicates, and what it does with them.
@@ -8,16 +8,17 @@ pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 pub fn sentence(rule: &DeduplicationRule) -> String {
     let equal = match rule.same.as_deref() {
         None => "the same job name and payload".to_owned(),
-        Some([field]) => format!("the same job name and {}", code(field)),
         Some(fields) => {
-            let named: Vec<String> = fields.iter().map(|field| code(field)).collect();
-            let (last, others) = named.split_last().map_or(("", &named[..]), |(last, others)| (last.as_str(), others));
-            format!("the same job name, {} and {last}", others.join(", "))
+            let values = if fields.len() == 1 { "value" } else { "values" };
+            format!(
+                "the same job name and the same {values} for {}",
+                join_list(fields.iter().map(|field| code(field)), "and")
+            )
         }
     };
-    let within = rule.ttl.map_or_else(
-        || "as an unfinished job".to_owned(),
-        |ttl| format!("as an earlier add in the last {}", exact_duration(ttl)),
+    let other = rule.ttl.map_or_else(
+        || "an unfinished job has".to_owned(),
+        |ttl| format!("another add in the last {} had", period(ttl)),
     );
     let action = match (rule.replace, rule.extend) {
         (true, _) => "replace the waiting job",
@@ -29,7 +30,7 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
     } else {
         format!("Duplicates {action}")
     };
-    format!("In queue {}, an add is a duplicate if it has {equal} {within}. {effect}.", code(&rule.queue))
+    format!("In the {} queue, an add is a duplicate if {other} {equal}. {effect}.", code(&rule.queue))
 }
 
 #[cfg(test)]
@@ -48,12 +49,12 @@ mod rule_tests {
             replace: true,
             mark: false,
         };
-        let text = "In queue `invoices`, an add is a duplicate if it has the same job name and payload as an unfinished job. Duplicates replace the waiting job.";
+        let text = "In the `invoices` queue, an add is a duplicate if an unfinished job has the same job name and payload. Duplicates replace the waiting job.";
         assert_eq!(sentence(&all), text);
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "In queue `invoices`, an add is a duplicate if it has the same job name, `a`, `b.c` and `d` as an earlier add in the last 10m. Dry run: every add still creates a job. Once the rule is enforced, duplicates are discarded, and the TTL is reset.";
+        let text = "In the `invoices` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `a`, `b.c` and `d`. Dry run: every add still creates a job. Once the rule is enforced, duplicates are discarded, and the TTL is reset.";
         assert_eq!(sentence(&fields), text);
     }
 }

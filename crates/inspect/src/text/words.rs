@@ -107,6 +107,20 @@ pub fn exact_duration(millis: Millis) -> String {
     }
 }
 
+/// Formats a setting for running prose: `1 hour`, `10 minutes`. Falls back to [`exact_duration`] if one unit is not enough.
+pub fn spelled_duration(millis: Millis) -> String {
+    let units = [(DAY, "day"), (HOUR, "hour"), (MINUTE, "minute"), (SECOND, "second")];
+    match units.into_iter().find(|(unit, _)| millis.0 >= *unit) {
+        Some((unit, name)) if millis.0 % unit == 0 => plural((millis.0 / unit).unsigned_abs(), name),
+        _ => exact_duration(millis),
+    }
+}
+
+/// Formats a duration that follows "every" or "in the last": `hour`, `10 minutes`.
+pub fn period(millis: Millis) -> String {
+    spelled_duration(millis).trim_start_matches("1 ").to_owned()
+}
+
 /// Formats a number with thousands separators.
 pub fn count(number: u64) -> String {
     let digits = number.to_string();
@@ -125,12 +139,53 @@ pub fn plural(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
+/// Joins items as `a`, `a and b` or `a, b and c`.
+pub fn join_list(items: impl Iterator<Item = String>, conjunction: &str) -> String {
+    let items: Vec<String> = items.collect();
+    match items.split_last() {
+        Some((last, before)) if !before.is_empty() => format!("{} {conjunction} {last}", before.join(", ")),
+        _ => items.concat(),
+    }
+}
+
+/// Whether a sentence reports an add or predicts one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Tense {
+    Past,
+    Future,
+}
+
+impl Tense {
+    pub fn pick<'a>(self, past: &'a str, future: &'a str) -> &'a str {
+        if self == Tense::Past { past } else { future }
+    }
+}
+
 /// Describes a job that was removed.
 pub const MISSING: &str = "no longer exists";
 
 /// Names a state for display. `None` is an owner that no longer exists.
 pub fn state_word(state: Option<EngineJobState>) -> &'static str {
     state.map_or(MISSING, EngineJobState::as_str)
+}
+
+/// Names one job by its state, such as "an active job". `None` is a job that no longer exists.
+pub fn job_in_state(state: Option<EngineJobState>) -> String {
+    match state {
+        None => format!("a job that {MISSING}"),
+        Some(EngineJobState::WaitingChildren) => "a waiting parent job".to_owned(),
+        Some(EngineJobState::Active) => "an active job".to_owned(),
+        Some(state) => format!("a {} job", state.as_str()),
+    }
+}
+
+/// Names several jobs by their state, such as "active jobs".
+pub fn jobs_in_state(state: Option<EngineJobState>) -> String {
+    match state {
+        None => "jobs that no longer exist".to_owned(),
+        Some(EngineJobState::WaitingChildren) => "waiting parent jobs".to_owned(),
+        Some(state) => format!("{} jobs", state.as_str()),
+    }
 }
 
 /// Converts an engine state to the API's. `None` becomes `Gone`.
@@ -173,11 +228,10 @@ pub fn freed(by: FreedBy) -> &'static str {
         FreedBy::Drained => "was drained",
         FreedBy::Cleaned => "was removed by a queue cleanup",
         FreedBy::Obliterated => "was obliterated with its queue",
-        FreedBy::JobExpired => "expired before it started",
-        FreedBy::WindowEnded => "lost the key when the TTL expired",
-        FreedBy::ReleasedByClient => "lost the key when a client released it",
-        FreedBy::ReleasedByHand => "lost the key in a manual release",
-        FreedBy::RuleStopped => "lost the key when its rule was removed",
+        FreedBy::JobExpired => "expired in the queue",
+        FreedBy::WindowEnded | FreedBy::ReleasedByClient | FreedBy::ReleasedByHand | FreedBy::RuleStopped => {
+            "lost the key"
+        }
         FreedBy::AttemptFailed => "failed an attempt",
     }
 }

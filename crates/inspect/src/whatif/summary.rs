@@ -1,6 +1,6 @@
 //! Summarizes a "what if" analysis in sentences.
 
-use crate::text::words::{code, count, duration, exact_duration, plural};
+use crate::text::words::{code, count, duration, exact_duration, join_list, plural};
 use crate::whatif::analysis::Analysis;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DedupWindow;
@@ -35,10 +35,12 @@ pub fn headline(analysis: &Analysis, spoiled_by: &[String]) -> String {
     let cause = match (analysis.shortest_interval(), analysis.rule.ttl) {
         _ if !spoiled_by.is_empty() => always_different(spoiled_by),
         (None, _) => format!("none of the last {} adds are duplicates under this rule.", count(adds)),
-        (Some(_), None) => "each job finished before its duplicate arrived. Set a TTL.".to_owned(),
+        (Some(_), None) => {
+            "each job finished before its duplicate arrived. Set a TTL to catch these duplicates.".to_owned()
+        }
         (Some(interval), Some(ttl)) => {
             format!(
-                "no duplicate arrived within {}. The closest arrived after {}.",
+                "no duplicate arrived within {}. The shortest gap between duplicates was {}.",
                 exact_duration(ttl),
                 duration(interval)
             )
@@ -59,13 +61,12 @@ pub fn payload_effect(analysis: &Analysis) -> String {
     let different = analysis.different_payloads;
     match (analysis.deduplicated(), different) {
         (0, _) => String::new(),
-        (_, 0) => "Every duplicate has the same payload as its job.".to_owned(),
+        (_, 0) => "Every duplicate has the same payload as the original add.".to_owned(),
         _ => {
-            let (duplicates, verb) =
-                (plural(different, "duplicate"), if different == 1 { "differs" } else { "differ" });
+            let (duplicates, verb) = (plural(different, "duplicate"), if different == 1 { "has" } else { "have" });
             let kept = if analysis.rule.replace { "newest" } else { "first" };
             format!(
-                "{duplicates} {verb} only in ignored fields. In each set of duplicates, the {kept} payload is used."
+                "{duplicates} {verb} different values in fields that the rule does not compare. In each set of duplicates, the {kept} payload is used."
             )
         }
     }
@@ -154,13 +155,4 @@ fn estimate_note(analysis: &Analysis) -> Option<String> {
 /// Formats a count with its verb: `1 add is`, `2 adds are`.
 fn count_with_verb(number: u64, noun: &str) -> String {
     format!("{} {}", plural(number, noun), if number == 1 { "is" } else { "are" })
-}
-
-/// Joins items as `a`, `a and b` or `a, b and c`.
-fn join_list(items: impl Iterator<Item = String>, conjunction: &str) -> String {
-    let items: Vec<String> = items.collect();
-    match items.split_last() {
-        Some((last, before)) if !before.is_empty() => format!("{} {conjunction} {last}", before.join(", ")),
-        _ => items.concat(),
-    }
 }

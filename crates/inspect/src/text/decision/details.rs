@@ -3,7 +3,7 @@
 use crate::api::view::{Fact, KeySnapshot};
 use crate::text::decision::local::{Describer, initial_state};
 use crate::text::notes;
-use crate::text::words::{self, code, short_id, visible};
+use crate::text::words::{self, Tense, code, short_id, visible};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, KeySeen};
@@ -47,7 +47,7 @@ pub fn steps(record: &AddRecord) -> Vec<String> {
             "The add has no key. It is a duplicate of job {owner} under {rule}, but the rule is in dry-run mode."
         ));
     }
-    steps.extend(notes::rule_skipped(&record.add));
+    steps.extend(notes::rule_skipped(&record.add, Tense::Past));
     steps.push(outcome(record));
     steps
 }
@@ -99,12 +99,12 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         None => "The owner no longer exists",
     };
     let effect = match record.decision.code {
-        DecisionCode::Replaced => "It is removed",
+        DecisionCode::Replaced => "The new job replaces it",
         DecisionCode::Moved => "It keeps running, and the key is transferred to the new job",
         DecisionCode::Created => "The key is transferred to the new job",
         DecisionCode::Extended => "The key's TTL is reset",
         DecisionCode::NextHeld | DecisionCode::NextUpdated => "The add is deferred until the owner finishes",
-        DecisionCode::RejectedExtend => "The add is rejected, but the key's TTL is reset anyway",
+        DecisionCode::RejectedExtend => "The add is rejected, but the key's TTL is still reset",
         DecisionCode::RejectedDependents => "Unfinished jobs depend on it, so it cannot be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash
@@ -137,8 +137,18 @@ fn outcome(record: &AddRecord) -> String {
 
 /// Returns notes about the add, especially anything that was discarded without an error.
 pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
+    facts_in(Tense::Past, record, took_us)
+}
+
+/// Returns the same notes for an add that has not been sent.
+pub fn predicted_facts(record: &AddRecord) -> Vec<Fact> {
+    facts_in(Tense::Future, record, 0)
+}
+
+fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
+    let was = tense.pick("was", "will be");
     let describer = Describer::long(record);
-    let mut facts: Vec<Fact> = notes::facts(&record.add).collect();
+    let mut facts: Vec<Fact> = notes::facts(&record.add, tense).collect();
     let mut fact = |label: String, text: String, warn| facts.push(Fact { label, text, warn });
     let flags = record.decision.facts;
     if flags.data_differs {
@@ -161,14 +171,13 @@ pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
         fact("options discarded".to_owned(), text, true);
     }
     if flags.key_not_taken {
-        let text = format!("The add matched an existing job ID, so it did not take key {}.", describer.key_text());
+        let text = format!("The job ID is checked first, so the key {} {was} ignored.", describer.key_text());
         fact("key not taken".to_owned(), text, true);
     }
     if flags.job_id_not_used
         && let Some(id) = &record.add.custom_id
     {
-        let text =
-            format!("The add matched an existing key, so no job was created with the ID {}.", code(&id.to_string()));
+        let text = format!("The key is in use, so no job {was} created with the ID {}.", code(&id.to_string()));
         fact("job ID not used".to_owned(), text, true);
     }
     if let Some(text) = run_twice_warning(record) {

@@ -5,7 +5,8 @@
 use crate::text::decision::phrases;
 use crate::text::notes::{rule_skipped, skip_cause};
 use crate::text::words::{
-    self, ago, code, exact_duration, plural, precise_ago, remaining_time, short_id, state_word, visible,
+    self, Tense, ago, code, exact_duration, job_in_state, plural, precise_ago, remaining_time, short_id, state_word,
+    visible,
 };
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::is_key_of_rule;
@@ -27,9 +28,14 @@ pub fn sentence(record: &AddRecord) -> String {
     Describer::long(record).sentence()
 }
 
+/// Describes the decision for an add that has not been sent.
+pub fn prediction(record: &AddRecord) -> String {
+    Describer { tense: Tense::Future, ..Describer::long(record) }.sentence()
+}
+
 /// Describes a decision for a row. The first word names the decision. The row shows the key or ID, so the text does not.
 pub fn short_sentence(record: &AddRecord) -> String {
-    Describer { record, is_short: true }.sentence()
+    Describer { is_short: true, ..Describer::long(record) }.sentence()
 }
 
 /// Describes for a row an add that was rejected with this error message.
@@ -54,11 +60,12 @@ pub fn initial_state(spec: &JobSpec) -> JobState {
 pub struct Describer<'a> {
     record: &'a AddRecord,
     is_short: bool,
+    tense: Tense,
 }
 
 impl<'a> Describer<'a> {
     pub fn long(record: &'a AddRecord) -> Describer<'a> {
-        Describer { record, is_short: false }
+        Describer { record, is_short: false, tense: Tense::Past }
     }
 
     fn sentence(&self) -> String {
@@ -70,24 +77,14 @@ impl<'a> Describer<'a> {
             }
             (DecisionCode::CreatedTwin, _) => self.created_twin(),
             (DecisionCode::CreatedAgain, _) => self.created_again(),
-            (DecisionCode::CreatedMarked, is_short) => {
-                let add = if is_short { "this" } else { "this add" };
-                format!(
-                    "{} (dry run): {} would treat {add} as a duplicate of {owner}.",
-                    self.created_job(),
-                    self.rule()
-                )
-            }
+            (DecisionCode::CreatedMarked, _) => self.created_under_dry_run(),
             (DecisionCode::ExistingKey | DecisionCode::ExistingHash, is_short) if self.has_rule_key() => {
                 let key = if is_short { "this key" } else { "the key" };
                 phrases::deduplicated(Some(&self.rule()), &self.holds(key), self.remaining())
             }
             (DecisionCode::ExistingKey, _) => phrases::deduplicated(None, &self.holds(&self.key()), self.remaining()),
-            (DecisionCode::ExistingJobId, false) => {
-                format!("Deduplicated: {owner} has the same job ID and has not finished.")
-            }
-            (DecisionCode::ExistingJobId, true) => {
-                format!("Deduplicated: a job with this ID already exists ({}).", self.owner_state())
+            (DecisionCode::ExistingJobId, _) => {
+                format!("Deduplicated: {} already has {}.", job_in_state(self.state()), self.custom_id())
             }
             (DecisionCode::ExistingElsewhere, _) => self.in_other_queue(),
             (DecisionCode::ExistingHash, false) => {
@@ -96,7 +93,10 @@ impl<'a> Describer<'a> {
             (DecisionCode::ExistingHash, true) => format!("Deduplicated: {owner} has the same payload hash."),
             (DecisionCode::Extended, _) => self.extended(),
             (DecisionCode::ExtendedNoTtl, false) => {
-                format!("Deduplicated: job {id} holds the key. `extend` had no effect because the add has no `ttl`.")
+                let has = self.tense.pick("had", "has");
+                format!(
+                    "Deduplicated: job {id} holds the key. `extend` {has} no effect because the add {has} no `ttl`."
+                )
             }
             (DecisionCode::ExtendedNoTtl, true) => {
                 format!("Deduplicated: {owner} holds this key. `extend` has no effect without a `ttl`.")
@@ -107,13 +107,16 @@ impl<'a> Describer<'a> {
                 format!("Deferred: job {id} is active. This add becomes a job when the active job finishes.")
             }
             (DecisionCode::NextHeld, true) => phrases::deferred(&format!("job {id}")),
+            (DecisionCode::NextUpdated, _) if self.tense == Tense::Future => {
+                format!("Deferred: job {id} is active. This add will replace an earlier deferred add and its payload.")
+            }
             (DecisionCode::NextUpdated, is_short) => {
                 let end = if is_short { "." } else { ", whose payload was discarded." };
                 phrases::deferred_again(&format!("job {id}"), "is") + end
             }
             (DecisionCode::RejectedExtend, _) => self.rejected_extend(),
             (DecisionCode::RejectedDependents, is_short) => {
-                let end = if is_short { "" } else { " Nothing was changed." };
+                let end = if is_short { "" } else { self.tense.pick(" Nothing was changed.", "") };
                 format!("Rejected: job {id} cannot be replaced because unfinished jobs depend on it.{end}")
             }
             (DecisionCode::RejectedInvalid | DecisionCode::RejectedLimit | DecisionCode::RejectedStorage, is_short) => {
@@ -130,34 +133,40 @@ impl<'a> Describer<'a> {
         let (add, created, key) = (&self.record.add, self.created_job(), self.key());
         if let Some(before) = &self.record.key_before {
             let previous = self.id(&before.owner_id);
-            let taken = format!("{created}: `replace` took {key} from job {previous} ({})", self.owner_state());
+            let take = self.tense.pick("took", "will take");
+            let taken = format!("{created}: `replace` {take} {key} from job {previous} ({})", self.owner_state());
             return match (&self.record.decision.owner, self.is_short) {
-                (Some(_), false) => format!("{taken}, which still held it {}.", self.ttl_status(before)),
+                (Some(_), false) => {
+                    format!("{taken}, which still {} it {}.", self.tense.pick("held", "holds"), self.ttl_status(before))
+                }
                 (Some(_), true) => format!("{taken}."),
                 (None, false) => format!("{created}: this job is the next run of job {previous} and took over {key}."),
                 (None, true) => format!("{created}: this is the next run of job {previous}, and it took over the key."),
             };
         }
         if add.dedup_key.is_some() {
-            let was_free = format!("{created}: no job in queue {} held {key}.", code(&add.spec.queue));
+            let was_free = format!("{created}: {key} {} not in use.", self.tense.pick("was", "is"));
             return match (add.spec.dedup.ttl, self.is_short) {
                 (Some(Millis(0)), false) => {
-                    format!("{was_free} With a `ttl` of 0 the key is not held, so the next add also creates a job.")
+                    format!("{was_free} With a `ttl` of 0, the key is not held, so the next add also creates a job.")
                 }
                 (Some(Millis(0)), true) => format!("{created}. With a `ttl` of 0, the key stays free."),
                 (_, false) => was_free,
                 (_, true) => created,
             };
         }
+        let (has, does) = (self.tense.pick("had", "has"), self.tense.pick("did", "does"));
         match (&add.custom_id, add.rule_skipped(), self.is_short) {
-            (Some(_), _, false) => format!("Created: no unfinished job had {}.", self.custom_id()),
+            (Some(_), _, false) => format!("Created: no unfinished job {has} {}.", self.custom_id()),
             (Some(_), _, true) | (None, None, true) => created,
-            (None, Some(_), false) => format!("Created. {}", rule_skipped(add).unwrap_or_default()),
+            (None, Some(_), false) => format!("Created. {}", rule_skipped(add, self.tense).unwrap_or_default()),
             (None, Some(skipped), true) => self.fit(
                 format!("{created} without the rule: {}.", skip_cause(&skipped.cause)),
                 format!("{created}: the rule could not be applied to the payload."),
             ),
-            (None, None, false) => format!("{created}: the add has no deduplication key or job ID."),
+            (None, None, false) => {
+                format!("{created}: deduplication {does} not apply, because the add {has} no key or job ID.")
+            }
         }
     }
 
@@ -165,10 +174,14 @@ impl<'a> Describer<'a> {
         if self.is_short && matches!(freed.by, FreedBy::WindowEnded | FreedBy::Completed) {
             return self.created_job();
         }
-        let text = format!("Created: {} was free. {}", self.key(), self.previous_owner(freed));
+        let previous = self.previous_owner(freed);
+        let text = match self.is_short && phrases::key_loss(freed.by).is_some() {
+            true => format!("{}. {previous}", self.created_job()),
+            false => format!("Created: {} {} not in use. {previous}", self.key(), self.tense.pick("was", "is")),
+        };
         match freed.would_end_at.filter(|end| *end > freed.at && freed.by != FreedBy::WindowEnded) {
             Some(end) => self.fit(
-                format!("{text}, {} before the key would have expired.", remaining_time(end.since(freed.at))),
+                format!("{text}, {} before the TTL would have expired.", remaining_time(end.since(freed.at))),
                 format!("{text}."),
             ),
             None => format!("{text}."),
@@ -176,19 +189,36 @@ impl<'a> Describer<'a> {
     }
 
     fn created_twin(&self) -> String {
-        let (decision, id) = (&self.record.decision, self.owner_id());
-        let cause = decision.freed.as_ref().map_or("lost the key", |freed| words::freed(freed.by));
+        let id = self.owner_id();
+        let loss = match self.record.decision.freed.as_ref().map(|freed| freed.by) {
+            Some(by) => phrases::key_loss(by)
+                .map_or_else(|| format!("was released when the job {}", words::freed(by)), str::to_owned),
+            None => "was released".to_owned(),
+        };
         if !self.is_short {
-            let key = self.key();
             return format!(
-                "Created, but job {id} is unfinished and also has {key}. Earlier, that job {cause}. Both jobs can run."
+                "Created: job {id} has not finished, but its key {} {loss}. Both jobs can run.",
+                self.key_text()
             );
         }
         let status = if self.state() == Some(JobState::Active) { "running" } else { "waiting" };
         self.fit(
-            format!("Created, but job {id} is still {status}. It {cause}. Both jobs can run."),
-            format!("Created, but the previous owner, job {id}, is still {status}. Both jobs can run."),
+            format!("Created a second job. Job {id} is still {status}, but its key {loss}."),
+            format!("Created a second job while job {id} is still {status}. Both jobs can run."),
         )
+    }
+
+    fn created_under_dry_run(&self) -> String {
+        let (created, rule, owner) = (self.created_job(), self.rule(), self.owner());
+        match (self.is_short, self.tense) {
+            (true, _) => format!("{created} (dry run): {rule} would treat this as a duplicate of {owner}."),
+            (false, Tense::Past) => {
+                format!("{created} (dry run): {rule} would treat this add as a duplicate of {owner}.")
+            }
+            (false, Tense::Future) => {
+                format!("{created}: this add is a duplicate of {owner}, but {rule} is in dry-run mode.")
+            }
+        }
     }
 
     /// Describes the reuse of a finished job's ID, which surprises users who treat the ID as a deduplication key.
@@ -200,7 +230,8 @@ impl<'a> Describer<'a> {
             false => "A job ID deduplicates only until its job finishes.",
         };
         let verb = self.state().map_or("finished", JobState::as_str);
-        format!("Created again: the job with {} {verb} {when}. {rule}", self.custom_id())
+        let created = self.tense.pick("Created again", "Created");
+        format!("{created}: the job with {} {verb} {when}. {rule}", self.custom_id())
     }
 
     fn in_other_queue(&self) -> String {
@@ -212,21 +243,22 @@ impl<'a> Describer<'a> {
             let (id, other) = (self.owner_id(), code(other.unwrap_or("another")));
             format!("Deduplicated: job {id} already exists in queue {other}. Job IDs are shared by all queues")
         };
-        self.fit(format!("{text}, so nothing was added to {queue}."), format!("{text}."))
+        let was = self.tense.pick("was", "will be");
+        self.fit(format!("{text}, so nothing {was} added to {queue}."), format!("{text}."))
     }
 
-    /// Uses the present tense, which suits both the add log and a preview.
     fn extended(&self) -> String {
         let (owner, rule, ttl) = (self.owner(), self.rule(), self.ttl());
+        let was = self.tense.pick("was", "will be");
         let reset = match self.remaining().map(remaining_time) {
-            Some(time) if time == ttl => format!("The TTL is reset to {ttl}."),
-            Some(time) => format!("The TTL is reset from {time} to {ttl}."),
-            None => format!("The key now has a TTL of {ttl}."),
+            Some(time) if time == ttl => format!("The TTL {was} reset to {ttl}."),
+            Some(time) => format!("The TTL {was} reset from {time} to {ttl}."),
+            None => format!("The key {} a TTL of {ttl}.", self.tense.pick("now has", "will get")),
         };
         match (self.has_rule_key(), self.is_short) {
             (true, false) => format!("Extended: this add is a duplicate of {owner} under {rule}. {reset}"),
             (true, true) => {
-                format!("{} The TTL is reset to {ttl}.", phrases::extended(Some(&rule), &owner, "this key"))
+                format!("{} The TTL {was} reset to {ttl}.", phrases::extended(Some(&rule), &owner, "this key"))
             }
             (false, false) => format!("{} {reset}", phrases::extended(None, &owner, "the key")),
             (false, true) => format!("{} {reset}", phrases::extended(None, &owner, "this key")),
@@ -236,37 +268,39 @@ impl<'a> Describer<'a> {
     fn replaced(&self) -> String {
         let (id, state, job) = (self.owner_id(), self.owner_state(), self.new_job());
         let count = self.record.decision.owner.as_ref().map_or(0, |owner| owner.attempts);
-        let attempts = plural(u64::from(count), "attempt");
-        if !self.is_short {
-            let new_id = self.new_id().map_or_else(String::new, |id| format!(", {id},"));
-            return format!(
-                "Replaced: job {id} ({state}, {attempts} made) is removed. The new job{new_id} has the new payload."
-            );
+        let attempts = if count == 0 { "never started".to_owned() } else { plural(u64::from(count), "attempt") };
+        let removed = format!("job {id} ({state}, {attempts})");
+        if self.is_short {
+            return phrases::replaced(&removed, &job);
         }
-        phrases::replaced(
-            &format!("job {id} ({state}, {})", if count == 0 { "never started" } else { &attempts }),
-            &job,
-        )
+        let new_id = self.new_id().map_or_else(String::new, |id| format!(", {id},"));
+        let (was, has) = (self.tense.pick("was", "will be"), self.tense.pick("has", "will have"));
+        format!("Replaced: {removed} {was} removed. The new job{new_id} {has} the new payload.")
     }
 
     fn transferred(&self) -> String {
+        let (key, owner) = (self.key(), self.owner_id());
+        if self.tense == Tense::Future {
+            return format!(
+                "Key transferred: {key} will belong to the new job. Job {owner} is active and will keep running."
+            );
+        }
         let job = format!("{} ({})", self.new_job(), initial_state(&self.record.add.spec).as_str());
-        let text =
-            if self.is_short { format!("Key transferred to {job}") } else { phrases::transferred(&self.key(), &job) };
-        format!("{text}. Job {} is active and keeps running.", self.owner_id())
+        let text = if self.is_short { format!("Key transferred to {job}") } else { phrases::transferred(&key, &job) };
+        format!("{text}. Job {owner} is active and keeps running.")
     }
 
     fn rejected_extend(&self) -> String {
-        let cause = match self.is_short {
-            true => "so it is too late for `extend`",
-            false => "and the `extend` option only works before the job starts",
-        };
+        let (has, was) = (self.tense.pick("had", "has"), self.tense.pick("was", "will be"));
         let status = match self.state() {
             None => words::MISSING.to_owned(),
-            Some(state @ (JobState::Completed | JobState::Failed)) => format!("has {}", state.as_str()),
-            Some(state) => format!("is {}", state.as_str()),
+            Some(JobState::Active) => format!("{has} already started"),
+            Some(state @ (JobState::Completed | JobState::Failed)) => format!("{has} already {}", state.as_str()),
+            Some(state) => format!("{} {}", self.tense.pick("was", "is"), state.as_str()),
         };
-        format!("Rejected: job {} {status}, {cause}. The TTL was reset to {} anyway.", self.owner_id(), self.ttl())
+        let cause =
+            format!("`extend` {} because job {} {status}", self.tense.pick("failed", "will fail"), self.owner_id());
+        format!("Rejected: {cause}. Despite the error, the TTL {was} reset to {}.", self.ttl())
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.
@@ -339,12 +373,17 @@ impl<'a> Describer<'a> {
     /// Says how and when the previous owner lost the key, without final punctuation.
     pub fn previous_owner(&self, freed: &FreedSeen) -> String {
         let id = self.id(&freed.owner_id);
-        let subject = if self.is_short { format!("Job {id}") } else { format!("The previous owner, job {id},") };
-        format!("{subject} {} {}", words::freed(freed.by), ago(self.record.at.since(freed.at)))
+        let when = ago(self.record.at.since(freed.at));
+        match (phrases::key_loss(freed.by), self.is_short) {
+            (Some(loss), true) => format!("The key {loss} {when}"),
+            (Some(loss), false) => format!("The previous owner was job {id}. The key {loss} {when}"),
+            (None, true) => format!("Job {id} {} {when}", words::freed(freed.by)),
+            (None, false) => format!("The previous owner, job {id}, {} {when}", words::freed(freed.by)),
+        }
     }
 
     fn key(&self) -> String {
-        if self.is_short { "this key".to_owned() } else { format!("key {}", self.key_text()) }
+        if self.is_short { "this key".to_owned() } else { format!("the key {}", self.key_text()) }
     }
 
     pub fn key_text(&self) -> String {

@@ -20,18 +20,18 @@ fn created() {
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
     let table = [
-        (plain, "Created: no job in queue `q` held key `k`."),
+        (plain, "Created: the key `k` was not in use."),
         (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
-        (keyless, "Created: the add has no deduplication key or job ID."),
+        (keyless, "Created: deduplication did not apply, because the add had no key or job ID."),
         (
             zero,
-            "Created: no job in queue `q` held key `k`. With a `ttl` of 0 the key is not held, so the next add also creates a job.",
+            "Created: the key `k` was not in use. With a `ttl` of 0, the key is not held, so the next add also creates a job.",
         ),
         (
             taken_over,
-            "Created: `replace` took key `k` from job …a1b2c3 (completed), which still held it with 30s remaining.",
+            "Created: `replace` took the key `k` from job …a1b2c3 (completed), which still held it with 30s remaining.",
         ),
-        (next_run, "Created: this job is the next run of job …a1b2c3 and took over key `k`."),
+        (next_run, "Created: this job is the next run of job …a1b2c3 and took over the key `k`."),
     ];
     for (record, text) in table {
         assert_eq!(sentence(&record), text);
@@ -68,7 +68,7 @@ fn created_again_with_the_id_of_a_finished_job() {
 #[test]
 fn created_with_a_key_that_became_free() {
     let table = [
-        (FreedBy::Completed, 2_400, Some(48_000), "completed 2s ago, 48s before the key would have expired"),
+        (FreedBy::Completed, 2_400, Some(48_000), "completed 2s ago, 48s before the TTL would have expired"),
         (FreedBy::FailedForGood, 0, None, "failed permanently just now"),
         (FreedBy::TimedOut, 90_000, None, "timed out 1m 30s ago"),
         (FreedBy::Stalled, 1_000, None, "stalled 1s ago"),
@@ -77,26 +77,33 @@ fn created_with_a_key_that_became_free() {
         (FreedBy::Drained, 1_000, None, "was drained 1s ago"),
         (FreedBy::Cleaned, 1_000, None, "was removed by a queue cleanup 1s ago"),
         (FreedBy::Obliterated, 1_000, None, "was obliterated with its queue 1s ago"),
-        (FreedBy::JobExpired, 1_000, None, "expired before it started 1s ago"),
-        (FreedBy::WindowEnded, 1_000, Some(0), "lost the key when the TTL expired 1s ago"),
-        (
-            FreedBy::ReleasedByClient,
-            1_000,
-            Some(500),
-            "lost the key when a client released it 1s ago, 500ms before the key would have expired",
-        ),
-        (FreedBy::ReleasedByHand, 1_000, None, "lost the key in a manual release 1s ago"),
+        (FreedBy::JobExpired, 1_000, None, "expired in the queue 1s ago"),
     ];
     for (by, ago, unused, text) in table {
         assert_eq!(
             sentence(&freed_key_record(by, ago, unused)),
-            format!("Created: key `k` was free. The previous owner, job …a1b2c3, {text}.")
+            format!("Created: the key `k` was not in use. The previous owner, job …a1b2c3, {text}.")
+        );
+    }
+    let table = [
+        (FreedBy::WindowEnded, Some(0), "expired 1s ago"),
+        (
+            FreedBy::ReleasedByClient,
+            Some(500),
+            "was released by a client 1s ago, 500ms before the TTL would have expired",
+        ),
+        (FreedBy::ReleasedByHand, None, "was released manually 1s ago"),
+    ];
+    for (by, unused, text) in table {
+        assert_eq!(
+            sentence(&freed_key_record(by, 1_000, unused)),
+            format!("Created: the key `k` was not in use. The previous owner was job …a1b2c3. The key {text}.")
         );
     }
     let mut twin = freed_key_record(FreedBy::ReleasedByHand, 1_000, None);
     twin.decision.code = DecisionCode::CreatedTwin;
     twin.decision.owner = Some(owner(Some(EngineJobState::Waiting)));
-    let text = "Created, but job …a1b2c3 is unfinished and also has key `k`. Earlier, that job lost the key in a manual release. Both jobs can run.";
+    let text = "Created: job …a1b2c3 has not finished, but its key `k` was released manually. Both jobs can run.";
     assert_eq!(sentence(&twin), text);
 }
 
@@ -114,17 +121,17 @@ fn deduplicated() {
     let table = [
         (
             held_key_record(Code::ExistingKey, waiting, Some(40_100)),
-            "Deduplicated: job …a1b2c3 (waiting) holds key `k` for another 41s.",
+            "Deduplicated: job …a1b2c3 (waiting) holds the key `k`, which expires in 41s.",
         ),
         (
             held_key_record(Code::ExistingKey, Some(EngineJobState::Active), None),
-            "Deduplicated: job …a1b2c3 (active) holds key `k` until it finishes.",
+            "Deduplicated: job …a1b2c3 (active) holds the key `k` until it finishes.",
         ),
         (
             held_key_record(Code::ExistingKey, None, Some(600_000)),
-            "Deduplicated: job …a1b2c3 no longer exists but holds key `k` for another 10m.",
+            "Deduplicated: job …a1b2c3 no longer exists but holds the key `k`, which expires in 10m.",
         ),
-        (by_id, "Deduplicated: job `order-1` (waiting) has the same job ID and has not finished."),
+        (by_id, "Deduplicated: a waiting job already has the ID `order-1`."),
         (
             elsewhere,
             "Deduplicated: job `order-1` already exists in queue `notifications`. Job IDs are shared by all queues, so nothing was added to `q`.",
@@ -132,7 +139,7 @@ fn deduplicated() {
         (hash, "Deduplicated: job …a1b2c3 has the same payload hash, `9f2c`."),
         (
             held_key_record(Code::ExtendedNoTtl, waiting, None),
-            "Deduplicated: job …a1b2c3 holds the key. `extend` had no effect because the add has no `ttl`.",
+            "Deduplicated: job …a1b2c3 holds the key. `extend` had no effect because the add had no `ttl`.",
         ),
     ];
     for (record, text) in table {
@@ -147,27 +154,14 @@ fn extended_replaced_transferred_and_deferred() {
     let mut replaced = held_key_record(Code::Replaced, Some(EngineJobState::Delayed), None);
     replaced.decision.owner.as_mut().unwrap().attempts = 1;
     let moved = with_spec(held_key_record(Code::Moved, active, None), |spec| spec.delay = Millis(5));
-    let predicted = |code, state| {
-        let mut record = held_key_record(code, state, None);
-        record.decision.job = None;
-        record
-    };
     let table = [
         (
-            predicted(Code::Replaced, waiting),
-            "Replaced: job …a1b2c3 (waiting, 0 attempts made) is removed. The new job has the new payload.",
-        ),
-        (
-            predicted(Code::Moved, active),
-            "Key transferred: key `k` now belongs to the new job (waiting). Job …a1b2c3 is active and keeps running.",
-        ),
-        (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset from 13s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset from 13s to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, Some(59_990)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL is reset to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, None),
@@ -175,11 +169,11 @@ fn extended_replaced_transferred_and_deferred() {
         ),
         (
             replaced,
-            "Replaced: job …a1b2c3 (delayed, 1 attempt made) is removed. The new job, …d4e5f6, has the new payload.",
+            "Replaced: job …a1b2c3 (delayed, 1 attempt) was removed. The new job, …d4e5f6, has the new payload.",
         ),
         (
             moved,
-            "Key transferred: key `k` now belongs to job …d4e5f6 (delayed). Job …a1b2c3 is active and keeps running.",
+            "Key transferred: the key `k` now belongs to job …d4e5f6 (delayed). Job …a1b2c3 is active and keeps running.",
         ),
         (
             held_key_record(Code::NextHeld, active, None),
@@ -206,7 +200,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 is active, and the `extend` option only works before the job starts. The TTL was reset to 1m anyway.",
+            "Rejected: `extend` failed because job …a1b2c3 had already started. Despite the error, the TTL was reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
@@ -219,6 +213,55 @@ fn rejected() {
     for (record, text) in table {
         assert_eq!(sentence(&record), text);
         assert!(warns(&record));
+    }
+}
+
+#[test]
+fn a_prediction_does_not_use_the_past_tense_for_the_add() {
+    use DecisionCode as Code;
+    let (waiting, active) = (Some(EngineJobState::Waiting), Some(EngineJobState::Active));
+    let mut keyless = record(decision(Code::Created));
+    keyless.add.dedup_key = None;
+    let table = [
+        (record(decision(Code::Created)), "Created: the key `k` is not in use."),
+        (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job has the ID `order-1`."),
+        (keyless, "Created: deduplication does not apply, because the add has no key or job ID."),
+        (
+            held_key_record(Code::Created, Some(EngineJobState::Completed), Some(30_000)),
+            "Created: `replace` will take the key `k` from job …a1b2c3 (completed), which still holds it with 30s remaining.",
+        ),
+        (
+            held_key_record(Code::Extended, waiting, Some(12_400)),
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL will be reset from 13s to 1m.",
+        ),
+        (
+            held_key_record(Code::ExtendedNoTtl, waiting, None),
+            "Deduplicated: job …a1b2c3 holds the key. `extend` has no effect because the add has no `ttl`.",
+        ),
+        (
+            held_key_record(Code::Replaced, waiting, None),
+            "Replaced: job …a1b2c3 (waiting, never started) will be removed. The new job will have the new payload.",
+        ),
+        (
+            held_key_record(Code::Moved, active, None),
+            "Key transferred: the key `k` will belong to the new job. Job …a1b2c3 is active and will keep running.",
+        ),
+        (
+            held_key_record(Code::NextUpdated, active, None),
+            "Deferred: job …a1b2c3 is active. This add will replace an earlier deferred add and its payload.",
+        ),
+        (
+            held_key_record(Code::RejectedExtend, active, None),
+            "Rejected: `extend` will fail because job …a1b2c3 has already started. Despite the error, the TTL will be reset to 1m.",
+        ),
+        (
+            held_key_record(Code::RejectedDependents, waiting, None),
+            "Rejected: job …a1b2c3 cannot be replaced because unfinished jobs depend on it.",
+        ),
+    ];
+    for (mut record, text) in table {
+        record.decision.job = None;
+        assert_eq!(prediction(&record), text);
     }
 }
 

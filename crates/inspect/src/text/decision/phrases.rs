@@ -1,9 +1,10 @@
 //! The phrases that several descriptions of a decision share.
 //!
-//! Arguments are formatted noun phrases: a job is "job `7`" or "job `7` (waiting)", a key is "this key" or "key `k`", and a
+//! Arguments are formatted noun phrases: a job is "job `7`" or "job `7` (waiting)", a key is "this key" or "the key `k`", and a
 //! rule is "the `mail` rule".
 
 use crate::text::words::{MISSING, remaining_time};
+use onceover_engine::model::key::FreedBy;
 use onceover_engine::time::Millis;
 
 /// Returns a clause such as "job `7` (waiting) holds this key". `state` is `None` if the job no longer exists.
@@ -14,12 +15,12 @@ pub fn holds(job: &str, state: Option<&str>, key: &str) -> String {
 /// Describes an add that was deduplicated by a key. `remaining` is the key's remaining TTL, if it has one.
 pub fn deduplicated(rule: Option<&str>, holds: &str, remaining: Option<Millis>) -> String {
     let period = remaining
-        .map_or_else(|| "until it finishes".to_owned(), |time| format!("for another {}", remaining_time(time)));
-    format!("Deduplicated{}: {holds} {period}.", by(rule))
+        .map_or_else(|| " until it finishes".to_owned(), |time| format!(", which expires in {}", remaining_time(time)));
+    format!("Deduplicated{}: {holds}{period}.", by(rule))
 }
 
 pub fn duplicate_id(job: &str) -> String {
-    format!("Deduplicated: {job} already has this ID.")
+    format!("Deduplicated: {job} already exists.")
 }
 
 /// Returns the first sentence about an add that reset the TTL of its key.
@@ -43,6 +44,17 @@ pub fn deferred(owner: &str) -> String {
 /// Returns a clause without its final punctuation. `verb` is "is" or "was".
 pub fn deferred_again(owner: &str, verb: &str) -> String {
     format!("Deferred: {owner} {verb} active. This add replaced an earlier deferred add")
+}
+
+/// Returns a predicate that says what happened to a key. Returns `None` if the cause is something that happened to its job.
+pub fn key_loss(by: FreedBy) -> Option<&'static str> {
+    match by {
+        FreedBy::WindowEnded => Some("expired"),
+        FreedBy::ReleasedByClient => Some("was released by a client"),
+        FreedBy::ReleasedByHand => Some("was released manually"),
+        FreedBy::RuleStopped => Some("was released when the queue's rule was removed"),
+        _ => None,
+    }
 }
 
 fn by(rule: Option<&str>) -> String {

@@ -3,7 +3,7 @@
 use crate::text::decision::phrases;
 use crate::text::key::{holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
-use crate::text::words::{code, duration, plural, visible};
+use crate::text::words::{Tense, code, duration, plural, visible};
 use onceover_backend::{Add, AddResult, Decision, JobState, Key};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
@@ -19,7 +19,7 @@ pub fn remote_sentence(add: &Add) -> String {
         text += " This add had a different payload, which was discarded.";
     }
     if let Some(field) = &add.missing_rule_field {
-        let note = rule_not_applied(&SkipCause::Missing(field.as_str().into()));
+        let note = rule_not_applied(&SkipCause::Missing(field.as_str().into()), Tense::Past);
         if !text.contains(&note) {
             text += &format!(" {note}");
         }

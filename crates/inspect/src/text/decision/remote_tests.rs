@@ -23,7 +23,7 @@ fn a_duplicate_names_the_owner_and_the_remaining_time() {
         (held(JobState::Waiting, None), "Deduplicated: job `7` (waiting) holds `order-42` until it finishes."),
         (
             held(JobState::Completed, Some(41_000)),
-            "Deduplicated: job `7` (completed) holds `order-42` for another 41s.",
+            "Deduplicated: job `7` (completed) holds `order-42`, which expires in 41s.",
         ),
         (held(JobState::Gone, None), "Deduplicated: job `7` no longer exists but holds `order-42`. The key is stuck."),
         (
@@ -44,7 +44,7 @@ fn every_other_decision_has_its_sentence() {
             Add { schedule: Some("nightly".to_owned()), ..add(Decision::Created) },
             "Created job `7` from schedule `nightly`.",
         ),
-        (add(Decision::ExistingJobId), "Deduplicated: job `7` already has this ID."),
+        (add(Decision::ExistingJobId), "Deduplicated: job `7` already exists."),
         (add(Decision::Extended), "Extended: job `7` keeps `order-42`. The TTL was reset."),
         (
             Add { replaced_job: Some("6".to_owned()), ..add(Decision::Replaced) },

@@ -67,17 +67,11 @@ fn created_with_a_key_that_became_free() {
         (freed_key_record(FreedBy::Completed, 12_400, Some(41_000)), "Created job …d4e5f6"),
         (
             freed_key_record(FreedBy::ReleasedByClient, 754_000, Some(3_600_000)),
-            "Created: this key was free. Job …a1b2c3 lost the key when a client released it 12m 34s ago.",
+            "Created job …d4e5f6. The key was released by a client 12m 34s ago, 1h before the TTL would have expired.",
         ),
         (freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)), "Created job …d4e5f6"),
-        (
-            twin(FreedBy::WindowEnded),
-            "Created, but job …a1b2c3 is still waiting. It lost the key when the TTL expired. Both jobs can run.",
-        ),
-        (
-            twin(FreedBy::RuleStopped),
-            "Created, but job …a1b2c3 is still waiting. It lost the key when its rule was removed. Both jobs can run.",
-        ),
+        (twin(FreedBy::WindowEnded), "Created a second job. Job …a1b2c3 is still waiting, but its key expired."),
+        (twin(FreedBy::RuleStopped), "Created a second job while job …a1b2c3 is still waiting. Both jobs can run."),
     ]);
 }
 
@@ -93,16 +87,13 @@ fn deduplicated() {
     check([
         (
             held_key_record(Code::ExistingKey, waiting, Some(3_565_000)),
-            "Deduplicated: job …a1b2c3 (waiting) holds this key for another 59m 25s.",
+            "Deduplicated: job …a1b2c3 (waiting) holds this key, which expires in 59m 25s.",
         ),
         (
             held_key_record(Code::ExistingKey, Some(JobState::Active), None),
             "Deduplicated: job …a1b2c3 (active) holds this key until it finishes.",
         ),
-        (
-            by_id(Code::ExistingJobId, JobState::Active, "order-1"),
-            "Deduplicated: a job with this ID already exists (active).",
-        ),
+        (by_id(Code::ExistingJobId, JobState::Active, "order-1"), "Deduplicated: an active job already has this ID."),
         (
             held_key_record(Code::ExistingHash, waiting, None),
             "Deduplicated: job …a1b2c3 (waiting) has the same payload hash.",
@@ -133,7 +124,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
     check([
         (
             held_key_record(Code::Extended, waiting, Some(12_000)),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL is reset from 12s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset from 12s to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, None),
@@ -158,7 +149,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 is active, so it is too late for `extend`. The TTL was reset to 1m anyway.",
+            "Rejected: `extend` failed because job …a1b2c3 had already started. Despite the error, the TTL was reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),
@@ -173,7 +164,10 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     use DecisionCode as Code;
     let mut returned = held_key_record(Code::ExistingKey, Some(JobState::Active), Some(600_000));
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
-    assert_eq!(short_sentence(&returned), "Deduplicated: job `…2-00010559` (active) holds this key for another 10m.");
+    assert_eq!(
+        short_sentence(&returned),
+        "Deduplicated: job `…2-00010559` (active) holds this key, which expires in 10m."
+    );
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-10559");
     assert!(short_sentence(&returned).starts_with("Deduplicated: job `order-10559` (active)"));
 

@@ -25,7 +25,7 @@ pub fn title(key: &Key) -> &'static str {
 
 pub fn explain_unused(text: &str, context: Context<'_>) -> String {
     let (queue, text) = (code(&context.queue.to_string()), code(text));
-    format!("An add to {queue} with {text} as its key or job ID creates a job. No job holds that key or ID.")
+    format!("An add to {queue} with {text} as its key or job ID will create a job. No job holds that key or ID.")
 }
 
 pub fn explain(key: &Key, context: Context<'_>) -> String {
@@ -33,7 +33,7 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
     let add = format!("An add to {} with {noun} {}", code(&context.queue.to_string()), code(&key.key));
     let Some(owner) = &key.owner else {
         return format!(
-            "{add} will create a job. The key has no owner, but a leftover deferred add also becomes a job when that job finishes."
+            "{add} will create a job. The key has no owner, but a deferred add is still stored with it. The deferred add will become a job after the new job finishes."
         );
     };
     if key.heals_on_next_add {
@@ -115,9 +115,9 @@ fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
     let ignores = format!("{system} ignores every add with this ID until the job is removed.");
     match (owner.state, context.system) {
         (JobState::Completed, _) => {
-            format!("{status} and is retained. {ignores} This is intended if each ID should run only once.")
+            format!("{status} and is still stored. {ignores} This is intended if each ID should run only once.")
         }
-        (JobState::Failed, _) => format!("{status} and is retained. {ignores}"),
+        (JobState::Failed, _) => format!("{status} and is still stored. {ignores}"),
         (state, _) if !state.is_unfinished() => format!("{status}. {ignores}"),
         (_, System::BullMq | System::Bull) => format!("{status}. The ID is in use for as long as the job exists."),
         _ if key.queue != *context.queue => format!(
