@@ -161,7 +161,7 @@
     {#if theHost().shell && keychain?.supported !== false}
       <SwitchField
         name="keychain"
-        label="Save in the system keychain"
+        label="Save to system keychain"
         hint={keychain?.reason ?? null}
         checked={draft.useKeychain}
         disabled={keychain?.available === false && !draft.useKeychain}
