@@ -21,7 +21,7 @@
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
   <fieldset>
-    <legend>Match adds by job name and</legend>
+    <legend>Detect duplicates by job name and:</legend>
     <label class="option">
       <input
         type="radio"
