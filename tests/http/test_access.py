@@ -54,12 +54,19 @@ def pull_from_an_old_browser(_):
 
 @checks
 def keys_and_adds(broker):
-    """the read-only token reads keys and adds, but cannot release or replay"""
+    """the read-only token reads keys and adds, but cannot release or replay, and unauthorized adds are not logged"""
     worker, visitor = clients(broker)
     worker.good("POST", "/queues/keys/jobs", {"data": 1, "uniqueKey": "k"})
     seq = visitor.good("GET", "/adds?queue=keys")["adds"][0]["seq"]
     same([visitor.ask(*request)[0] for request in (("DELETE", "/queues/keys/deduplication-keys/k"), ("POST", f"/adds/{seq}/replay"))], [403, 403])
     same(visitor.good("GET", "/queues/keys/deduplication-keys/k")["key"], visitor.good("GET", "/deduplication-keys?queue=keys")["keys"][0]["key"])
+    bad = {"queue": "keys", "data": 1, "lifo": "false"}
+    for path in ("/queues/keys/jobs", "/queues/keys/jobs/bulk", "/queues/keys/ingest?token=wrong", "/commands/PUSH"):
+        for body, headers in ((bad, {}), (b"{", {}), (bad, {"Idempotency-Key": ""})):
+            for client in (Client(broker), visitor):
+                same(sorted(client.ask("POST", path, body, **headers)[1]), ["error", "ok"])
+    same(worker.ask("POST", "/queues/keys/jobs", bad, Origin="https://other.example")[0], 403)
+    same(visitor.good("GET", "/adds")["newest"], seq)
 
 
 @checks

@@ -4,6 +4,8 @@ import sys
 from pathlib import Path
 from urllib.parse import quote
 
+import msgpack
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from kit.broker import Broker
 from kit.checks import Checks, contains, same, until
@@ -114,6 +116,62 @@ def unknown_options(broker):
     logged = Client(broker).good("GET", "/adds?queue=typos")["adds"][0]
     same(logged["ignored"], ["backoff.jitter", "prioriti"])
     contains(str(broker.rpc({"type": "add", "seq": logged["seq"]})["row"]["facts"]), "`backoff.jitter`, `prioriti`")
+
+
+@checks
+def malformed_adds(broker):
+    """every route logs and counts a malformed add as TCP does, and the JSON response has the decision"""
+    client, bad = Client(broker), {"name": "n", "data": {}, "uniqueKey": "k", "lifo": "false"}
+    add(client, "bad")
+
+    def newest():
+        return client.good("GET", "/adds?limit=1")["adds"][0]
+
+    def rejected():
+        return broker.rpc({"type": "history", "period": "hour", "queue": "bad"})["total"]["rejected"]
+
+    def check_logged(before, error, queue="bad"):
+        row = newest()
+        same([row[name] for name in ("seq", "client", "queue", "decision", "error")], [before + 1, "HTTP", queue, "rejected.invalid", error])
+        return row
+
+    def check(path, body, status=400, queue="bad", **headers):
+        before = newest()["seq"]
+        actual, response = client.ask("POST", path, body, **headers)
+        row = check_logged(before, response["error"], queue)
+        decision = {"code": "rejected.invalid", "why": broker.rpc({"type": "add", "seq": row["seq"]})["row"]["why"]}
+        fields = {"decisions": [decision]} if path.endswith(("/bulk", "/PUSHB")) else {"decision": decision}
+        same((path, actual, response), (path, status, {"ok": False, "error": row["error"], **fields}))
+        return row
+
+    flow = {"jobs": [{"id": "parent", "queue": "bad", "input": {"name": "n", "data": {}, "lifo": "false"}}]}
+    commands = (("PUSH", {"queue": "bad", **bad}, "jobs"), ("PUSHB", {"queue": "bad", "jobs": [{"data": 1}, bad]}, "jobs/bulk"), ("PUSHF", flow, None))
+    for cmd, body, route in commands:
+        with broker.connect() as wire:
+            error = wire.call(cmd, **body)["error"]
+        contains(error, "lifo")
+        rows = [newest()]
+        status, _, packed = client.raw("POST", f"/commands/{cmd}", msgpack.packb(body), **{"Content-Type": "application/msgpack"})
+        same((status, msgpack.unpackb(packed)), (200, {"ok": False, "error": error}))
+        rows += [check_logged(rows[0]["seq"], error), check(f"/commands/{cmd}", body, 200)]
+        rows += [check(f"/queues/bad/{route}", body)] if route else []
+        same({(row["name"], row["deduplicationId"], row["error"]) for row in rows}, {("n", "k" if route else None, error)})
+    same(rejected(), 11)
+
+    for route, body in (("jobs", b""), ("jobs", b"{"), ("jobs", {"event": 1}), ("jobs/bulk", {"jobs": 5}), ("jobs/bulk", {"jobs": [{"event": 1}]}),
+                        ("ingest", b""), ("ingest", b"{"), (f"ingest?name={'n' * 300}", {})):
+        check(f"/queues/bad/{route}", body)
+    for path in ("/queues/bad/jobs", "/queues/bad/ingest", "/commands/PUSH"):
+        check(path, {"queue": "bad", "data": 1}, **{"Idempotency-Key": ""})
+    check("/queues/b%20d/ingest", {}, queue="b d")
+    check("/commands/PUSH", b"{", queue=None)
+    same((rejected(), client.good("GET", "/queues/bad/count")["count"]), (22, 1))
+
+    before = newest()
+    for path, body in (("/queues/bad/clean", b"{"), ("/commands/Pause", {}), ("/crons", {"name": "c", "queue": "bad"})):
+        same(sorted(client.ask("POST", path, body)[1]), ["error", "ok"])
+    same(client.ask("POST", "/queues/bad/jobs", bad, **{"Content-Type": "text/plain"})[0], 415)
+    same(newest(), before)
 
 
 @checks

@@ -7,7 +7,7 @@ use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::common::open_files;
 use crate::core::batch::Chunk;
-use crate::core::message::{AlarmMessage, Answered, Message};
+use crate::core::message::{AlarmMessage, Answered, InvalidAdd, Message};
 use crate::core::size::Size;
 use crate::load::run::{self, RunPlan, RunStats, Runs, StartRunError};
 use crate::net::listener::{Listener, admit_inside};
@@ -21,6 +21,7 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
+use onceover_wire::request::RefusedAdd;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -218,6 +219,13 @@ impl BrokerHandle {
                 return (Ok(Reply::AddedBulk(added)), told);
             }
         }
+    }
+
+    /// Records an invalid HTTP add in the add log and the history, and waits until it is visible there. `text` is the error that
+    /// the client receives. Does nothing if the broker has stopped.
+    pub async fn log_invalid_add(&self, add: RefusedAdd, text: String) {
+        let (answer, answered) = oneshot::channel();
+        self.sent(Message::InvalidAdd(Box::new(InvalidAdd { text, add, answer })), answered).await;
     }
 
     /// How many connections the HTTP interface may have.

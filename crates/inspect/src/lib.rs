@@ -27,6 +27,7 @@ mod whatif;
 pub mod why;
 
 pub use crate::adds::actions::add_for_replay;
+pub use crate::adds::row::explain_invalid_add;
 pub use crate::admin::http::HttpHost;
 pub use crate::admin::overview::StartupFailure;
 pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};

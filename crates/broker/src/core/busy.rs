@@ -179,6 +179,7 @@ impl<S: Storage> Core<S> {
             | Message::HungUp(_)
             | Message::Problem(..)
             | Message::ChangedOutside
+            | Message::InvalidAdd(_)
             | Message::ClearLog
             | Message::Alarm(_)
             | Message::View(_)

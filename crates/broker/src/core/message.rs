@@ -56,6 +56,8 @@ pub enum Message {
         /// Where its answer goes, after the commit.
         answer: oneshot::Sender<Answered>,
     },
+    /// An add that the HTTP API has rejected, for the add log.
+    InvalidAdd(Box<InvalidAdd>),
     /// The app forgets the log of adds.
     ClearLog,
     Alarm(Box<AlarmMessage>),
@@ -69,6 +71,16 @@ pub enum Message {
     Control(Control),
     /// Finish this turn, then stop.
     Stop,
+}
+
+/// An add that arrived over HTTP and could not be turned into a command.
+pub struct InvalidAdd {
+    /// The error that the client receives.
+    pub text: String,
+    /// The fields that could be read.
+    pub add: RefusedAdd,
+    /// Notified once the add is in the log.
+    pub answer: oneshot::Sender<Answered>,
 }
 
 /// The answer to a command of the app or of HTTP.
@@ -177,6 +189,7 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         Message::HungUp(conn) | Message::Disconnected(conn) => Some(*conn),
         Message::Problem(..)
         | Message::ChangedOutside
+        | Message::InvalidAdd(_)
         | Message::ClearLog
         | Message::Alarm(_)
         | Message::Act { .. }

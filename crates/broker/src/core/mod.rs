@@ -11,6 +11,7 @@ pub(crate) mod batch;
 mod busy;
 mod faults;
 mod frames;
+mod invalid_add;
 pub mod message;
 mod new_entry;
 mod payloads;
@@ -287,6 +288,7 @@ impl<S: Storage> Core<S> {
                 }
                 self.take_effects(turn, outbox, Some(Instant::now()));
             }
+            Message::InvalidAdd(invalid) => self.log_invalid_add(now, *invalid, turn),
             Message::Alarm(alarm) => turn.alarms.push(*alarm),
             Message::View(view) => turn.views.push(view),
             Message::Stop => {

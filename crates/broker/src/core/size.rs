@@ -22,6 +22,7 @@ impl Size {
             | Message::Disconnected(_)
             | Message::Problem(..)
             | Message::ChangedOutside
+            | Message::InvalidAdd(_)
             | Message::ClearLog
             | Message::Alarm(_)
             | Message::Act { .. }

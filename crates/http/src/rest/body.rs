@@ -29,6 +29,10 @@ enum BodyError {
     Incomplete,
 }
 
+/// Marks the response to a body that arrived but could not be parsed. Contains the error.
+#[derive(Clone)]
+pub struct ParseError(pub String);
+
 /// Turns the bytes of a body into JSON, or says what is wrong with them.
 pub type Parse = fn(&[u8]) -> Result<Body, String>;
 
@@ -79,7 +83,11 @@ pub async fn read_unchecked(rest: &Rest, request: Request, parse: Parse) -> Read
     };
     match parsed {
         Ok(body) => Ok((parts.uri, body, permit)),
-        Err(error) => refuse(StatusCode::BAD_REQUEST, &error),
+        Err(error) => {
+            let mut response = respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&error));
+            response.extensions_mut().insert(ParseError(error));
+            Err(Box::new(response))
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Executes commands that arrive as JSON. A command is encoded as the frame that a TCP client would send and goes through the
 //! same decoder, so validation is not duplicated. The response is the TCP response as JSON.
 
+use crate::rest::invalid_add;
 use crate::rest::remarks::{self, as_map};
 use bytes::{Bytes, BytesMut};
 use onceover_broker::observe::monitor;
@@ -14,7 +15,7 @@ use onceover_wire::frame::{FRAME_HEADER_BYTES, write_frame};
 use onceover_wire::json::{from_json, to_json, write_json};
 use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Array, Map, Raw, Value};
-use onceover_wire::request::Request;
+use onceover_wire::request::{DecodeError, Request};
 use serde_json::Value as Json;
 use std::collections::HashMap;
 
@@ -216,6 +217,11 @@ impl Call {
         Raw::parse(value).ok().filter(|value| !value.is_nil())
     }
 
+    /// Returns a field if it is a string.
+    pub fn get_text(&self, name: &str) -> Option<&str> {
+        if let Value::Str(text) = self.get(name)?.value() { std::str::from_utf8(text).ok() } else { None }
+    }
+
     /// Sets a field to a MessagePack value.
     #[must_use]
     pub fn raw(mut self, name: &str, value: Vec<u8>) -> Call {
@@ -250,7 +256,7 @@ impl Call {
     /// The broker has stopped, or cannot write to its database.
     pub async fn run(&self, broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
         let frame = self.frame();
-        let response = Call::run_frame(&frame, broker).await?;
+        let response = self.run_decoded(decode(&frame).result, broker).await?;
         let remarks = if response.ok { remarks::for_command(&frame) } else { serde_json::Map::new() };
         Ok(remarks.iter().fold(response, |response, (name, value)| response.with(name, value)))
     }
@@ -260,20 +266,31 @@ impl Call {
     /// # Errors
     /// As for [`Call::run`].
     pub async fn run_packed(&self, broker: &BrokerHandle) -> Result<Bytes, BrokerDown> {
-        let frame = self.frame();
-        let Ok(Request::Engine(command)) = decode(&frame).result else {
-            // These responses have no payloads, so JSON loses nothing.
-            let response = Call::run_frame(&frame, broker).await?;
-            return Ok(from_json(response.json.as_bytes()).unwrap_or_default().freeze());
-        };
-        let mut out = BytesMut::new();
-        encode_reply(&mut out, None, &broker.act_for_client(command, |_| ()).await.0?, EncodeCtx::default());
+        let (decoded, mut out) = (decode(&self.frame()).result, BytesMut::new());
+        match decoded {
+            Ok(Request::Engine(command)) => {
+                encode_reply(&mut out, None, &broker.act_for_client(command, |_| ()).await.0?, EncodeCtx::default());
+            }
+            Ok(_) => {
+                // These responses have no payloads, so JSON loses nothing.
+                let response = self.run_decoded(decoded, broker).await?;
+                return Ok(from_json(response.json.as_bytes()).unwrap_or_default().freeze());
+            }
+            Err(error) => {
+                encode_error(&mut out, None, &error.text);
+                self.reject(error, broker).await;
+            }
+        }
         Ok(out.split_off(FRAME_HEADER_BYTES).freeze())
     }
 
-    async fn run_frame(frame: &[u8], broker: &BrokerHandle) -> Result<JsonResponse, BrokerDown> {
+    async fn run_decoded(
+        &self,
+        decoded: Result<Request, DecodeError>,
+        broker: &BrokerHandle,
+    ) -> Result<JsonResponse, BrokerDown> {
         let mut out = BytesMut::new();
-        match decode(frame).result {
+        match decoded {
             Ok(Request::Engine(command)) => return run_command(command, broker).await,
             Ok(Request::Monitor(query)) => {
                 let body = broker.view(move |core| monitor::answer(core, &query)).await?;
@@ -284,9 +301,16 @@ impl Call {
             Ok(Request::Auth { .. } | Request::Subscribe { .. } | Request::Unsubscribe) => {
                 encode_error(&mut out, None, "This command requires a TCP or WebSocket connection");
             }
-            Err(error) => encode_error(&mut out, None, &error.text),
+            Err(error) => return Ok(self.reject(error, broker).await),
         }
         Ok(parse_response(&out))
+    }
+
+    /// Builds the response for a command that cannot be decoded, and logs the command if it is an add.
+    async fn reject(&self, error: DecodeError, broker: &BrokerHandle) -> JsonResponse {
+        // The decoder describes no add if the error is in the structure of a batch or flow.
+        let add = error.add.map_or_else(|| invalid_add::in_queue(self.get_text("queue")), |add| *add);
+        invalid_add::reject(broker, self.get_text("cmd").unwrap_or_default(), add, &error.text).await
     }
 }
 

@@ -29,7 +29,7 @@ async fn body_becomes_the_command_and_gets_the_tcp_response() {
 async fn errors_match_those_over_tcp() {
     let broker = broker();
     let bad = Call::new("PUSH").text("queue", "b d").run(&broker.handle()).await.unwrap();
-    assert_eq!(bad.to_value(), JsonResponse::error("Queue name contains invalid characters").to_value());
+    assert_eq!((bad.ok, &bad.to_value()["error"]), (false, &json!("Queue name contains invalid characters")));
     let unknown = Call::new("Nothing").run(&broker.handle()).await.unwrap();
     assert_eq!(unknown.to_value(), JsonResponse::error("Unknown command: Nothing").to_value());
     let stats = Call::new("Stats").run(&broker.handle()).await.unwrap().to_value();

@@ -4,6 +4,7 @@ use crate::guard::Access;
 use crate::rest::body::{essence, read, read_unchecked};
 use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::idempotency::IdempotencyKey;
+use crate::rest::invalid_add::Attempt;
 use crate::rest::queries::is_query;
 use crate::rest::{READ_ONLY, Rest, command_failed, param, respond, secrets};
 use axum::Extension;
@@ -23,6 +24,7 @@ pub async fn run(
     request: Request,
 ) -> Response {
     let cmd = param(&params, "cmd").to_owned();
+    let attempt = Attempt { broker: &rest.broker, access, cmd: &cmd, queue: None };
     let key = IdempotencyKey::read(&cmd, request.headers());
     let content_type = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let is_packed = content_type.is_some_and(|value| essence(value).eq_ignore_ascii_case(MESSAGEPACK));
@@ -30,11 +32,12 @@ pub async fn run(
         if is_packed { read_unchecked(&rest, request, Body::parse_packed).await } else { read(&rest, request).await };
     let (_, body, _permit) = match read {
         Ok(read) => read,
-        Err(response) => return *response,
+        Err(response) => return attempt.reject_body(response).await,
     };
+    let call = Call::new(&cmd).copy_all(&body);
     let call = match key {
-        Ok(key) => key.apply(Call::new(&cmd).copy_all(&body)),
-        Err(text) => return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text)),
+        Ok(key) => key.apply(call),
+        Err(text) => return Attempt { queue: call.get_text("queue"), ..attempt }.reject(&text).await,
     };
     if access == Access::ReadOnly && !is_query(&cmd, &call) {
         return respond(StatusCode::FORBIDDEN, &JsonResponse::error(READ_ONLY));

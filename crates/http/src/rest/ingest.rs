@@ -5,11 +5,14 @@
 //! across origins without a preflight request. Those content types therefore need the token in the URL: another page cannot know
 //! it, and no browser or proxy adds it by itself.
 
+use crate::guard::Access;
 use crate::rest::body::{Parse, essence, read_unchecked};
 use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::idempotency::IdempotencyKey;
+use crate::rest::invalid_add::Attempt;
 use crate::rest::routes::query;
 use crate::rest::{Rest, command_failed, param, respond};
+use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{Method, StatusCode};
@@ -33,29 +36,32 @@ pub fn has_url_token(rest: &Rest, request: &Request) -> bool {
     rest.broker.lets_in(Some(&token)) || rest.broker.lets_in(Some(&token.replace(' ', "+")))
 }
 
-pub async fn add(State(rest): State<Arc<Rest>>, params: RawPathParams, request: Request) -> Response {
+pub async fn add(
+    State(rest): State<Arc<Rest>>,
+    Extension(access): Extension<Access>,
+    params: RawPathParams,
+    request: Request,
+) -> Response {
     let Some(parse) = parser(&rest, &request) else {
         let text = "The body must have the content type application/json. Forms and plain text are accepted only with a \
                     token from AUTH_TOKENS in the URL, as ?token=TOKEN.";
         return respond(StatusCode::UNSUPPORTED_MEDIA_TYPE, &JsonResponse::error(text));
     };
+    let attempt = Attempt { broker: &rest.broker, access, cmd: "PUSH", queue: Some(param(&params, "queue")) };
     let key = IdempotencyKey::read("PUSH", request.headers());
     let (uri, body, _permit) = match read_unchecked(&rest, request, parse).await {
         Ok(read) => read,
-        Err(response) => return *response,
+        Err(response) => return attempt.reject_body(response).await,
     };
     if body.is_empty() {
-        return respond(
-            StatusCode::BAD_REQUEST,
-            &JsonResponse::error("The body is empty. Send the job's payload as JSON."),
-        );
+        return attempt.reject("The body is empty. Send the job's payload as JSON.").await;
     }
     // Without an explicit name, the add would take `name` from its payload.
     let name = query(&uri).find(|(name, _)| name == "name").map_or_else(|| "default".to_owned(), |(_, value)| value);
     let call = Call::new("PUSH").text("queue", param(&params, "queue")).text("name", &name).nest(&body, "data");
     let call = match key {
         Ok(key) => key.apply(call),
-        Err(text) => return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text)),
+        Err(text) => return attempt.reject(&text).await,
     };
     let ignored: BTreeSet<String> =
         query(&uri).map(|(name, _)| name).filter(|name| !QUERY.contains(&&**name)).collect();

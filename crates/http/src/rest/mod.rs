@@ -14,6 +14,7 @@ mod deduplication;
 pub mod events;
 mod idempotency;
 mod ingest;
+mod invalid_add;
 mod openapi;
 mod pull;
 mod queries;
@@ -32,6 +33,7 @@ use crate::rest::body::read_json;
 use crate::rest::call::{Body, JsonResponse};
 use crate::rest::events::Hub;
 use crate::rest::idempotency::IdempotencyKey;
+use crate::rest::invalid_add::Attempt;
 use crate::rest::routes::{ROUTES, Route, With};
 use crate::rest::views::VIEWS;
 use crate::server::HttpConfig;
@@ -203,16 +205,17 @@ async fn run(
     request: Request,
 ) -> Response {
     let access = request.extensions().get().copied().unwrap_or(Access::ReadOnly);
+    let attempt = Attempt { broker: &rest.broker, access, cmd: route.cmd, queue: Some(param(&params, "queue")) };
     let key = IdempotencyKey::read(route.cmd, request.headers());
     // An add that is not an object gets a more specific error from `routes::check`.
     let parse = if route.with == With::Add { Body::parse_any } else { Body::parse };
     let (uri, body, _permit) = match read_json(&rest, request, parse).await {
         Ok(read) => read,
-        Err(response) => return *response,
+        Err(response) => return attempt.reject_body(response).await,
     };
     let key = match routes::check(route, &body).and(key) {
         Ok(key) => key,
-        Err(text) => return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(&text)),
+        Err(text) => return attempt.reject(&text).await,
     };
     let params: Vec<(&str, &str)> = params.iter().collect();
     let call = key.apply(routes::call(route, &params, &uri, &body));

@@ -190,8 +190,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
                 (None, Some(id)) => (IdKind::JobId, id.clone()),
                 (None, None) => (IdKind::None, String::new()),
             };
-            let (why, short) =
-                (decision::with_advice(&words::visible(&refused.text)), decision::short_rejection(&refused.text));
+            let (why, short) = (explain_invalid_add(&refused.text), decision::short_rejection(&refused.text));
             AddRow { id_kind, id_text, why, short, ..base }
         }
         LoggedAdd::Decided(record) => {
@@ -215,6 +214,12 @@ pub fn row(entry: &AddEntry) -> AddRow {
             }
         }
     }
+}
+
+/// Explains an add that was rejected with `error` before it reached the engine.
+#[must_use]
+pub fn explain_invalid_add(error: &str) -> String {
+    decision::with_advice(&words::visible(error))
 }
 
 /// Returns the job ID or key that determined the decision.

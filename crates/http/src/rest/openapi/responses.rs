@@ -84,7 +84,7 @@ pub fn schemas() -> Value {
         "Done": done(json!({}), &[]),
         "Refused": {
             "type": "object",
-            "properties": { "ok": { "const": false }, "error": string },
+            "properties": { "ok": { "const": false }, "error": string, "decision": decision, "decisions": list(&decision) },
             "required": ["ok", "error"],
         },
         "Added": done(json!({ "id": string, "decision": decision, "ignored": list(&string) }), &["id", "decision"]),
