@@ -4,7 +4,7 @@ use crate::api::view::{ApiError, KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlert
 use crate::keys::health::{Health, HealthCache};
 use crate::keys::row::{HeldKey, row};
 use crate::query::core_access::read_core;
-use crate::query::key_alerts::{AlertCodes, KeyInspector, adds_were, severity, severity_index};
+use crate::query::key_alerts::{AlertCodes, KeyInspector, POSTPONEMENTS_MAX, adds_were, severity, severity_index};
 use crate::query::limits::KEY_ALERT_ROWS_MAX;
 use crate::text::words::{code, plural};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -127,8 +127,11 @@ fn group_alert(group: AlertGroup, queue: &str) -> KeyAlert {
             "Only one job holds each key, so the others can run at the same time.".to_owned(),
         ),
         KeyAlertCode::Starving => (
-            format!("{queue}: {keys} are held by jobs that have never run"),
-            "Each new add postpones the job.".to_owned(),
+            format!("{queue}: {keys} are held by jobs that have not started"),
+            format!(
+                "Each key has had more than {POSTPONEMENTS_MAX} adds with `replace` or `extend`. \
+                 `replace` creates a new job and restarts any delay. `extend` only resets the key's TTL."
+            ),
         ),
         KeyAlertCode::LongHold => (
             format!("{queue}: {keys} have no TTL and will be held for a long time"),

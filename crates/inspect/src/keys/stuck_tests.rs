@@ -4,6 +4,7 @@ use crate::testing::{TestBroker, spec};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec, RareOptions};
+use onceover_engine::time::Millis;
 use serde_json::{Value, json};
 
 fn act(bench: &TestBroker, command: Command) {
@@ -50,4 +51,32 @@ fn a_blocked_key_is_stuck_everywhere_and_a_postponed_one_nowhere() {
         let keys = json!({ "by": "matching", "filter": "", "chip": chip });
         assert_eq!(names(&bench.call(json!({ "type": "keysPreview", "keys": keys }))["keys"]), [selected]);
     }
+}
+
+#[test]
+fn the_starving_alert_describes_what_the_adds_do_to_the_job() {
+    let bench = TestBroker::new("starving");
+    let replace = DedupRequest { replace: true, ..DedupRequest::default() };
+    let extend = DedupRequest { extend: true, ttl: Some(Millis(600_000)), ..DedupRequest::default() };
+    let replaced = "Replaced 51 times, and the newest job has not started";
+    let cases = [
+        ("debounced", &replace, 600_000, replaced, "creates a new job and restarts the delay."),
+        ("waiting", &replace, 0, replaced, "removes the waiting job and creates a new one."),
+        ("extended", &extend, 600_000, "Extended 51 times, and the job has not started", "does not postpone the job."),
+    ];
+    for (key, dedup, delay, ..) in cases {
+        let add = keyed(key, JobSpec { dedup: dedup.clone(), delay: Millis(delay), ..spec(None) });
+        (0..52).for_each(|_| push(&bench, add.clone()));
+    }
+
+    let page = bench.call(json!({ "type": "keys", "chip": "all", "filter": "alert:starving", "limit": 10 }));
+    for (key, _, _, title, ending) in cases {
+        let row = page["rows"].as_array().unwrap().iter().find(|row| row["key"] == key).unwrap();
+        let alert = &row["attention"][0];
+        assert_eq!(alert["title"], title);
+        assert!(alert["text"].as_str().unwrap().ends_with(ending), "{alert}");
+    }
+    let group = &bench.call(json!({ "type": "attention" }))["causes"][0]["what"];
+    assert_eq!(group["title"], "`q`: 3 keys are held by jobs that have not started");
+    assert!(group["text"].as_str().unwrap().ends_with("`extend` only resets the key's TTL."), "{group}");
 }

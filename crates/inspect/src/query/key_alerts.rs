@@ -228,8 +228,8 @@ impl<'a> KeyInspector<'a> {
         codes.insert_if(KeyAlertCode::LeaseLost, job.stall_count >= LEASES_LOST_MIN);
         codes.insert_if(KeyAlertCode::NoWorker, waited_too_long && !queue.paused && !queue.has_worker);
         codes.insert_if(KeyAlertCode::Paused, waited_too_long && queue.paused);
-        let postponed = stats.replaced.max(stats.extended) > POSTPONEMENTS_MAX;
-        codes.insert_if(KeyAlertCode::Starving, postponed && job.started_at.is_none());
+        let is_often_added = stats.replaced.max(stats.extended) > POSTPONEMENTS_MAX;
+        codes.insert_if(KeyAlertCode::Starving, is_often_added && job.started_at.is_none());
         let runs_late = job.delivery.is_none() && job.run_at.since(self.now) > LONG_HOLD;
         codes.insert_if(KeyAlertCode::LongHold, entry.expires_at().is_none() && runs_late);
         codes
@@ -322,12 +322,8 @@ impl<'a> KeyInspector<'a> {
             KeyAlertCode::NoWorker => ("The queue has no workers".to_owned(), duplicates, run_at),
             KeyAlertCode::Paused => ("The queue is paused".to_owned(), duplicates, run_at),
             KeyAlertCode::Starving => {
-                let (verb, times) = match entry.stats().replaced >= entry.stats().extended {
-                    true => ("Replaced", entry.stats().replaced),
-                    false => ("Extended", entry.stats().extended),
-                };
-                let title = format!("{verb} {} without running", plural(times, "time"));
-                (title, "Each new add postpones the job.".to_owned(), entry.registered_at)
+                let (title, text) = describe_starving(entry, owner);
+                (title, text.to_owned(), entry.registered_at)
             }
             KeyAlertCode::LongHold => {
                 let text = format!("The job is scheduled to run in {}.", duration(run_at.since(self.now)));
@@ -358,6 +354,22 @@ impl<'a> KeyInspector<'a> {
                 "The job will not be requeued automatically because stall detection is off for this queue.".to_owned()
             }
         }
+    }
+}
+
+/// Returns the title and text of the `starving` alert. Only `replace` with a delay postpones a job.
+fn describe_starving(entry: &KeyEntry, owner: Option<&Job>) -> (String, &'static str) {
+    let stats = entry.stats();
+    if stats.extended > stats.replaced {
+        let title = format!("Extended {}, and the job has not started", plural(stats.extended, "time"));
+        return (title, "Each add with `extend` resets the key's TTL, but does not postpone the job.");
+    }
+    // The count includes keys that were transferred from active jobs, so earlier jobs may have run.
+    let title = format!("Replaced {}, and the newest job has not started", plural(stats.replaced, "time"));
+    if owner.is_some_and(|job| job.spec.delay > Millis(0)) {
+        (title, "Each add with `replace` creates a new job and restarts the delay.")
+    } else {
+        (title, "Each add with `replace` removes the waiting job and creates a new one.")
     }
 }
 

@@ -154,7 +154,7 @@ pub enum KeyAlertCode {
     Twin,
     NoWorker,
     Paused,
-    /// Every add postpones the owner.
+    /// The key has had many adds with `replace` or `extend`, and its owner has not started.
     Starving,
     /// The key has no TTL and has been held for a long time.
     LongHold,
