@@ -90,6 +90,34 @@ def forbidden_queue(t):
 
 
 @checks
+def forbidden_prefix(t):
+    """lists name the queues that the user may not read, and a check does not pass without them"""
+    redis = t.reset()
+    t.bullmq("add", "orders", key="held")
+    redis("MSET", "user:7:meta", "x", "user:8:id", "x", "i18n:app:de:title", "x")
+    redis("ACL", "SETUSER", "tenant", "on", ">secret", "~bull:*", "+@all")
+    url = f"redis://tenant:secret@127.0.0.1:{redis.port}"
+    same(onceoverd("keys", url, "--check", "--json")[::2], (0, ""))
+
+    for queue in ("orders", "carts"):
+        t.program.ask("add", "bullmq5", "shop", queue, key="held")
+    redis("SET", "shop:carts:de:stuck", "lost")
+    for args, expected in ((["keys", "--check"], 1), (["keys"], 0), (["queues"], 0), (["jobs"], 0), (["adds"], 0)):
+        code, out, message = onceoverd(*args, url)
+        same((args, code), (args, expected))
+        contains(out, "orders")
+        contains(message, "incomplete", "Skipped 2 queues", "`shop:carts:*`")
+    contains(onceoverd("keys", url, "--queue", "orders")[2], "Skipped 1 queue", "`shop:orders`")
+    same(onceoverd("keys", url, "--queue", "bull:orders", "--check")[0], 0)
+
+    ui = Ui(t.broker, url)
+    ui.wait("all lists are incomplete", lambda: {note["list"] for note in ui.ask("overview")["place"].get("incomplete", [])
+                                                 if "shop:carts" in note["text"]} == {"keys", "adds", "queues"})
+    redis("ACL", "SETUSER", "tenant", "~shop:*")
+    same(onceoverd("keys", url, "--check")[0], 3)
+
+
+@checks
 def without_exec(t):
     """a user who may not run EXEC can read, with and without scripts, and a release names the permission"""
     redis = t.reset()

@@ -47,6 +47,12 @@ pub enum Omission {
     Unrecorded(String),
     /// A key list has all keys, but may lack the job IDs of this many queues.
     UncheckedJobIds { queues: u64, error: Error },
+    /// The user may not read this many queues, which may be intended. They were recognized only by their names.
+    ForbiddenQueues {
+        queues: u64,
+        /// The full name of one of them.
+        example: String,
+    },
     /// Part of the server could not be read.
     Unreadable {
         /// What was skipped, such as `queue mail` or `node 10.0.0.7:6379`.

@@ -2,6 +2,7 @@
 
 use crate::connection::Connection;
 use crate::flavor::{MARKER_PATTERN, marked_base};
+use crate::forbidden::ForbiddenQueues;
 use crate::keyspace::Keyspace;
 use crate::queues;
 use crate::scan::{Scanner, key_count, queues_among, sample_queues};
@@ -28,6 +29,9 @@ pub struct Discovery {
     /// Whether the scan looks only for queues that are new, which a sample would not speed up.
     is_rescan: bool,
     undecodable: Undecodable,
+    forbidden: ForbiddenQueues,
+    /// The forbidden queues of the last complete scan, which are reported until the next scan is complete.
+    last_forbidden: Option<Omission>,
     /// A base that looks like a queue by the name of a key, in case no queue is found because this user may not read it.
     pub likely_queue: Option<(Connection, String)>,
     /// Approximate number of Redis keys scanned so far.
@@ -49,6 +53,8 @@ impl Discovery {
             reported: HashSet::new(),
             is_rescan: false,
             undecodable: Undecodable::default(),
+            forbidden: ForbiddenQueues::default(),
+            last_forbidden: None,
             likely_queue: None,
             scanned: 0,
             total: None,
@@ -74,6 +80,7 @@ impl Discovery {
     pub fn restart(&mut self, queues: &[Keyspace]) {
         queues.iter().for_each(|keyspace| self.forget(keyspace));
         (self.pending, self.scanner, self.scanned, self.commands) = (None, None, 0, 0);
+        self.forbidden = ForbiddenQueues::default();
     }
 
     /// Starts another scan, which yields only the queues that have not been yielded yet.
@@ -89,7 +96,8 @@ impl Discovery {
 
     /// Returns the queues that were found but cannot be read.
     pub fn omissions(&self) -> Vec<Omission> {
-        self.undecodable.omission("queue").into_iter().collect()
+        let forbidden = self.last_forbidden.clone().or_else(|| self.forbidden.omission());
+        self.undecodable.omission("queue").into_iter().chain(forbidden).collect()
     }
 
     /// Returns the current number of Redis keys, if all servers report it.
@@ -113,7 +121,10 @@ impl Discovery {
             (self.total, self.pending) = (self.count_keys().await?, Some(self.servers.all().await?.into()));
         }
         let Some(scanner) = &mut self.scanner else {
-            let Some(conn) = self.pending.as_mut().and_then(VecDeque::pop_front) else { return Ok(None) };
+            let Some(conn) = self.pending.as_mut().and_then(VecDeque::pop_front) else {
+                self.last_forbidden = self.forbidden.omission();
+                return Ok(None);
+            };
             let found = if self.is_rescan { Vec::new() } else { sample_queues(&conn).await? };
             self.scanner = Some(match &self.last_scanner {
                 Some(last) => last.repeat(conn.clone()),
@@ -122,7 +133,7 @@ impl Discovery {
             self.commands = self.commands.saturating_add(START_COMMANDS);
             return Ok(Some(self.keep_new(conn, found)));
         };
-        let (conn, mut bases) = (scanner.conn.clone(), BTreeSet::new());
+        let (conn, mut markers) = (scanner.conn.clone(), Vec::new());
         let mut at_end = false;
         for _ in 0..SCANS_PER_PAGE {
             let before = scanner.scanned;
@@ -132,7 +143,7 @@ impl Discovery {
             };
             self.scanned += scanner.scanned - before;
             self.commands = self.commands.saturating_add(1);
-            bases.extend(redis_keys.iter().filter_map(|key| marked_base(key)).map(str::to_owned));
+            markers.extend(redis_keys.iter().filter(|key| marked_base(key).is_some()).cloned());
             if self.likely_queue.is_none() {
                 let is_likely = |key: &&String| key.ends_with(":meta") || key.starts_with("bull:");
                 let base = redis_keys.iter().filter(is_likely).find_map(|key| marked_base(key));
@@ -141,8 +152,10 @@ impl Discovery {
             let is_queue = |key: &&Vec<u8>| key.starts_with(b"bull:") && key.ends_with(b":meta");
             scanner.undecodable.iter().filter(is_queue).for_each(|key| self.undecodable.insert(key));
         }
+        let mut bases: BTreeSet<&str> = markers.iter().filter_map(|key| marked_base(key)).collect();
         bases.retain(|base| !self.reported.contains(&Keyspace::new(base)));
-        let found = queues_among(&conn, &bases.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+        let found = queues_among(&conn, &Vec::from_iter(bases.iter().copied()), &mut self.forbidden).await?;
+        markers.iter().for_each(|key| self.forbidden.record(key));
         let others = u32::try_from(bases.len() - found.len()).unwrap_or(u32::MAX);
         self.commands = self.commands.saturating_add(others.saturating_mul(CANDIDATE_COMMANDS));
         if at_end {

@@ -31,6 +31,21 @@ impl Flavor {
     }
 }
 
+/// What the Redis keys under a base turned out to be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Detection {
+    Queue(Flavor),
+    /// Unknown, because this user may not read the keys.
+    Forbidden,
+    Other,
+}
+
+impl Detection {
+    pub fn flavor(self) -> Option<Flavor> {
+        if let Detection::Queue(flavor) = self { Some(flavor) } else { None }
+    }
+}
+
 /// Returns the base of a Redis key that can mark a queue: BullMQ's `meta` hash, or the `id` counter, which is the only
 /// key that Bull always keeps.
 pub fn marked_base(redis_key: &str) -> Option<&str> {
@@ -48,12 +63,12 @@ pub async fn of(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error>
 
 /// Detects a queue's flavor again. Use it before a change. A queue that no longer exists counts as BullMQ's.
 pub async fn current(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
-    Ok(detect(conn, &[keyspace.base()]).await?.pop().flatten().unwrap_or(Flavor::BullMq))
+    Ok(detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor).unwrap_or(Flavor::BullMq))
 }
 
 /// Returns the bases that are queues.
 pub async fn queues(conn: &Connection, bases: &[&str]) -> Result<Vec<Keyspace>, Error> {
-    let flavors = detect(conn, bases).await?;
+    let flavors = detect(conn, bases).await?.into_iter().map(Detection::flavor);
     Ok(bases.iter().zip(flavors).filter(|(_, flavor)| flavor.is_some()).map(|(base, _)| keyspace(conn, base)).collect())
 }
 
@@ -65,7 +80,7 @@ pub fn keyspace(conn: &Connection, base: &str) -> Keyspace {
 
 /// Detects the flavor for an add, which can create the queue. Fails if the queue's counter exists but its library is unknown.
 pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
-    if let Some(flavor) = detect(conn, &[keyspace.base()]).await?.pop().flatten() {
+    if let Some(flavor) = detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor) {
         return Ok(flavor);
     }
     if bull::has_workers(conn, keyspace).await? {
@@ -81,8 +96,8 @@ pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, E
     Err(Error::new(ErrorKind::InvalidInput, message))
 }
 
-/// Returns the flavor of each base, or `None` if it is not a queue.
-pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flavor>>, Error> {
+/// Detects for each base whether it is a queue.
+pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Detection>, Error> {
     let mut found = Vec::with_capacity(bases.len());
     if bases.is_empty() {
         return Ok(found);
@@ -125,7 +140,13 @@ pub async fn detect(conn: &Connection, bases: &[&str]) -> Result<Vec<Option<Flav
         }
         let queues = keyspaces.into_iter().zip(&flavors).filter_map(|(keyspace, flavor)| Some((keyspace, (*flavor)?)));
         conn.cache().flavors.extend(queues);
-        found.append(&mut flavors);
+        found.extend(flavors.into_iter().zip(responses.chunks(2)).map(|(flavor, responses)| {
+            match (flavor, &responses[0]) {
+                (Some(flavor), _) => Detection::Queue(flavor),
+                (None, Value::ServerError(error)) if error.code() == "NOPERM" => Detection::Forbidden,
+                (None, _) => Detection::Other,
+            }
+        }));
     }
     Ok(found)
 }

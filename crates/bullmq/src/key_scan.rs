@@ -5,6 +5,7 @@ use crate::connection::Connection;
 use crate::event_scan::EventScan;
 use crate::events::{STREAMS_PER_BATCH, whole_streams};
 use crate::flavor::{self, marked_base};
+use crate::forbidden::ForbiddenQueues;
 use crate::keyspace::{Keyspace, escape_glob, parse_dedup_key};
 use crate::owners::{BATCH_SIZE, KeyRef, read};
 use crate::queues;
@@ -40,6 +41,7 @@ pub struct KeyScan {
     /// Whether the next page is one of job IDs, if there are any.
     is_job_ids_turn: bool,
     skipped: SkippedKeys,
+    forbidden: ForbiddenQueues,
     scanned: u64,
     total: Option<u64>,
 }
@@ -59,6 +61,7 @@ impl KeyScan {
             events: EventScan::default(),
             is_job_ids_turn: false,
             skipped: SkippedKeys::default(),
+            forbidden: ForbiddenQueues::default(),
             scanned: 0,
             total: None,
         }
@@ -187,7 +190,7 @@ impl KeyScan {
             .filter(|base| self.matches_filter(base) && !self.queues.contains_key(*base))
             .collect();
         let unknown: Vec<&str> = unknown.into_iter().collect();
-        let exists = are_queues(&conn, &unknown).await?;
+        let exists = are_queues(&conn, &unknown, &mut self.forbidden).await?;
         let (queues, others): (Vec<_>, Vec<_>) = unknown.into_iter().zip(exists).partition(|(_, exists)| *exists);
         self.queues.extend(others.into_iter().map(|(base, _)| (base.to_owned(), false)));
         self.add_queues(queues.into_iter().map(|(base, _)| base.to_owned()).collect()).await?;
@@ -195,6 +198,7 @@ impl KeyScan {
             let is_queue = |(base, _): &(&str, &str)| self.queues.get(*base) == Some(&true);
             let Some((base, key)) = parse_dedup_key(redis_key).find(is_queue) else {
                 self.skipped.record_foreign(redis_key);
+                self.forbidden.record(redis_key);
                 continue;
             };
             self.add_key(&flavor::keyspace(&conn, base), key);
@@ -212,6 +216,7 @@ impl KeyScan {
         self.queues.clear();
         self.events.restart();
         self.skipped.restart();
+        self.forbidden = ForbiddenQueues::default();
         (self.pending, self.scanner, self.scanned) = (None, None, 0);
     }
 
@@ -233,6 +238,6 @@ impl Pages<Key> for KeyScan {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        self.events.omissions().chain(self.skipped.omissions(&self.queues)).collect()
+        self.events.omissions().chain(self.skipped.omissions(&self.queues)).chain(self.forbidden.omission()).collect()
     }
 }

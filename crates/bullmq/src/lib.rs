@@ -29,6 +29,7 @@ mod event_scan;
 mod events;
 mod fields;
 mod flavor;
+mod forbidden;
 mod identify;
 mod jobs;
 mod key_changes;

@@ -3,7 +3,8 @@
 
 use crate::connection::Connection;
 use crate::error;
-use crate::flavor;
+use crate::flavor::{self, Detection};
+use crate::forbidden::ForbiddenQueues;
 use crate::keyspace::{Keyspace, candidate_bases};
 use crate::value::{self, list, number, text};
 use onceover_backend::{Error, ErrorKind};
@@ -95,12 +96,17 @@ pub async fn sample_queues(conn: &Connection) -> Result<Vec<Keyspace>, Error> {
         candidates.extend(keys.iter().flat_map(|key| candidate_bases(key)).map(str::to_owned));
     }
     let candidates: Vec<&str> = candidates.iter().map(String::as_str).collect();
-    queues_among(conn, &candidates).await
+    // The full scan that follows a sample reports the forbidden queues.
+    queues_among(conn, &candidates, &mut ForbiddenQueues::default()).await
 }
 
 /// Returns the bases from a scan that are queues.
-pub async fn queues_among(conn: &Connection, bases: &[&str]) -> Result<Vec<Keyspace>, Error> {
-    let is_queue = are_queues(conn, bases).await?;
+pub async fn queues_among(
+    conn: &Connection,
+    bases: &[&str],
+    forbidden: &mut ForbiddenQueues,
+) -> Result<Vec<Keyspace>, Error> {
+    let is_queue = are_queues(conn, bases, forbidden).await?;
     Ok(bases
         .iter()
         .zip(is_queue)
@@ -110,15 +116,24 @@ pub async fn queues_among(conn: &Connection, bases: &[&str]) -> Result<Vec<Keysp
 }
 
 /// Returns for each base whether it is a BullMQ or Bull queue. Other applications also use `:de:` in keys, for example
-/// for translations. Several scans run at once, so a queue that has just been detected is not checked again.
-pub async fn are_queues(conn: &Connection, bases: &[&str]) -> Result<Vec<bool>, Error> {
+/// for translations. Several scans run at once, so a queue that has just been detected is not checked again. A base that
+/// this user may not read does not count as a queue, and is added to `forbidden`.
+pub async fn are_queues(
+    conn: &Connection,
+    bases: &[&str],
+    forbidden: &mut ForbiddenQueues,
+) -> Result<Vec<bool>, Error> {
     let is_known = |base: &&str| {
         conn.cache().detected_at.get(&Keyspace::new(base)).is_some_and(|at| at.elapsed() < DETECTION_MAX_AGE)
     };
     let known: Vec<bool> = bases.iter().map(is_known).collect();
     let unknown: Vec<&str> =
         bases.iter().zip(&known).filter(|(_, is_known)| !**is_known).map(|(base, _)| *base).collect();
-    let mut flavors = flavor::detect(conn, &unknown).await?.into_iter();
+    let detections = flavor::detect(conn, &unknown).await?;
+    for (base, _) in unknown.iter().zip(&detections).filter(|(_, detection)| **detection == Detection::Forbidden) {
+        forbidden.insert(base);
+    }
+    let mut flavors = detections.into_iter().map(Detection::flavor);
     Ok(known.into_iter().map(|is_known| is_known || flavors.next().flatten().is_some()).collect())
 }
 

@@ -49,15 +49,20 @@ impl<'a, T> Listing<'a, T> {
         self.own_omissions.push(omission);
     }
 
-    /// Returns whether the list has all its keys, although it may lack job IDs.
+    fn omissions(&self) -> Vec<Omission> {
+        [self.own_omissions.clone(), self.pages.omissions()].concat()
+    }
+
+    /// Returns whether the list has all the keys that the user may read, although it may lack job IDs.
     pub fn has_all_keys(&self) -> bool {
-        let mut omissions = self.own_omissions.iter().cloned().chain(self.pages.omissions());
-        omissions.all(|omission| matches!(omission, Omission::UncheckedJobIds { .. }))
+        let is_harmless =
+            |omission: &_| matches!(omission, Omission::UncheckedJobIds { .. } | Omission::ForbiddenQueues { .. });
+        self.omissions().iter().all(is_harmless)
     }
 
     /// Explains why the rows so far are incomplete. Returns `None` if nothing was left out.
     pub fn incomplete_note(&self) -> Option<String> {
-        incomplete_note(&[self.own_omissions.clone(), self.pages.omissions()].concat(), self.noun)
+        incomplete_note(&self.omissions(), self.noun)
     }
 
     /// Returns the sentence for a list without rows. `none_found` is used only if the whole list of a known queue was read.
@@ -68,11 +73,11 @@ impl<'a, T> Listing<'a, T> {
         }
     }
 
-    /// Writes to stderr why the list is incomplete, and returns the exit code, which is 0 only if nothing was left out.
+    /// Writes to stderr why the list is incomplete, and returns the exit code, which is 0 only if the list has every row that the
+    /// user may read. On a shared server, a user is often limited to some of the queues on purpose.
     pub fn finish(&self) -> u8 {
-        self.incomplete_note().map_or(0, |reasons| {
-            onceover_terminal::warn(&reasons);
-            FAILURE
-        })
+        self.incomplete_note().inspect(|reasons| onceover_terminal::warn(reasons));
+        let is_forbidden = |omission: &_| matches!(omission, Omission::ForbiddenQueues { .. });
+        if self.omissions().iter().all(is_forbidden) { 0 } else { FAILURE }
     }
 }

@@ -53,6 +53,13 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
         Omission::UncheckedJobIds { queues, error } => {
             format!("Skipped the job IDs of {}: {error}", plural(*queues, "queue"))
         }
+        Omission::ForbiddenQueues { queues, example } => format!(
+            "Skipped {} that this Redis user does not have permission to read{} `{example}`. To include a queue, add a key \
+             pattern such as `{example}:*` to the user's ACL.",
+            plural(*queues, "queue"),
+            if *queues == 1 { ":" } else { ", including" },
+            example = visible(example),
+        ),
         Omission::Unreadable { part, error } => format!("Skipped {part}: {error}"),
     }
 }
