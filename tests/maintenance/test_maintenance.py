@@ -151,6 +151,16 @@ def relative_paths(server):
             missing = f"the folder {home.cwd / 'new'} does not exist"
             for name, error in (("new/jobs.db", missing), ("new/", "names a folder"), ("a b", "names a folder"), ("jobs.db", "already exists")):
                 contains(home.run("backup", name, code=DATA_NOT_USABLE), error)
+            not_restored = 1 if is_running else DATA_NOT_USABLE
+            for command, name, code, error in (
+                ("backup", "jobs.db/a.db", DATA_NOT_USABLE, "jobs.db is not a folder"),
+                ("restore", "a b", not_restored, "names a folder"),
+                ("restore", "jobs.db/", not_restored, "names a folder"),
+                ("restore", "jobs.db/a.db", not_restored, "the file is missing"),
+                ("import", "a b", 1, "names a folder"),
+                ("import", "bunq.db/a.db", 1, "does not exist"),
+            ):
+                contains(home.run(command, name, code=code), error)
             home.run("import", "bunq.db")
             if not is_running:
                 broker.start()

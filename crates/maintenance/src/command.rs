@@ -3,7 +3,7 @@
 use onceover_activity::Change;
 use onceover_broker::{BrokerHandle, Progress};
 use onceover_connect::ServerUrl;
-use onceover_migrate::{Import, Move};
+use onceover_migrate::{Import, Move, check_backup_source};
 use serde::{Deserialize, Serialize};
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -80,6 +80,7 @@ impl Maintenance {
                 backup_report(&file, &target)
             }
             Maintenance::Restore(backup) => {
+                check_backup_source(&backup)?;
                 let kept = broker.restore(backup.clone(), progress).await?;
                 restore_report(&file, &backup, Some(&kept))
             }

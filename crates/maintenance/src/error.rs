@@ -1,6 +1,7 @@
 //! Errors of maintenance commands.
 
 use onceover_broker::{StartError, StoreError};
+use onceover_migrate::BackupPathError;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -11,9 +12,9 @@ pub enum Error {
     /// The database or the named file cannot be used.
     #[error(transparent)]
     Data(#[from] StartError),
-    /// A backup's path is a folder, or is in a folder that does not exist.
-    #[error("{0}")]
-    BackupPath(String),
+    /// The path cannot name a backup.
+    #[error(transparent)]
+    BackupPath(#[from] BackupPathError),
     /// The command ran and failed.
     #[error("{0}")]
     Failed(String),

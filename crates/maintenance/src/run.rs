@@ -4,6 +4,7 @@ use crate::client::Client;
 use crate::command::{Maintenance, backup_report, reset_report, restore_report};
 use crate::error::Error;
 use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress, StartError, StoreError, restore_offline};
+use onceover_migrate::{check_backup_source, check_backup_target};
 use std::path::Path;
 
 /// Returns the command's report. Blocks the thread while it copies or opens a database.
@@ -14,7 +15,7 @@ pub(crate) async fn run(
     progress: &Progress,
 ) -> Result<String, Error> {
     if let Maintenance::Backup(target) = command {
-        check_backup_path(target)?;
+        check_backup_target(target)?;
     }
     // A backup only reads, and its file should belong to the caller, so the broker is not involved unless it has to be.
     let is_direct = matches!(command, Maintenance::Backup(_)) && onceover_store::is_in_use(database);
@@ -30,18 +31,6 @@ pub(crate) async fn run(
     }
 }
 
-fn check_backup_path(target: &Path) -> Result<(), Error> {
-    let is_folder = target.is_dir() || target.to_string_lossy().ends_with(std::path::is_separator);
-    let problem = match target.parent() {
-        _ if is_folder => "the path names a folder. Add a file name, such as jobs.db.".to_owned(),
-        Some(folder) if matches!(folder.try_exists(), Ok(false)) => {
-            format!("the folder {} does not exist. Create it, or choose another folder.", folder.display())
-        }
-        _ => return Ok(()),
-    };
-    Err(Error::BackupPath(format!("cannot back up to {}: {problem}", target.display())))
-}
-
 async fn run_here(
     command: &Maintenance,
     database: &Path,
@@ -54,6 +43,7 @@ async fn run_here(
             Ok(backup_report(database, target))
         }
         Maintenance::Restore(backup) => {
+            check_backup_source(backup)?;
             let kept = restore_offline(backup, database, config)?;
             Ok(restore_report(database, backup, kept.as_deref()))
         }

@@ -1,7 +1,8 @@
-//! Backups that the UI requests, including those that replace a file.
+//! Backups and restores that the UI requests, including backups that replace a file.
 
 use crate::text::words::code;
-use onceover_broker::BrokerHandle;
+use onceover_broker::{BrokerHandle, Progress};
+use onceover_migrate::{check_backup_source, check_backup_target};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,14 +16,8 @@ const COMPANION_SUFFIXES: [&str; 5] = ["-wal", "-shm", "-journal", ".lock", ".co
 /// # Errors
 /// The message says why `target` is unchanged.
 pub async fn back_up(broker: &BrokerHandle, target: &Path, may_replace: bool) -> Result<String, String> {
+    check_backup_target(target).map_err(|error| error.to_string())?;
     let shown = code(&target.display().to_string());
-    if target.is_dir() {
-        return Err(format!("{shown} is a folder. Add a file name to the path."));
-    }
-    if let Some(folder) = target.parent().filter(|folder| matches!(folder.try_exists(), Ok(false))) {
-        let folder = code(&folder.display().to_string());
-        return Err(format!("The folder {folder} does not exist. Create it, or choose another folder."));
-    }
     let saved = format!("Saved the backup to {shown}.");
     if !may_replace {
         return broker.back_up(target.to_owned()).await.map(|()| saved).map_err(|error| error.to_string());
@@ -43,6 +38,18 @@ pub async fn back_up(broker: &BrokerHandle, target: &Path, may_replace: bool) ->
         Ok(()) => saved,
         Err(error) => format!("{saved} Its folder could not be synced, so a power failure may undo this: {error}."),
     })
+}
+
+/// Replaces the database with a copy of `backup`, and returns the file that keeps the previous data.
+///
+/// # Errors
+/// The message says why the database is unchanged.
+pub async fn restore(broker: &BrokerHandle, backup: PathBuf) -> Result<PathBuf, String> {
+    // An ephemeral broker refuses every restore, and says so.
+    if !broker.is_ephemeral() {
+        check_backup_source(&backup).map_err(|error| error.to_string())?;
+    }
+    broker.restore(backup, Progress::default()).await.map_err(|error| error.to_string())
 }
 
 /// Returns whether `path` is the `live` database, another database that a broker or SQLite has opened, or a companion file of one.

@@ -218,7 +218,7 @@ pub async fn change(broker: &BrokerHandle, settings: &Settings, change: SettingC
             }
         }
         SettingChange::Restore { path } => {
-            let restored = broker.restore(absolute_path(&path)?, Progress::default()).await;
+            let restored = backup::restore(broker, absolute_path(&path)?).await;
             database_result(
                 restored.map(|previous| format!("Restored the backup. {}", previous_database_note(&previous))),
             )

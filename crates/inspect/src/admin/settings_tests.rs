@@ -114,6 +114,8 @@ fn restore_and_reset_preserve_the_previous_database() {
     assert_eq!(jobs(&bench), 2);
     let missing = change(&bench, json!({ "setting": "restore", "path": bench.folder.join("none.db") }));
     assert!(missing["message"].as_str().unwrap().starts_with("Nothing was changed. "), "{missing}");
+    let folder = change(&bench, json!({ "setting": "restore", "path": bench.folder }));
+    assert!(folder["message"].as_str().unwrap().contains("names a folder"), "{folder}");
     assert_eq!(jobs(&bench), 2);
 }
 
@@ -142,8 +144,8 @@ fn a_backup_replaces_only_the_confirmed_file_and_never_a_database() {
         assert!(confirm_and_back_up(&path).contains("belongs to a broker's database"), "{}", path.display());
     }
     assert_eq!(std::fs::read_to_string(&other).unwrap(), "old");
-    assert!(confirm_and_back_up(&bench.folder).contains("is a folder"));
-    assert!(back_up(&bench.folder.join("none/a.db")).contains("none` does not exist. Create it"));
+    assert!(confirm_and_back_up(&bench.folder).contains("names a folder"));
+    assert!(back_up(&bench.folder.join("none/a.db")).contains("none does not exist. Create it"));
 
     bench.add(json!({ "queue": "later" }));
     assert_eq!(change(&bench, json!({ "setting": "restore", "path": old }))["ok"], true);

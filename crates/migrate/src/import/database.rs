@@ -23,6 +23,8 @@ const WAL_HEADER_BYTES: usize = 32;
 pub enum BunqueueError {
     #[error("the file does not exist. Pass the file set in bunqueue's BUNQUEUE_DATA_PATH.")]
     Missing,
+    #[error("the path names a folder. Pass the file set in bunqueue's BUNQUEUE_DATA_PATH.")]
+    Folder,
     #[error("the file is not a bunqueue database. Pass the file set in bunqueue's BUNQUEUE_DATA_PATH.")]
     NotBunqueue,
     #[error("the database was written by an older bunqueue version. Open it once with bunqueue 2.9.5 to upgrade it.")]
@@ -39,7 +41,7 @@ pub enum BunqueueError {
 
 impl From<io::Error> for BunqueueError {
     fn from(error: io::Error) -> BunqueueError {
-        if error.kind() == io::ErrorKind::NotFound {
+        if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) {
             return BunqueueError::Missing;
         }
         BunqueueError::Unreadable(error.to_string())
@@ -155,6 +157,9 @@ impl BunqueueFile {
     /// The file is missing, damaged, too old or not a bunqueue database.
     pub fn open(file: &Path) -> Result<BunqueueFile> {
         let file = real_path(file)?;
+        if file.is_dir() {
+            return Err(BunqueueError::Folder);
+        }
         if !file.metadata()?.is_file() {
             return Err(BunqueueError::NotBunqueue);
         }
