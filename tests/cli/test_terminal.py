@@ -91,6 +91,30 @@ def tables(local, _):
 
 
 @checks
+def hints(local, bullmq):
+    """common mistakes get a hint, and previews and details are readable"""
+    address, job = local.address(), local.add("hints", name="send", data={"to": "ada"})
+    # A name this long fails to resolve without a DNS query.
+    contains(run("jobs", "x" * 70).stderr, "Cannot resolve host", "--queue")
+    for args in (["jobs", "--id", f"…{job[-6:]}"], ["remove", job[-6:]], ["replay", f"...{job[-6:]}"]):
+        done = run(args[0], address, "--queue", "hints", *args[1:])
+        same(done.returncode, 3)
+        contains(done.stderr, "shortened ID", f"--find {job[-6:]}")
+    contains(run("jobs", address, "--find", job[-6:]).stdout, job)
+    for args in (["jobs"], ["retry", "--queue", "hints", "--all"]):
+        contains(run(*args, address, "--find", "added:today").stderr, "`added:today`", "only in the UI")
+    for args in (["add", address, "my queue", "--data", "{}"], ["jobs", address, "--queue", "my queue"]):
+        message = run(*args).stderr
+        contains(message, "invalid characters. Use only A-Z")
+        assert "will create" not in message, message
+    contains(run("queues", address).stderr, "No worker has registered")
+    same(run("queues", bullmq.address()).stderr, "")
+    contains(run("remove", address, "--queue", "hints", job).stderr, 'send: {"to":"ada"}')
+    details = run("jobs", address, "--queue", "hints", "--id", job).stdout
+    assert '"maxAttempts":' in details and "null" not in details, details
+
+
+@checks
 def progress(_, bullmq):
     """scans show progress on a terminal and erase it"""
     for command in ("keys", "jobs", "adds"):

@@ -42,6 +42,8 @@ fn footer(examples: &[&str], code_3: Option<&str>) -> String {
 #[derive(Debug)]
 pub struct Request {
     pub address: ServerUrl,
+    /// What to suggest if the server is unreachable, because ADDRESS may have been meant as a name.
+    pub address_hint: Option<&'static str>,
     pub operation: Operation,
 }
 
@@ -406,7 +408,7 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         }
         ClientCommand::Mcp { allow_changes, server } => (Operation::Mcp { allow_changes }, server),
     };
-    Ok(Request { address: server.resolve(env)?, operation })
+    server.request(operation, env)
 }
 
 fn parse_states(names: &[String]) -> Result<Vec<JobState>> {

@@ -1,8 +1,10 @@
 //! Selects the server for a client command, from ADDRESS, `--host`, `--port` and the environment.
 
+use crate::client::{KeysOptions, Operation, Request};
 use crate::tls::TlsArgs;
 use crate::{Env, Result, environment};
 use clap::Args;
+use onceover_backend::JobsQuery;
 use onceover_broker::common::config::{PORT_DEFAULT, parse_host, parse_port};
 use onceover_connect::{AddressError, ServerUrl, TlsOptions, broker_address};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -22,6 +24,26 @@ pub(crate) fn parse_queue(text: &str) -> Result<String, &'static str> {
         Err("--queue takes the name of a queue, but an address was given.")
     } else {
         Ok(text.to_owned())
+    }
+}
+
+/// Returns whether a word that was given as ADDRESS could be the name of a queue or the ID of a job instead.
+fn could_be_name(word: &str) -> bool {
+    let has_port = word.rsplit_once(':').is_some_and(|(_, port)| port.bytes().all(|byte| byte.is_ascii_digit()));
+    let is_host = word == "localhost" || word.matches('.').count() > 1;
+    !has_port && !is_host && word.chars().all(|character| character.is_alphanumeric() || "-_.:{}".contains(character))
+}
+
+/// Says what to write instead of a name that was taken for ADDRESS.
+fn address_hint(operation: &Operation) -> &'static str {
+    match operation {
+        Operation::Keys(KeysOptions { queue: None, .. })
+        | Operation::Adds { queue: None, .. }
+        | Operation::Jobs { query: JobsQuery { queue: None, .. }, .. } => {
+            "If you meant a queue, pass its name with --queue."
+        }
+        Operation::Jobs { .. } => "If you meant a job, pass its ID with --id.",
+        _ => "The first argument is the server's address. Omit it to use the local broker.",
     }
 }
 
@@ -50,11 +72,12 @@ impl ServerArgs {
         second.or_else(|| self.address.take_if(|word| !has_secret(word)))
     }
 
-    pub fn resolve(&self, env: Env) -> Result<ServerUrl> {
-        self.tls.apply(self.select(env)?, env)
+    pub fn request(&self, operation: Operation, env: Env) -> Result<Request> {
+        let address_hint = self.address.as_deref().is_some_and(could_be_name).then(|| address_hint(&operation));
+        Ok(Request { address: self.tls.apply(self.select(address_hint, env)?, env)?, address_hint, operation })
     }
 
-    fn select(&self, env: Env) -> Result<ServerUrl> {
+    fn select(&self, hint: Option<&str>, env: Env) -> Result<ServerUrl> {
         let port = self.port.as_ref().map(|port| parse_port("--port", port)).transpose()?;
         let Some(typed) = &self.address else {
             let host = self.host.as_ref().map(|host| parse_host("--host", host)).transpose()?;
@@ -70,7 +93,10 @@ impl ServerArgs {
             }
             return Ok(url);
         };
-        let mut url = ServerUrl::parse(typed)?;
+        let mut url = match (ServerUrl::parse(typed), hint) {
+            (Err(error), Some(hint)) => return Err(format!("invalid ADDRESS: {error} {hint}").into()),
+            (parsed, _) => parsed?,
+        };
         let conflict = |flag| format!("{flag} and ADDRESS refer to different servers. Pass only one of them.").into();
         if self.host.as_ref().is_some_and(|host| !url.has_host(host)) {
             return Err(conflict("--host"));

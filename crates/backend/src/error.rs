@@ -33,6 +33,20 @@ pub enum ErrorKind {
     Other,
 }
 
+/// The protocol's rejection of a queue name. Its wording must match bunqueue's, which does not say what is allowed.
+const INVALID_QUEUE_NAME: &str = "Queue name contains invalid characters";
+
+/// Adds the missing advice to a broker's rejection. The protocol has no error codes, so `reason` must be the broker's own text,
+/// which names the job first if the add was part of a batch.
+#[must_use]
+pub fn explain_rejection(reason: &str) -> String {
+    let in_batch = reason.strip_prefix("jobs[").and_then(|rest| rest.split_once("]: "));
+    match in_batch.map_or(reason, |(_, cause)| cause) {
+        INVALID_QUEUE_NAME => format!("{reason}. Use only A-Z, a-z, 0-9 and `_ - . :`."),
+        _ => reason.to_owned(),
+    }
+}
+
 impl Error {
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
         Error { kind, message: message.into() }

@@ -43,7 +43,7 @@ pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
 pub use change::{AddTarget, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
 pub use content::{Content, format_bytes};
-pub use error::{Error, ErrorKind, Result};
+pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use guarded::{Guarded, WriteAccess};
 pub use job::{Job, JobChange, JobDetail, JobField, JobState, JobsQuery};
 pub use key::{Blocker, Dedup, Duplicates, Key, KeyKind, Owner, RENEWAL_MIN_MS, StuckReason, Verdict};

@@ -22,6 +22,7 @@ pub async fn add(backend: &dyn Backend, args: &QueueOptions, job: NewJob) -> Res
     let job = NewJob { data: payload(job.data)?, ..job };
     adds::check_payload(&job.data)?;
     let target = backend.add_target(&args.queue).await?;
+    backend.check_add(&target.queue, &job).await?;
     note(&format!("Add to {} on {}", visible(&target.queue.to_string()), backend.title()));
     note(format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)).trim_start());
     adds::describe_options(&job).inspect(|options| note(options));

@@ -1,6 +1,6 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
-use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt};
+use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter};
 use crate::listing::Listing;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_args::client::ChangeOptions;
@@ -78,17 +78,23 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &Plan) {
     let place = format!("in {} on {}", visible(&queue), backend.title());
     if let [job] = jobs[..] {
         note(&format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
-        return note(&format!("{} {}", visible(&job.name), excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+        return note(&name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
     }
     note(&format!("{} {} {place}", jobs.len(), describe(args)));
     for job in plan.allowed.iter().take(SAMPLE_JOBS) {
         let error = job.error.as_ref().map(|error| excerpt(error, SAMPLE_BYTES_MAX)).unwrap_or_default();
-        note(format!("  {} ({}) {} {error}", visible(&job.id), job.state.as_str(), visible(&job.name)).trim_end());
+        note(format!("  {} ({}) {}", visible(&job.id), job.state.as_str(), name_and(job, &error)).trim_end());
     }
     if plan.allowed.len() > SAMPLE_JOBS {
         note(&format!("  and {} more", plan.allowed.len() - SAMPLE_JOBS));
     }
     actions::refusal_notes(plan).iter().for_each(|text| note(text));
+}
+
+/// Joins a job's name and the excerpt of its error or payload. Either can be empty.
+fn name_and(job: &Job, excerpt: &str) -> String {
+    let separator = if job.name.is_empty() || excerpt.is_empty() { "" } else { ": " };
+    format!("{}{separator}{excerpt}", visible(&job.name))
 }
 
 fn question(plan: &Plan) -> String {
@@ -149,7 +155,10 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<Vec<Job
         return Err(Error::new(ErrorKind::Other, message));
     }
     match &mut found[..] {
-        [] => note(&pages.empty_note(&format!("No {} found in {}.", describe(args), visible(&args.queue)))),
+        [] => {
+            note(&pages.empty_note(&format!("No {} found in {}.", describe(args), visible(&args.queue))));
+            note_unsupported_filter(&args.words);
+        }
         // The prompt shows the data of a single job, which the list has skipped.
         [job] => {
             if let Some(detail) = backend.job(&args.queue, &job.id).await? {

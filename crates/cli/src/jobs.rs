@@ -4,7 +4,7 @@ use crate::adds::{table_time, time};
 use crate::listing::Listing;
 use crate::{CHANGED, note};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
-use onceover_inspect::actions::jobs::not_found;
+use onceover_inspect::actions::jobs::{is_job_filter, not_found};
 use onceover_inspect::actions::queue_name;
 use onceover_inspect::text::content::text_or_size;
 use onceover_inspect::text::queue::GONE_JOB;
@@ -60,7 +60,7 @@ struct Details<'a> {
 }
 
 pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: bool) -> Result<u8, Error> {
-    let queue = query.queue.clone();
+    let (queue, words) = (query.queue.clone(), query.words.clone());
     let mut pages = Listing::new(backend, queue.as_deref(), "job", backend.jobs(query));
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
@@ -92,10 +92,18 @@ pub async fn list(backend: &dyn Backend, query: JobsQuery, limit: usize, json: b
     }
     if found == 0 {
         note(&pages.empty_note("No jobs found."));
+        note_unsupported_filter(&words);
     } else if found > limit {
         note(&format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
     }
     Ok(pages.finish())
+}
+
+/// Explains an empty result if the words of `--find` include one of the UI's filters.
+pub fn note_unsupported_filter(words: &str) {
+    if let Some(word) = words.split_whitespace().find(|word| is_job_filter(word)) {
+        note(&format!("--find searched for the text `{}`. Filters of this form work only in the UI.", visible(word)));
+    }
 }
 
 /// Loads a row's large payload and error, one per round trip, because scripts export jobs with `--json`. Returns the reason if
@@ -250,6 +258,15 @@ pub fn excerpt(value: &Content, max_bytes: usize) -> String {
     visible(&text_or_size(&value))
 }
 
+/// Removes the options that are not set, which a broker reports as null.
+fn without_nulls(options: String) -> String {
+    let Ok(mut fields) = serde_json::from_str::<BTreeMap<String, &RawValue>>(&options) else { return options };
+    let count = fields.len();
+    fields.retain(|_, value| value.get() != "null");
+    let shortened = serde_json::to_string(&fields).ok().filter(|_| fields.len() < count);
+    shortened.unwrap_or(options)
+}
+
 /// Writes a job with one field per line.
 pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
     let job = &detail.job;
@@ -273,7 +290,7 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         ("worker", detail.worker.clone()),
         ("parent", detail.parent.clone()),
         ("payload", Some(text(&job.data))),
-        ("options", Some(text(&detail.options))),
+        ("options", Some(without_nulls(text(&detail.options)))),
         ("progress", detail.progress.as_ref().map(text)),
         ("result", detail.result.as_ref().map(text)),
         ("error", job.error.as_ref().map(text)),

@@ -23,9 +23,8 @@ pub use generate::generate;
 use crate::recorder::{Completion, Recorder};
 use onceover_activity::Source;
 use onceover_args::client::{Operation, Request};
-use onceover_backend::{Backend, Error};
+use onceover_backend::{Backend, Error, ErrorKind, Guarded};
 use onceover_connect::ServerUrl;
-use onceover_inspect::text::decision::with_advice;
 use onceover_terminal::{self as terminal, is_confirmed, progress};
 use serde::Serialize;
 
@@ -42,16 +41,16 @@ pub fn run(request: Request) -> u8 {
         Err(error) => Err(format!("operating system error: {error}")),
     };
     result.unwrap_or_else(|message| {
-        terminal::error("onceoverd", &with_advice(&message));
+        terminal::error("onceoverd", &message);
         FAILURE
     })
 }
 
 /// Runs a command, and records it if it is a change.
-async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
-    let Some(change) = recorder::describe(&operation) else { return dispatch(address, operation, None).await };
-    let recorder = Recorder::new(Source::Cli, &address, change).await;
-    let result = dispatch(address, operation, Some(&recorder)).await;
+async fn execute(request: Request) -> Result<u8, Error> {
+    let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None).await };
+    let recorder = Recorder::new(Source::Cli, &request.address, change).await;
+    let result = dispatch(request, Some(&recorder)).await;
     recorder.finish(match &result {
         Ok(CHANGED) => Completion::Skipped,
         Ok(_) => Completion::Normal,
@@ -60,12 +59,20 @@ async fn execute(Request { address, operation }: Request) -> Result<u8, Error> {
     result
 }
 
-async fn dispatch(address: ServerUrl, operation: Operation, recorder: Option<&Recorder>) -> Result<u8, Error> {
+/// Connects to a server and prints its warnings. `hint` is added to the error if the server is unreachable.
+async fn open(address: &ServerUrl, hint: Option<&str>) -> Result<Guarded, Error> {
+    let backend = onceover_connect::open(address).await.map_err(|error| match (error.kind, hint) {
+        (ErrorKind::Unreachable, Some(hint)) => Error::new(error.kind, format!("{error} {hint}")),
+        _ => error,
+    })?;
+    backend.warnings().iter().for_each(|warning| terminal::warn(warning));
+    Ok(backend)
+}
+
+async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, Error> {
+    let Request { address, address_hint, operation } = request;
     let connect = async || {
-        let backend = onceover_connect::open(&address).await?;
-        for warning in backend.warnings() {
-            terminal::warn(&warning);
-        }
+        let backend = open(&address, address_hint).await?;
         Ok::<_, Error>(recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend))
     };
     match operation {
@@ -82,7 +89,7 @@ async fn dispatch(address: ServerUrl, operation: Operation, recorder: Option<&Re
         Operation::SetPaused(options, is_paused) => control::set_paused(&connect().await?, &options, is_paused).await,
         Operation::Clean(options, clean) => control::clean(&connect().await?, &options, &clean).await,
         Operation::Rule { action, json } => rule::run(&address, action, json, recorder).await,
-        Operation::Mcp { allow_changes } => mcp::serve(address.clone(), allow_changes).await,
+        Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes).await,
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::listing::Listing;
 use crate::{note, progress, scan_progress};
 use onceover_backend::{Backend, Error, JobState, Queue};
-use onceover_inspect::text::queue::{lacks_workers, throttle_label};
+use onceover_inspect::text::queue::{lacks_workers, throttle_label, unknown_workers_reason};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde_json::{Map, Value, json};
 
@@ -22,6 +22,10 @@ pub async fn list(backend: &dyn Backend, json: bool) -> Result<u8, Error> {
     } else {
         let heading = ["QUEUE", "WAITING", "ACTIVE", "DELAYED", "PARENTS", "FAILED", "COMPLETED", "WORKERS", "STATUS"];
         terminal::print_table(heading, queues.iter().map(cells));
+        if !terminal::is_closed() && queues.iter().any(|queue| queue.workers.is_none()) {
+            let reason = unknown_workers_reason(backend.system());
+            terminal::note_wrapped(format!("? means that the number of workers is unknown. {reason}"));
+        }
     }
     Ok(pages.finish())
 }

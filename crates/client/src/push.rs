@@ -2,7 +2,7 @@
 
 use crate::{Client, ServerKind};
 use bytes::{BufMut, Bytes, BytesMut};
-use onceover_backend::{Error, ErrorKind, NewJob, QueueName, RetryDelay};
+use onceover_backend::{Error, ErrorKind, NewJob, QueueName, RetryDelay, explain_rejection};
 use onceover_wire::json::{from_json, write_json};
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::write::{self, MapWriter};
@@ -21,7 +21,7 @@ impl Push {
     /// Fails with the error that an Onceover broker returns if the command is invalid.
     pub fn validate(&self) -> Result<(), Error> {
         let decoded = onceover_wire::decode(&self.encode()).result;
-        decoded.map(drop).map_err(|error| Error::new(ErrorKind::InvalidInput, error.text))
+        decoded.map(drop).map_err(|error| Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text)))
     }
 
     fn encode(&self) -> BytesMut {

@@ -1,7 +1,7 @@
 //! Classifies error responses. The protocol has no error codes, so this is the only module that matches their text.
 
 use crate::rate_limit;
-use onceover_backend::{Error, ErrorKind};
+use onceover_backend::{Error, ErrorKind, explain_rejection};
 use serde_json::Value;
 
 /// A successful response, or the server's rejection of that one command.
@@ -28,7 +28,7 @@ impl Rejection {
 
 impl From<Rejection> for Error {
     fn from(rejection: Rejection) -> Error {
-        Error::new(ErrorKind::Other, format!("The broker returned an error: {}", rejection.reason))
+        Error::new(ErrorKind::Other, format!("The broker returned an error: {}", explain_rejection(&rejection.reason)))
     }
 }
 

@@ -167,3 +167,23 @@ fn a_queue_given_as_an_argument_points_to_the_flag() {
         assert!(error.contains("Pass the queue with --queue"), "{error}");
     }
 }
+
+#[test]
+fn an_address_that_could_be_a_name_gets_a_hint() {
+    let hint = |line: &str| request(line, &[]).address_hint;
+    for (line, expected) in [
+        ("jobs orders", "--queue"),
+        ("keys mail.send --stuck", "--queue"),
+        ("adds orders", "--queue"),
+        ("jobs --queue orders order-42", "--id"),
+        ("queues orders", "Omit it"),
+        ("why --queue q orders order-42", "Omit it"),
+        ("mcp orders", "Omit it"),
+    ] {
+        assert!(hint(line).is_some_and(|hint| hint.contains(expected)), "{line}");
+    }
+    for address in ["", "localhost", "db:6379", "10.0.0.7", "db.example.com", "redis://db"] {
+        assert_eq!(hint(&format!("jobs {address}")), None, "{address}");
+    }
+    assert!(usage_error(parse(split("jobs shop:orders"), &env(&[]))).contains("pass its name with --queue"));
+}

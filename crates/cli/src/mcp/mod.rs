@@ -41,14 +41,14 @@ struct McpServer {
 /// One client's session. It connects on first use, so the client can start before the server does.
 struct Session {
     address: ServerUrl,
+    address_hint: Option<&'static str>,
     tools: ToolRouter<McpServer>,
     server: OnceCell<McpServer>,
 }
 
 impl Session {
     async fn connect(&self) -> Result<McpServer, Error> {
-        let backend = onceover_connect::open(&self.address).await?;
-        backend.warnings().iter().for_each(|warning| terminal::warn(warning));
+        let backend = crate::open(&self.address, self.address_hint).await?;
         Ok(McpServer { backend: Arc::new(backend), address: self.address.clone() })
     }
 
@@ -137,7 +137,7 @@ fn error_response(message: String) -> CallToolResponse {
 }
 
 /// Serves requests until the client disconnects.
-pub async fn serve(address: ServerUrl, allow_changes: bool) -> Result<u8, Error> {
+pub async fn serve(address: ServerUrl, address_hint: Option<&'static str>, allow_changes: bool) -> Result<u8, Error> {
     let mut tools = McpServer::read_tools();
     if allow_changes {
         tools += McpServer::change_tools();
@@ -145,7 +145,7 @@ pub async fn serve(address: ServerUrl, allow_changes: bool) -> Result<u8, Error>
     for route in tools.map.values_mut() {
         route.attr.input_schema = Arc::new(arguments::portable(&route.attr.input_schema));
     }
-    let session = Session { address, tools, server: OnceCell::new() };
+    let session = Session { address, address_hint, tools, server: OnceCell::new() };
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
     let service = session.serve(stdio()).await.map_err(|error| error_message(&error))?;

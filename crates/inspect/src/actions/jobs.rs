@@ -3,8 +3,10 @@
 use crate::actions::{ActionError, Report, SkipReason, queue_name};
 use crate::jobs::bulk::{BulkAction, count_with_verb};
 use crate::query::limits::REMOTE_BATCH_SIZE;
-use crate::text::words::{plural, visible};
-use onceover_backend::{Backend, Error, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Refusal};
+use crate::text::words::{self, plural, visible};
+use onceover_backend::{Backend, Error, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Refusal, System};
+
+pub use crate::jobs::row::is_job_filter;
 
 /// Whether a retry includes completed jobs. Running one again repeats its effects, so the user must have asked for that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,10 +34,16 @@ pub async fn find(backend: &dyn Backend, queue: &str, id: &str) -> Result<JobDet
     }
 }
 
-/// Says that a queue has no such job, and names any other queues with the same name.
+/// Says that a queue has no such job, and names any other queues with the same name or explains a shortened ID.
 pub async fn not_found(backend: &dyn Backend, queue: &str, id: &str) -> String {
     let message = format!("Job {} was not found in {}.", visible(id), visible(queue));
-    queue_name::with_other_prefixes(backend, queue, message).await
+    match words::short_id_digits(id).filter(|_| backend.system() == System::Onceover) {
+        Some(digits) => format!(
+            "{message} This looks like a shortened ID. To get the full ID, search the queue for these digits, for example with \
+             `onceoverd jobs --find {digits}`."
+        ),
+        None => queue_name::with_other_prefixes(backend, queue, message).await,
+    }
 }
 
 /// Returns "retried", "promoted" or "removed". The command line also uses these as JSON keys.

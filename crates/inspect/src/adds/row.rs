@@ -10,6 +10,7 @@ use crate::query::filter_choices;
 use crate::query::limits::PREVIEW_CHARS_MAX;
 use crate::text::options::requested;
 use crate::text::{decision, words};
+use onceover_backend::explain_rejection;
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
@@ -219,7 +220,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
 /// Explains an add that was rejected with `error` before it reached the engine.
 #[must_use]
 pub fn explain_invalid_add(error: &str) -> String {
-    decision::with_advice(&words::visible(error))
+    explain_rejection(&words::visible(error))
 }
 
 /// Returns the job ID or key that determined the decision.

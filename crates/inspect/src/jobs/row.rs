@@ -62,6 +62,12 @@ const FIELDS: Fields<Field> = &[
     ("ended", Kind::Timestamp, Field::Finished),
 ];
 
+/// Returns whether a word has the form of a job filter in the UI, such as `added:today`.
+#[must_use]
+pub fn is_job_filter(word: &str) -> bool {
+    word.split_once(':').is_some_and(|(name, _)| FIELDS.iter().any(|(field, ..)| *field == name))
+}
+
 /// Returns a page of jobs. The page may be partial if the search reaches `SEARCH_TIME_MAX`.
 pub async fn page(broker: &BrokerHandle, query: &JobsQuery) -> Result<JobsPage, ApiError> {
     Ok(run_search(broker, Search::new(parse_query(query)?), Search::step, Search::is_done).await?.page())

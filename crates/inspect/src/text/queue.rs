@@ -1,13 +1,22 @@
 //! Explains what keeps a remote queue's jobs from running.
 
 use crate::text::words::{count, duration, exact_duration, plural};
-use onceover_backend::{Job, JobState, Limits, Owner, Queue, Throttle};
+use onceover_backend::{Job, JobState, Limits, Owner, Queue, System, Throttle};
 use onceover_engine::time::Millis;
 
 /// Explains a job in the state [`JobState::Gone`].
 pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the queue still counts and which you can remove. Its data \
      was deleted or evicted from Redis, or was stored under another name because of the ioredis option `keyPrefix`, which BullMQ \
      does not support.";
+
+/// Explains why a server reports no number of workers for a queue.
+#[must_use]
+pub fn unknown_workers_reason(system: System) -> &'static str {
+    match system {
+        System::BullMq | System::Bull => "Redis refused `CLIENT LIST` or `INFO`, or has too many clients to list.",
+        _ => "No worker has registered for the queue, but a client can process jobs without registering.",
+    }
+}
 
 /// Why a queue starts no jobs until somebody acts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,16 +14,24 @@ const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 /// Characters that are kept at each end of a long text.
 const END_CHARS: usize = 200;
+/// Digits that are shown of a generated job ID.
+const SHORT_ID_DIGITS: usize = 6;
 
 /// Formats a generated ID as its last six characters, and a custom ID as code.
 pub fn short_id(id: &JobId) -> String {
     match id {
         JobId::Uuid(_) => {
             let text = id.to_string();
-            format!("…{}", &text[text.len() - 6..])
+            format!("…{}", &text[text.len() - SHORT_ID_DIGITS..])
         }
         JobId::Text(text) => code(text),
     }
+}
+
+/// Returns the digits of a text that looks like the result of [`short_id`], with or without its ellipsis.
+pub(crate) fn short_id_digits(text: &str) -> Option<&str> {
+    let digits = text.trim_start_matches(['…', '.']);
+    (digits.len() == SHORT_ID_DIGITS && digits.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(digits)
 }
 
 /// Formats user-supplied text as code, sanitized and shortened so that it cannot alter or crowd out the sentence.

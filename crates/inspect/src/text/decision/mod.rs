@@ -11,7 +11,6 @@ mod remote;
 pub(crate) use details::{facts, key_states, predicted_facts, steps, warns};
 pub use local::sentence;
 pub(crate) use local::{prediction, short_rejection, short_sentence};
-pub use phrases::with_advice;
 pub use remote::{add_result_sentence, remote_sentence};
 
 #[cfg(test)]

@@ -60,12 +60,3 @@ pub fn key_loss(by: FreedBy) -> Option<&'static str> {
 fn by(rule: Option<&str>) -> String {
     rule.map_or_else(String::new, |rule| format!(" by {rule}"))
 }
-
-/// Adds the missing advice to a broker's error message, whose wording must match bunqueue's.
-#[must_use]
-pub fn with_advice(error: &str) -> String {
-    match error.ends_with("Queue name contains invalid characters") {
-        true => format!("{error}. Use only A-Z, a-z, 0-9 and `_ - . :`."),
-        false => error.to_owned(),
-    }
-}

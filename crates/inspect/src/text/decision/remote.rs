@@ -4,7 +4,7 @@ use crate::text::decision::phrases;
 use crate::text::key::{holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{Tense, code, duration, plural, visible};
-use onceover_backend::{Add, AddResult, Decision, JobState, Key};
+use onceover_backend::{Add, AddResult, Decision, JobState, Key, explain_rejection};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::time::Millis;
 
@@ -13,7 +13,7 @@ pub fn remote_sentence(add: &Add) -> String {
     let mut text = add.explanation.as_deref().map_or_else(|| decision(add), sanitized);
     // For an invalid add, the broker's explanation is only the error that the client received.
     if add.decision.as_str().starts_with("rejected") && !text.starts_with("Rejected") {
-        text = format!("Rejected: {}", phrases::with_advice(&text));
+        text = format!("Rejected: {}", explain_rejection(&text));
     }
     if add.is_payload_discarded {
         text += " This add had a different payload, which was discarded.";

@@ -80,6 +80,10 @@ fn an_error_is_named_as_a_rejection() {
         ("dedup.ttl must be a number", "Rejected: dedup.ttl must be a number"),
         ("Rejected: job `7` is active.", "Rejected: job `7` is active."),
         (
+            "jobs[3]: Queue name contains invalid characters",
+            "Rejected: jobs[3]: Queue name contains invalid characters. Use only A-Z, a-z, 0-9 and `_ - . :`.",
+        ),
+        (
             "Queue name contains invalid characters",
             "Rejected: Queue name contains invalid characters. Use only A-Z, a-z, 0-9 and `_ - . :`.",
         ),
