@@ -234,7 +234,7 @@ pub(crate) enum ClientCommand {
     ))]
     #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state or --find")))]
     Remove(BulkArgs),
-    /// Replay the add that created a job
+    /// Add a job again with its original payload and options
     #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
         &["replay --queue emails 90377", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
         Some("The job was not found, or the replay created no job"),

@@ -17,9 +17,9 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 const HELP: &str = "\
-Without a command, onceoverd runs the broker. Given the ADDRESS of a Redis or bunqueue server, it
-serves a web UI for that server instead. 'onceoverd serve --help' lists the environment variables
-and exit codes.
+Without a command, onceoverd runs the broker. To serve a web UI for a Redis or bunqueue server
+instead, pass that server's ADDRESS. For environment variables and exit codes, see
+'onceoverd serve --help'.
 
 Examples:
   onceoverd                                Run the broker and its web UI
