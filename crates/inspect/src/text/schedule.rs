@@ -3,6 +3,7 @@
 use crate::text::words::{join_list, period};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
+use onceover_engine::time::calendar::FieldValues;
 
 const MONTHS: [&str; 12] = [
     "January",
@@ -26,146 +27,81 @@ const TIMES_MAX: usize = 4;
 pub fn describe(timing: &Timing) -> String {
     match timing {
         Timing::Every(interval) => format!("Every {}", period(*interval)),
-        Timing::Calendar(pattern) => {
-            Cron::expand(pattern.text()).map_or_else(|| pattern.words(), |cron| cron.describe())
-        }
+        Timing::Calendar(pattern) => describe_cron(&pattern.values()),
     }
 }
 
-/// The values that each field of a cron pattern matches, in ascending order.
-struct Cron {
-    seconds: Vec<usize>,
-    minutes: Vec<usize>,
-    hours: Vec<usize>,
-    /// `None` for `*`. If neither `days` nor `weekdays` is `*`, a date has to match only one of them.
-    days: Option<Vec<usize>>,
-    months: Vec<usize>,
-    /// 1 is Monday and 7 is Sunday. `None` for `*`.
-    weekdays: Option<Vec<usize>>,
-}
-
-impl Cron {
-    /// Expands a pattern that the engine has validated. Returns `None` for syntax that this module does not know.
-    fn expand(text: &str) -> Option<Cron> {
-        let text = text.trim().to_ascii_lowercase();
-        let text = match text.as_str() {
-            "@yearly" | "@annually" => "0 0 1 1 *",
-            "@monthly" => "0 0 1 * *",
-            "@weekly" => "0 0 * * 0",
-            "@daily" | "@midnight" => "0 0 * * *",
-            "@hourly" => "0 * * * *",
-            text => text,
-        };
-        let fields: Vec<&str> = text.split_whitespace().collect();
-        let (seconds, rest) = if fields.len() == 6 { (fields[0], &fields[1..]) } else { ("0", &fields[..]) };
-        let &[minutes, hours, days, months, weekdays] = rest else { return None };
-        let matched = expand_field(weekdays, (0, 7), &WEEKDAYS)?;
-        let from_monday = (1..=7).filter(|day| matched.contains(day) || matched.contains(&(day % 7))).collect();
-        Some(Cron {
-            seconds: expand_field(seconds, (0, 59), &[])?,
-            minutes: expand_field(minutes, (0, 59), &[])?,
-            hours: expand_field(hours, (0, 23), &[])?,
-            days: (days != "*").then_some(expand_field(days, (1, 31), &[])?),
-            months: expand_field(months, (1, 12), &MONTHS)?,
-            weekdays: (weekdays != "*").then_some(from_monday),
-        })
-    }
-
-    fn describe(&self) -> String {
-        let interval = self.interval();
-        let times = self.times_of_day().filter(|_| interval.is_none());
-        let has_times = times.is_some();
-        let time = interval.or(times).unwrap_or_else(|| self.time_fields());
-        let months = (self.months.len() < 12).then(|| list(&self.months, |month| MONTHS[month - 1].to_owned()));
-        let in_months = months.as_ref().map_or_else(String::new, |months| format!(" in {months}"));
-        let on_days = |days: &[usize]| {
-            let any_month = if days.iter().all(|day| *day <= 28) { "each month" } else { "the month" };
-            format!("on the {} of {}", list(days, ordinal), months.as_deref().unwrap_or(any_month))
-        };
-        let (days, weekdays) = (self.days.as_deref(), self.weekdays.as_deref());
-        let is_daily = days.is_some_and(|days| days.len() == 31) || weekdays.is_some_and(|days| days.len() == 7);
-        let mut text = match if is_daily { (None, None) } else { (days, weekdays.map(weekday_names)) } {
-            (None, None) if has_times => format!("daily {time}{in_months}"),
-            (None, None) => format!("{time}{in_months}"),
-            (None, Some(weekdays)) if has_times => format!("{weekdays} {time}{in_months}"),
-            (None, Some(weekdays)) => format!("{time} on {weekdays}{in_months}"),
-            (Some(days), None) => format!("{time} {}", on_days(days)),
-            (Some(days), Some(weekdays)) => format!("{time} {} and on {weekdays}{in_months}", on_days(days)),
-        };
-        text[..1].make_ascii_uppercase();
-        text
-    }
-
-    /// Describes evenly spaced runs, such as "every 5 minutes from 09:00 to 17:55".
-    fn interval(&self) -> Option<String> {
-        let (seconds, minutes, hours) = (&self.seconds[..], &self.minutes[..], &self.hours[..]);
-        let every = |seconds: usize| format!("every {}", period(Millis(seconds as i64 * 1_000)));
-        let text = match (seconds, step(minutes, 60), step(hours, 24)) {
-            ([0], Some(step), _) => every(step * 60),
-            ([0], None, Some(step)) if minutes == [0] => return Some(every(step * 3_600)),
-            ([0], None, Some(step)) if minutes.len() <= TIMES_MAX => {
-                let past = join_list(minutes.iter().map(|minute| format!(":{minute:02}")), "and");
-                return Some(format!("{} at {past}", every(step * 3_600)));
-            }
-            ([0], None, _) if minutes.len() == 1 && ranges(hours).len() == 1 && hours.len() > 2 => every(3_600),
-            (_, Some(1), _) => every(step(seconds, 60)?),
-            _ => return None,
-        };
-        if hours.len() == 24 {
-            return Some(text);
-        }
-        let (first_minute, last_minute, last_second) = (*minutes.first()?, *minutes.last()?, *seconds.last()?);
-        let spans = ranges(hours).into_iter().map(|(first, last)| {
-            format!("from {} to {}", clock(first, first_minute, 0), clock(last, last_minute, last_second))
-        });
-        (spans.len() <= 2).then(|| format!("{text} {}", join_list(spans, "and")))
-    }
-
-    /// Lists a few times of day, such as "at 09:00 and 17:30".
-    fn times_of_day(&self) -> Option<String> {
-        let &[second] = &self.seconds[..] else { return None };
-        let times =
-            self.hours.iter().flat_map(|&hour| self.minutes.iter().map(move |&minute| clock(hour, minute, second)));
-        (self.hours.len() * self.minutes.len() <= TIMES_MAX).then(|| format!("at {}", join_list(times, "and")))
-    }
-
-    /// Describes any time of day field by field, such as "at minutes 5 through 10 of every hour".
-    fn time_fields(&self) -> String {
-        let field = |values: &[usize], unit: &str, all: usize| match values {
-            _ if values.len() == all => format!("every {unit}"),
-            [value] => format!("{unit} {value}"),
-            _ => format!("{unit}s {}", list(values, |value| value.to_string())),
-        };
-        let parts = [
-            (self.seconds != [0]).then(|| field(&self.seconds, "second", 60)),
-            Some(field(&self.minutes, "minute", 60)),
-            (self.minutes.len() < 60 || self.hours.len() < 24).then(|| field(&self.hours, "hour", 24)),
-        ];
-        let text = parts.into_iter().flatten().collect::<Vec<_>>().join(" of ");
-        if text.starts_with("every") { text } else { format!("at {text}") }
-    }
-}
-
-/// Returns the values that a field matches. `names` are the names of the values from `min` upward.
-fn expand_field(text: &str, (min, max): (usize, usize), names: &[&str]) -> Option<Vec<usize>> {
-    let value = |text: &str| {
-        let named = || names.iter().position(|name| name.to_ascii_lowercase().starts_with(text)).map(|at| at + min);
-        text.parse().ok().or_else(named).filter(|value| (min..=max).contains(value))
+fn describe_cron(cron: &FieldValues) -> String {
+    let interval = interval(cron);
+    let times = times_of_day(cron).filter(|_| interval.is_none());
+    let has_times = times.is_some();
+    let time = interval.or(times).unwrap_or_else(|| time_fields(cron));
+    let months = (cron.months.len() < 12).then(|| list(&cron.months, |month| MONTHS[month - 1].to_owned()));
+    let in_months = months.as_ref().map_or_else(String::new, |months| format!(" in {months}"));
+    let on_days = |days: &[usize]| {
+        let any_month = if days.iter().all(|day| *day <= 28) { "each month" } else { "the month" };
+        format!("on the {} of {}", list(days, ordinal), months.as_deref().unwrap_or(any_month))
     };
-    let mut values = Vec::new();
-    for item in text.split(',') {
-        let (range, step) = item.split_once('/').unwrap_or((item, "1"));
-        let (first, last) = match range.split_once('-') {
-            _ if range == "*" => (min, max),
-            Some((first, last)) => (value(first)?, value(last)?),
-            None if item.contains('/') => (value(range)?, max),
-            None => (value(range)?, value(range)?),
-        };
-        values.extend((first..=last).step_by(step.parse().ok().filter(|step| *step > 0)?));
+    let (days, weekdays) = (cron.days.as_deref(), cron.weekdays.as_deref());
+    let is_daily = days.is_some_and(|days| days.len() == 31) || weekdays.is_some_and(|days| days.len() == 7);
+    let mut text = match if is_daily { (None, None) } else { (days, weekdays.map(weekday_names)) } {
+        (None, None) if has_times => format!("daily {time}{in_months}"),
+        (None, None) => format!("{time}{in_months}"),
+        (None, Some(weekdays)) if has_times => format!("{weekdays} {time}{in_months}"),
+        (None, Some(weekdays)) => format!("{time} on {weekdays}{in_months}"),
+        (Some(days), None) => format!("{time} {}", on_days(days)),
+        (Some(days), Some(weekdays)) => format!("{time} {} and on {weekdays}{in_months}", on_days(days)),
+    };
+    text[..1].make_ascii_uppercase();
+    text
+}
+
+/// Describes evenly spaced runs, such as "every 5 minutes from 09:00 to 17:55".
+fn interval(cron: &FieldValues) -> Option<String> {
+    let (seconds, minutes, hours) = (&cron.seconds[..], &cron.minutes[..], &cron.hours[..]);
+    let every = |seconds: usize| format!("every {}", period(Millis(seconds as i64 * 1_000)));
+    let text = match (seconds, step(minutes, 60), step(hours, 24)) {
+        ([0], Some(step), _) => every(step * 60),
+        ([0], None, Some(step)) if minutes == [0] => return Some(every(step * 3_600)),
+        ([0], None, Some(step)) if minutes.len() <= TIMES_MAX => {
+            let past = join_list(minutes.iter().map(|minute| format!(":{minute:02}")), "and");
+            return Some(format!("{} at {past}", every(step * 3_600)));
+        }
+        ([0], None, _) if minutes.len() == 1 && ranges(hours).len() == 1 && hours.len() > 2 => every(3_600),
+        (_, Some(1), _) => every(step(seconds, 60)?),
+        _ => return None,
+    };
+    if hours.len() == 24 {
+        return Some(text);
     }
-    values.sort_unstable();
-    values.dedup();
-    Some(values)
+    let (first_minute, last_minute, last_second) = (*minutes.first()?, *minutes.last()?, *seconds.last()?);
+    let spans = ranges(hours).into_iter().map(|(first, last)| {
+        format!("from {} to {}", clock(first, first_minute, 0), clock(last, last_minute, last_second))
+    });
+    (spans.len() <= 2).then(|| format!("{text} {}", join_list(spans, "and")))
+}
+
+/// Lists a few times of day, such as "at 09:00 and 17:30".
+fn times_of_day(cron: &FieldValues) -> Option<String> {
+    let &[second] = &cron.seconds[..] else { return None };
+    let times = cron.hours.iter().flat_map(|&hour| cron.minutes.iter().map(move |&minute| clock(hour, minute, second)));
+    (cron.hours.len() * cron.minutes.len() <= TIMES_MAX).then(|| format!("at {}", join_list(times, "and")))
+}
+
+/// Describes any time of day field by field, such as "at minutes 5 through 10 of every hour".
+fn time_fields(cron: &FieldValues) -> String {
+    let field = |values: &[usize], unit: &str, all: usize| match values {
+        _ if values.len() == all => format!("every {unit}"),
+        [value] => format!("{unit} {value}"),
+        _ => format!("{unit}s {}", list(values, |value| value.to_string())),
+    };
+    let parts = [
+        (cron.seconds != [0]).then(|| field(&cron.seconds, "second", 60)),
+        Some(field(&cron.minutes, "minute", 60)),
+        (cron.minutes.len() < 60 || cron.hours.len() < 24).then(|| field(&cron.hours, "hour", 24)),
+    ];
+    let text = parts.into_iter().flatten().collect::<Vec<_>>().join(" of ");
+    if text.starts_with("every") { text } else { format!("at {text}") }
 }
 
 /// Returns the distance between the values if they start at 0 and divide `cycle` evenly. `*/7` minutes do not.

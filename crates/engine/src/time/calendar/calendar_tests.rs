@@ -193,11 +193,16 @@ fn rules_are_given_and_the_first_that_know_a_zone_count() {
 }
 
 #[test]
-fn a_pattern_in_words() {
-    assert_eq!(Pattern::parse("0 8 * * mon", None).unwrap().words(), "At 08:00, on Monday");
-    assert_eq!(Pattern::parse("*/5 * * * *", None).unwrap().words(), "At every 5 minutes");
-    assert_eq!(Pattern::parse("@midnight", None).unwrap().words(), "At 00:00");
-    assert_eq!(Pattern::parse("0 0 1 january *", None).unwrap().words(), "At 00:00, on day 1, in January");
+fn values_are_expanded() {
+    let expected = FieldValues {
+        seconds: vec![0],
+        minutes: vec![5, 25, 45],
+        hours: vec![8, 9],
+        days: None,
+        months: vec![1],
+        weekdays: Some(vec![1, 7]),
+    };
+    assert_eq!(Pattern::parse("5/20 8-9 * january 0,mon", None).unwrap().values(), expected);
 }
 
 #[test]

@@ -75,8 +75,21 @@ pub(super) struct Fields {
     weekdays: Field,
 }
 
+/// The values that each field of a cron pattern matches, in ascending order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FieldValues {
+    pub seconds: Vec<usize>,
+    pub minutes: Vec<usize>,
+    pub hours: Vec<usize>,
+    /// `None` for `*`. If neither `days` nor `weekdays` is `*`, a date has to match only one of them.
+    pub days: Option<Vec<usize>>,
+    pub months: Vec<usize>,
+    /// 1 is Monday and 7 is Sunday. `None` for `*`.
+    pub weekdays: Option<Vec<usize>>,
+}
+
 /// The text, or what a shortcut stands for.
-pub(super) fn meaning(text: &str) -> &str {
+fn meaning(text: &str) -> &str {
     let known = SHORTCUTS.iter().find(|(name, _)| name.eq_ignore_ascii_case(text.trim()));
     known.map_or(text, |(_, meaning)| meaning)
 }
@@ -120,6 +133,18 @@ impl Fields {
         [seconds, seconds * minutes, seconds * minutes * hours]
     }
 
+    pub(super) fn values(&self) -> FieldValues {
+        let from_monday = (1..=7).filter(|day| self.weekdays.values >> (day % 7) & 1 == 1).collect();
+        FieldValues {
+            seconds: self.seconds.list(),
+            minutes: self.minutes.list(),
+            hours: self.hours.list(),
+            days: (!self.days.star).then(|| self.days.list()),
+            months: self.months.list(),
+            weekdays: (!self.weekdays.star).then_some(from_monday),
+        }
+    }
+
     /// The cron text of these fields with stars and lists of numbers only.
     pub(super) fn normal(&self) -> String {
         let Fields { seconds, minutes, hours, days, months, weekdays } = self;
@@ -132,8 +157,11 @@ impl Field {
         if self.star {
             return "*".to_owned();
         }
-        let values = (0..64).filter(|value| self.values >> value & 1 == 1).map(|value: u32| value.to_string());
-        values.collect::<Vec<_>>().join(",")
+        self.list().iter().map(usize::to_string).collect::<Vec<_>>().join(",")
+    }
+
+    fn list(&self) -> Vec<usize> {
+        (0..64).filter(|value| self.values >> value & 1 == 1).collect()
     }
 }
 

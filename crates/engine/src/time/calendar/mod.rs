@@ -21,6 +21,7 @@ use std::cell::OnceCell;
 use std::fmt;
 use std::sync::Arc;
 
+pub use fields::FieldValues;
 pub use zones::{Zone, Zones};
 
 /// Longest time by which a zone's clock is set ahead or back; the longest of today is two hours.
@@ -41,6 +42,7 @@ pub struct Pattern {
 /// What is prepared once for each pattern.
 struct Search {
     cron: Cron,
+    fields: fields::Fields,
     /// Every hour or every minute is meant.
     interval: bool,
     /// The occurrences in a matching minute, hour and day.
@@ -73,7 +75,7 @@ impl Pattern {
         }
         let parser = CronParser::builder().seconds(Seconds::Required).year(Year::Disallowed).build();
         let cron = parser.parse(&fields.normal()).map_err(|why| BadPattern(why.to_string()))?;
-        let search = Arc::new(Search { cron, interval: fields.interval(), frequencies: fields.frequencies() });
+        let search = Arc::new(Search { cron, fields, interval: fields.interval(), frequencies: fields.frequencies() });
         Ok(Pattern { text: Arc::from(text), zone: zone.map(Arc::from), search })
     }
 
@@ -95,12 +97,9 @@ impl Pattern {
         self.zone.as_ref().map_or(Ok(()), |name| zones.check(name))
     }
 
-    /// The pattern in English words, as `At 08:00, on Monday`.
-    pub fn words(&self) -> String {
-        // The search knows the values only; the text says whether they were a step.
-        let parser = CronParser::builder().seconds(Seconds::Optional).sloppy_ranges(true).build();
-        let as_written = parser.parse(&fields::meaning(&self.text).replace(char::is_whitespace, " ")).ok();
-        as_written.as_ref().unwrap_or(&self.search.cron).describe().trim_end_matches('.').to_owned()
+    /// Returns the values that each field matches, with ranges, steps and names expanded.
+    pub fn values(&self) -> FieldValues {
+        self.search.fields.values()
     }
 
     /// The first moment after `after`, in whole seconds; none when the calendar ends before it. It is the same from wherever one
