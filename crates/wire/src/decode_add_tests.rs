@@ -397,4 +397,12 @@ fn refused_adds_say_what_could_be_read() {
     assert_eq!((add.queue.as_deref(), add.name.as_deref()), (Some("q"), Some("b")));
     assert_eq!((add.key.as_deref(), add.custom_id.as_deref()), (None, Some("5")));
     assert_eq!(refused(push(&json!({"queue": "?"}))).queue.as_deref(), Some("?"));
+    for (options, field) in [("dedup", "key"), ("deduplication", "id")] {
+        assert_eq!(refused(push(&json!({options: {field: "k", "ttl": "x"}}))).key.as_deref(), Some("k"));
+    }
+    for jobs in [json!(5), json!([1])] {
+        assert_eq!(refused(json!({"cmd": "PUSHB", "queue": "q", "jobs": jobs})).queue.as_deref(), Some("q"));
+        assert_eq!(refused(json!({"cmd": "PUSHF", "jobs": jobs})).queue, None);
+    }
+    assert_eq!(refused(json!({"cmd": "PUSHF", "jobs": [{"id": 1, "queue": "q"}]})).queue.as_deref(), Some("q"));
 }

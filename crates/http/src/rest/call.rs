@@ -308,8 +308,7 @@ impl Call {
 
     /// Builds the response for a command that cannot be decoded, and logs the command if it is an add.
     async fn reject(&self, error: DecodeError, broker: &BrokerHandle) -> JsonResponse {
-        // The decoder describes no add if the error is in the structure of a batch or flow.
-        let add = error.add.map_or_else(|| invalid_add::in_queue(self.get_text("queue")), |add| *add);
+        let add = *error.add.unwrap_or_default();
         invalid_add::reject(broker, self.get_text("cmd").unwrap_or_default(), add, &error.text).await
     }
 }

@@ -39,7 +39,7 @@ impl Attempt<'_> {
 }
 
 /// Describes an add of which at most the queue is known.
-pub fn in_queue(queue: Option<&str>) -> RefusedAdd {
+fn in_queue(queue: Option<&str>) -> RefusedAdd {
     RefusedAdd { queue: queue.map(str::to_owned), ..RefusedAdd::default() }
 }
 

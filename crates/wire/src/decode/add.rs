@@ -58,8 +58,12 @@ pub fn push(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
 }
 
 pub fn push_bulk(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
+    batch(fields, hints).map_err(|error| with_add(error, fields, fields, "customId"))
+}
+
+fn batch(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     let before = hints.spec.clone();
-    let queue = queue_text(fields, before.as_deref()).map_err(|error| with_add(error, fields, fields, "customId"))?;
+    let queue = queue_text(fields, before.as_deref())?;
     let jobs = fields.required_list("jobs")?;
     if jobs.len() > hints.batch_max {
         hints.put_off = true;
@@ -76,19 +80,26 @@ pub fn push_bulk(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
         let id_field = if job.raw("jobId").is_some() && job.raw("customId").is_none() { "jobId" } else { "customId" };
         match add(&job, queue, id_field, &unknown::BATCH_JOB, hints) {
             Ok(add) => adds.push(add),
-            Err(error) => return Err(with_add(prefixed(error), fields, &job, "customId")),
+            Err(error) => return Err(with_add(prefixed(error), fields, &job, id_field)),
         }
     }
     engine(Command::PushBulk { adds })
 }
 
-/// Attaches what can be read of a refused add.
+/// Attaches the readable fields of an invalid add to its error, so that the add is logged. Keeps an add that is already attached.
 pub fn with_add(error: DecodeError, request: &Fields<'_>, job: &Fields<'_>, id_field: &str) -> DecodeError {
+    if error.add.is_some() {
+        return error;
+    }
     let readable = |fields: &Fields<'_>, name: &str| fields.ident(name).ok().flatten().map(|text| text.into_owned());
+    let nested_key = || {
+        let options = dedup_options(job).ok()??;
+        readable(&options, "key").or_else(|| readable(&options, "id"))
+    };
     let add = RefusedAdd {
         queue: readable(request, "queue"),
         name: readable(job, "name"),
-        key: readable(job, "uniqueKey"),
+        key: readable(job, "uniqueKey").or_else(nested_key),
         custom_id: readable(job, id_field),
     };
     DecodeError { add: Some(Box::new(add)), ..error }
@@ -313,11 +324,7 @@ pub fn dedup(
     nested: &mut Nested,
 ) -> Result<(Option<Arc<str>>, DedupRequest)> {
     let unique_key = fields.ident("uniqueKey")?;
-    let options = match fields.map("dedup", "dedup.")? {
-        None => fields.map("deduplication", "deduplication.")?,
-        given => given,
-    };
-    let Some(options) = options else {
+    let Some(options) = dedup_options(fields)? else {
         return Ok((unique_key.as_deref().or(fallback).map(Arc::from), DedupRequest::default()));
     };
     nested.check(&options, &unknown::DEDUP);
@@ -337,6 +344,14 @@ pub fn dedup(
         },
     };
     Ok((Some(key), DedupRequest { from_hash, ttl, extend, replace, keep_last }))
+}
+
+#[inline]
+fn dedup_options<'a>(fields: &Fields<'a>) -> Result<Option<Fields<'a>>> {
+    match fields.map("dedup", "dedup.")? {
+        None => fields.map("deduplication", "deduplication."),
+        given => Ok(given),
+    }
 }
 
 /// Hashes a stored payload with the digits that were sent.

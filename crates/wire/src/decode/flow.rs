@@ -24,6 +24,10 @@ fn invalid<T>(text: impl Into<String>) -> Result<T> {
 }
 
 pub fn push(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
+    flow(fields, hints).map_err(|error| with_add(error, fields, fields, "customId"))
+}
+
+fn flow(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     let jobs = match fields.given("jobs") {
         Some(Value::Array(jobs)) => jobs,
         Some(_) | None => return invalid("flow jobs must be an array"),
@@ -39,7 +43,8 @@ pub fn push(fields: &Fields<'_>, hints: &mut Hints) -> Result<Request> {
     let mut planned = Vec::with_capacity(jobs.len());
     for (at, raw) in jobs.iter().enumerate() {
         let Value::Map(map) = raw.value() else { return invalid(format!("flow jobs[{at}] must be an object")) };
-        planned.push(job(&Fields::new(map, "")?, hints)?);
+        let entry = Fields::new(map, "")?;
+        planned.push(job(&entry, hints).map_err(|error| with_add(error, &entry, &entry, "customId"))?);
     }
     check_markers(&planned)?;
     engine(Command::Flow(FlowCommand::Push(planned)))
