@@ -3,7 +3,8 @@
 use onceover_activity::Change;
 use onceover_broker::{BrokerHandle, Progress};
 use onceover_connect::ServerUrl;
-use onceover_migrate::{Import, Move, check_backup_source};
+use onceover_migrate::{Import, Move};
+use onceover_store::check_backup_source;
 use serde::{Deserialize, Serialize};
 use std::error::Error;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! Errors of maintenance commands.
 
 use onceover_broker::{StartError, StoreError};
-use onceover_migrate::BackupPathError;
+use onceover_store::BackupPathError;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -4,7 +4,7 @@ use crate::client::Client;
 use crate::command::{Maintenance, backup_report, reset_report, restore_report};
 use crate::error::Error;
 use onceover_broker::{Broker, BrokerConfig, DataPlace, Progress, StartError, StoreError, restore_offline};
-use onceover_migrate::{check_backup_source, check_backup_target};
+use onceover_store::{check_backup_source, check_backup_target};
 use std::path::Path;
 
 /// Returns the command's report. Blocks the thread while it copies or opens a database.

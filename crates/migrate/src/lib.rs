@@ -2,14 +2,12 @@
 //! bunqueue server.
 //!
 //! Both change the local broker only through engine commands, while it keeps serving clients, and both can be repeated after an
-//! interruption. The crate also checks the paths of backups.
+//! interruption.
 
-mod backup_path;
 mod import;
 mod move_out;
 mod plural;
 
-pub use backup_path::{BackupPathError, check_backup_source, check_backup_target};
 pub use import::{Import, ImportReport, import};
 pub use move_out::{Move, move_out};
 

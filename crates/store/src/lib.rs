@@ -9,6 +9,7 @@
 
 pub mod alerts;
 mod backup;
+mod backup_path;
 mod checkpoint;
 mod connect;
 mod error;
@@ -44,6 +45,7 @@ mod taken_key_tests;
 mod taken_list_tests;
 
 pub use backup::{Draft, back_up, exchange, is_in_use, is_same, put_back, remove};
+pub use backup_path::{BackupPathError, check_backup_source, check_backup_target};
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_alone};

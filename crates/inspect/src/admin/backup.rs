@@ -1,8 +1,7 @@
 //! Backups and restores that the UI requests, including backups that replace a file.
 
 use crate::text::words::code;
-use onceover_broker::{BrokerHandle, Progress};
-use onceover_migrate::{check_backup_source, check_backup_target};
+use onceover_broker::{BrokerHandle, Progress, check_backup_source, check_backup_target};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
