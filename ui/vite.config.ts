@@ -39,6 +39,9 @@ export default defineConfig({
   build: { target: ['es2022', 'safari16'], outDir: 'dist', emptyOutDir: true, modulePreload: { polyfill: false } },
   test: {
     restoreMocks: true,
+    // A new process for each file would load jsdom and warm up the JIT compiler again. The setup files reset what a file leaves behind.
+    isolate: false,
+    setupFiles: ['src/test/resetModules.ts'],
     // Longer than anything takes on a slow and busy machine: only what hangs reaches it.
     testTimeout: 120_000,
     projects: [

@@ -21,3 +21,11 @@ vi.stubGlobal('matchMedia', (media: string) => ({
 Element.prototype.scrollTo ??= () => undefined;
 Element.prototype.scrollIntoView ??= () => undefined;
 Element.prototype.getAnimations ??= () => [];
+Range.prototype.getClientRects ??= () => document.body.getClientRects();
+
+// Test files share one document.
+localStorage.clear();
+sessionStorage.clear();
+history.replaceState(null, '', '/');
+document.body.replaceChildren();
+document.body.removeAttribute('style');
