@@ -28,3 +28,10 @@ def processor_s(pids):
     """Processor time that these processes have had, in seconds."""
     found = [figures for figures in map(stat, pids) if figures is not None]
     return sum(int(figures[11]) + int(figures[12]) for figures in found) / os.sysconf("SC_CLK_TCK")
+
+
+def idle_s():
+    """Returns the time that all cores together have been idle or waiting for a disk since boot, in seconds."""
+    with open("/proc/stat", encoding="ascii") as file:
+        idle, iowait = file.readline().split()[4:6]
+    return (int(idle) + int(iowait)) / os.sysconf("SC_CLK_TCK")

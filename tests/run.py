@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Everything that has to be green, stage by stage: `run.py [STAGE...]`, without names all of them.
 
-`run.py list` says what each stage is for; `run.py quick` runs those that answer soon after a change. Stages run side by side, each
-once those are done whose result it needs; a failed one stops only those. While something compiles, which fills the cores, there is
-one more than the machine has of them, later twice as many, since tests also wait; `JOBS` says otherwise. What a stage prints comes as
-a whole when it ends, and at once while a single one runs. The end is a table, with each stage's seconds and those of the processor,
-and "N passed, N failed". A command that hangs is ended, and fails its stage.
+`run.py list` describes the stages, and `run.py quick` runs a fast subset. Stages run in parallel, each after those that it needs.
+A failed stage stops only the stages that need it. During compilation, the limit is one stage more than there are cores. Afterwards it is
+two stages per core, or three while cores are idle, because tests also wait. `JOBS` sets a fixed limit.
+
+A stage's output is printed when it ends, or immediately if only one runs at a time. The run ends with a table of each stage's wall
+and CPU time, and "N passed, N failed". A command that hangs is stopped and fails its stage.
 """
 import contextlib
 import dataclasses
@@ -17,7 +18,7 @@ import sys
 import threading
 import time
 
-from processes import family
+from processes import family, idle_s
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 TARGET = os.path.abspath(os.environ.get("CARGO_TARGET_DIR", os.path.join(ROOT, "target")))
@@ -31,6 +32,8 @@ BUILD = [*CARGO, "build", "--quiet", "--profile", "test", "--workspace", "--bins
 BINDINGS, WRITTEN = os.path.join(ROOT, "ui", "src", "bindings"), os.path.join(TARGET, "bindings")
 # A command that has not ended by then hangs: the longest takes five minutes, and one that compiles a quarter of an hour.
 HANGS_AFTER_S, COMPILER_HANGS_AFTER_S = 20 * 60, 60 * 60
+# An extra stage starts if at least this many cores were idle, on average, for this many seconds.
+IDLE_CORES_MIN, IDLE_INTERVAL_S = 0.25, 3
 
 
 @dataclasses.dataclass
@@ -64,7 +67,7 @@ def with_broker(*command):
     return python("tests/with_broker.py", *command, "{port}")
 
 
-# Those that others wait for come first, then the long ones.
+# Stages that others need come first, then the long ones. The short ones come last, so that all cores are busy until the end.
 STAGES = [
     Stage("format", "Formatting (rustfmt and prettier)",
           [["cargo", "fmt", "--all", "--check"], ["cargo", "fmt", "--manifest-path", RUST_SDK, "--check"], npm("format:check")]),
@@ -101,6 +104,26 @@ STAGES = [
     Stage("soak", "No memory, disk or file handle leaks under mixed traffic", [python("tests/soak/soak.py")], ("build",)),
     Stage("hostile", "Abusive clients cannot block other clients or exhaust memory",
           [python("tests/hostile/test_limits.py"), python("tests/hostile/test_hostile.py")], ("build",)),
+    Stage("ratelimit", "A move waits for bunqueue's default rate limit (mostly idle)", [python("tests/attach/test_move_rate_limit.py")], ("build",)),
+    Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", [
+        python("tests/http/test_rest.py"), python("tests/http/test_rules.py"), python("tests/http/test_events.py"), python("tests/http/test_websocket.py"), python("tests/http/test_webhooks.py"),
+        python("tests/http/test_metrics.py"), python("tests/http/test_why.py"), python("tests/http/test_elsewhere.py"),
+        python("tests/http/test_long_numbers.py"), python("tests/http/test_rule_input.py"), python("tests/http/test_ingest.py"),
+        python("tests/http/test_keys_and_adds.py"), python("tests/http/test_access.py"), python("tests/http/test_ephemeral.py"),
+    ], ("build",)),
+    Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
+        python("tests/cli/test_activity.py"),
+        python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
+    ], ("build",)),
+    Stage("playground", "The Playground matches the broker's behavior", [python("tests/browser/test_playground.py")], ("build",)),
+    Stage("rows", "List rows are legible at every width and with any content", [python("tests/browser/test_rows.py")], ("build",)),
+    Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",
+          [python("tests/budget/bundle.py"), python("tests/budget/test_page.py"), python("tests/browser/test_frozen.py")], ("build",)),
+    Stage("growth", "List queries use the same number of instructions with 1,000 and 20,000 jobs", [python("tests/budget/growth.py")], ("build",)),
+    Stage("composer", "Writing, previewing and sending an add in the UI", [python("tests/browser/test_composer.py")], ("build",)),
+    Stage("browser", "End-to-end web UI tests in Chromium", [python("tests/browser/test_browser.py"), python("tests/browser/test_settings.py"), python("tests/browser/test_fields.py")], ("build",)),
+    Stage("lists", "Filters, selection and bulk actions in long lists", [python("tests/browser/test_lists.py")], ("build",)),
+    Stage("window", "The desktop app on a virtual display", [python("tests/window/test_window.py")], ("build",)),
     Stage("ui-test", "Front-end unit tests", [npm("test")]),
     Stage("ui-check", "Front-end type check", [npm("check")]),
     Stage("dedup", "Deduplication scenarios", [python("tests/dedup/run.py")], ("build",)),
@@ -110,8 +133,6 @@ STAGES = [
     ], ("build",)),
     Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits",
           [python("tests/maintenance/test_maintenance.py")], ("build",)),
-    Stage("time", "System clock jumps", [python("tests/faults/test_time.py")], ("build",)),
-    Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", [python("tests/faults/test_alerts.py")], ("build",)),
     Stage("schedules", "Cron run times match an independent implementation", [python("tests/schedules/test_schedules.py")], ("build",)),
     Stage("sdk-rust", "The official Rust client's methods and its own test suite", [
         with_broker(os.path.join(TARGET, "debug", "onceover-sdk-smoke")),
@@ -126,44 +147,26 @@ STAGES = [
     ], ("build",)),
     Stage("crossing", "Clients in different languages share a queue, including over TLS and across restarts",
           [python("tests/fleet/test_crossing.py"), python("tests/fleet/test_values.py"), python("tests/fleet/test_secure.py"), python("tests/fleet/test_restart.py")], ("build", "clients")),
-    Stage("codegen", "Code copied from the UI reproduces the original add", [python("tests/codegen/test_code.py"), python("tests/codegen/test_systems.py")], ("build", "clients")),
     Stage("readme", "Example programs in the manual run as written", [python("tests/readme.py")], ("build", "clients")),
     Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", [python("tests/install/test_npm.py")], ("build",)),
     Stage("docs", "Shell commands in the manual run as written", [python("tests/docs/test_commands.py")], ("build",)),
-    Stage("bad-input", "Invalid requests are rejected with specific errors", [python("tests/badinput/test_wire.py")], ("build",)),
-    Stage("bad-start", "Invalid flags and files are rejected with specific errors", [python("tests/badinput/test_start.py")], ("build",)),
-    Stage("bad-door", "Unauthorized HTTP requests are rejected", [python("tests/badinput/test_door.py")], ("build",)),
-    Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", [
-        python("tests/http/test_rest.py"), python("tests/http/test_rules.py"), python("tests/http/test_events.py"), python("tests/http/test_websocket.py"), python("tests/http/test_webhooks.py"),
-        python("tests/http/test_metrics.py"), python("tests/http/test_why.py"), python("tests/http/test_elsewhere.py"),
-        python("tests/http/test_long_numbers.py"), python("tests/http/test_rule_input.py"), python("tests/http/test_ingest.py"),
-        python("tests/http/test_keys_and_adds.py"), python("tests/http/test_access.py"), python("tests/http/test_ephemeral.py"),
-    ], ("build",)),
     Stage("openapi", "Generated requests get only the responses that /openapi.json documents", [python("tests/http/test_openapi.py")], ("build",)),
-    Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", [python("tests/http/test_proxy.py")], ("build",)),
-    Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", [
-        python("tests/cli/test_activity.py"),
-        python("tests/cli/test_recorded.py"), python("tests/cli/test_terminal.py"), python("tests/cli/test_mcp.py"), python("tests/cli/test_web_ui.py"),
-    ], ("build",)),
-    Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", [python("tests/rule_sets/test_differential.py")], ("build",)),
     Stage("move", "A move overwrites nothing and removes only what the server has stored", [python("tests/attach/test_move_safety.py")], ("build",)),
-    Stage("ratelimit", "A move waits for bunqueue's default rate limit (mostly idle)", [python("tests/attach/test_move_rate_limit.py")], ("build",)),
-    Stage("browser", "End-to-end web UI tests in Chromium", [python("tests/browser/test_browser.py"), python("tests/browser/test_settings.py"), python("tests/browser/test_fields.py")], ("build",)),
-    Stage("markup", "The UI never renders client-supplied text as HTML", [python("tests/browser/test_markup.py")], ("build",)),
-    Stage("playground", "The Playground matches the broker's behavior", [python("tests/browser/test_playground.py")], ("build",)),
     Stage("history", "Charts match the job counts; job timelines, flows and alerts are shown", [python("tests/browser/test_history.py")], ("build",)),
-    Stage("whatif", "Simulating, enforcing, monitoring and removing a rule", [python("tests/browser/test_whatif.py")], ("build",)),
-    Stage("lists", "Filters, selection and bulk actions in long lists", [python("tests/browser/test_lists.py")], ("build",)),
-    Stage("rows", "List rows are legible at every width and with any content", [python("tests/browser/test_rows.py")], ("build",)),
-    Stage("composer", "Writing, previewing and sending an add in the UI", [python("tests/browser/test_composer.py")], ("build",)),
     Stage("sentences", "Every decision has an explanation", [python("tests/browser/test_sentences.py")], ("build",)),
     Stage("keyboard", "The UI is fully usable with a keyboard", [python("tests/browser/test_keyboard.py")], ("build",)),
-    Stage("window", "The desktop app on a virtual display", [python("tests/window/test_window.py")], ("build",)),
     Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", [python("tests/window/test_desktop.py")], ("build",)),
     Stage("ends", "Quitting by any method does not cost an active job an attempt", [python("tests/window/test_ends.py")], ("build",)),
-    Stage("growth", "List queries use the same number of instructions with 1,000 and 20,000 jobs", [python("tests/budget/growth.py")], ("build",)),
-    Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",
-          [python("tests/budget/bundle.py"), python("tests/budget/test_page.py"), python("tests/browser/test_frozen.py")], ("build",)),
+    Stage("markup", "The UI never renders client-supplied text as HTML", [python("tests/browser/test_markup.py")], ("build",)),
+    Stage("codegen", "Code copied from the UI reproduces the original add", [python("tests/codegen/test_code.py"), python("tests/codegen/test_systems.py")], ("build", "clients")),
+    Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", [python("tests/rule_sets/test_differential.py")], ("build",)),
+    Stage("whatif", "Simulating, enforcing, monitoring and removing a rule", [python("tests/browser/test_whatif.py")], ("build",)),
+    Stage("bad-input", "Invalid requests are rejected with specific errors", [python("tests/badinput/test_wire.py")], ("build",)),
+    Stage("bad-start", "Invalid flags and files are rejected with specific errors", [python("tests/badinput/test_start.py")], ("build",)),
+    Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", [python("tests/http/test_proxy.py")], ("build",)),
+    Stage("time", "System clock jumps", [python("tests/faults/test_time.py")], ("build",)),
+    Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", [python("tests/faults/test_alerts.py")], ("build",)),
+    Stage("bad-door", "Unauthorized HTTP requests are rejected", [python("tests/badinput/test_door.py")], ("build",)),
     Stage("audit", "Dependencies have no known vulnerabilities", [python("tests/audit/test_audit.py")]),
 ]
 # Names that stand for others: those for after a change, and one that scripts may still use.
@@ -186,6 +189,7 @@ class Run:
     def __init__(self, stages, jobs):
         self.waiting, self.jobs, self.running, self.done = list(stages), jobs, set(), {}
         self.names, self.changed = {stage.name for stage in stages}, threading.Condition()
+        self.has_idle_cores = False
 
     def all(self):
         """Runs them and returns name → (passed, seconds, seconds of the processor)."""
@@ -193,8 +197,9 @@ class Run:
             while self.waiting or self.running:
                 stage = self.next()
                 if stage is None:
-                    self.changed.wait()
+                    self.wait()
                     continue
+                self.has_idle_cores = False
                 self.waiting.remove(stage)
                 if missing := self.missing(stage):
                     print(f"--- {stage.name}: not run, because {missing} failed\n", flush=True)
@@ -203,6 +208,12 @@ class Run:
                 self.running.add(stage.name)
                 threading.Thread(target=self.carry_out, args=(stage,)).start()
         return self.done
+
+    def wait(self):
+        """Waits until a stage ends or an interval passes, and notes whether cores were idle for that interval."""
+        before = idle_s()
+        stage_ended = self.changed.wait(IDLE_INTERVAL_S)
+        self.has_idle_cores = not stage_ended and idle_s() - before >= IDLE_CORES_MIN * IDLE_INTERVAL_S
 
     def next(self):
         """The first that may begin now: what it needs is done, a place is free, and one at a time compiles."""
@@ -217,7 +228,7 @@ class Run:
         """How many may run side by side."""
         cores = os.cpu_count() or 1
         compiles = any(stage.cargo and (stage in self.waiting or stage.name in self.running) for stage in STAGES)
-        return self.jobs or (cores + 1 if compiles else 2 * cores)
+        return self.jobs or (cores + 1 if compiles else (3 if self.has_idle_cores else 2) * cores)
 
     def missing(self, stage):
         return next((need for need in stage.needs if need in self.done and not self.done[need][0]), None)
@@ -260,6 +271,8 @@ def call(command, output, stage):
     # One target folder for all cargo calls, the official Rust client's own project included.
     env = {**os.environ, "CARGO_TARGET_DIR": TARGET, "TS_RS_EXPORT_DIR": WRITTEN, "PYTHONFAULTHANDLER": "1"}
     env["ONCEOVER_ACTIVITY_LOG"] = os.path.join(TARGET, "activity.jsonl")
+    # Node 22 and newer, including the copy that Playwright starts for each browser test, keep compiled scripts here.
+    env["NODE_COMPILE_CACHE"] = os.path.join(TARGET, "node-cache")
     if not stage.online:
         # With this variable, Node parses all CA certificates at every start, which takes three times as long as the start itself.
         env.pop("NODE_EXTRA_CA_CERTS", None)
