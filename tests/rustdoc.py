@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Documents every library and executable of a build, including private items, and fails on any warning: `rustdoc.py cargo build ARGS...`.
+"""Checks the documentation of every crate in a build, including private items, and fails on any warning: `rustdoc.py cargo build ARGS...`.
 
 This is `cargo doc --no-deps --document-private-items` with warnings denied. `cargo doc` cannot use compiled libraries and would first
 type-check every third-party crate, which takes minutes. This script passes rustdoc the libraries that the build command reports.
@@ -7,12 +7,15 @@ It also runs the documentation examples, without starting rustdoc for the crates
 """
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 LIBRARY_KINDS = {"lib", "rlib", "proc-macro"}
+# A code fence in a comment, or documentation from an attribute. A fence in a string literal is not an example.
+EXAMPLE = re.compile(r"^\s*(//|/?\*).*```|#!?\[doc\s*=", re.MULTILINE)
 
 
 def is_library(artifact):
@@ -25,7 +28,7 @@ def crate_name(artifact):
 
 def has_examples(artifact):
     sources = Path(artifact["target"]["src_path"]).parent.rglob("*.rs")
-    return is_library(artifact) and any("```" in source.read_text(encoding="utf-8") for source in sources)
+    return is_library(artifact) and any(EXAMPLE.search(source.read_text(encoding="utf-8")) for source in sources)
 
 
 class Build:
@@ -93,11 +96,12 @@ class Build:
             own_library = f"--extern={crate_name(artifact)}={artifact['filenames'][0]}"
             if has_examples(artifact) and subprocess.call([*command, "--test", own_library], env=self.environment(artifact)) != 0:
                 return False
-            command += ["--document-private-items", "--deny", "warnings", "--out-dir", output]
+            # `--check` runs the same lints without writing HTML. It is unstable, but rust-toolchain.toml pins the version.
+            command += ["--document-private-items", "--deny", "warnings", "--out-dir", output, "-Zunstable-options", "--check"]
             if not is_library(artifact):
                 # Cargo allows these too: an executable has no public documentation.
                 command += ["--allow", "rustdoc::private_intra_doc_links"]
-            return subprocess.call(command, env=self.environment(artifact)) == 0
+            return subprocess.call(command, env={**self.environment(artifact), "RUSTC_BOOTSTRAP": crate_name(artifact)}) == 0
 
 
 def main():

@@ -191,7 +191,8 @@ def run(name, wire, port, address, large_jobs):
 
 def main():
     with Server() as server:
-        failed = run("bunqueue", server.wire, server.port, "bunqueue://{}", 200)
+        # 70 jobs of 1 MB exceed the largest page (50 jobs), the job cache (32 MiB) and the largest frame (64 MiB).
+        failed = run("bunqueue", server.wire, server.port, "bunqueue://{}", 70)
     with Broker(env={"AUTH_TOKENS": TOKEN}) as broker, broker.connect() as wire:
         wire.call("Auth", token=TOKEN)
         failed |= run("onceover", wire, broker.port, "bunqueue://{}", 4)

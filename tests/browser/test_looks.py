@@ -18,6 +18,8 @@ from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage  # n
 from kit.traffic import traffic  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+# Each scene reloads the page, which discards optimized code before it has paid for its compilation.
+SHORT_LIVED_PAGES = "--js-flags=--no-opt --no-maglev --no-flush-bytecode --min-semi-space-size=32"
 
 
 def check(stage, name, scene, looks):
@@ -52,7 +54,7 @@ def main():
     failed, count, began = 0, 0, time.monotonic()
     with Broker() as full, Broker() as empty, sync_playwright() as playwright:
         clients = traffic(full)
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*FLAGS, SHORT_LIVED_PAGES])
         for broker, scenes in ((full, SCENES), (empty, EMPTY)):
             stage = Stage(browser, broker, SIZES[0], THEMES[0])
             for name, scene in scenes.items():

@@ -31,8 +31,8 @@ TOLERANCE = {"debug": 0.1, "optimised": 0.03}
 # An add to which a queue's rule gives a key costs at most twice as much as one that brings a key. In the debug program texts are
 # copied byte by byte, so that is no measure.
 RULES = {"push_pipe+rule": "dedup_unique"}
-# Some 50 turns of 128 commands, and 10 of the debug program, which takes longer; of pages, which cost twenty times as much, a tenth.
-OPERATIONS = {"debug": 1_280, "optimised": 6_400}
+# 50 turns of 128 commands, or 5 in the slower debug build. The counts are deterministic, so more turns would not reduce noise.
+OPERATIONS = {"debug": 640, "optimised": 6_400}
 
 
 def measure(workload, kind, folder):

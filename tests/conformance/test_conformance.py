@@ -35,9 +35,9 @@ class Server:
     cuts: bool = False
 
 
+# The library version decides what is stored, and the deployment decides how it is reached, so not every combination is needed.
 SERVERS = [
     Server("bullmq5", lambda stack: BullMq(stack, "bullmq5")),
-    Server("bullmq6", lambda stack: BullMq(stack, "bullmq6")),
     Server("bull4", lambda stack: Bull(stack, "bull4")),
     Server("bullmq5-cluster", lambda stack: BullMqCluster(stack, "bullmq5")),
     Server("bullmq6-sentinel-flaky", lambda stack: BullMqSentinel(stack, "bullmq6"), latency=0.005, cuts=True),

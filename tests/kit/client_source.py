@@ -16,7 +16,11 @@ BUILD_FOLDER = os.path.join(TARGET, "sdk")
 PROJECT = os.path.join(ROOT, "tests", "sdk", "rust")
 # The profile of that project, or cargo would build everything a second time.
 DEPENDENCY_PROFILE = ["debug=false", "debug-assertions=false", "overflow-checks=false", "codegen-units=1"]
-PROFILE = ["--config", 'profile.dev.debug="line-tables-only"', *(f'--config=profile.dev.package."*".{setting}' for setting in DEPENDENCY_PROFILE)]
+# `cargo test` reuses the output of `cargo build` only if both profiles agree, whatever the environment sets for one of them.
+PROFILE = [
+    "--config=profile.dev.debug=false", "--config=profile.test.debug=false",
+    *(f'--config=profile.dev.package."*".{setting}' for setting in DEPENDENCY_PROFILE),
+]
 
 
 def client_source():
