@@ -9,13 +9,12 @@ for callgrind_annotate.
 import argparse
 import glob
 import os
-import re
 import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
-from callgrind import callgrind  # noqa: E402
+from callgrind import callgrind, instructions  # noqa: E402
 from kit.broker import TARGET  # noqa: E402
 
 PROGRAM = os.path.join(TARGET, "debug", "examples", "growth")
@@ -39,8 +38,7 @@ def measure(sizes, folder):
     assert dumps == len(asked), f"{dumps} dumps of {len(asked)} questions"
     found = {}
     for number, question in enumerate(asked, 1):
-        with open(f"{out}.{number}", encoding="utf-8") as file:
-            found.setdefault(question, []).append(int(re.search(r"^(?:summary|totals): *(\d+)", file.read(), re.MULTILINE)[1]))
+        found.setdefault(question, []).append(instructions(f"{out}.{number}"))
     return found
 
 

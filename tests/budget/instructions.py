@@ -14,13 +14,12 @@ callgrind's files in a folder, for callgrind_annotate.
 import argparse
 import json
 import os
-import re
 import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
-from callgrind import callgrind  # noqa: E402
+from callgrind import callgrind, instructions  # noqa: E402
 from kit.broker import TARGET  # noqa: E402
 
 BUDGET = os.path.join(HERE, "instructions.json")
@@ -35,15 +34,15 @@ RULES = {"push_pipe+rule": "dedup_unique"}
 OPERATIONS = {"debug": 640, "optimised": 6_400}
 
 
-def measure(workload, kind, folder):
-    operations = OPERATIONS[kind] // (10 if workload.endswith("_page") else 1)
+def measure(workloads, kind, folder):
+    """Runs workloads in one process, and returns the instructions per operation of each."""
+    operations = {name: OPERATIONS[kind] // (10 if name.endswith("_page") else 1) for name in workloads}
     program = os.path.join(TARGET, FOLDERS[kind], "onceover-turns")
-    counted = ("--toggle-collect=onceover_turns::counted", f"--callgrind-out-file={folder}/{workload}.callgrind")
-    run = callgrind(*counted, program, workload, str(operations))
-    collected = re.search(r"Collected *: *(\d+)", run.stderr)
-    assert collected, f"{workload}: {run.stderr}"
-    assert int(run.stdout) == operations, f"{workload}: {run.stdout} operations instead of {operations}"
-    return round(int(collected[1]) / operations)
+    out = f"{folder}/{workloads[0]}.callgrind"
+    counted = ("--toggle-collect=onceover_turns::counted", "--dump-after=onceover_turns::run_workload", f"--callgrind-out-file={out}")
+    run = callgrind(*counted, program, *(str(word) for pair in operations.items() for word in pair))
+    assert list(map(int, run.stdout.split())) == list(operations.values()), f"{run.stdout} operations instead of {operations}"
+    return {name: round(instructions(f"{out}.{number}") / count) for number, (name, count) in enumerate(operations.items(), 1)}
 
 
 def main():
@@ -57,8 +56,10 @@ def main():
         budget = json.load(file)
     failed, tolerance = 0, TOLERANCE[options.kind]
     with tempfile.TemporaryDirectory() as folder:
-        for workload in options.workloads or [name for name, figures in budget.items() if options.kind in figures]:
-            have = measure(workload, options.kind, options.keep or folder)
+        workloads = options.workloads or [name for name, figures in budget.items() if options.kind in figures]
+        # Callgrind takes seconds to translate the debug build, so its workloads share a process. The tighter optimized budget needs a new heap.
+        batches = [workloads] if options.kind == "debug" else [[name] for name in workloads]
+        for workload, have in (item for batch in batches for item in measure(batch, options.kind, options.keep or folder).items()):
             allowed = budget.setdefault(workload, {}).get(options.kind)
             change = (have - allowed) / allowed if allowed else None
             good = change is not None and change <= tolerance and (options.kind == "debug" or workload not in RULES or have <= 2 * budget[RULES[workload]][options.kind])

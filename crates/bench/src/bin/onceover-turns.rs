@@ -1,10 +1,10 @@
-//! `onceover-turns WORKLOAD OPERATIONS`: a fixed number of operations through the core, for instruction counts and profiles.
+//! `onceover-turns [WORKLOAD OPERATIONS]...`: a fixed number of operations through the core, for instruction counts and profiles.
 //!
 //! With `+rule` behind its name the queue has a rule that compares all data. Jobs and keys that the workload needs are made before.
 //! What belongs to it happens inside `counted`, a name for callgrind:
 //! `valgrind --tool=callgrind --toggle-collect=onceover_turns::counted …`.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use bytes::BytesMut;
 use onceover_bench::frame::request;
 use onceover_bench::server::Data;
@@ -16,10 +16,18 @@ use onceover_bench::workload::{Before, WORKLOADS};
 const SLOTS: usize = 128;
 
 fn main() -> Result<()> {
-    let mut args = std::env::args().skip(1);
-    let name = args.next().context("the first argument is a workload")?;
-    let operations: u64 = args.next().context("the second argument is a number of operations")?.parse()?;
-    let (name, has_rule) = name.strip_suffix("+rule").map_or((&*name, false), |name| (name, true));
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    ensure!(
+        !args.is_empty() && args.len().is_multiple_of(2),
+        "expected pairs of a workload and a number of operations"
+    );
+    args.chunks(2).try_for_each(|pair| run_workload(&pair[0], pair[1].parse()?))
+}
+
+/// Runs one workload on a new database. `--dump-after=onceover_turns::run_workload` makes callgrind report each one separately.
+#[inline(never)]
+fn run_workload(name: &str, operations: u64) -> Result<()> {
+    let (name, has_rule) = name.strip_suffix("+rule").map_or((name, false), |name| (name, true));
     let workload = WORKLOADS.iter().find(|workload| workload.name == name).context("no such workload")?;
     let data = Data::new()?;
     let mut turns = Turns::new(data.path())?;

@@ -30,7 +30,7 @@ pub struct Bench {
     config: EngineConfig,
     /// What the last start read.
     rows: Snapshot,
-    /// Whether the engine's invariants are checked after every step.
+    /// Whether the engine's invariants are checked after every step, and its events are recorded.
     checked: bool,
 }
 
@@ -128,7 +128,7 @@ impl Bench {
         answer.get("result").filter(|result| **result != json!({"$undefined": true})).cloned()
     }
 
-    /// Asks and must succeed; without a look at everything else, which takes long where there are many jobs.
+    /// Sends a request that must succeed. Skips the invariant check and discards the events, which are slow with many jobs.
     pub fn fast(&mut self, request: &Json) -> Json {
         self.checked = false;
         let answer = self.ok(request);
@@ -221,6 +221,7 @@ impl Bench {
                         self.late.push((conn.0, unframe(&out)));
                     }
                 }
+                Output::Event(_) if !self.checked => {}
                 Output::Event(event) => {
                     encode_event(&mut out, &event);
                     let mut frame = unframe(&out);
