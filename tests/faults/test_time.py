@@ -12,8 +12,8 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, same, until  # noqa: E402
+from kit.broker import Broker, program  # noqa: E402
+from kit.checks import PATIENCE_S, Checks, same, until  # noqa: E402
 from kit.clock import Clock  # noqa: E402
 
 checks = Checks("time")
@@ -187,6 +187,13 @@ def another_zone_while_it_runs(_):
             zone_file(folder, "localtime", 5)
             until("it is planned anew", lambda: nine(5)(planned(wire, "daily")))
             assert nine(5)(save(wire, "daily", schedule="0 9 * * *"))
+            # A reset keeps the new zone, and is not logged as another change.
+            subprocess.run([program(), "reset", "--data", broker.data], env=broker.activity_env, capture_output=True, check=True, timeout=PATIENCE_S)
+            with broker.connect() as reconnected:
+                until("the new zone applies", lambda: nine(5)(save(reconnected, "daily", schedule="0 9 * * *")))
+            same(broker.stop(), 0)
+            until("the change is logged", lambda: "time zone settings" in "".join(broker.output))
+            same("".join(broker.output).count("time zone settings"), 1)
 
 
 def rules(folder, version, hours_west):

@@ -92,6 +92,7 @@ pub struct ZoneWatch {
     /// The files that change with the zone and with the rules.
     files: [PathBuf; 2],
     seen: [Option<Mark>; 2],
+    is_reload_requested: bool,
 }
 
 /// Tells whether a file has changed: it differs after every write, and when another file has taken its place. On Unix
@@ -111,12 +112,17 @@ impl ZoneWatch {
         let has_files = |folder: &PathBuf| folder.read_dir().is_ok_and(|mut files| files.next().is_some());
         let folder = folders().find(has_files).unwrap_or_else(|| PathBuf::from(FOLDERS[0]));
         let files = [own, folder.join(VERSION_FILES[0])];
-        ZoneWatch { looked: Instant::now(), seen: files.each_ref().map(|file| mark(file)), files }
+        ZoneWatch {
+            looked: Instant::now(),
+            seen: files.each_ref().map(|file| mark(file)),
+            files,
+            is_reload_requested: false,
+        }
     }
 
     /// Makes the next [`ZoneWatch::look`] return the zones, changed or not.
     pub fn look_anew(&mut self) {
-        self.seen = [None; 2];
+        self.is_reload_requested = true;
     }
 
     /// The zones, if they have changed since the last look. Looks at most once a second.
@@ -126,10 +132,15 @@ impl ZoneWatch {
         }
         self.looked = at;
         let before = std::mem::replace(&mut self.seen, self.files.each_ref().map(|file| mark(file)));
-        (before != self.seen).then(|| {
+        let has_changed = before != self.seen;
+        (std::mem::take(&mut self.is_reload_requested) || has_changed).then(|| {
             jiff::tz::db().reset();
             jiff::tz::reset_system_time_zone_cache();
-            zones()
+            let zones = zones();
+            if has_changed {
+                tracing::info!(zone = %zones.own.name(), rules = %zones.rules, "reloaded the time zone settings");
+            }
+            zones
         })
     }
 }

@@ -37,7 +37,6 @@ impl<S: Storage> Core<S> {
 
     /// The machine has another time zone, or other rules of zones.
     pub fn zones_changed(&mut self, now: Timestamp, zones: Zones) {
-        tracing::info!(zone = %zones.own.name(), rules = %zones.rules, "reloaded the time zone settings");
         self.engine.set_zones(now, zones);
         self.revision += 1;
     }
