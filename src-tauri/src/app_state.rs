@@ -210,6 +210,7 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
         Err(
             error @ (StartError::Data(_)
             | StartError::Rows(_)
+            | StartError::Backup { .. }
             | StartError::Tls(_)
             | StartError::Listen(_)
             | StartError::System(_)),

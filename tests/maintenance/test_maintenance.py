@@ -311,8 +311,14 @@ def damaged_backup(_):
         home.run("backup", "cut.db")
         os.truncate(home.cwd / "cut.db", (home.cwd / "cut.db").stat().st_size // 2)
         output = home.run("restore", "cut.db", code=1)
-        contains(output, "cut.db: the backup is corrupt", "nothing was restored")
-        same(("reset" in output, waiting(broker, "mine")), (False, 500))
+        contains(output, "cut.db: the backup is corrupt", "The database was not changed")
+        (home.cwd / "package.json").write_text("{}")
+        newer = bytearray((home.cwd / "cut.db").read_bytes())
+        newer[60:64] = (999).to_bytes(4, "big")  # SQLite's user_version
+        (home.cwd / "newer.db").write_bytes(newer)
+        output += home.run("restore", "package.json", code=1) + home.run("restore", "newer.db", code=1)
+        contains(output, "package.json: it is not an SQLite database. Choose a file that was created by", "newer.db: it was written by a newer")
+        same(("reset" in output, "data folder" in output, waiting(broker, "mine")), (False, False, 500))
 
 
 @checks

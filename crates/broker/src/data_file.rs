@@ -128,14 +128,36 @@ fn checked_draft(backup: &Path, file: &Path, engine: EngineConfig) -> Result<Dra
         open_file(draft.path(), engine)?.close()?;
         Ok(draft)
     };
-    // These errors advise a restore or a reset, which would be wrong for the healthy database.
-    check().map_err(|error| match error {
-        StartError::Data(StoreError::Corrupt { what, .. } | StoreError::Torn { what, .. }) => {
-            let what = format!("the backup is corrupt ({what}), so nothing was restored");
-            StoreError::NotOurs { file: backup.to_owned(), what }.into()
+    check().map_err(|error| blame_backup(error, backup))
+}
+
+/// Rewords an error about a backup or its copy. The original advises a reset or another data folder, which would be wrong for the
+/// healthy database.
+fn blame_backup(error: StartError, backup: &Path) -> StartError {
+    let program = onceover_store::program();
+    let (cause, advice) = match error {
+        StartError::Data(StoreError::Corrupt { what, .. } | StoreError::Torn { what, .. })
+        | StartError::Rows(CoreFailure::Rows { message: what }) => {
+            (format!("the backup is corrupt ({what})"), "Choose another backup.".to_owned())
         }
-        other => other,
-    })
+        StartError::Data(StoreError::NotOurs { what, .. }) => {
+            (what, format!("Choose a file that was created by `{program} backup`."))
+        }
+        StartError::Data(StoreError::ForeignBunqueue { .. }) => {
+            ("it is a bunqueue database".to_owned(), format!("To import its jobs, use `{program} import FILE`."))
+        }
+        StartError::Data(StoreError::NewerSchema { found, known, .. }) => (
+            format!(
+                "it was written by a newer version of Onceover in format {found}, and this version supports formats up to {known}"
+            ),
+            "Upgrade Onceover, or choose another backup.".to_owned(),
+        ),
+        StartError::Data(StoreError::ReadOnly { operation: "open", file }) if file == backup => {
+            ("permission denied".to_owned(), "Give the current user read access to the file.".to_owned())
+        }
+        other => return other,
+    };
+    StartError::Backup { file: backup.to_owned(), cause, advice }
 }
 
 /// Opens a core on a database. Blocks while the rows are loaded.

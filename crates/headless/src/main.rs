@@ -117,6 +117,7 @@ impl From<StartError> for Error {
             StartError::Listen(_)
             | StartError::Data(_)
             | StartError::Rows(_)
+            | StartError::Backup { .. }
             | StartError::Tls(_)
             | StartError::System(_) => Error::Start(error),
         }
@@ -132,7 +133,7 @@ impl Error {
             Error::Maintenance(error) => match error {
                 maintenance::Error::Target(_) | maintenance::Error::Ephemeral => USAGE,
                 maintenance::Error::Data(StartError::DataInUse(_)) | maintenance::Error::Unresponsive(_) => DATA_IN_USE,
-                maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_))
+                maintenance::Error::Data(StartError::Data(_) | StartError::Rows(_) | StartError::Backup { .. })
                 | maintenance::Error::BackupPath(_) => DATA_NOT_USABLE,
                 maintenance::Error::Interrupted(_) => INTERRUPTED,
                 _ => FAILURE,

@@ -4,6 +4,7 @@ use crate::common::access::TokenError;
 use crate::common::config::NamedFile;
 use onceover_store::StoreError;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 
 /// The broker could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -17,6 +18,16 @@ pub enum StartError {
     /// The file's rows contradict each other.
     #[error("{0}")]
     Rows(CoreFailure),
+    /// The file that was to be restored is not a usable backup.
+    #[error("cannot restore {file}: {cause}. {advice} The database was not changed.", file = .file.display())]
+    Backup {
+        /// The file that was passed as the backup.
+        file: PathBuf,
+        /// What is wrong with the file, without final punctuation.
+        cause: String,
+        /// What to do, as a sentence.
+        advice: String,
+    },
     /// No address to serve clients on.
     #[error(transparent)]
     Listen(#[from] ListenError),
