@@ -47,7 +47,8 @@ impl Table {
         };
         let mut widths: Vec<usize> = (0..N).map(natural).collect();
         if let Some(available) = terminal_width {
-            fit(&mut widths, available);
+            let headings: Vec<usize> = rows[0].iter().map(|(_, name)| name.width()).collect();
+            fit(&mut widths, &headings, available);
         }
         Table { rows, widths, terminal_width }
     }
@@ -90,8 +91,9 @@ fn total(widths: &[usize]) -> usize {
     widths.iter().sum::<usize>() + GAP * widths.len().saturating_sub(1)
 }
 
-/// Narrows the columns until they fit. Columns that are removed from `widths` are printed below their row.
-fn fit(widths: &mut Vec<usize>, available: usize) {
+/// Narrows the columns until they fit, shortening cells before headings. Columns that are removed from `widths` are printed below
+/// their row.
+fn fit(widths: &mut Vec<usize>, headings: &[usize], available: usize) {
     let excess = total(widths).saturating_sub(available);
     let preferred = |(column, width): (usize, &usize)| {
         (*width).min(if column == 0 { FIRST_WIDTH_PREFERRED } else { WIDTH_PREFERRED })
@@ -107,10 +109,13 @@ fn fit(widths: &mut Vec<usize>, available: usize) {
     while widths.len() > 1 && total(&vec![1; widths.len()]) > available {
         widths.pop();
     }
-    for (first_min, other_min) in [(FIRST_WIDTH_PREFERRED, WIDTH_PREFERRED), (1, 1)] {
+    let passes = [(FIRST_WIDTH_PREFERRED, WIDTH_PREFERRED, true), (1, 1, true), (1, 1, false)];
+    for (first_min, other_min, keeps_headings) in passes {
         while total(widths) > available {
-            let can_shrink =
-                |(column, width): &(usize, &mut usize)| **width > if *column == 0 { first_min } else { other_min };
+            let can_shrink = |(column, width): &(usize, &mut usize)| {
+                let min = if *column == 0 { first_min } else { other_min };
+                **width > if keeps_headings { min.max(headings[*column]) } else { min }
+            };
             let Some((_, widest)) = widths.iter_mut().enumerate().filter(can_shrink).max_by_key(|(_, width)| **width)
             else {
                 break;

@@ -61,6 +61,16 @@ fn a_short_last_column_moves_before_the_first_is_shortened() {
 }
 
 #[test]
+fn cells_are_shortened_before_headings() {
+    let heading = ["QUEUE", "WAITING", "ACTIVE", "DELAYED", "PARENTS", "FAILED", "COMPLETED", "WORKERS", "STATUS"];
+    let row = ["bull:customer-notifications", "3", "0", "0", "0", "0", "12", "1", "paused"];
+    for width in 68..120 {
+        let table = lines(heading, &[row], Some(width));
+        assert!(table[0].split_whitespace().take(8).eq(heading[..8].iter().copied()), "{width}: {table:#?}");
+    }
+}
+
+#[test]
 fn tables_fit_any_width_and_keep_ids_whole_at_80_columns() {
     let heading = ["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"];
     let rows = [
