@@ -338,6 +338,9 @@ def own_scenario(play):
     expect(play.at("restore")).to_have_count(0)
     choose(play.page, "playground.scenario", "custom")
     expect(play.at("lane")).to_have_count(3)
+    # After a choice with the mouse, Space adds a job instead of reopening the list.
+    play.press("Space")
+    expect(play.lane(2, "figure.jobs")).to_have_text("1 job")
     play.page.reload()
     choose(play.page, "playground.scenario", "my-custom")
     expect(play.at("lane")).to_have_count(1)

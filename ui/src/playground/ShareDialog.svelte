@@ -10,7 +10,7 @@
   import { readText } from '../lib/readText';
   import LaneCode from './LaneCode.svelte';
   import { play } from './play.svelte';
-  import { saveSlide, scenarioFileName, scenarioText } from './share';
+  import { saveSlide, scenarioFileName, scenarioText, sharingWarning } from './share';
   import SlidePreview from './SlidePreview.svelte';
 
   export type ShareTab = 'file' | 'image' | 'code';
@@ -81,8 +81,9 @@
     <SlidePreview {run} />
   {:else}
     <p class="t2">
-      Anyone who opens this file sees the same run{run.played.length > 0 ? ', including your manual actions' : ''}. To
-      open a shared scenario, paste it over the JSON below or drop its file on the playground.
+      {sharingWarning(run) ||
+        `Anyone who opens this file sees the same run${run.played.length > 0 ? ', including your manual actions' : ''}.`}
+      To open a shared scenario, paste it over the JSON below or drop its file on the playground.
     </p>
     <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
     {#if failure?.written === written}

@@ -14,7 +14,7 @@ import '../screens/Playground.svelte';
 import { FakeHost } from '../test/fakeHost';
 import { laneSpec, playLane, playRun, playScenario, playView, RULE_SETS } from '../test/playground';
 import { play } from './play.svelte';
-import { sharedScenario, withLanes } from './share';
+import { sharedScenario, sharingWarning, withLanes } from './share';
 import { draftOf, withRules } from './strategies';
 
 const other = playScenario({ id: 'double-click', title: 'Double click on Pay', text: ['One.', 'Two.', 'Three.'] });
@@ -172,6 +172,7 @@ it('the same is there as a table', async () => {
   const [table] = await screen.findAllByTestId('playground.table');
   expect(within(table!).getAllByRole('row')).toHaveLength(3);
   expect(table!.textContent).toContain('deduplicated');
+  expect(within(table!).getAllByRole('cell')[3]!.textContent).toBe('No live job held my-key.');
 });
 
 it('another strategy starts the run anew, with the window it needs', async () => {
@@ -282,7 +283,7 @@ it('keeps manual actions and the rest of the script when lanes change', () => {
   expect(changed.lengthMs).toBe(5_900 + scenario.worker.durationMs);
 });
 
-it('reports the steps that a lane change cannot keep', () => {
+it('reports the steps that a lane change or a shared scenario cannot keep', () => {
   const adds = Array.from({ length: 201 }, (_, atMs) => ({
     atMs,
     act: { do: 'add' as const, v: 1, key: null, queue: null },
@@ -295,4 +296,8 @@ it('reports the steps that a lane change cannot keep', () => {
   expect(warnings()).toEqual([]);
   expect(change(adds)).toEqual(adds.slice(0, 200));
   expect(warnings()).toEqual(['A scenario is limited to 200 steps. Only the first 200 of 201 were kept.']);
+  const long = playRun({ scenario, played: adds });
+  expect(sharedScenario(long).script).toEqual(adds.slice(0, 200));
+  expect(sharingWarning(long)).toContain('Only the first 200 of 201 are included.');
+  expect(sharingWarning(playRun({ scenario, played: adds.slice(0, 200) }))).toBe('');
 });

@@ -27,9 +27,20 @@ export function sharedScenario(run: PlayRun): Scenario {
       removeWhenFinished,
     })),
     worker,
-    script: script.map(({ atMs, act, note }) => ({ atMs, act, note })),
+    script: script.slice(0, STEPS_MAX).map(({ atMs, act, note }) => ({ atMs, act, note })),
     lengthMs,
   };
+}
+
+/** Warns that a scenario cannot hold this many steps. Returns an empty string if it can. */
+function stepLimitWarning({ length }: ScriptStep[], verb: string): string {
+  if (length <= STEPS_MAX) return '';
+  return `A scenario is limited to ${STEPS_MAX} steps. Only the first ${STEPS_MAX} of ${length} ${verb}.`;
+}
+
+/** Warns that the shared scenario lacks the run's last steps. Returns an empty string if it is complete. */
+export function sharingWarning(run: PlayRun): string {
+  return stepLimitWarning(withHandwork(run).script, 'are included');
 }
 
 function withHandwork(run: PlayRun): Scenario {
@@ -57,10 +68,9 @@ export function withLanes(run: PlayRun, lanes: LaneSpec[], removed = Infinity): 
     if (act.do !== 'work' || act.lane === null || act.lane < removed) return [step];
     return act.lane === removed ? [] : [{ ...step, act: { ...act, lane: act.lane - 1 } }];
   });
-  if (script.length > STEPS_MAX) {
-    toasts.error(
-      `A scenario is limited to ${STEPS_MAX} steps. Only the first ${STEPS_MAX} of ${script.length} were kept.`,
-    );
+  const warning = stepLimitWarning(script, 'were kept');
+  if (warning) {
+    toasts.error(warning);
     script.length = STEPS_MAX;
   }
   // A longer delay must not move the last job past the end of the run.
