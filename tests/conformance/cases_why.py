@@ -25,6 +25,8 @@ def why_in_every_front_end(t):
             contains(mcp.call("explain_key", queue=t.queue, key=text)[1], answer["explanation"], *(fix["command"] for fix in answer["fixes"]))
     t.queue_row()
     same([(one["queue"], one["owner"]) for one in t.rpc("why", key=job)["answers"]], [(t.queue, job)])
+    refused = subprocess.run(t.command("release", job), env={}, capture_output=True, text=True, timeout=PATIENCE_S)
+    contains(refused.stderr, "It is a job ID", t.cli("why", job)[0]["fixes"][0]["command"])
 
 
 @case

@@ -35,6 +35,29 @@ def key_and_job_id(broker):
 
 
 @checks
+def former_owners(broker):
+    """a job ID that is free again leads to the failed job, or to the add that replaced the job"""
+    with broker.connect() as wire:
+        wire.call("PUSH", queue="former", data=1, jobId="failed-1", maxAttempts=1)
+        wire.call("FAIL", id=wire.call("PULL", queue="former")["job"]["id"], error="no")
+        for job in ("draft-1", "draft-2"):
+            wire.call("PUSH", queue="former", data=job, jobId=job, uniqueKey="draft", dedup={"replace": True})
+    answer = why(broker, "former", "failed-1")
+    same(answer["blocked"], False)
+    contains(answer["explanation"], "Job `failed-1` has failed")
+    same([add["decision"] for add in why(broker, "former", "draft-1")["recentAdds"]], ["replaced", "created"])
+
+
+@checks
+def invalid_batch(broker):
+    """the add log does not claim that an add had no key if the add could not be read"""
+    with broker.connect() as wire:
+        same(wire.call("PUSHB", queue="my queue", jobs=[{"data": 1, "uniqueKey": "k"}])["ok"], False)
+        [add] = wire.call("ListAdds", limit=1)["data"]["adds"]
+    assert broker.rpc({"type": "add", "seq": add["seq"]})["row"]["idKind"] in ("key", "unknown")
+
+
+@checks
 def rule(broker):
     """a value that a rule compares leads to the rule's key"""
     client, key = Client(broker), 'rule:["paid","in_1"]'

@@ -81,7 +81,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Jobs { query, limit, json } => jobs::list(&connect().await?, query, limit, json).await,
         Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
-        Operation::Release(options) => release::release(&connect().await?, &options, recorder).await,
+        Operation::Release(options) => release::release(&connect().await?, &address, &options, recorder).await,
         Operation::Change(options) => change::change(&connect().await?, &options).await,
         Operation::Replay(options) => add::replay(&connect().await?, options).await,
         Operation::Queues { json } => queues::list(&connect().await?, json).await,

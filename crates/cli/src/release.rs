@@ -5,14 +5,20 @@ use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error};
+use onceover_connect::ServerUrl;
 use onceover_inspect::actions::ActionError;
 use onceover_inspect::actions::keys::{self as actions, DeferredAdd};
 use onceover_inspect::text::key::holder;
 use onceover_inspect::text::visible;
 use serde_json::json;
 
-pub async fn release(backend: &dyn Backend, args: &ReleaseOptions, recorder: Option<&Recorder>) -> Result<u8, Error> {
-    let key = match actions::find(backend, &args.queue, &args.key, args.owner.as_deref()).await {
+pub async fn release(
+    backend: &dyn Backend,
+    address: &ServerUrl,
+    args: &ReleaseOptions,
+    recorder: Option<&Recorder>,
+) -> Result<u8, Error> {
+    let key = match actions::find(backend, address, &args.queue, &args.key, args.owner.as_deref()).await {
         Ok(key) => key,
         Err(error) => {
             if let (ActionError::Refused(reason), Some(recorder)) = (&error, recorder) {

@@ -41,7 +41,9 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn release_key(&self, Parameters(args): Parameters<ReleaseArgs>) -> Response {
-        let key = keys::find(&*self.backend, &args.queue, &args.key, Some(&args.owner)).await.map_err(error_message)?;
+        let key = keys::find(&*self.backend, &self.address, &args.queue, &args.key, Some(&args.owner))
+            .await
+            .map_err(error_message)?;
         keys::release(&*self.backend, &[key], DeferredAdd::Keep).await.into_result("key").map_err(error_message)?;
         Ok("Released.".to_owned())
     }

@@ -2,9 +2,10 @@
 
 use crate::actions::{ActionError, Report, SkipReason, queue_name};
 use crate::query::limits::REMOTE_BATCH_SIZE;
-use crate::text::key;
 use crate::text::words::{code, visible};
-use onceover_backend::{Backend, Capability, Key, Verdict};
+use crate::text::{key, shell};
+use onceover_backend::{Backend, Capabilities, Capability, Error, JobAction, JobChange, Key, KeyKind, Verdict};
+use onceover_connect::ServerUrl;
 
 /// What a release does with an add that is deferred until the key's owner finishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,12 +28,13 @@ impl DeferredAdd {
     }
 }
 
-/// Reads a key in order to release it.
+/// Reads a key in order to release it. `address` is used in the command that a refusal suggests.
 ///
 /// # Errors
 /// Refuses if the key is not held, or is held by a job other than `expected_owner`.
 pub async fn find(
     backend: &dyn Backend,
+    address: &ServerUrl,
     queue: &str,
     name: &str,
     expected_owner: Option<&str>,
@@ -43,8 +45,10 @@ pub async fn find(
         let Ok(Some(job_id)) = backend.job_id(queue, name).await else {
             return Err(ActionError::Refused(queue_name::with_other_prefixes(backend, queue, not_held).await));
         };
-        let fix = "A job ID cannot be released. To free it, remove the job. `onceoverd why` shows the command.";
-        return Err(ActionError::Refused(format!("{not_held} It is a job ID. {} {fix}", key::holder(&job_id))));
+        let (holder, fix) = (key::holder(&job_id), removal_advice(backend, address, &job_id).await);
+        return Err(ActionError::Refused(format!(
+            "{not_held} It is a job ID, which cannot be released. {holder} {fix}"
+        )));
     };
     match expected_owner {
         Some(id) if found.owner.as_ref().is_none_or(|owner| owner.id != id) => Err(ActionError::Refused(format!(
@@ -55,6 +59,29 @@ pub async fn find(
         ))),
         _ => Ok(found),
     }
+}
+
+/// Says how to free a job ID, or why that is not possible now.
+async fn removal_advice(backend: &dyn Backend, address: &ServerUrl, id: &Key) -> String {
+    // `remove` checks the job again, so its command is also offered if this lookup fails.
+    if let Ok(Some(reason)) = removal_refusal(backend, id).await {
+        return format!("The job cannot be removed now. {reason}");
+    }
+    let command = shell::command("remove", &address.arguments(), &[("queue", &id.queue.to_string())], &id.key);
+    format!("To free the ID, remove the job{}", command.map_or_else(|| ".".to_owned(), |line| format!(": {line}")))
+}
+
+/// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key.
+pub async fn removal_refusal(backend: &dyn Backend, id: &Key) -> Result<Option<String>, Error> {
+    if id.kind != KeyKind::JobId {
+        return Ok(None);
+    }
+    let Some(detail) = backend.job(&id.queue.to_string(), &id.key).await? else { return Ok(None) };
+    let remove = JobAction::Change(JobChange::Remove);
+    let links = backend.job_links(std::slice::from_ref(&detail.job), &[remove]).await?.pop().unwrap_or_default();
+    // The capabilities of this connection do not matter, because the fix can be run on another one.
+    let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
+    Ok(refusal.map(|refusal| refusal.to_string()))
 }
 
 /// Describes what releasing the key would do.

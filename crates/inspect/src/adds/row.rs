@@ -189,7 +189,8 @@ pub fn row(entry: &AddEntry) -> AddRow {
             let (id_kind, id_text) = match (&refused.add.key, &refused.add.custom_id) {
                 (Some(key), _) => (IdKind::Key, key.clone()),
                 (None, Some(id)) => (IdKind::JobId, id.clone()),
-                (None, None) => (IdKind::None, String::new()),
+                // The add may have had a key that the decoder could not read.
+                (None, None) => (IdKind::Unknown, String::new()),
             };
             let (why, short) = (explain_invalid_add(&refused.text), decision::short_rejection(&refused.text));
             AddRow { id_kind, id_text, why, short, ..base }

@@ -28,15 +28,15 @@ fn preview_describes_the_owner_and_the_next_add() {
         ),
         (
             Some(JobState::Completed),
-            "Job …a1b2c3 has completed. The next add with key `k` creates a new job immediately instead of after 41s.",
+            "Job …a1b2c3 has completed. The next add with key `k` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.",
         ),
         (
             Some(JobState::Failed),
-            "Job …a1b2c3 has failed permanently. The next add with key `k` creates a new job immediately instead of after 41s.",
+            "Job …a1b2c3 has failed permanently. The next add with key `k` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.",
         ),
         (
             None,
-            "Job …a1b2c3 no longer exists. The next add with key `k` creates a new job immediately instead of after 41s.",
+            "Job …a1b2c3 no longer exists. The next add with key `k` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.",
         ),
     ];
     for (state, text) in cases {

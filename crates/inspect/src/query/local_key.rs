@@ -51,7 +51,7 @@ pub fn queue(name: &str) -> QueueName {
     QueueName { prefix: None, name: name.to_owned() }
 }
 
-fn state(state: Option<EngineState>) -> JobState {
+pub fn state(state: Option<EngineState>) -> JobState {
     match state {
         Some(EngineState::Active) => JobState::Active,
         Some(EngineState::Prioritized) => JobState::Prioritized,

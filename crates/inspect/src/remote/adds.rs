@@ -194,6 +194,7 @@ impl Cache {
             (Some(key), _) => (IdKind::Key, key.clone()),
             (None, Some(job)) if add.decision == Decision::ExistingJobId => (IdKind::JobId, job.clone()),
             (None, _) if add.data.is_none() && add.client.is_none() => (IdKind::Unknown, String::new()),
+            (None, _) if add.decision.as_str() == "rejected.invalid" => (IdKind::Unknown, String::new()),
             (None, _) => (IdKind::None, String::new()),
         };
         AddRow {

@@ -1,5 +1,6 @@
 //! Handles the UI's questions about a key or job ID on a remote connection.
 
+use crate::actions::keys::removal_refusal;
 use crate::api::view::{ApiError, Diagnosis, WhySearch};
 use crate::remote::connection::Connection;
 use crate::remote::names::qualified_id;
@@ -43,7 +44,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
         return Ok(None);
     }
     let system = connection.backend.policy(&key.queue.to_string()).await?.system;
-    let cannot_remove = server::removal_refusal(&connection.backend, key).await?;
+    let cannot_remove = removal_refusal(&connection.backend, key).await?;
     let context = Context {
         queue: &key.queue,
         system,

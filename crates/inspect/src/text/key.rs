@@ -129,6 +129,10 @@ pub(crate) fn release(key: &Key, discard_deferred: bool) -> String {
     }
 }
 
+/// Follows the description of a release that cuts a TTL short.
+pub(crate) const EARLY_RELEASE_RISK: &str =
+    " Release the key only if it is safe to repeat the work before the TTL expires.";
+
 /// Describes what a release means for the owner and for the next add. `state` is `None` if the owner no longer exists.
 pub(crate) fn release_effect(
     owner: &str,
@@ -140,7 +144,8 @@ pub(crate) fn release_effect(
     let second = format!("The next add with key {key} creates a second job");
     let finished = |status: &str| {
         let wait = time_left.map_or_else(String::new, |time| format!(" instead of after {}", remaining_time(time)));
-        format!("Job {owner} {status}. The next add with key {key} creates a new job immediately{wait}.")
+        let risk = if time_left.is_some() { EARLY_RELEASE_RISK } else { "" };
+        format!("Job {owner} {status}. The next add with key {key} creates a new job immediately{wait}.{risk}")
     };
     match state {
         Some(EngineState::Active) => {

@@ -50,8 +50,7 @@ fn a_release_is_described_as_for_the_local_broker() {
         "Job `7` stays in the queue. The next add with key `order-42` creates a second job, and both will run."
     );
     let effect = release(&key(JobState::Completed, Some(41_000)), false);
-    let text =
-        "Job `7` has completed. The next add with key `order-42` creates a new job immediately instead of after 41s.";
+    let text = "Job `7` has completed. The next add with key `order-42` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.";
     assert_eq!(effect, text);
     let mut deferred = key(JobState::Active, None);
     deferred.has_deferred_add = true;

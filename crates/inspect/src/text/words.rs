@@ -14,6 +14,8 @@ const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 /// Characters that are kept at each end of a long text.
 const END_CHARS: usize = 200;
+/// Characters that a sentence keeps at each end of such a text. Once a text is incomplete, it only has to be recognizable.
+const SENTENCE_END_CHARS: usize = 40;
 /// Digits that are shown of a generated job ID.
 const SHORT_ID_DIGITS: usize = 6;
 
@@ -36,17 +38,22 @@ pub(crate) fn short_id_digits(text: &str) -> Option<&str> {
 
 /// Formats user-supplied text as code, sanitized and shortened so that it cannot alter or crowd out the sentence.
 pub fn code(text: &str) -> String {
-    format!("`{}`", visible(&elide_middle(text).unwrap_or_else(|| text.to_owned())))
+    let shortened = elide_middle(text).and_then(|elided| keep_ends(&elided, SENTENCE_END_CHARS));
+    format!("`{}`", visible(shortened.as_deref().unwrap_or(text)))
 }
 
 /// Cuts out the middle of a very long text, such as a payload used as a key. Returns `None` if the text is short enough.
 pub fn elide_middle(text: &str) -> Option<String> {
+    keep_ends(text, END_CHARS)
+}
+
+fn keep_ends(text: &str, chars: usize) -> Option<String> {
     // A character takes at least one byte, so the characters of most texts need not be counted.
-    if text.len() <= 2 * END_CHARS {
+    if text.len() <= 2 * chars {
         return None;
     }
-    let (start, _) = text.char_indices().nth(END_CHARS)?;
-    let (end, _) = text.char_indices().rev().nth(END_CHARS - 1)?;
+    let (start, _) = text.char_indices().nth(chars)?;
+    let (end, _) = text.char_indices().rev().nth(chars - 1)?;
     (end > start).then(|| format!("{}…{}", &text[..start], &text[end..]))
 }
 

@@ -81,7 +81,8 @@ fn direction_and_control_characters_are_shown() {
 fn long_texts_keep_both_ends() {
     let long = format!("{}{}", "ä".repeat(100_000), "b".repeat(200));
     assert_eq!(elide_middle(&long), Some(format!("{}…{}", "ä".repeat(200), "b".repeat(200))));
-    assert_eq!(code(&long).chars().count(), 403);
+    assert_eq!(code(&long), format!("`{}…{}`", "ä".repeat(40), "b".repeat(40)));
+    assert_eq!(code(&"ä".repeat(400)).chars().count(), 402);
     for length in [0, 1, 399, 400] {
         assert_eq!(elide_middle(&"ä".repeat(length)), None);
     }

@@ -65,7 +65,9 @@ fn arguments(broker: &BrokerHandle) -> Option<Vec<String>> {
 }
 
 fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
-    let job = core.engine.job_by_id(&JobId::parse(text)).filter(|job| job.is_live());
+    let found = core.engine.job_by_id(&JobId::parse(text));
+    let job = found.filter(|job| job.is_live());
+    let finished = found.filter(|job| !job.is_live() && *job.spec.queue == *queue);
     let mut blockers = BlockerCache::default();
     let facts = Facts {
         queue: local_key::queue(queue),
@@ -75,6 +77,7 @@ fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
         key: core.engine.key(queue, text, core.now).map(|entry| local_key::key(core, entry, &mut blockers)),
         job_id: job.map(|job| local_key::job_id(core, job, &mut blockers)),
         cannot_remove: job.and_then(|job| removal_refusal(core, job)).map(|refusal| refusal.to_string()),
+        finished: finished.map(|job| local_key::state(Some(job.state_name(core.now)))),
         obstacle: None,
         recent: RecentAdds::default(),
     };
@@ -108,7 +111,9 @@ fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
         let decision = entry.decided().map(|record| &record.decision);
         let code = decision.map_or(DecisionCode::RejectedInvalid, |decision| decision.code).as_str();
         let job = decision.and_then(|decision| decision.job.as_ref()).map(ToString::to_string);
-        let is_wanted = is_relevant(text, entry.key(), job.as_deref(), code);
+        let replacement = decision.filter(|decision| decision.code == DecisionCode::Replaced);
+        let replaced = replacement.and_then(|decision| decision.owner.as_ref()).map(|owner| owner.id.to_string());
+        let is_wanted = is_relevant(text, entry.key(), job.as_deref(), replaced.as_deref(), code);
         if !recent.record(is_wanted.then(|| Add { job, ..logged_add(entry, queue, code) })) {
             break;
         }

@@ -16,7 +16,7 @@ use crate::text::queue::Obstacle;
 use crate::text::rule::{self, DeduplicationRule};
 use crate::text::words::{code, count, plural};
 use crate::why::recent::RecentAdds;
-use onceover_backend::{Add, Decision, Key, QueueName, System};
+use onceover_backend::{Add, Decision, JobState, Key, QueueName, System};
 
 const EMPTY_TEXT: &str =
     "The key or job ID is empty. An add without either is never a duplicate, unless its queue has a rule.";
@@ -61,6 +61,8 @@ struct Facts {
     job_id: Option<Key>,
     /// Why the job that holds the job ID cannot be removed.
     cannot_remove: Option<String>,
+    /// The state of a finished job in this queue that has the text as its ID, but no longer blocks adds.
+    finished: Option<JobState>,
     obstacle: Option<Obstacle>,
     recent: RecentAdds,
 }
@@ -89,6 +91,11 @@ impl Facts {
             let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
             diagnosis.explanation =
                 format!("An add to {queue} with key {text} will create a job. No job holds that key. {caveat}");
+        }
+        if let Some(state) = self.finished.filter(|_| diagnosis.kind.is_none()) {
+            let (id, state) = (code(&self.text), state.as_str());
+            diagnosis.explanation +=
+                &format!(" Job {id} has {state}, and a job ID deduplicates only until its job finishes.");
         }
         if let Some(note) = self.rule_note(&diagnosis) {
             diagnosis.explanation += &format!(" {note}");

@@ -1,5 +1,6 @@
 //! Gathers the facts for an answer from a backend.
 
+use crate::actions::keys::removal_refusal;
 use crate::actions::queue_name;
 use crate::api::view::{Why, WhySearch};
 use crate::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX};
@@ -7,10 +8,7 @@ use crate::text::content::incomplete_note;
 use crate::text::queue::Obstacle;
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
-use onceover_backend::{
-    AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, JobAction, JobChange, Key, KeyKind, QueueName,
-    QueuePolicy,
-};
+use onceover_backend::{AddsMode, Backend, Capability, Error, ErrorKind, JobState, QueueName, QueuePolicy, System};
 use onceover_connect::ServerUrl;
 use std::time::Instant;
 
@@ -57,7 +55,7 @@ async fn read_checked(backend: &dyn Backend, queue: &str, text: &str) -> Result<
     let facts = read(backend, queue, text).await?;
     match unlisted.filter(|_| !facts.shows_queue_is_in_use()) {
         Some(message) => Err(Error::new(ErrorKind::InvalidInput, message)),
-        None => Ok(facts),
+        None => Ok(Facts { finished: finished_state(backend, &facts).await, ..facts }),
     }
 }
 
@@ -72,7 +70,8 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, E
         None => None,
     };
     let (text, recent) = (text.to_owned(), RecentAdds::default());
-    let mut facts = Facts { queue, text, system, rule, key, job_id, cannot_remove, obstacle: None, recent };
+    let mut facts =
+        Facts { queue, text, system, rule, key, job_id, cannot_remove, finished: None, obstacle: None, recent };
     if facts.has_waiting_owner() {
         // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
         facts.obstacle = backend.queue(&name).await.ok().as_ref().and_then(Obstacle::of);
@@ -80,17 +79,14 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str) -> Result<Facts, E
     Ok(facts)
 }
 
-/// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key.
-pub async fn removal_refusal(backend: &dyn Backend, id: &Key) -> Result<Option<String>, Error> {
-    if id.kind != KeyKind::JobId {
-        return Ok(None);
+/// Returns the state of the job with the queried ID, if that job has finished and has therefore freed its ID.
+async fn finished_state(backend: &dyn Backend, facts: &Facts) -> Option<JobState> {
+    if facts.job_id.is_some() || !matches!(facts.system, System::Onceover | System::Bunqueue) {
+        return None;
     }
-    let Some(detail) = backend.job(&id.queue.to_string(), &id.key).await? else { return Ok(None) };
-    let remove = JobAction::Change(JobChange::Remove);
-    let links = backend.job_links(std::slice::from_ref(&detail.job), &[remove]).await?.pop().unwrap_or_default();
-    // The capabilities of this connection do not matter, because the fix can be run on another one.
-    let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
-    Ok(refusal.map(|refusal| refusal.to_string()))
+    // The prediction does not depend on this job, so a failed read only shortens the explanation.
+    let state = backend.job(&facts.queue.to_string(), &facts.text).await.ok()??.job.state;
+    matches!(state, JobState::Completed | JobState::Failed).then_some(state)
 }
 
 /// Searches the queue's adds. An error becomes a note, because the prediction does not depend on them.
@@ -107,7 +103,8 @@ async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAd
             Err(error) => return RecentAdds::unavailable(&error.message),
         };
         for add in rows {
-            let is_wanted = is_relevant(text, add.key.as_deref(), add.job.as_deref(), add.decision.as_str());
+            let (job, replaced) = (add.job.as_deref(), add.replaced_job.as_deref());
+            let is_wanted = is_relevant(text, add.key.as_deref(), job, replaced, add.decision.as_str());
             if !recent.record(is_wanted.then_some(add)) {
                 return recent;
             }

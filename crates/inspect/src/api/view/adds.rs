@@ -121,7 +121,7 @@ pub enum IdKind {
     JobId,
     Hash,
     None,
-    /// The server records the key only in the job, which could not be read.
+    /// The key could not be read, because the add was invalid or its job was unavailable.
     Unknown,
 }
 

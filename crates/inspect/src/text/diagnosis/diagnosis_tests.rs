@@ -118,7 +118,7 @@ fn a_key_that_lost_its_ttl_is_not_told_to_get_one() {
 fn an_early_release_names_its_risk() {
     let warns = |ttl_ms| {
         let held = Key { ttl_ms, ..key(Owner::new("1", JobState::Completed)) };
-        on(System::BullMq, &held).fixes[0].effect.contains("only if the work may be repeated")
+        on(System::BullMq, &held).fixes[0].effect.contains("only if it is safe to repeat the work")
     };
     assert_eq!((warns(Some(60_000)), warns(None)), (true, false));
 }

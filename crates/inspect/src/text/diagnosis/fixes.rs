@@ -38,10 +38,7 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
             (true, true) => " The deferred add is discarded.",
             (true, false) => " The deferred add also becomes a job when that job finishes.",
         };
-        let risk = match key.is_stuck() {
-            true => "",
-            false => " Release it only if the work may be repeated before the TTL expires.",
-        };
+        let risk = if key.is_stuck() { "" } else { key_text::EARLY_RELEASE_RISK };
         format!("Once the key is released, the next add will create a job.{risk}{deferred}")
     };
     let queue = key.queue.to_string();
