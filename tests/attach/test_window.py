@@ -157,7 +157,7 @@ def releases_many(fresh):
     same(program.ask("add", "bullmq5", "bull", "at-stray-completed", key="order-42")["created"], False)
     window.click("keys.stuck.release")
     window.see("keys.bulk.groups")
-    contains(window.text("keys.bulk.dialog"), "This release cannot be undone", "allow changes and release")
+    contains(window.text("keys.bulk.dialog"), "This action cannot be undone", "allow changes and release")
     window.click("keys.bulk.dialog.confirm")
     window.gone("keys.stuck")
     same({queue for queue in STUCK if redis("EXISTS", f"bull:{queue}:de:order-42")}, set())

@@ -131,7 +131,7 @@ def replayed(page):
     seq = page.newest("queue:runs")["seq"]
     page.page.locator(f'[data-testid="adds.row"][data-seq="{seq}"]').click()
     page.page.keyboard.press("e")
-    expect(page.page.get_by_role("heading", name=f"Replay add #{seq}")).to_be_visible()
+    expect(page.page.get_by_role("heading", name="Edit and replay")).to_be_visible()
     page.at("composer.times").fill("1000")
     page.at("composer.connections").fill("16")
     # The buttons move when the payload and the prediction arrive.

@@ -132,7 +132,7 @@ def left_out(page):
     for box in page.at("keys.check").all():
         box.click()
     page.at("keys.bulk.release").click()
-    contains(page.at("keys.bulk.groups").inner_text(), "1 key held by a waiting job", "1 key held by an active job", "a second job may run at the same time")
+    contains(page.at("keys.bulk.groups").inner_text(), "1 key held by a waiting job", "1 key held by an active job", "a duplicate job may run at the same time")
     page.at("keys.bulk.leaveOut").check()
     expect(page.at("keys.bulk.dialog.confirm")).to_have_text("Release 1 key")
     page.at("keys.bulk.dialog.confirm").click()
@@ -199,7 +199,7 @@ def killed_worker(page):
     until("the mark", lambda: "worker_gone" in (attention_of(page, "sync") or ""))
     page.at("keys.row", key="sync").click()
     panel = page.at("keys.attention", code="worker_gone")
-    expect(panel).to_contain_text("its worker has disconnected")
+    expect(panel).to_contain_text("The worker has disconnected")
     expect(panel.get_by_test_id("keys.heals")).to_contain_text("Resolves automatically in")
     panel.get_by_test_id("attention.return").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")

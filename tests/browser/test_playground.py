@@ -116,7 +116,7 @@ def newest_wins(play):
     play.press("Enter")
     play.ended()
     same(play.page.evaluate("location.hash"), "#/playground?s=latest-settings-win")
-    expect(play.at("last")).to_have_text(["Last run: light", "Last run: auto", "Last run: auto"])
+    expect(play.at("last")).to_have_text(["Last processed: light", "Last processed: auto", "Last processed: auto"])
     expect(play.lane(0, "ran")).to_have_text("Only the first payload (light) ran.")
     expect(play.at("explanation").first).to_contain_text("the theme stays light")
     same([play.figures(at) for at in range(3)], [[1, 1], [4, 2], [2, 2]])
@@ -126,7 +126,7 @@ def newest_wins(play):
 def rule_sets(play):
     """a lane offers its system's strategies, and lanes with the same options say why they diverged"""
     play.finish("replace-without-delay")
-    expect(play.at("last")).to_have_text(["Last run: draft", "Last run: final", "Last run: final"])
+    expect(play.at("last")).to_have_text(["Last processed: draft", "Last processed: final", "Last processed: final"])
     contains(play.at("difference").inner_text(), "BullMQ", "Onceover", "delayed")
     same([play.lane(at, "diverged").count() for at in range(3)], [1, 1, 0])
     play.lane(0, "rules").click()
@@ -202,7 +202,7 @@ def saves_svg(play):
     root = ElementTree.parse(download.value.path()).getroot()
     same({node.tag.split("}")[1] for node in root.iter()}, {"svg", "title", "rect", "text", "line", "g", "path"})
     texts = [node.text for node in root.iter()]
-    assert {markup, "Last run: ]]><b>", "1. BullMQ", "2. Onceover"} <= set(texts), texts
+    assert {markup, "Last processed: ]]><b>", "1. BullMQ", "2. Onceover"} <= set(texts), texts
     contains(" ".join(filter(None, texts)), "BullMQ and Onceover diverged")
     expect(play.at("title")).to_have_text(markup)
 

@@ -155,7 +155,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["extend failed because job", "had already started. Despite the error, the TTL was reset to 1h."]
+    return ["the add used extend, but job", "had already started. The TTL was still reset to 1h."]
 
 
 def rejected_dependents(case):

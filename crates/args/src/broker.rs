@@ -86,8 +86,8 @@ impl Location {
 pub struct BrokerFlags {
     #[command(flatten)]
     pub location: Location,
-    /// Keep all data in memory and enable the /testing routes. Uses
-    /// free ports unless you specify them
+    /// Keep all data in memory and enable the /testing routes. Picks
+    /// free ports by default
     #[arg(long, verbatim_doc_comment, overrides_with = "ephemeral")]
     pub ephemeral: bool,
     /// The server's certificate chain, in PEM format. Turns on TLS
@@ -108,7 +108,8 @@ pub struct BrokerFlags {
     max_completed_jobs: Option<usize>,
     /// When to release a key that has a TTL:
     ///   'ttl'         when the TTL expires (default)
-    ///   'until-done'  when the TTL expires or the job finishes
+    ///   'until-done'  when the TTL expires or the job finishes,
+    ///                 whichever comes first
     #[arg(long, setting("WHEN"), verbatim_doc_comment, value_parser = parse_dedup_window)]
     pub dedup_window: Option<DedupWindow>,
     /// Port for the web UI and the HTTP API, or 0 for any free port

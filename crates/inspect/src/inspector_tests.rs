@@ -161,7 +161,7 @@ fn rejected_adds_report_the_client_error() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("`extend` failed because job"));
+    assert!(extended["detail"].as_str().unwrap().contains("used `extend`, but job"));
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn key_reports_disconnected_worker_and_recovery_time() {
     let key = bench.call(json!({ "type": "key", "queue": "q", "key": "k" }));
     let attention = &key["row"]["attention"][0];
     assert_eq!((&attention["code"], &attention["severity"]), (&json!("worker_gone"), &json!("warn")));
-    assert_eq!(attention["title"], "Job is active, but its worker has disconnected");
+    assert_eq!(attention["title"], "The worker has disconnected");
     // The estimate is the 30s lock plus the time until the next sweep.
     assert!(
         attention["text"].as_str().unwrap().starts_with("The broker will requeue the job automatically."),
@@ -302,7 +302,7 @@ fn the_playground_needs_no_broker() {
     assert_eq!(view["clock"], "done");
     assert_eq!(
         view["run"]["lanes"][1]["figures"]["ran"],
-        "The last job ran with the newest payload (`auto`). `dark` and `sepia` did not run."
+        "The last job ran with the newest payload (`auto`). Never processed: `dark` and `sepia`."
     );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();

@@ -75,7 +75,7 @@
 
 <Drawer label="Add {seq}" testid="adds" {grab} {onclose}>
   {#snippet title()}
-    {#if add}Add received at <time class="num" title={momentTitle(add.row.at)}
+    {#if add}Received at <time class="num" title={momentTitle(add.row.at)}
         >{clock(add.row.at, add.now, settings.times === 'utc', true)}</time
       >{:else}Add #{seq}{/if}
   {/snippet}

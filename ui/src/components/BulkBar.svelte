@@ -23,7 +23,7 @@
 <div class="strip" role="region" aria-label="Selection" data-testid="{testid}.bulk">
   <span class="num" role="status">
     <b>{selection.all ? (selection.counted ? `All ${n} matches` : 'All matches') : `${n} selected`}</b>{#if split}<span
-        class="t2">: {split}</span
+        class="t2">&nbsp;({split})</span
       >{/if}
   </span>
   {#if !selection.all && (total > selection.rows.length || !selection.counted)}

@@ -360,7 +360,8 @@
                 type="button"
                 title={hint.filter}
                 data-testid="filter.fix"
-                onclick={() => setParams({ q: hint.filter })}>Use suggested filter</button
+                onclick={() => setParams({ q: hint.filter })}
+                ><span class="cut" style:max-width="320px">Search for "{hint.filter}"</span></button
               >
             {/if}
             {#if chip !== '' && filter !== ''}

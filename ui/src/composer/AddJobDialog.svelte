@@ -40,9 +40,7 @@
   const { origin } = $derived(composer.draft);
   const isSeries = $derived(composer.times > 1 && supports('loadRuns'));
   const problem = $derived(Object.values(composer.problems)[0]);
-  const title = $derived(
-    !canSend ? 'Generate code to add a job' : origin === null ? 'Add job' : `Replay add #${origin}`,
-  );
+  const title = $derived(!canSend ? 'Generate code to add a job' : origin === null ? 'Add job' : 'Edit and replay');
   const verb = $derived.by(() => {
     if (isSeries) return `${origin === null ? 'Add' : 'Replay'} ${count(composer.times)} times`;
     return origin === null ? 'Add job' : 'Replay';

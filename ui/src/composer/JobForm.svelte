@@ -162,9 +162,9 @@
         {/if}
         {#if shows('keepLastIfActive')}
           <CheckField
-            label="Defer duplicates while the job is active"
+            label="Run the last duplicate after the active job"
             name="keepLastIfActive"
-            hint="keepLastIfActive: the newest duplicate runs after the active job"
+            hint="keepLastIfActive: duplicates are deferred while the existing job is active"
             checked={add.keepLastIfActive}
             onchange={(on) => (add.keepLastIfActive = on)}
           />

@@ -38,7 +38,7 @@
       onchange={setGap}
     />
     <NumberField
-      label="Connections"
+      label="Parallel connections"
       name="connections"
       value={composer.connections}
       min={1}

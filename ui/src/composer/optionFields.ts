@@ -50,7 +50,12 @@ export const OPTION_GROUPS: { title: string; fields: OptionField[] }[] = [
       },
       { kind: 'repeat', option: 'repeat', label: 'Repeat every', hint: 'Creates the next job when this one completes' },
       { kind: 'flag', option: 'lifo', label: 'Run newest first (LIFO)' },
-      { kind: 'flag', option: 'durable', label: 'Durable', hint: 'The job survives a power loss as well as a crash' },
+      {
+        kind: 'flag',
+        option: 'durable',
+        label: 'Flush to disk before responding',
+        hint: 'The job survives a power loss as well as a crash',
+      },
       { kind: 'flag', option: 'removeOnComplete', label: 'Remove on completion' },
       { kind: 'flag', option: 'removeOnFail', label: 'Remove on failure', hint: 'After the last attempt' },
     ],
@@ -82,12 +87,22 @@ export const OPTION_GROUPS: { title: string; fields: OptionField[] }[] = [
       },
       { kind: 'flag', option: 'failParentOnFailure', label: 'Fail the parent if this job fails' },
       { kind: 'flag', option: 'continueParentOnFailure', label: 'Run the parent if this job fails' },
-      { kind: 'flag', option: 'removeDependencyOnFailure', label: 'Remove the dependency if this job fails' },
-      { kind: 'flag', option: 'ignoreDependencyOnFailure', label: 'Ignore the dependency if this job fails' },
+      {
+        kind: 'flag',
+        option: 'removeDependencyOnFailure',
+        label: 'Detach from the parent if this job fails',
+        hint: 'The parent waits only for its other children',
+      },
+      {
+        kind: 'flag',
+        option: 'ignoreDependencyOnFailure',
+        label: 'Notify the parent if this job fails',
+        hint: 'The parent waits only for its other children and can read the error',
+      },
     ],
   },
   {
-    title: 'Stored with the job',
+    title: 'Metadata',
     fields: [
       { kind: 'list', option: 'tags', label: 'Tags' },
       {

@@ -176,7 +176,7 @@
   }
   .label {
     position: absolute;
-    top: -24px;
+    top: -27px;
     display: flex;
     justify-content: center;
     pointer-events: none;

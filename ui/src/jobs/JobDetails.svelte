@@ -11,6 +11,7 @@
   import Moment from '../components/Moment.svelte';
   import Payload from '../components/Payload.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import { decisionReason } from '../lib/decisionReason';
   import { Detail } from '../lib/detail.svelte';
   import { capitalized, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
@@ -99,7 +100,7 @@
             >{/if}
           <span class="sub push"><Moment at={entry.at} log /></span>
         </div>
-        {#if entry.text}<p class="t2"><Sentence text={entry.text} /></p>{/if}
+        {#if entry.text}<p class="t2"><Sentence text={decisionReason(entry.text)} /></p>{/if}
       </li>
     {/each}
   </ol>

@@ -60,10 +60,10 @@
   run={(send) => send({ type: 'removeJob', id })}
 >
   <dl class="facts-list">
-    <dt>This deletes:</dt>
+    <dt>To be deleted:</dt>
     <dd>The {jobInState(row.state)} and its payload, result and logs.</dd>
     {#if row.key?.held}
-      <dt>This releases:</dt>
+      <dt>To be released:</dt>
       <dd>The key <Ident text={row.key.key} max={40} /></dd>
     {/if}
   </dl>

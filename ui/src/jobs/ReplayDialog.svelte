@@ -15,7 +15,7 @@
 
 <ConfirmDialog
   bind:open={() => replaying.id !== null, (open) => !open && (replaying.id = null)}
-  title="Replay add"
+  title="Edit and replay"
   verb="Replay"
   danger={false}
   testid="jobs.replay.dialog"

@@ -197,6 +197,6 @@ export function byState(rows: JobRow[]): string {
   const counts: Partial<Record<JobState, number>> = {};
   for (const row of rows) counts[row.state] = (counts[row.state] ?? 0) + 1;
   return Object.entries(counts)
-    .map(([state, n]) => `${n} ${STATES[state as JobState].text}`)
+    .map(([state, n]) => `${n > 1 && n === rows.length ? 'all' : n} ${STATES[state as JobState].text}`)
     .join(', ');
 }

@@ -95,7 +95,7 @@
     </SampleList>
     <p class="t3">
       Releasing keys does not remove any jobs.
-      {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This release cannot be undone.'}
+      {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This action cannot be undone.'}
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

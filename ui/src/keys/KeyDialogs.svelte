@@ -44,13 +44,13 @@
   {onclose}
 >
   <dl class="facts-list">
-    <dt>This deletes:</dt>
+    <dt>To be deleted:</dt>
     <dd>The {jobInState(row.ownerState)} and its payload and logs.</dd>
     {#if row.kind === 'jobId'}
       <dt>Next add</dt>
       <dd>Creates a new job with this ID.</dd>
     {:else}
-      <dt>This releases:</dt>
+      <dt>To be released:</dt>
       <dd>The key <Ident text={row.key} max={40} /></dd>
     {/if}
     {#if row.collapsed > 0}

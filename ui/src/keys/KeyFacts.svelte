@@ -68,7 +68,7 @@
     <dt>Acquired</dt>
     <dd title="Generation {row.generation}"><Moment at={row.registeredAt} ago /></dd>
   {/if}
-  <dt>Duplicates</dt>
+  <dt>Deduplicated</dt>
   <dd data-testid="keys.collapsed">{duplicates}</dd>
   {#if row.extended > 0}
     <dt>Extended</dt>

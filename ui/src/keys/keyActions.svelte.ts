@@ -191,12 +191,13 @@ export const JOB_ID_ACTIONS: RowAction<KeyRow>[] = [
 ];
 export const actionsFor = (jobIds: boolean) => (jobIds ? JOB_ID_ACTIONS : KEY_ACTIONS);
 
-/** "18 waiting, 3 delayed, 1 active". */
+/** "job states: 18 waiting, 3 delayed, 1 active". */
 export function byOwnerState(rows: KeyRow[]): string {
   const counts = new Map<string, number>();
   for (const row of rows) {
     const state = STATES[row.ownerState].text;
     counts.set(state, (counts.get(state) ?? 0) + 1);
   }
-  return [...counts].map(([state, n]) => `${n} ${state}`).join(', ');
+  if (counts.size === 1) return `job state: ${[...counts.keys()].join()}`;
+  return `job states: ${[...counts].map(([state, n]) => `${n} ${state}`).join(', ')}`;
 }

@@ -13,7 +13,7 @@ const SECTIONS = {
   retained: { rank: 1, title: 'Blocked job IDs', hint: 'These IDs cannot be reused until their jobs are removed' },
   blocked: { rank: 2, title: 'Blocked by a flow', hint: 'The job is waiting for a child that will not complete' },
   renewed: { rank: 3, title: 'Held by renewals', hint: 'The job has finished, but `extend` keeps resetting the TTL' },
-  held: { rank: 4, title: 'Held', hint: 'These keys are released automatically', isRest: true },
+  held: { rank: 4, title: 'Other keys', hint: 'These keys are released automatically', isRest: true },
 } satisfies Record<string, Section>;
 
 const hasAlert = (row: KeyRow, code: KeyAlert['code']) => row.attention.some((alert) => alert.code === code);

@@ -69,7 +69,7 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
       if (!field) return /^(AND|OR)$/.test(term) ? '' : term;
       return terms.findIndex((other) => fieldOf(other) === field) === index ? `${field}:${valuesOf(field)}` : '';
     }) ??
-    rewritten('To match job IDs and partial keys, omit `key:`.', (term) =>
+    rewritten('Remove the `key:` prefix to also search job IDs and partial keys.', (term) =>
       term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) => (/^[^"].*:/.test(key) ? `"${key}"` : key)),
     ) ??
     rewritten('A field filter matches the whole value. Use wildcards for a partial match.', (term) =>

@@ -34,7 +34,7 @@ const TABLES: Shortcut[] = [
   ['Ctrl C', 'Copy ID'],
   ['Space', 'Select'],
   ['Shift ↑ or Shift ↓', 'Select a range'],
-  ['Ctrl A', 'Select loaded rows; press again for all'],
+  ['Ctrl A', 'Select all (press again to include rows not yet loaded)'],
   ['Shift F10', 'Open the context menu'],
 ];
 

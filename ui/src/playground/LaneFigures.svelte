@@ -11,7 +11,7 @@
 <div class="figures">
   {#if figures.lastRun !== null}
     {@const label = visible(payloadLabel(payloads, figures.lastRun))}
-    <div class="last cut" title={label} data-testid="playground.last">Last run: {label}</div>
+    <div class="last cut" title={label} data-testid="playground.last">Last processed: {label}</div>
   {/if}
   <div class="counts num">
     {#each countsOf(figures) as { id, name, count } (id)}

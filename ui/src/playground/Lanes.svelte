@@ -119,7 +119,7 @@
         type="button"
         title="Switch between timelines and tables"
         data-testid="playground.tables"
-        onclick={() => (table = !table)}>{table ? 'Show timelines' : 'Show tables'}</button
+        onclick={() => (table = !table)}>{table ? 'Timeline view' : 'Table view'}</button
       >
     </div>
   </div>

@@ -79,7 +79,7 @@
     aria-pressed={presentation.on}
     title="Show the playground in full screen"
     data-testid="playground.present"
-    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit' : 'Present'}</button
+    onclick={() => present(!presentation.on)}>{presentation.on ? 'Exit' : 'Full screen'}</button
   >
 </div>
 

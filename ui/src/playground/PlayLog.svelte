@@ -55,9 +55,9 @@
 <style>
   .log {
     flex: 1 1 84px;
-    min-height: 84px;
+    min-height: 50px;
     overflow: auto;
-    padding: 0 var(--s4) var(--s2);
+    padding: 0 var(--s4) var(--s1);
     border-top: 1px solid var(--line);
     background: var(--bg1);
     font-size: 12px;
@@ -72,7 +72,7 @@
     top: 0;
     z-index: 1;
     display: block;
-    height: 14px;
+    height: 11px;
     background: linear-gradient(var(--bg1) 70%, transparent);
   }
   .entry {

@@ -92,7 +92,7 @@ function axis(domain: Domain, y: number): string {
 function resultOf({ figures }: LaneView, payloads: string[], y: number): Column {
   const column = new Column(RESULT_X, y, RESULT_WIDTH);
   if (figures.lastRun !== null) {
-    column.add(`Last run: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.text, true);
+    column.add(`Last processed: ${payloadLabel(payloads, figures.lastRun)}`, 19, COLORS.text, true);
   }
   const counts = countsOf(figures).map(({ name, count }) => `${count}\u00a0${name}`);
   return column.add(counts.join(', '), 14, COLORS.text).add(quoted(figures.ran), 14, COLORS.text2);

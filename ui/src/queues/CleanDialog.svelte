@@ -72,9 +72,9 @@
     <div class="preview" role="status" data-testid="queues.clean.preview">
       {#if preview.value}
         <dl class="facts-list">
-          <dt>This deletes:</dt>
+          <dt>To be deleted:</dt>
           <dd><Sentence text={preview.value.deleted} /></dd>
-          <dt>This keeps:</dt>
+          <dt>Not affected:</dt>
           <dd><Sentence text={preview.value.kept} /></dd>
         </dl>
       {:else if error}<p class="bad"><Sentence text={error} /></p>

@@ -48,7 +48,7 @@
 >
   {#if row}
     <dl class="facts-list">
-      <dt>This deletes:</dt>
+      <dt>To be deleted:</dt>
       <dd>
         <ul>
           <li>
@@ -57,7 +57,7 @@
           <li>The keys that these jobs hold</li>
         </ul>
       </dd>
-      <dt>This keeps:</dt>
+      <dt>Not affected:</dt>
       <dd>
         <ul>
           <li>
@@ -100,20 +100,20 @@
 >
   {#if row}
     <dl class="facts-list">
-      <dt>This deletes:</dt>
+      <dt>To be deleted:</dt>
       <dd>
         <ul>
-          <li>All jobs ({all.toLocaleString('en-US')}), with their payloads, results and logs</li>
+          {#if all > 0}<li>{plural(all, 'job')}, including payloads, results and logs</li>{/if}
           {#if row.active > 0}
             <li class="warn">
               {plural(row.active, 'active job')}: workers keep running, but their results will be rejected
             </li>
           {/if}
-          <li>{plural(row.keys, 'deduplication key')}</li>
+          {#if row.keys > 0}<li>{plural(row.keys, 'deduplication key')}</li>{/if}
           <li>The queue's settings{row.paused ? ', including its paused state' : ''}</li>
         </ul>
       </dd>
-      <dt>This keeps:</dt>
+      <dt>Not affected:</dt>
       <dd>
         <ul>
           <li>Other queues, connected clients and the history on the Adds screen</li>

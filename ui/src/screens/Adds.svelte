@@ -68,7 +68,7 @@
       wraps: true,
       grow: 1,
     },
-    { id: 'decision', label: 'Outcome', width: 130, drop: 2, off: true },
+    { id: 'decision', label: 'Decision type', width: 130, drop: 2, off: true },
     { id: 'job', label: 'Job', width: 84, drop: 3, off: true },
     { id: 'data', label: 'Payload', width: 190, grow: 1, drop: 5 },
     { id: 'size', label: 'Size', width: 76, align: 'right', drop: 7, off: true },

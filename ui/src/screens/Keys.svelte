@@ -70,7 +70,7 @@
     { id: 'left', label: 'Expires', width: 100, sort: 'timeLeft' },
     { id: 'collapsed', label: 'Duplicates', width: 88, align: 'right', sort: 'collapsed', drop: 1 },
     { id: 'last', label: 'Last decision', width: 190, align: 'right', sort: 'lastDecision', drop: 3 },
-    { id: 'strategy', label: 'Strategy', width: 116, sort: 'strategy', off: true, drop: 4 },
+    { id: 'strategy', label: 'Strategy', width: 128, sort: 'strategy', off: true, drop: 4 },
     {
       id: 'age',
       label: 'Age',

@@ -46,7 +46,7 @@
       label: 'Last run',
       width: 150,
       sparse: true,
-      fit: (row) => (row.lastAt === null ? 0 : textWidth(row.last) + 136),
+      fit: (row) => (row.lastAt === null ? 0 : textWidth(row.last) + 168),
       drop: 3,
     },
     { id: 'actions', label: '', title: 'Actions', width: 44, fixed: true },
@@ -215,8 +215,8 @@
           {#if row.lastAt !== null}
             <span class="pair"
               ><span class:warn={row.last === 'rejected'}>{row.last}</span>
-              {#if row.lastJob}<span class="t2"><Ident text={row.lastJob} id max={9} /></span>{/if}
-              <span class="t3"><Moment at={row.lastAt} ago /></span></span
+              <span class="t2"><Moment at={row.lastAt} ago /></span>
+              {#if row.lastJob}<span class="t3">(job <Ident text={row.lastJob} id max={9} />)</span>{/if}</span
             >
           {/if}
         {:else if column === 'actions'}

@@ -57,12 +57,12 @@
   run={(send) => send({ type: 'changeSetting', change: { setting: 'empty' } })}
 >
   <dl class="facts-list">
-    <dt>This deletes:</dt>
+    <dt>To be deleted:</dt>
     <dd>
       {queues} with {jobs}, their payloads and results, and {plural(counts.keys, 'key')}. Active jobs are also deleted,
       and their workers' acknowledgments will be rejected.
     </dd>
-    <dt>This keeps:</dt>
+    <dt>Not deleted:</dt>
     <dd>
       {isInMemory ? 'Settings' : 'The database file, settings'}, client connections and the history on the Adds screen.
     </dd>

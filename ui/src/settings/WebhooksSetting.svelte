@@ -14,7 +14,8 @@
 
   const EVENTS = ['pushed', 'started', 'completed', 'failed', 'progress', 'alarm'];
   const eventName = (name: string) => (name === 'alarm' ? 'alarm.raised' : `job.${name}`);
-  const eventLabel = (name: string) => (name.startsWith('alarm') ? 'alert' : name.replace('job.', ''));
+  const eventLabel = (name: string) =>
+    name.startsWith('alarm') ? 'alert' : name.replace('job.', '').replace('pushed', 'added');
 
   function summary(row: WebhookRow): string {
     const parts = [`Events: ${row.events.map(eventLabel).join(', ') || 'none'}`];

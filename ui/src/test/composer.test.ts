@@ -133,7 +133,7 @@ it('takes a logged add with its payload, and points back to it', async () => {
   await openLogged(812);
   await waitFor(() => expect(composer.draft.dataText).toBe('{"n": 9007199254740993}'));
   expect(composer.draft.origin).toBe(812);
-  expect(screen.getByRole('heading', { name: 'Replay add #812' })).toBeTruthy();
+  expect(screen.getByRole('heading', { name: 'Edit and replay' })).toBeTruthy();
 });
 
 it('asks before more than a hundred, then follows the run and can stop it', async () => {

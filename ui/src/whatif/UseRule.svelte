@@ -70,6 +70,9 @@
   b {
     color: var(--text);
   }
+  p {
+    margin-bottom: var(--s2);
+  }
   label {
     display: flex;
     align-items: flex-start;

@@ -133,10 +133,10 @@ fn risk(state: Option<JobState>) -> u8 {
 /// Describes the owners in this state, and what the next add does after the release.
 pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
     let next = match state {
-        None | Some(JobState::Completed | JobState::Failed) => "the next add creates a job immediately",
-        Some(JobState::Waiting | JobState::Prioritized) => "the next add creates a second waiting job",
-        Some(JobState::WaitingChildren | JobState::Delayed) => "the next add creates a second job, which may run first",
-        Some(JobState::Active) => "a second job may run at the same time",
+        None | Some(JobState::Completed | JobState::Failed) => "After release, new jobs can be added.",
+        Some(JobState::Waiting | JobState::Prioritized) => "After release, duplicate jobs can be added.",
+        Some(JobState::WaitingChildren | JobState::Delayed) => "After release, a duplicate job may run first.",
+        Some(JobState::Active) => "After release, a duplicate job may run at the same time.",
     };
     let jobs = if keys == 1 { job_in_state(state) } else { jobs_in_state(state) };
     let owners = format!("{} held by {jobs}", plural(keys, "key"));

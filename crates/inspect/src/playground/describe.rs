@@ -49,11 +49,14 @@ pub fn run_summary(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
     let payload = match (last == newest, last == oldest) {
         (true, _) => "the newest payload",
         (false, true) => "the first payload",
-        (false, false) => "an earlier payload",
+        (false, false) => "an older payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
-    let missed_note =
-        if missed.is_empty() { String::new() } else { format!(" {} did not run.", format_versions(&missed, payloads)) };
+    let missed_note = if missed.is_empty() {
+        String::new()
+    } else {
+        format!(" Never processed: {}.", format_versions(&missed, payloads))
+    };
     match runs.iter().all(|run| run == last) {
         true => format!("Only {payload} ({name}) ran."),
         false => format!("The last job ran with {payload} ({name}).{missed_note}"),

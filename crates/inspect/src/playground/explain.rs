@@ -68,7 +68,10 @@ pub fn predicate(rules: RuleSet, record: &AddRecord) -> String {
         | DecisionCode::Moved => format!("created a job because {}", creation_reason(rules, record, &job)),
         DecisionCode::Replaced => format!("replaced {job}"),
         DecisionCode::ExistingKey if record.add.spec.dedup.replace => {
-            format!("kept {job} and its old payload because its `replace` option applies only to delayed jobs")
+            format!(
+                "kept the old payload because the job was {}, not delayed",
+                state.map_or("removed", JobState::as_str)
+            )
         }
         DecisionCode::ExistingKey | DecisionCode::ExistingHash | DecisionCode::ExtendedNoTtl => match is_finished {
             true if record.add.spec.dedup.ttl.is_some() => deduplicated("a key with a TTL outlives its job"),

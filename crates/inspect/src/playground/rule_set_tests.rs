@@ -118,8 +118,8 @@ fn retained_job_id_blocks_the_next_add_in_bullmq() {
 #[test]
 fn replace_without_a_delay_runs_the_old_payload_in_bullmq() {
     let run = play(builtin("replace-without-delay"));
-    let expected = "BullMQ and Onceover diverged at 1.3s, when `final` was added. BullMQ kept the waiting job and its old payload \
-        because its `replace` option applies only to delayed jobs. Onceover replaced the waiting job.";
+    let expected = "BullMQ and Onceover diverged at 1.3s, when `final` was added. BullMQ kept the old payload \
+        because the job was waiting, not delayed. Onceover replaced the waiting job.";
     assert_eq!(differences(&run), [expected]);
     assert!(run.lanes[0].adds[2].why.ends_with("In BullMQ, `replace` applies only to delayed jobs."));
 }

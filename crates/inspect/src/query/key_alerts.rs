@@ -305,7 +305,7 @@ impl<'a> KeyInspector<'a> {
             }
             KeyAlertCode::WorkerGone => {
                 let since = owner.and_then(|job| self.worker_left_at(job)).unwrap_or(entry.registered_at);
-                ("Job is active, but its worker has disconnected".to_owned(), self.recovery_message(owner), since)
+                ("The worker has disconnected".to_owned(), self.recovery_message(owner), since)
             }
             KeyAlertCode::LeaseLost => {
                 let (stalls, attempts_left) = owner.map_or((0, 0), |job| (job.stall_count, job.spec.max_attempts.saturating_sub(job.attempts)));

@@ -109,7 +109,7 @@ async fn predict(
     let reason = match (&job.key, &job.id, rule.filter(|rule| !rule.mark)) {
         (Some(_), ..) => "The key is not in use.",
         (None, Some(_), _) => "The job ID is not in use.",
-        (None, None, None) => "Deduplication does not apply, because the add has no key or job ID.",
+        (None, None, None) => "The add has no key or job ID, so deduplication does not apply.",
         (None, None, Some(rule)) => {
             return Ok((None, format!("The decision depends on the queue's rule. {}", rule::sentence(&rule))));
         }

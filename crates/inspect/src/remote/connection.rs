@@ -16,7 +16,7 @@ use crate::remote::new_job::ADD_OPTIONS;
 use crate::remote::poller::{Poller, is_disconnected};
 use crate::remote::{adds, changes, compose, control, flow, history, job, jobs, keys, queues, release, why};
 use crate::text::key::stuck_rows;
-use crate::text::words::{count, duration, plural};
+use crate::text::words::{count, duration, plural, recent_period};
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{Backend, Capability, ErrorKind, Guarded, Key, KeyKind, Verdict, WriteAccess};
 use onceover_engine::time::Millis;
@@ -373,8 +373,9 @@ fn stuck(cache: &Cache) -> Option<StuckKeys> {
     let text = match deduplicated {
         0 => String::new(),
         _ => {
-            let recent = duration(Millis(cache.now().saturating_sub(since)));
-            format!("Onceover found {} in the last {recent}.", plural(deduplicated, "blocked add"))
+            let recent = recent_period(Millis(cache.now().saturating_sub(since)));
+            let were = if deduplicated == 1 { "was" } else { "were" };
+            format!("At least {} {were} blocked in the last {recent}.", plural(deduplicated, "add"))
         }
     };
     Some(StuckKeys { keys, releasable, title, text })

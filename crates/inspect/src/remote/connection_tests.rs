@@ -62,7 +62,7 @@ async fn stuck_keys_sort_first_and_are_summarized() {
     assert_eq!((page.rows[0].collapsed, page.rows[0].queue.as_str()), (2, "orders"));
     let stuck = view(&connection).stuck.expect("the value is present");
     assert_eq!(stuck.title, "1 stuck key is blocking new jobs and will never expire.");
-    assert_eq!(stuck.text, "Onceover found 2 blocked adds in the last 2m.");
+    assert_eq!(stuck.text, "At least 2 adds were blocked in the last 2 minutes.");
     assert_eq!(keys(&connection, KeysChip::Attention).await.total, 1);
 }
 

@@ -79,7 +79,7 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
 }
 
 fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
-    let next = "the next add creates a job immediately".to_owned();
+    let next = "After release, new jobs can be added.".to_owned();
     let (jobs, do_not) = if keys == 1 { ("a job", "does not reference it") } else { ("jobs", "do not reference them") };
     let subject = plural(keys, "key");
     let owners = match owner {
@@ -89,7 +89,7 @@ fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
         Some(listed) => return describe_owners(state_name(state(listed)), keys),
     };
     let next = match owner {
-        None => "deferred adds will be discarded".to_owned(),
+        None => "Deferred adds will be discarded.".to_owned(),
         Some(_) => next,
     };
     KeyGroup { state: crate::api::view::JobState::Gone, keys, owners, next }

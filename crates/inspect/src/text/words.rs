@@ -136,6 +136,12 @@ pub fn period(millis: Millis) -> String {
     spelled_duration(millis).trim_start_matches("1 ").to_owned()
 }
 
+/// Formats an elapsed time like [`period`], rounded up to whole minutes, hours or days.
+pub fn recent_period(millis: Millis) -> String {
+    let unit = [DAY, HOUR].into_iter().find(|unit| millis.0 >= *unit).unwrap_or(MINUTE);
+    period(Millis(((millis.0.max(1) - 1) / unit + 1).saturating_mul(unit)))
+}
+
 /// Formats a number with thousands separators.
 pub fn count(number: u64) -> String {
     let digits = number.to_string();

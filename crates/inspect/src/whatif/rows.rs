@@ -84,10 +84,14 @@ impl Analysis {
                 |path: &str| !self.fields.named().any(|(name, field)| name == path && field.is_timestamp());
             difference(self.payload(ignored), self.payload(kept), "kept", &is_compared)
         });
+        let differs_beyond_timestamps = |add: &usize| {
+            self.predictions[*add].owner().is_some_and(|owner| self.fields.differ_beyond_timestamps(*add, owner))
+        };
         match example {
             Some(example) => format!("{} {example}", if self.rule.replace { "replaced" } else { "discarded" }),
-            None if group.different_payloads > 0 => "differs only in ignored fields".to_owned(),
-            None => "identical payloads".to_owned(),
+            None if group.different_payloads == 0 => "identical payloads".to_owned(),
+            None if group.adds.iter().any(differs_beyond_timestamps) => "payloads differ".to_owned(),
+            None => "only timestamps differ".to_owned(),
         }
     }
 

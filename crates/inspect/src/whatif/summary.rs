@@ -62,11 +62,15 @@ pub fn payload_effect(analysis: &Analysis) -> String {
     match (analysis.deduplicated(), different) {
         (0, _) => String::new(),
         (_, 0) => "Every duplicate has the same payload as the original add.".to_owned(),
-        _ => {
-            let (duplicates, verb) = (plural(different, "duplicate"), if different == 1 { "has" } else { "have" });
+        (deduplicated, _) => {
+            let subject = match different {
+                _ if different == deduplicated => "Every duplicate has".to_owned(),
+                1 => "1 duplicate has".to_owned(),
+                _ => format!("{} duplicates have", count(different)),
+            };
             let kept = if analysis.rule.replace { "newest" } else { "first" };
             format!(
-                "{duplicates} {verb} different values in fields that the rule does not compare. In each set of duplicates, the {kept} payload is used."
+                "{subject} a different payload from the original add. In each set of duplicates, the {kept} payload is used."
             )
         }
     }

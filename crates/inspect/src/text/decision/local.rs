@@ -165,7 +165,7 @@ impl<'a> Describer<'a> {
                 format!("{created}: the rule could not be applied to the payload."),
             ),
             (None, None, false) => {
-                format!("{created}: deduplication {does} not apply, because the add {has} no key or job ID.")
+                format!("{created}. The add {has} no key or job ID, so deduplication {does} not apply.")
             }
         }
     }
@@ -291,7 +291,7 @@ impl<'a> Describer<'a> {
     }
 
     fn rejected_extend(&self) -> String {
-        let (has, was) = (self.tense.pick("had", "has"), self.tense.pick("was", "will be"));
+        let (has, was) = (self.tense.pick("had", "has"), self.tense.pick("was still", "will still be"));
         let status = match self.state() {
             None => words::MISSING.to_owned(),
             Some(JobState::Active) => format!("{has} already started"),
@@ -299,8 +299,8 @@ impl<'a> Describer<'a> {
             Some(state) => format!("{} {}", self.tense.pick("was", "is"), state.as_str()),
         };
         let cause =
-            format!("`extend` {} because job {} {status}", self.tense.pick("failed", "will fail"), self.owner_id());
-        format!("Rejected: {cause}. Despite the error, the TTL {was} reset to {}.", self.ttl())
+            format!("the add {} `extend`, but job {} {status}", self.tense.pick("used", "uses"), self.owner_id());
+        format!("Rejected: {cause}. The TTL {was} reset to {}.", self.ttl())
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

@@ -22,7 +22,7 @@ fn created() {
     let table = [
         (plain, "Created: the key `k` was not in use."),
         (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
-        (keyless, "Created: deduplication did not apply, because the add had no key or job ID."),
+        (keyless, "Created. The add had no key or job ID, so deduplication did not apply."),
         (
             zero,
             "Created: the key `k` was not in use. With a `ttl` of 0, the key is not held, so the next add also creates a job.",
@@ -200,7 +200,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: `extend` failed because job …a1b2c3 had already started. Despite the error, the TTL was reset to 1m.",
+            "Rejected: the add used `extend`, but job …a1b2c3 had already started. The TTL was still reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
@@ -225,7 +225,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
     let table = [
         (record(decision(Code::Created)), "Created: the key `k` is not in use."),
         (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job has the ID `order-1`."),
-        (keyless, "Created: deduplication does not apply, because the add has no key or job ID."),
+        (keyless, "Created. The add has no key or job ID, so deduplication does not apply."),
         (
             held_key_record(Code::Created, Some(EngineJobState::Completed), Some(30_000)),
             "Created: `replace` will take the key `k` from job …a1b2c3 (completed), which still holds it with 30s remaining.",
@@ -252,7 +252,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: `extend` will fail because job …a1b2c3 has already started. Despite the error, the TTL will be reset to 1m.",
+            "Rejected: the add uses `extend`, but job …a1b2c3 has already started. The TTL will still be reset to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),
