@@ -131,7 +131,7 @@ def questions(redis, _):
     scenario = next(scenario for scenario in SCENARIOS if scenario["name"] == "active")
     code, _, said = release(redis, scenario)
     same(code, 1)
-    contains(said, "Job `1` keeps running", "both may run at the same time", "Nothing was changed")
+    contains(said, "does not stop job `1`", "both may run at the same time", "Nothing was changed")
     same(release(redis, scenario, answer="n\n")[0], 1)
     code, _, said = release(redis, scenario, "--yes", "--owner", "2")
     same(code, 3)

@@ -235,7 +235,7 @@ def last_night(clock, browser):
         resolved.get_by_test_id("alerts.history").click()
         expect(stage.at("history.bandLabel")).to_contain_text("No workers (")
         same([chosen(stage.page, f"history.{control}") for control in ("queue", "period")], ["mail", "day"])
-        expect(stage.at("history.depth")).to_have_text("0 now · 7 peak")
+        expect(stage.at("history.depth")).to_have_text("0 now · peak 7")
         plot, band = stage.at("history.plot").bounding_box(), stage.at("history.band").bounding_box()
         stage.page.mouse.move(band["x"] + band["width"] / 2, band["y"] + 50)
         expect(stage.at("history.tooltip")).to_contain_text(re.compile(r'Waiting jobs\s*7.*No workers on queue "mail"', re.S))

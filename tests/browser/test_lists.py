@@ -200,7 +200,7 @@ def killed_worker(page):
     page.at("keys.row", key="sync").click()
     panel = page.at("keys.attention", code="worker_gone")
     expect(panel).to_contain_text("The worker has disconnected")
-    expect(panel.get_by_test_id("keys.heals")).to_contain_text("Resolves automatically in")
+    expect(panel.get_by_test_id("keys.heals")).to_contain_text("The broker will requeue the job in")
     panel.get_by_test_id("attention.return").click()
     until("the job waits again", lambda: page.wire.call("GetState", id=id_)["state"] == "waiting")
     until("nothing is wrong any more", lambda: not attention_of(page, "sync"))

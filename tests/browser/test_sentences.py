@@ -155,7 +155,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["the add used extend, but job", "had already started. The TTL was still reset to 1h."]
+    return ["had already started, so extend reset the TTL to 1h and returned an error."]
 
 
 def rejected_dependents(case):

@@ -292,7 +292,7 @@ def paused(stage):
 def played(stage):
     """A scenario that has run to its end."""
     stage.go("playground?s=replace-without-delay")
-    stage.at("playground.title").filter(has_text="the replace option with no delay").wait_for()
+    stage.at("playground.title").filter(has_text="replacing a waiting job").wait_for()
     choose(stage.page, "playground.speed", 5)
     stage.click("playground.run")
     stage.page.get_by_text("Run again").wait_for()

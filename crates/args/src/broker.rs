@@ -106,9 +106,9 @@ pub struct BrokerFlags {
     #[arg(long, setting("N"), verbatim_doc_comment)]
     #[arg(value_parser = |text: &str| parse_completed_max("--max-completed-jobs", text))]
     max_completed_jobs: Option<usize>,
-    /// When to release a key that has a TTL:
-    ///   'ttl'         when the TTL expires (default)
-    ///   'until-done'  when the TTL expires or the job finishes,
+    /// How long to hold a key that has a TTL:
+    ///   'ttl'         for the full TTL (default)
+    ///   'until-done'  until the job finishes or the TTL expires,
     ///                 whichever comes first
     #[arg(long, setting("WHEN"), verbatim_doc_comment, value_parser = parse_dedup_window)]
     pub dedup_window: Option<DedupWindow>,

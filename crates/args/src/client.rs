@@ -130,7 +130,7 @@ pub enum RuleAction {
 // clap cannot parse `[ADDRESS] <KEY>` if flags come between the two. So both are optional, and `ServerArgs::take_operand` sorts them.
 #[derive(Subcommand)]
 pub(crate) enum ClientCommand {
-    /// List the keys and job IDs that block new jobs (stuck keys and IDs first)
+    /// List the deduplication keys and job IDs in use, stuck ones first
     #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]
     Keys {
         /// List only this queue's keys. For a custom BullMQ prefix, use PREFIX:QUEUE

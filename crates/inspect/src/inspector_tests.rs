@@ -161,7 +161,7 @@ fn rejected_adds_report_the_client_error() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("used `extend`, but job"));
+    assert!(extended["detail"].as_str().unwrap().contains("so `extend` reset the TTL"));
 }
 
 #[test]

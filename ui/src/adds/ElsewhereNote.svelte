@@ -30,7 +30,10 @@
   </p>
 {:else if place && at && (place.unknown || place.closely)}
   <p class="line t2" data-testid="adds.unknown">
-    <span class:warn={place.closely?.trouble}>{place.closely?.trouble ?? place.unknown}</span>
+    <span class:warn={place.closely?.trouble}
+      >{place.closely?.trouble ?? place.unknown}
+      {#if place.closely && place.unknown && !place.closely.trouble}Live capture can show these details.{/if}</span
+    >
     {#if place.closely}
       <button
         class="btn small push"

@@ -10,7 +10,7 @@
   <p class="allow" data-testid="allow.note">
     <Icon name="lock" />
     <span>
-      This connection is read-only. Continuing allows changes to "{nameOf(place)}"{isProduction(place)
+      This connection is read-only. If you continue, "{nameOf(place)}" becomes writable{isProduction(place)
         ? ' for 15 minutes'
         : ''}.
     </span>

@@ -49,7 +49,7 @@
   >
     {#if !live.connected}<i class="dot tone-danger"></i>Not connected
     {:else if live.paused}<span class="pair warn"><Icon name="pause" />Updates paused</span>
-      <span class="num t3">{plural(waiting, 'new add')}</span>
+      <span class="num t3">({plural(waiting, 'new add')})</span>
     {:else}<i class="dot tone-ok"></i>Live <span class="num t3">{rate(live.overview?.addsPerS ?? 0)} adds/s</span>{/if}
   </button>
   <AlertsButton />

@@ -14,6 +14,8 @@
     hidden: number;
     /** Whether the page says that it has left rows out. */
     partial?: boolean;
+    /** Whether a tab also hides rows, so that `hidden` is not due to the filter alone. */
+    inTab?: boolean;
     /** Why the filter cannot match. */
     hint?: string | undefined;
     /** Buttons that change the filter so that it may match. */
@@ -24,7 +26,19 @@
     onclear: () => void;
     children: Snippet;
   }
-  let { what, filtered, hidden, partial = false, hint, fixes, icon, title, onclear, children }: Props = $props();
+  let {
+    what,
+    filtered,
+    hidden,
+    partial = false,
+    inTab = false,
+    hint,
+    fixes,
+    icon,
+    title,
+    onclear,
+    children,
+  }: Props = $props();
 
   const incomplete = $derived(partial || incompleteNote(what) !== undefined);
 </script>
@@ -32,7 +46,7 @@
 {#if filtered && (hidden > 0 || hint)}
   <EmptyState icon="search" title="No {what} match{incomplete ? ' in the data that was scanned' : ''}">
     {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
-    {#if hidden > 0 && !incomplete}<p>The filter is hiding {plural(hidden, what.slice(0, -1))}.</p>{/if}
+    {#if hidden > 0 && !incomplete && !inTab}<p>The filter is hiding {plural(hidden, what.slice(0, -1))}.</p>{/if}
     <div class="row-buttons fixes">
       {@render fixes?.()}<button class="btn" type="button" data-testid="filter.clear" onclick={onclear}
         >Clear filter</button

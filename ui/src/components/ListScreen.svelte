@@ -350,6 +350,7 @@
           filtered={filter !== '' || (chip !== '' && !p.explainsTabs) || narrowed}
           hidden={page?.hidden ?? 0}
           partial={p.pager.note !== null}
+          inTab={chip !== ''}
           hint={hint?.reason}
           onclear={clearFilter}
         >
@@ -366,7 +367,7 @@
             {/if}
             {#if chip !== '' && filter !== ''}
               <button class="btn" type="button" data-testid="filter.all" onclick={() => setParams({ [chipParam]: '' })}
-                >Search all {p.what}</button
+                >Search in all tabs</button
               >
             {/if}
           {/snippet}

@@ -162,7 +162,7 @@
         {/if}
         {#if shows('keepLastIfActive')}
           <CheckField
-            label="Run the last duplicate after the active job"
+            label="If the job is already running, run the latest duplicate afterward"
             name="keepLastIfActive"
             hint="keepLastIfActive: duplicates are deferred while the existing job is active"
             checked={add.keepLastIfActive}

@@ -15,7 +15,7 @@
 
   function legendValue(total: number): string {
     if (spec.kind !== 'area') return formatValue(spec, total);
-    return `${view.depthNow === null ? '' : `${count(view.depthNow)} now · `}${count(total)} peak`;
+    return `${view.depthNow === null ? '' : `${count(view.depthNow)} now · `}peak ${count(total)}`;
   }
 </script>
 

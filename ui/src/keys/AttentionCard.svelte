@@ -34,10 +34,11 @@
       <b class="grow"><Sentence text={item.title} /></b>
       {#if item.since !== null}<span class="t2 since"><Moment at={item.since} ago /></span>{/if}
     </div>
-    <div class="t2"><Sentence text={item.text} /></div>
-    {#if left !== null}
+    {#if left === null}
+      <div class="t2"><Sentence text={item.text} /></div>
+    {:else}
       <div class="t2 num" data-testid="{testid}.heals">
-        {left > 0 ? `Resolves automatically in ${timeLeft(left)}.` : 'Resolves shortly.'}
+        The broker will requeue the job {left > 0 ? `in ${timeLeft(left)}` : 'shortly'}.
       </div>
     {/if}
     {#if offers.length > 0}

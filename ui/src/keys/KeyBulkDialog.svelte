@@ -103,7 +103,7 @@
 <style>
   .group {
     display: grid;
-    grid-template-columns: minmax(150px, 0.9fr) 1fr auto;
+    grid-template-columns: max(150px, 40%) 1fr auto;
     gap: 10px;
     padding: 2px 0;
   }

@@ -39,7 +39,7 @@
     {#if row.ownerId === ''}None
     {:else}
       <a href={hrefTo('jobs', { open: row.ownerId })} data-testid="keys.ownerLink"
-        ><Ident text={row.ownerId} id max={26} /></a
+        >Job <Ident text={row.ownerId} id max={26} /></a
       >
       {#if row.ownerState !== 'gone' || !row.holder}<span class="t2">{STATES[row.ownerState].text}</span>{/if}
     {/if}

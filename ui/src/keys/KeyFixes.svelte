@@ -9,7 +9,7 @@
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import { live } from '../lib/live.svelte';
-  import { here, isLookingOnly, nameOf } from '../lib/places.svelte';
+  import { here, isLookingOnly } from '../lib/places.svelte';
   import { asking } from './keyActions.svelte';
 
   interface Props {
@@ -68,7 +68,7 @@
   </ul>
   {#if connection && isLookingOnly() && live.canAct}
     <p class="sub read-only">
-      <Icon name="lock" size={16} />{nameOf(connection)} is read-only. You will be asked to allow changes first.
+      <Icon name="lock" size={16} />This connection is read-only. You will be asked to allow changes.
     </p>
   {/if}
 {:else}{@render menu()}{/if}

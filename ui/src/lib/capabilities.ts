@@ -6,7 +6,7 @@ import { route, type Screen } from './route.svelte';
 export type Capability = keyof CapabilitiesView;
 
 export const SCREEN_LABELS: Record<Screen, string> = {
-  start: 'Start',
+  start: 'Get started',
   adds: 'Adds',
   keys: 'Keys',
   jobs: 'Jobs',

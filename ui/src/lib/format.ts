@@ -53,7 +53,7 @@ export function span(ms: number): string {
 const PERIODS: Record<string, [long: string, short: string]> = {
   '1s': ['second', 's'],
   '1m': ['minute', 'min'],
-  '1h': ['hour', 'h'],
+  '1h': ['hour', 'hour'],
   '1d': ['day', 'day'],
 };
 

@@ -43,7 +43,7 @@ const PLAYGROUND: Shortcut[] = [
   ['W', 'Pull a job'],
   ['C', 'Complete a job'],
   ['F', 'Fail a job'],
-  ['1 or 2 or 3', 'Choose a lane for Pull, Complete and Fail'],
+  ['1 or 2 or 3', 'Select a lane'],
   ['R', 'Run or pause'],
   ['S', 'Step'],
   ['0', 'Reset'],

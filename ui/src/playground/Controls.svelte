@@ -60,7 +60,7 @@
         label="Payload"
         testid="playground.payload"
         options={[
-          { value: '', label: 'Payload: next version' },
+          { value: '', label: 'Payload: different each time' },
           ...payloads.map((label, index) => ({ value: String(index + 1), label: visible(label) })),
         ]}
         bind:value={next.v}

@@ -80,16 +80,16 @@
 >
   <p>
     <label
-      >At most <input {...FIELD} data-testid="{TESTID}.most" aria-invalid={isWrong(most)} bind:value={most} /> concurrent
-      jobs</label
+      >Run at most <input {...FIELD} data-testid="{TESTID}.most" aria-invalid={isWrong(most)} bind:value={most} /> jobs at
+      a time</label
     >
   </p>
   <p>
     <label
-      >At most <input {...FIELD} data-testid="{TESTID}.max" aria-invalid={isWrong(max)} bind:value={max} /> jobs started</label
+      >Start at most <input {...FIELD} data-testid="{TESTID}.max" aria-invalid={isWrong(max)} bind:value={max} /> jobs</label
     >
     <label
-      >per <input
+      >every <input
         {...FIELD}
         inputmode="text"
         data-testid="{TESTID}.time"
@@ -140,6 +140,9 @@
 </ConfirmDialog>
 
 <style>
+  label input {
+    margin: 0 4px;
+  }
   p {
     margin-bottom: 8px;
   }

@@ -214,9 +214,14 @@
         {:else if column === 'last'}
           {#if row.lastAt !== null}
             <span class="pair"
-              ><span class:warn={row.last === 'rejected'}>{row.last}</span>
-              <span class="t2"><Moment at={row.lastAt} ago /></span>
-              {#if row.lastJob}<span class="t3">(job <Ident text={row.lastJob} id max={9} />)</span>{/if}</span
+              ><Moment at={row.lastAt} ago />
+              <span class={row.last === 'rejected' ? 'warn' : 't2'}
+                >({row.last}{#if row.lastJob}{row.last === 'added' ? '' : ','} job <Ident
+                    text={row.lastJob}
+                    id
+                    max={9}
+                  />{/if})</span
+              ></span
             >
           {/if}
         {:else if column === 'actions'}

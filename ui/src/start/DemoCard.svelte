@@ -49,7 +49,7 @@
         onclick={() => go('adds', { q: `queue:${DEMO_QUEUE}` })}>Open in Adds</button
       >
     {:else}
-      <button class="btn ghost" type="button" onclick={() => go('playground')}>Open playground</button>
+      <button class="btn ghost" type="button" onclick={() => go('playground')}>Open Playground</button>
     {/if}
     <button
       class="btn primary"
@@ -58,7 +58,7 @@
       data-testid="start.test"
       onclick={() => run(live.canAct ? sendDemo : simulateDemo)}
     >
-      <Icon name="live" size={16} />{isSent || !live.canAct ? 'Run again' : 'Run on the broker'}
+      <Icon name="live" size={16} />{isSent || !live.canAct ? 'Run again' : 'Run demo'}
     </button>
   </div>
   {#if error}
@@ -104,7 +104,7 @@
     {:else if live.readOnly}
       This result is simulated because the broker is read-only.
     {:else}
-      This result is simulated. Click <b>Run on the broker</b> to add the job to the
+      This result is simulated. Click <b>Run demo</b> to add the job to the
       <code>{DEMO_QUEUE}</code> queue.
     {/if}
   </p>

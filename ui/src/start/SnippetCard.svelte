@@ -39,7 +39,7 @@
   <div class="head">
     <h2 id="snippet-title">Use the local broker</h2>
     <p class="t2">
-      Connect with a bunqueue client library. Onceover uses the same protocol.
+      Onceover uses the bunqueue protocol, so you can connect with any bunqueue client library.
       {#if endpoint.needsToken}Set <code>{TOKEN_VARIABLE}</code> to one of the broker's tokens.{/if}
       {#if endpoint.needsTls}Save the broker's CA certificate as <code>{CA_FILE}</code>.{/if}
       {#if isOutOfReach}These clients can connect only from the broker's own computer.{/if}

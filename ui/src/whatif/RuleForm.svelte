@@ -21,7 +21,7 @@
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
   <fieldset>
-    <legend>Detect duplicates by job name and:</legend>
+    <legend>Detect duplicates by</legend>
     <label class="option">
       <input
         type="radio"
@@ -30,7 +30,7 @@
         data-testid="whatif.all"
         onchange={() => onchange({ ...rule, same: null })}
       />
-      the entire payload
+      Job name and entire payload
     </label>
     {#if parts.length > 0}
       <label class="option">
@@ -45,7 +45,7 @@
               same: chosen.length > 0 ? chosen : parts.slice(0, PARTS_MAX).map((part) => part.name),
             })}
         />
-        these payload fields
+        Job name and selected fields
       </label>
       <ul class:off={rule.same === null}>
         {#each parts as part (part.name)}

@@ -120,10 +120,8 @@ impl AlertKind {
             AlertKind::NoWorker | AlertKind::LongWait => format!("peak backlog: {jobs}"),
             AlertKind::FailuresRise => format!("{jobs} failed"),
             AlertKind::PostponedJobs => format!("{jobs} postponed"),
-            AlertKind::StuckKeys | AlertKind::BlockedKeys | AlertKind::RenewedKeys => {
-                format!("new jobs blocked by {keys}")
-            }
-            AlertKind::StuckJobIds => format!("new jobs blocked by {}", plural(affected, "job ID")),
+            AlertKind::StuckKeys | AlertKind::BlockedKeys | AlertKind::RenewedKeys => format!("peak: {keys}"),
+            AlertKind::StuckJobIds => format!("peak: {}", plural(affected, "job ID")),
             AlertKind::WorkerGone | AlertKind::LeaseLost => format!("{jobs} interrupted"),
             AlertKind::Twin => format!("{keys} shared"),
         }
@@ -155,7 +153,7 @@ impl Problem {
                 "Jobs that will not run still hold the IDs. Retry or remove the jobs.",
             ),
             AlertKind::BlockedKeys => pick(
-                "The job that holds {key} depends on a job that failed or no longer exists. Retry the failed job, or remove the blocked job.",
+                "The job that holds the key {key} depends on a job that failed or no longer exists. Retry the failed job, or remove the blocked job.",
                 "The jobs that hold these keys depend on jobs that failed or no longer exist. Retry the failed jobs, or remove the blocked jobs.",
             ),
             AlertKind::RenewedKeys => pick(
@@ -163,15 +161,15 @@ impl Problem {
                 "Duplicates keep renewing the TTLs although the jobs have finished. Release the keys.",
             ),
             AlertKind::PostponedJobs => pick(
-                "New adds keep replacing the job that holds {key} before it runs. Run the job now, or shorten its delay.",
+                "New adds keep replacing the job that holds the key {key} before it runs. Run the job now, or shorten its delay.",
                 &format!("New adds keep replacing {jobs} before they run. Run them now, or shorten their delay."),
             ),
             AlertKind::WorkerGone => pick(
-                "The job is still active and holds {key}. If the worker does not reconnect, move the job back to waiting.",
-                "The jobs are still active and hold their keys. If the workers do not reconnect, move the jobs back to waiting.",
+                "The job is still active and holds the key {key}. If the worker does not reconnect, requeue the job.",
+                "The jobs are still active and hold their keys. If the workers do not reconnect, requeue the jobs.",
             ),
             AlertKind::LeaseLost => pick(
-                "The job that holds {key} keeps losing its worker. Check whether the worker is crashing or hanging.",
+                "The job that holds the key {key} keeps losing its worker. Check whether the worker is crashing or hanging.",
                 "The jobs keep losing their workers. Check whether the workers are crashing or hanging.",
             ),
             AlertKind::Twin => pick(

@@ -96,7 +96,8 @@ fn truncated_record(core: &CoreView<'_>, job: &Job, data: Option<&[u8]>, result:
     let is_truncated = |bytes: &[u8]| !payload_text(bytes, bytes.len()).complete;
     let complete = text.len() <= TEXT_BYTES_MAX && !data.is_some_and(is_truncated) && !result.is_some_and(is_truncated);
     text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
-    let bytes = data.map_or(0, <[u8]>::len) + result.map_or(0, <[u8]>::len);
+    let stored_bytes = data.map_or(0, <[u8]>::len) + result.map_or(0, <[u8]>::len);
+    let bytes = if complete { text.len() } else { stored_bytes.max(text.len()) };
     Text { text, bytes: bytes as u64, complete }
 }
 

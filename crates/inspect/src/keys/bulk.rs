@@ -136,7 +136,7 @@ pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
         None | Some(JobState::Completed | JobState::Failed) => "After release, new jobs can be added.",
         Some(JobState::Waiting | JobState::Prioritized) => "After release, duplicate jobs can be added.",
         Some(JobState::WaitingChildren | JobState::Delayed) => "After release, a duplicate job may run first.",
-        Some(JobState::Active) => "After release, a duplicate job may run at the same time.",
+        Some(JobState::Active) => "After release, two copies of a job may run at once.",
     };
     let jobs = if keys == 1 { job_in_state(state) } else { jobs_in_state(state) };
     let owners = format!("{} held by {jobs}", plural(keys, "key"));

@@ -150,7 +150,7 @@ pub(crate) fn release_effect(
     match state {
         Some(EngineState::Active) => {
             let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
-            format!("Job {owner} keeps running{on}. {second}, and both may run at the same time.")
+            format!("Releasing the key does not stop job {owner}{on}. {second}, and both may run at the same time.")
         }
         Some(EngineState::Delayed) => {
             format!("Job {owner} stays delayed. {second}, which may run before job {owner}.")

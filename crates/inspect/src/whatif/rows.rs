@@ -88,7 +88,7 @@ impl Analysis {
             self.predictions[*add].owner().is_some_and(|owner| self.fields.differ_beyond_timestamps(*add, owner))
         };
         match example {
-            Some(example) => format!("{} {example}", if self.rule.replace { "replaced" } else { "discarded" }),
+            Some(example) => format!("{}: {example}", if self.rule.replace { "replaced" } else { "discarded" }),
             None if group.different_payloads == 0 => "identical payloads".to_owned(),
             None if group.adds.iter().any(differs_beyond_timestamps) => "payloads differ".to_owned(),
             None => "only timestamps differ".to_owned(),

@@ -104,7 +104,7 @@ fn strategy_steps(record: &AddRecord) -> Vec<String> {
         DecisionCode::Created => "The key is transferred to the new job",
         DecisionCode::Extended => "The key's TTL is reset",
         DecisionCode::NextHeld | DecisionCode::NextUpdated => "The add is deferred until the owner finishes",
-        DecisionCode::RejectedExtend => "The add is rejected, but the key's TTL is still reset",
+        DecisionCode::RejectedExtend => "The key's TTL is reset, and the add is rejected",
         DecisionCode::RejectedDependents => "Unfinished jobs depend on it, so it cannot be replaced",
         DecisionCode::ExistingKey
         | DecisionCode::ExistingHash

@@ -291,16 +291,16 @@ impl<'a> Describer<'a> {
     }
 
     fn rejected_extend(&self) -> String {
-        let (has, was) = (self.tense.pick("had", "has"), self.tense.pick("was still", "will still be"));
+        let has = self.tense.pick("had", "has");
         let status = match self.state() {
             None => words::MISSING.to_owned(),
             Some(JobState::Active) => format!("{has} already started"),
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("{has} already {}", state.as_str()),
             Some(state) => format!("{} {}", self.tense.pick("was", "is"), state.as_str()),
         };
-        let cause =
-            format!("the add {} `extend`, but job {} {status}", self.tense.pick("used", "uses"), self.owner_id());
-        format!("Rejected: {cause}. The TTL {was} reset to {}.", self.ttl())
+        let (reset, returned) = (self.tense.pick("reset", "will reset"), self.tense.pick("returned", "return"));
+        let (owner, ttl) = (self.owner_id(), self.ttl());
+        format!("Rejected: job {owner} {status}, so `extend` {reset} the TTL to {ttl} and {returned} an error.")
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

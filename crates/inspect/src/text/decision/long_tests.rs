@@ -200,7 +200,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: the add used `extend`, but job …a1b2c3 had already started. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 had already started, so `extend` reset the TTL to 1m and returned an error.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
@@ -252,7 +252,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: the add uses `extend`, but job …a1b2c3 has already started. The TTL will still be reset to 1m.",
+            "Rejected: job …a1b2c3 has already started, so `extend` will reset the TTL to 1m and return an error.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),

@@ -149,7 +149,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: the add used `extend`, but job …a1b2c3 had already started. The TTL was still reset to 1m.",
+            "Rejected: job …a1b2c3 had already started, so `extend` reset the TTL to 1m and returned an error.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),
