@@ -91,7 +91,7 @@ pub enum StoreError {
         known: u32,
     },
     /// Something lies where a new file was requested.
-    #[error("{file} already exists and was not overwritten. Choose another name, or move the existing file.", file = .file.display())]
+    #[error("{file} already exists and was not overwritten. Choose another name.", file = .file.display())]
     Exists {
         /// What lies there.
         file: PathBuf,
