@@ -145,7 +145,8 @@ def malformed_adds(broker):
         return row
 
     flow = {"jobs": [{"id": "parent", "queue": "bad", "input": {"name": "n", "data": {}, "lifo": "false"}}]}
-    commands = (("PUSH", {"queue": "bad", **bad}, "jobs"), ("PUSHB", {"queue": "bad", "jobs": [{"data": 1}, bad]}, "jobs/bulk"), ("PUSHF", flow, None))
+    commands = (("PUSH", {"queue": "bad", **bad}, "jobs"), ("PUSHB", {"queue": "bad", "jobs": [{"data": 1}, bad]}, "jobs/bulk"),
+                ("PUSHF", flow, None))
     for cmd, body, route in commands:
         with broker.connect() as wire:
             error = wire.call(cmd, **body)["error"]

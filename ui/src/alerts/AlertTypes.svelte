@@ -13,7 +13,7 @@
 
 <details>
   <summary class="group-head" data-testid="alerts.types">
-    Alert types
+    Alert categories
     {#if undetected.length > 0}<span class="sub">{undetected.length} not available on this server</span>{/if}
     <span class="push t3 arrow"><Icon name="down" /></span>
   </summary>
