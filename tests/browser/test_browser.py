@@ -211,7 +211,7 @@ def filter_and_chips(page):
     page.at("filter.fix").click()
     expect(page.at("keys.row")).to_have_count(3)
     page.show("adds", q="queue:nothing-here")
-    expect(page.at("adds.empty")).to_contain_text("No adds match")
+    expect(page.at("adds.empty")).to_contain_text("No matching adds")
 
 
 @checks

@@ -233,7 +233,7 @@ def last_night(clock, browser):
         resolved = stage.at("alerts.resolved", kind="no_worker", queue="mail")
         expect(resolved).to_contain_text(re.compile(r'No workers on queue "mail".*lasted \d+m · peak backlog: 7 jobs', re.S))
         resolved.get_by_test_id("alerts.history").click()
-        expect(stage.at("history.bandLabel")).to_contain_text("No workers (")
+        expect(stage.at("history.bandLabel")).to_contain_text(re.compile(r"No workers.* for \d"))
         same([chosen(stage.page, f"history.{control}") for control in ("queue", "period")], ["mail", "day"])
         expect(stage.at("history.depth")).to_have_text("0 now · peak 7")
         plot, band = stage.at("history.plot").bounding_box(), stage.at("history.band").bounding_box()

@@ -116,7 +116,7 @@ def existing_hash(case):
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: No job was created. Job", "(waiting) keeps the key. The TTL was reset from ", " to 1m."]
+    return ["Extended: No job was created. Job", "(waiting) keeps the key. The TTL was reset to 1m (it had ", " left)."]
 
 
 def extended_no_ttl(case):
@@ -155,7 +155,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["had already started, so extend reset the TTL to 1h and returned an error."]
+    return ["had already started. The TTL was still reset to 1h because extend is set."]
 
 
 def rejected_dependents(case):

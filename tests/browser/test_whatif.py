@@ -31,7 +31,7 @@ def asks(page):
     page.at("whatif.parts").check()
     page.at("whatif.part", part="amount").uncheck()
     expect(page.at("whatif.answer")).to_contain_text("2 of the last 4 adds would have been deduplicated: 2 jobs instead of 4.")
-    expect(page.at("whatif.data")).to_have_text("All duplicates differ from the original payload. In each set of duplicates, the first payload is used.")
+    expect(page.at("whatif.data")).to_have_text("Every duplicate has a different payload from the original job. The first payload is used.")
     page.at("whatif.group", loses="true").click()
     expect(page.at("whatif.add")).to_have_count(3)
     page.at("whatif.repeat", repeat="replace").check()

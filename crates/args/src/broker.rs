@@ -86,8 +86,8 @@ impl Location {
 pub struct BrokerFlags {
     #[command(flatten)]
     pub location: Location,
-    /// Keep all data in memory and enable the /testing routes. Picks
-    /// free ports by default
+    /// Keep all data in memory and enable the /testing routes. Uses
+    /// random ports unless you set --port or --ui-port
     #[arg(long, verbatim_doc_comment, overrides_with = "ephemeral")]
     pub ephemeral: bool,
     /// The server's certificate chain, in PEM format. Turns on TLS
@@ -119,7 +119,7 @@ pub struct BrokerFlags {
     /// Do not serve the web UI or the HTTP API
     #[arg(long)]
     pub no_ui: bool,
-    /// With --ephemeral, print the addresses as one line of JSON
+    /// With --ephemeral, print the listening addresses as one line of JSON
     #[arg(long, overrides_with = "json")]
     pub json: bool,
 }

@@ -161,7 +161,7 @@ fn rejected_adds_report_the_client_error() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("so `extend` reset the TTL"));
+    assert!(extended["detail"].as_str().unwrap().contains("The TTL was still reset"));
 }
 
 #[test]
@@ -302,7 +302,7 @@ fn the_playground_needs_no_broker() {
     assert_eq!(view["clock"], "done");
     assert_eq!(
         view["run"]["lanes"][1]["figures"]["ran"],
-        "The last job ran with the newest payload (`auto`). Never processed: `dark` and `sepia`."
+        "The last job ran with the newest payload (`auto`). No job ran with `dark` and `sepia`."
     );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();

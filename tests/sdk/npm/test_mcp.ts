@@ -32,7 +32,7 @@ same(await add(20), first);
 const looker = await assistant();
 same(looker.tools, LOOKING);
 const why = await looker.ask('explain_key', { queue: 'orders', key: 'order-42' });
-match(why, new RegExp(`will not create a job. Job .${first}. is waiting and holds the key`));
+match(why, new RegExp(`are blocked in \\S+ Job .${first}. is waiting and holds the key`));
 match(why, /To release the key:\n.+\n +onceoverd release .+\n\nRecent adds, newest first:\n.*Deduplicated.*\n.*Created/);
 match(await looker.ask('list_keys'), /^order-42 in orders/);
 same(await looker.ask('list_keys', { stuck: true }), 'None found.');

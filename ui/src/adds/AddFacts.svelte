@@ -58,8 +58,8 @@
     <dd data-testid="adds.jobId"><code>{visible(row.idText)}</code></dd>
   {/if}
   {#if changedKey}
-    {@render snapshot('Owner (before)', add.keyBefore, 'adds.keyBefore')}
-    {@render snapshot('Owner (after)', add.keyAfter, 'adds.keyAfter')}
+    {@render snapshot('Owner before add', add.keyBefore, 'adds.keyBefore')}
+    {@render snapshot('Owner after add', add.keyAfter, 'adds.keyAfter')}
   {:else if add.keyAfter}
     {@render snapshot('Key owner', add.keyAfter, 'adds.keyAfter')}
   {/if}

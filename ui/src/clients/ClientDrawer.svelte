@@ -43,7 +43,7 @@
       </dd>
       <dt>Errors</dt>
       <dd class:bad={process.errors > 0}>{count(process.errors)}</dd>
-      <dt>Connections</dt>
+      <dt>Connection IDs</dt>
       <dd>
         {process.connections
           .slice(0, 40)
@@ -85,7 +85,8 @@
         <dd>{count(worker.concurrency)}</dd>
         <dt>Jobs</dt>
         <dd>
-          {count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed (self-reported)
+          {count(worker.active)} active, {count(worker.processed)} completed, {count(worker.failed)} failed
+          <span style:white-space="nowrap">(self-reported)</span>
         </dd>
         <dt>Last seen</dt>
         <dd><Moment at={worker.lastSeenAt} ago /></dd>

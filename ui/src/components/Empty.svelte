@@ -44,7 +44,7 @@
 </script>
 
 {#if filtered && (hidden > 0 || hint)}
-  <EmptyState icon="search" title="No {what} match{incomplete ? ' in the data that was scanned' : ''}">
+  <EmptyState icon="search" title="No matching {what}{incomplete ? ' in the data that was scanned' : ''}">
     {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
     {#if hidden > 0 && !incomplete && !inTab}<p>The filter is hiding {plural(hidden, what.slice(0, -1))}.</p>{/if}
     <div class="row-buttons fixes">

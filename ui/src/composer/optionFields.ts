@@ -86,7 +86,7 @@ export const OPTION_GROUPS: { title: string; fields: OptionField[] }[] = [
         hint: 'To wait for a child, also list its ID under "Depends on"',
       },
       { kind: 'flag', option: 'failParentOnFailure', label: 'Fail the parent if this job fails' },
-      { kind: 'flag', option: 'continueParentOnFailure', label: 'Run the parent at once if this job fails' },
+      { kind: 'flag', option: 'continueParentOnFailure', label: 'Run the parent immediately if this job fails' },
       {
         kind: 'flag',
         option: 'removeDependencyOnFailure',
@@ -96,7 +96,7 @@ export const OPTION_GROUPS: { title: string; fields: OptionField[] }[] = [
       {
         kind: 'flag',
         option: 'ignoreDependencyOnFailure',
-        label: 'Unblock the parent if this job fails',
+        label: "Let the parent ignore this job's failure",
         hint: 'The parent waits only for its other children and can read the error',
       },
     ],

@@ -168,7 +168,7 @@
         onchange={(useKeychain) => Object.assign(draft, { useKeychain })}
       />
     {:else}
-      <p class="sub">The {secret} is not saved. Enter it again in a new tab or after a restart.</p>
+      <p class="sub">The {secret} is not saved. You will need to re-enter it if you open a new tab or restart.</p>
     {/if}
   </div>
 

@@ -27,10 +27,14 @@
         {@const total = totalOf(view, metric)}
         <li>
           <i class="dot tone-{tone}"></i>{label}
-          {#if total !== null}<b data-testid="history.{metric}">{legendValue(total)}</b>{/if}
+          {#if total !== null}<b data-testid="history.{metric}">{legendValue(total)}</b>{spec.kind === 'bars'
+              ? ' total'
+              : ''}{/if}
         </li>
       {/each}
-      {#if compare}<li><i class="dashes"></i>Previous {spec.kind === 'lines' ? 'median' : 'period'}</li>{/if}
+      {#if compare}<li>
+          <i class="dashes"></i>{spec.kind === 'lines' ? 'Median (previous period)' : 'Previous period'}
+        </li>{/if}
     </ul>
   </div>
   {@render children()}

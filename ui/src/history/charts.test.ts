@@ -73,7 +73,7 @@ it('merges overlapping bands, and labels an outage before a longer key alert', (
     { from: 0, to: 60 * MINUTE + 1, tone: 'danger', thin: true },
   ]);
   const labels = bandLabels(alerts, { from: 0, to: 60 * MINUTE }, 600, false);
-  expect(labels.map((label) => label.text)).toEqual(['No workers (12m)']);
+  expect(labels.map((label) => label.text)).toEqual(['No workers for 12m']);
 });
 
 it('does not state the exact length of an alert whose start or end was not seen', () => {

@@ -97,7 +97,7 @@
         <div class="hstack">
           <b>{capitalized(entry.label)}</b>
           {#if entry.addSeq !== null}<a href={hrefTo('adds', { open: String(entry.addSeq) })}
-              >by add request #{entry.addSeq}</a
+              >by request #{entry.addSeq}</a
             >{/if}
           <span class="sub push"><Moment at={entry.at} log /></span>
         </div>

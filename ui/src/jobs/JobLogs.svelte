@@ -21,7 +21,7 @@
       data-testid="jobs.logs.find"
       bind:value={search}
     />
-    {#if lines.length === 0}<p class="t2">No lines match.</p>{/if}
+    {#if lines.length === 0}<p class="t2">No matching lines.</p>{/if}
   {/if}
   <ol class="mono" data-testid="jobs.logs">
     {#each lines as line, at (at)}

@@ -94,8 +94,8 @@
       {/snippet}
     </SampleList>
     <p class="t3">
-      Releasing keys does not remove any jobs.
       {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This action cannot be undone.'}
+      No jobs will be removed.
     </p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>

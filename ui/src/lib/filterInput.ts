@@ -69,8 +69,12 @@ export function noMatchHint(filter: string, fields: FilterField[]): FilterHint |
       if (!field) return /^(AND|OR)$/.test(term) ? '' : term;
       return terms.findIndex((other) => fieldOf(other) === field) === index ? `${field}:${valuesOf(field)}` : '';
     }) ??
-    rewritten('Remove the `key:` prefix to also search job IDs and partial keys.', (term) =>
-      term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) => (/^[^"].*:/.test(key) ? `"${key}"` : key)),
+    rewritten(
+      'The `key:` prefix finds exact matches only. Search without it to include partial matches and job IDs.',
+      (term) =>
+        term.replace(/^key:("[^"]+"|[^=*,'"‘“][^*,]*)$/i, (_, key: string) =>
+          /^[^"].*:/.test(key) ? `"${key}"` : key,
+        ),
     ) ??
     rewritten('A field filter matches the whole value. Use wildcards for a partial match.', (term) =>
       term.replace(/^(queue|name|error|client):("[^"]+"|[^=*,'"‘“][^*,]*)$/i, '$1:*$2*'),

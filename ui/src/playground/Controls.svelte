@@ -17,7 +17,7 @@
   let { next = $bindable(), onadd }: { next: NextAdd; onadd: () => void } = $props();
 
   const MOVES: { what: WorkerAction; label: string; keys: string; title: string }[] = [
-    { what: 'pickUp', label: 'Pull', keys: 'W', title: 'Pull the next job (W)' },
+    { what: 'pickUp', label: 'Pull job', keys: 'W', title: 'Pull the next job (W)' },
     { what: 'complete', label: 'Complete', keys: 'C', title: 'Complete the oldest active job (C)' },
     { what: 'fail', label: 'Fail', keys: 'F', title: 'Fail the oldest active job (F)' },
     {

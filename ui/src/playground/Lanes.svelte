@@ -191,7 +191,7 @@
       <span><i class="waiting"></i>Waiting</span><span><i class="delayed"></i>Delayed</span><span
         ><i class="active"></i>Active</span
       ><span><i class="removed"></i>Removed</span><span><i class="key"></i>Key held</span><span
-        ><i class="idle"></i>Held after job ends</span
+        ><i class="idle"></i>Key held after job ends</span
       ><span><i class="tail"></i>Time until key expires</span>
     </span>
   {/if}

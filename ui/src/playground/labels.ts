@@ -35,6 +35,7 @@ export function countsOf(totals: LaneTotals): { id: (typeof COUNTS)[number]; nam
   const shown = COUNTS.filter((id) => totals[id] > 0 || id === 'jobs' || id === 'runs');
   return shown.map((id) => {
     const name = id === 'absorbed' ? 'deduplicated' : id;
+    if (id === 'removed') return { id, name: totals[id] === 1 ? 'job removed' : 'jobs removed', count: totals[id] };
     return { id, name: totals[id] === 1 ? name.replace(/s$/, '') : name, count: totals[id] };
   });
 }

@@ -36,7 +36,7 @@
   const error = $derived(preview.gone ? 'This queue no longer exists.' : preview.error);
   const blocked = $derived.by(() => {
     if (!preview.value) return error ?? 'Counting…';
-    return preview.value.exact && preview.value.matching === 0 ? 'No jobs match.' : null;
+    return preview.value.exact && preview.value.matching === 0 ? 'No matching jobs.' : null;
   });
 
   // The preview fixes the cutoff time, so it is not refreshed: jobs that age while the dialog is open are kept.

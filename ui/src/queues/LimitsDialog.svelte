@@ -116,7 +116,7 @@
             <td class="cut" title={visible(row.name)}>{visible(row.name)}</td>
             <td>{brief(row.waiting)}</td>
             <td>{brief(row.active)}</td>
-            <td>{row.limits}</td>
+            <td class="limits">{row.limits}</td>
             <td>
               {#if live.readOnly}{row.paused ? 'paused' : ''}
               {:else}
@@ -153,9 +153,12 @@
   }
   th,
   td {
-    max-width: 180px;
-    padding: 2px 12px 2px 0;
+    max-width: 130px;
+    padding: 4px 12px 4px 0;
     text-align: left;
+  }
+  .limits {
+    max-width: none;
   }
   th {
     color: var(--text3);

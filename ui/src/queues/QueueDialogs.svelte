@@ -110,7 +110,7 @@
             </li>
           {/if}
           {#if row.keys > 0}<li>{plural(row.keys, 'deduplication key')}</li>{/if}
-          <li>The queue's settings{row.paused ? ', including its paused state' : ''}</li>
+          <li>The queue and its settings{row.paused ? ', including its paused state' : ''}</li>
         </ul>
       </dd>
       <dt>Not affected:</dt>

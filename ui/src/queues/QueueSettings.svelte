@@ -24,7 +24,7 @@
       'Detect stalled jobs',
       [
         ['stallIntervalMs', 'Heartbeat timeout', 'time'],
-        ['stallGraceMs', 'Grace period after start', 'time'],
+        ['stallGraceMs', 'Grace period after job starts', 'time'],
         ['stallsMax', 'Max stalls before failing', 'count'],
       ],
     ],

@@ -16,7 +16,7 @@
   let { rule, parts, ttlInvalid = $bindable(), onchange }: Props = $props();
 
   const chosen = $derived(chosenParts(rule, parts));
-  const values = (part: WhatIfField) => (part.alwaysAnother ? 'always unique' : plural(part.values, 'value'));
+  const values = (part: WhatIfField) => (part.alwaysAnother ? 'always unique' : plural(part.values, 'distinct value'));
 </script>
 
 <form class="rule" aria-label="Rule" onsubmit={(event) => event.preventDefault()}>
@@ -76,7 +76,7 @@
     <TtlField value={rule.ttlMs} bind:invalid={ttlInvalid} onchange={(ttlMs) => onchange(withTtl(rule, ttlMs))} />
   </fieldset>
   <fieldset>
-    <legend>On a duplicate</legend>
+    <legend>When a duplicate arrives</legend>
     {#each REPEATS as { id, label, data } (id)}
       {@const off = id === 'extend' && rule.ttlMs === null}
       <label class="option" class:off title={off ? 'Choose a TTL first.' : undefined}>

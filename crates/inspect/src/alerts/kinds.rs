@@ -107,10 +107,10 @@ impl AlertKind {
             AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
             AlertKind::RenewedKeys => format!("{keys} kept alive by duplicates in {queue}"),
             AlertKind::WorkerGone => {
-                format!("{} interrupted by a worker disconnect in {queue}", plural(affected, "job"))
+                format!("Worker disconnected while running {} in {queue}", plural(affected, "job"))
             }
             AlertKind::LeaseLost => format!("{} stalled repeatedly in {queue}", plural(affected, "job")),
-            AlertKind::Twin => format!("{keys} shared by several jobs in {queue}"),
+            AlertKind::Twin => format!("Multiple jobs share {keys} in {queue}"),
         }
     }
 

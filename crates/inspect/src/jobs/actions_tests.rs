@@ -90,7 +90,7 @@ fn failing_an_active_job_clears_its_holder() {
         (&json!("failed"), &Value::Null, &json!("unknown"))
     );
     let again = bench.call(json!({ "type": "failJob", "id": "a" }));
-    assert_eq!(again["message"], "The job has failed. Only waiting and active jobs can be marked as failed.");
+    assert_eq!(again["message"], "The job has already failed. Only waiting and active jobs can be marked as failed.");
 }
 
 #[test]

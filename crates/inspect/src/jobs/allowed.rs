@@ -81,7 +81,7 @@ fn replay_refusal(core: &CoreView<'_>, job: &Job) -> Option<String> {
 /// Returns the job's state as a predicate, such as `is waiting` or `has failed`.
 fn status(core: &CoreView<'_>, job: &Job) -> String {
     match job.state_name(core.now) {
-        state @ (JobState::Completed | JobState::Failed) => format!("has {}", state.as_str()),
+        state @ (JobState::Completed | JobState::Failed) => format!("has already {}", state.as_str()),
         JobState::WaitingChildren => "is waiting for children".to_owned(),
         state => format!("is {}", state.as_str()),
     }

@@ -133,10 +133,10 @@ fn risk(state: Option<JobState>) -> u8 {
 /// Describes the owners in this state, and what the next add does after the release.
 pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
     let next = match state {
-        None | Some(JobState::Completed | JobState::Failed) => "After release, new jobs can be added.",
-        Some(JobState::Waiting | JobState::Prioritized) => "After release, duplicate jobs can be added.",
-        Some(JobState::WaitingChildren | JobState::Delayed) => "After release, a duplicate job may run first.",
-        Some(JobState::Active) => "After release, two copies of a job may run at once.",
+        None | Some(JobState::Completed | JobState::Failed) => "Releasing will unblock new jobs.",
+        Some(JobState::Waiting | JobState::Prioritized) => "Releasing may cause the same work to run twice.",
+        Some(JobState::WaitingChildren | JobState::Delayed) => "Releasing may let a duplicate job run first.",
+        Some(JobState::Active) => "Releasing may let two copies of a job run at the same time.",
     };
     let jobs = if keys == 1 { job_in_state(state) } else { jobs_in_state(state) };
     let owners = format!("{} held by {jobs}", plural(keys, "key"));

@@ -24,7 +24,7 @@ fn preview_describes_the_owner_and_the_next_add() {
         ),
         (
             Some(JobState::Active),
-            "Releasing the key does not stop job …a1b2c3 on `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
+            "Releasing the key does not stop job …a1b2c3 on worker `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
         ),
         (
             Some(JobState::Completed),

@@ -55,7 +55,7 @@ pub fn run_summary(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
     let missed_note = if missed.is_empty() {
         String::new()
     } else {
-        format!(" Never processed: {}.", format_versions(&missed, payloads))
+        format!(" No job ran with {}.", format_versions(&missed, payloads))
     };
     match runs.iter().all(|run| run == last) {
         true => format!("Only {payload} ({name}) ran."),

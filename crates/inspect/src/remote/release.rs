@@ -79,7 +79,7 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
 }
 
 fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
-    let next = "After release, new jobs can be added.".to_owned();
+    let next = "Releasing will unblock new jobs.".to_owned();
     let (jobs, do_not) = if keys == 1 { ("a job", "does not reference it") } else { ("jobs", "do not reference them") };
     let subject = plural(keys, "key");
     let owners = match owner {

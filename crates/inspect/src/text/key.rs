@@ -149,7 +149,7 @@ pub(crate) fn release_effect(
     };
     match state {
         Some(EngineState::Active) => {
-            let on = worker.map_or_else(String::new, |worker| format!(" on {}", code(worker)));
+            let on = worker.map_or_else(String::new, |worker| format!(" on worker {}", code(worker)));
             format!("Releasing the key does not stop job {owner}{on}. {second}, and both may run at the same time.")
         }
         Some(EngineState::Delayed) => {

@@ -22,11 +22,15 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
     );
     let action = match (rule.replace, rule.extend) {
         (true, _) => "replace the waiting job",
+        (false, true) if rule.mark => "be discarded, and the TTL will be reset",
         (false, true) => "are discarded, and the TTL is reset",
+        (false, false) if rule.mark => "be discarded",
         (false, false) => "are discarded",
     };
     let effect = if rule.mark {
-        format!("Dry run: every add still creates a job. Once the rule is enforced, duplicates {action}")
+        format!(
+            "This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will {action}"
+        )
     } else {
         format!("Duplicates {action}")
     };
@@ -54,7 +58,7 @@ mod rule_tests {
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };
-        let text = "In the `invoices` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `a`, `b.c` and `d`. Dry run: every add still creates a job. Once the rule is enforced, duplicates are discarded, and the TTL is reset.";
+        let text = "In the `invoices` queue, an add is a duplicate if another add in the last 10 minutes had the same job name and the same values for `a`, `b.c` and `d`. This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will be discarded, and the TTL will be reset.";
         assert_eq!(sentence(&fields), text);
     }
 }

@@ -64,23 +64,21 @@ pub fn payload_effect(analysis: &Analysis) -> String {
         (_, 0) => "Every duplicate has the same payload as the original add.".to_owned(),
         (deduplicated, _) => {
             let subject = match different {
-                _ if different == deduplicated => "All duplicates differ".to_owned(),
-                1 => "1 duplicate differs".to_owned(),
-                _ => format!("{} duplicates differ", count(different)),
+                _ if different == deduplicated => "Every duplicate has".to_owned(),
+                1 => "1 duplicate has".to_owned(),
+                _ => format!("{} duplicates have", count(different)),
             };
             let differs_beyond_timestamps = |add: &usize| {
                 let owner = analysis.predictions[*add].owner();
                 owner.is_some_and(|owner| analysis.fields.differ_beyond_timestamps(*add, owner))
             };
             let extent = match (0..analysis.predictions.len()).filter(differs_beyond_timestamps).count() as u64 {
-                0 => ", but only in timestamps",
-                others if others < different => ", some only in timestamps",
+                0 => " Only the timestamps differ.",
+                others if others < different => " In some cases, only the timestamps differ.",
                 _ => "",
             };
             let kept = if analysis.rule.replace { "newest" } else { "first" };
-            format!(
-                "{subject} from the original payload{extent}. In each set of duplicates, the {kept} payload is used."
-            )
+            format!("{subject} a different payload from the original job.{extent} The {kept} payload is used.")
         }
     }
 }

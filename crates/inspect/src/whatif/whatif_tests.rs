@@ -42,7 +42,7 @@ fn proposed_rule_excludes_timestamp_fields() {
         json!([field("amount.net", 3, false), field("invoice", 2, false), field("sentAt", 5, true)])
     );
     assert_eq!(view["answer"], "2 of the last 5 adds would have been deduplicated: 3 jobs instead of 5.");
-    let data = "All duplicates differ from the original payload, but only in timestamps. In each set of duplicates, the first payload is used.";
+    let data = "Every duplicate has a different payload from the original job. Only the timestamps differ. The first payload is used.";
     assert_eq!((&view["data"], &view["programs"]), (&json!(data), &json!(["UI"])));
     assert_eq!(view["notes"], json!(["The rule ignores `sentAt`, which looks like a timestamp."]));
 }
@@ -55,7 +55,7 @@ fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference
     assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
     assert_eq!(
         view["data"],
-        "All duplicates differ from the original payload, some only in timestamps. In each set of duplicates, the first payload is used."
+        "Every duplicate has a different payload from the original job. In some cases, only the timestamps differ. The first payload is used."
     );
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
     assert_eq!((&first["title"], &first["adds"], &first["loses"]), (&json!("A-1"), &json!(4), &json!(true)));
@@ -70,7 +70,7 @@ fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference
     let view = what_if(&bench, replacing);
     assert_eq!(
         view["data"],
-        "All duplicates differ from the original payload, some only in timestamps. In each set of duplicates, the newest payload is used."
+        "Every duplicate has a different payload from the original job. In some cases, only the timestamps differ. The newest payload is used."
     );
     assert_eq!(view["groups"][0]["data"], "replaced: amount.net=10 (kept 12)");
 }

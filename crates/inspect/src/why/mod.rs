@@ -90,7 +90,7 @@ impl Facts {
         if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
             let (queue, text) = (code(&self.queue.to_string()), code(&self.text));
             diagnosis.explanation =
-                format!("An add to {queue} with key {text} will create a job. No job holds that key. {caveat}");
+                format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
         }
         if let Some(state) = self.finished.filter(|_| diagnosis.kind.is_none()) {
             let (id, state) = (code(&self.text), state.as_str());

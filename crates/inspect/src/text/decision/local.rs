@@ -252,7 +252,7 @@ impl<'a> Describer<'a> {
         let was = self.tense.pick("was", "will be");
         let reset = match self.remaining().map(remaining_time) {
             Some(time) if time == ttl => format!("The TTL {was} reset to {ttl}."),
-            Some(time) => format!("The TTL {was} reset from {time} to {ttl}."),
+            Some(time) => format!("The TTL {was} reset to {ttl} (it {} {time} left).", self.tense.pick("had", "has")),
             None => format!("The key {} a TTL of {ttl}.", self.tense.pick("now has", "will get")),
         };
         match (self.has_rule_key(), self.is_short) {
@@ -298,9 +298,9 @@ impl<'a> Describer<'a> {
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("{has} already {}", state.as_str()),
             Some(state) => format!("{} {}", self.tense.pick("was", "is"), state.as_str()),
         };
-        let (reset, returned) = (self.tense.pick("reset", "will reset"), self.tense.pick("returned", "return"));
+        let reset = self.tense.pick("was still reset", "will still be reset");
         let (owner, ttl) = (self.owner_id(), self.ttl());
-        format!("Rejected: job {owner} {status}, so `extend` {reset} the TTL to {ttl} and {returned} an error.")
+        format!("Rejected: job {owner} {status}. The TTL {reset} to {ttl} because `extend` is set.")
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

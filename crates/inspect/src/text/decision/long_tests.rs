@@ -157,7 +157,7 @@ fn extended_replaced_transferred_and_deferred() {
     let table = [
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset from 13s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m (it had 13s left).",
         ),
         (
             held_key_record(Code::Extended, waiting, Some(59_990)),
@@ -200,7 +200,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 had already started, so `extend` reset the TTL to 1m and returned an error.",
+            "Rejected: job …a1b2c3 had already started. The TTL was still reset to 1m because `extend` is set.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
@@ -232,7 +232,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL will be reset from 13s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL will be reset to 1m (it has 13s left).",
         ),
         (
             held_key_record(Code::ExtendedNoTtl, waiting, None),
@@ -252,7 +252,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 has already started, so `extend` will reset the TTL to 1m and return an error.",
+            "Rejected: job …a1b2c3 has already started. The TTL will still be reset to 1m because `extend` is set.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),

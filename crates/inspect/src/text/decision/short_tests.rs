@@ -124,7 +124,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
     check([
         (
             held_key_record(Code::Extended, waiting, Some(12_000)),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset from 12s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset to 1m (it had 12s left).",
         ),
         (
             held_key_record(Code::Extended, waiting, None),
@@ -149,7 +149,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 had already started, so `extend` reset the TTL to 1m and returned an error.",
+            "Rejected: job …a1b2c3 had already started. The TTL was still reset to 1m because `extend` is set.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),

@@ -25,21 +25,21 @@ pub fn title(key: &Key) -> &'static str {
 
 pub fn explain_unused(text: &str, context: Context<'_>) -> String {
     let (queue, text) = (code(&context.queue.to_string()), code(text));
-    format!("An add to {queue} with {text} as its key or job ID will create a job. No job holds that key or ID.")
+    format!("New jobs with key or job ID {text} are not blocked in {queue}. No job holds that key or ID.")
 }
 
 pub fn explain(key: &Key, context: Context<'_>) -> String {
     let noun = if key.kind == KeyKind::Key { "key" } else { "job ID" };
-    let add = format!("An add to {} with {noun} {}", code(&context.queue.to_string()), code(&key.key));
+    let (jobs, queue) = (format!("New jobs with {noun} {}", code(&key.key)), code(&context.queue.to_string()));
     let Some(owner) = &key.owner else {
         return format!(
-            "{add} will create a job. The key has no owner, but a deferred add is still stored with it. The deferred add will become a job after the new job finishes."
+            "{jobs} are not blocked in {queue}. The key has no owner, but a deferred add is still stored with it. The deferred add will become a job after the next job with this key finishes."
         );
     };
     if key.heals_on_next_add {
         let system = context.system.name();
         return format!(
-            "{add} will create a job. {}, and this {system} version releases keys like this one on the next add.",
+            "{jobs} are not blocked in {queue}. {}, and this {system} version releases keys like this one on the next add.",
             status(key, owner)
         );
     }
@@ -48,7 +48,7 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         KeyKind::JobId => job_id_cause(key, owner, context),
     };
     let sentences = [
-        Some(format!("{add} will not create a job. {cause}")),
+        Some(format!("{jobs} are blocked in {queue}. {cause}")),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
         owner.abandoned.then(|| "No worker is processing the job.".to_owned()),
         context

@@ -57,7 +57,7 @@ fn a_key_that_the_server_frees_needs_no_fix() {
 fn a_retained_job_is_removed_or_retried() {
     let duplicates = Some(Duplicates { count: 41, is_minimum: false, last_at: Some(NOW - 12_000) });
     let failed = on(System::BullMq, &Key { duplicates, ..job_id(JobState::Failed) });
-    let text = "An add to `orders` with job ID `order-42` will not create a job. Job `order-42` failed 1m ago and is still stored. \
+    let text = "New jobs with job ID `order-42` are blocked in `orders`. Job `order-42` failed 1m ago and is still stored. \
         BullMQ ignores every add with this ID until the job is removed. Onceover found 41 blocked adds; the latest was 12s ago.";
     assert_eq!(failed.explanation, text);
     assert_eq!(
