@@ -202,7 +202,7 @@ def saves_svg(play):
     root = ElementTree.parse(download.value.path()).getroot()
     same({node.tag.split("}")[1] for node in root.iter()}, {"svg", "title", "rect", "text", "line", "g", "path"})
     texts = [node.text for node in root.iter()]
-    assert {markup, "Last processed: ]]><b>", "1. BullMQ", "2. Onceover"} <= set(texts), texts
+    assert {markup, "]]><b>", "Last processed: b", "1. BullMQ", "2. Onceover"} <= set(texts), texts
     contains(" ".join(filter(None, texts)), "BullMQ and Onceover diverged")
     expect(play.at("title")).to_have_text(markup)
 
@@ -251,7 +251,7 @@ def pointing(play):
     play.at("picture").nth(1).locator('[data-decision="existing.job_id"] path').hover(force=True)
     contains(play.at("said").inner_text(), sentence)
     play.at("tables").click()
-    contains(play.at("table").nth(1).inner_text(), sentence, "completed at 1.6s")
+    contains(play.at("table").nth(1).inner_text(), "deduplicated", "An active job already has the ID order-123.", "completed at 1.6s")
     play.at("tables").click()
 
 
