@@ -132,7 +132,7 @@ def left_out(page):
     for box in page.at("keys.check").all():
         box.click()
     page.at("keys.bulk.release").click()
-    contains(page.at("keys.bulk.groups").inner_text(), "1 key held by a waiting job", "1 key held by an active job", "two copies of a job run at the same time")
+    contains(page.at("keys.bulk.groups").inner_text(), "1 key held by a waiting job", "1 key held by an active job", "two copies of the job could run at the same time")
     page.at("keys.bulk.leaveOut").check()
     expect(page.at("keys.bulk.dialog.confirm")).to_have_text("Release 1 key")
     page.at("keys.bulk.dialog.confirm").click()

@@ -72,7 +72,7 @@ def created_twin(case):
     first = case.add(deduplication=HOUR)
     case.queue.connection.call({"cmd": "RemoveDeduplicationKey", "queue": case.name, "deduplicationId": "k"})
     case.add(deduplication=HOUR)
-    return ["Created: Job", first.id[-6:], "has not finished, but its key k was released by a client", "Both jobs can run"]
+    return ["Created: The key k was released by a client, but job", first.id[-6:], "has not finished. Both jobs can run"]
 
 
 def created_again(case):
@@ -116,7 +116,7 @@ def existing_hash(case):
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: No job was created. Job", "(waiting) keeps the key. The TTL was reset to 1m (it had ", " left)."]
+    return ["Extended: No job was created. Job", "(waiting) keeps the key. The remaining TTL was reset from ", " to 1m."]
 
 
 def extended_no_ttl(case):
@@ -155,7 +155,7 @@ def rejected_extend(case):
     case.add(deduplication=HOUR)
     case.start()
     contains(case.refused(lambda: case.add(deduplication={**HOUR, "extend": True})), "Duplicate unique_key (extended TTL)")
-    return ["had already started. The TTL was still reset to 1h because extend is set."]
+    return ["which was already running. Although the add was rejected, extend reset the key's TTL to 1h."]
 
 
 def rejected_dependents(case):

@@ -147,8 +147,8 @@ struct ServeFlags {
     #[command(flatten)]
     broker: BrokerFlags,
     /// IP address for the web UI and the HTTP API. A non-loopback address
-    /// requires AUTH_TOKENS and TLS. Defaults to --host when both are
-    /// configured, and to 127.0.0.1 otherwise
+    /// requires AUTH_TOKENS and TLS. Defaults to --host if AUTH_TOKENS
+    /// and TLS are configured, and to 127.0.0.1 otherwise
     #[arg(long, setting("ADDR"), verbatim_doc_comment, value_parser = |text: &str| parse_host("--ui-host", text))]
     ui_host: Option<IpAddr>,
     /// Serve plain HTTP to a reverse proxy that terminates TLS.

@@ -139,7 +139,7 @@ fn logged_add_can_be_replayed() {
     assert_eq!(bench.call(json!({ "type": "add", "seq": 2 }))["row"]["replayOf"], 1);
     bench.call(bench.key_action("releaseKey"));
     let created = bench.call(json!({ "type": "replayAdd", "seq": 1 }));
-    assert!(created["message"].as_str().unwrap().contains("has not finished, but its key"), "{created}");
+    assert!(created["message"].as_str().unwrap().contains("has not finished. Both jobs can run."), "{created}");
     let job = bench.call(json!({ "type": "job", "id": created["jobId"] }));
     assert_eq!((&job["data"]["text"], &job["priority"]), (&json!("{\n  \"big\": 9007199254740993\n}"), &json!(5)));
     assert_eq!(bench.call(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");
@@ -161,7 +161,7 @@ fn rejected_adds_report_the_client_error() {
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
     assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("The TTL was still reset"));
+    assert!(extended["detail"].as_str().unwrap().contains("`extend` reset the key's TTL"));
 }
 
 #[test]
@@ -302,7 +302,7 @@ fn the_playground_needs_no_broker() {
     assert_eq!(view["clock"], "done");
     assert_eq!(
         view["run"]["lanes"][1]["figures"]["ran"],
-        "The last job ran with the newest payload (`auto`). No job ran with `dark` and `sepia`."
+        "The last job ran with the newest payload (`auto`). Payloads `dark` and `sepia` were not processed."
     );
     let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();

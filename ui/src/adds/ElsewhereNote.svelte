@@ -32,7 +32,8 @@
   <p class="line t2" data-testid="adds.unknown">
     <span class:warn={place.closely?.trouble}
       >{place.closely?.trouble ?? place.unknown}
-      {#if place.closely && place.unknown && !place.closely.trouble}Live capture can show these details.{/if}</span
+      {#if place.closely && place.unknown && !place.closely.trouble && !isProduction(at)}Start a live capture to see the
+        client and payload of each add.{/if}</span
     >
     {#if place.closely}
       <button

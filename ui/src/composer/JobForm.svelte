@@ -76,7 +76,7 @@
       label="Job ID"
       name="jobId"
       value={add.jobId ?? ''}
-      placeholder="generated"
+      placeholder="auto-generated"
       onchange={(text) => (add.jobId = text || null)}
     />
   {/if}
@@ -162,7 +162,7 @@
         {/if}
         {#if shows('keepLastIfActive')}
           <CheckField
-            label="If the job is already running, run the latest duplicate afterward"
+            label="If a job with this key is running, run this one afterward (latest duplicate only)"
             name="keepLastIfActive"
             hint="keepLastIfActive: duplicates are deferred while the existing job is active"
             checked={add.keepLastIfActive}

@@ -96,7 +96,7 @@ export const OPTION_GROUPS: { title: string; fields: OptionField[] }[] = [
       {
         kind: 'flag',
         option: 'ignoreDependencyOnFailure',
-        label: "Let the parent ignore this job's failure",
+        label: 'Run the parent even if this job fails',
         hint: 'The parent waits only for its other children and can read the error',
       },
     ],

@@ -168,7 +168,9 @@
         onchange={(useKeychain) => Object.assign(draft, { useKeychain })}
       />
     {:else}
-      <p class="sub">The {secret} is not saved. You will need to re-enter it if you open a new tab or restart.</p>
+      <p class="sub">
+        The {secret} is not saved. You will need to re-enter it if you open a new tab or restart Onceover.
+      </p>
     {/if}
   </div>
 

@@ -38,7 +38,7 @@
   });
   const trustChoices = $derived<Choice<Trust>[]>([
     { value: 'system', label: 'System CAs' },
-    { value: 'custom', label: 'Custom CA file…' },
+    { value: 'custom', label: 'Custom CA file' },
     ...(server.fingerprint === null ? [] : [{ value: 'pinned' as const, label: 'Pinned by link' }]),
     { value: 'insecure', label: 'No verification' },
   ]);

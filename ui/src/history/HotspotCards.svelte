@@ -80,7 +80,7 @@
 
 {@render card('Top errors', 'Jobs', 'history.error', errors, 'No errors')}
 {@render card('Slowest jobs', '95th percentile', 'history.slow', slowest, 'No finished jobs')}
-{@render card('Top keys by duplicates', 'Duplicates', 'history.key', keys, 'No duplicates')}
+{@render card('Top keys by duplicate count', 'Duplicates', 'history.key', keys, 'No duplicates')}
 
 <style>
   section {

@@ -66,8 +66,8 @@ export function bandLabels(alerts: PastAlert[], range: TimeRange, plotWidth: num
   const ranked = [...alerts].sort((a, b) => Number(isOutage(b)) - Number(isOutage(a)) || length(b) - length(a));
   const labels: BandLabel[] = [];
   for (const alert of ranked) {
-    const queue = withQueue ? ` in "${middle(visible(alert.queue), 16)}"` : '';
-    const text = `${alert.label}${queue} for ${alertDuration(alert)}${isLowerBound(alert) ? '+' : ''}`;
+    const queue = withQueue ? ` (queue "${middle(visible(alert.queue), 16)}")` : '';
+    const text = `${alert.label} for ${alertDuration(alert)}${isLowerBound(alert) ? '+' : ''}${queue}`;
     const width = text.length * CHARACTER_PX + PADDING_PX;
     const center = ((fractionOf(alert.startedAt, range) + fractionOf(alert.endedAt, range)) / 2) * plotWidth;
     const left = Math.max(0, Math.min(plotWidth - width, center - width / 2));

@@ -96,8 +96,7 @@
       <li>
         <div class="hstack">
           <b>{capitalized(entry.label)}</b>
-          {#if entry.addSeq !== null}<a href={hrefTo('adds', { open: String(entry.addSeq) })}
-              >by request #{entry.addSeq}</a
+          {#if entry.addSeq !== null}<a href={hrefTo('adds', { open: String(entry.addSeq) })}>by add #{entry.addSeq}</a
             >{/if}
           <span class="sub push"><Moment at={entry.at} log /></span>
         </div>

@@ -53,7 +53,7 @@
 <div class="controls">
   <div class="group">
     <button class="btn" type="button" data-testid="playground.add" onclick={onadd}>
-      <Icon name="plus" /> Add to all lanes <kbd>Space</kbd>
+      <Icon name="plus" /> Add job to all lanes <kbd>Space</kbd>
     </button>
     {#if payloads.length > 0}
       <Select

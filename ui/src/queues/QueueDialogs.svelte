@@ -120,7 +120,7 @@
         </ul>
       </dd>
     </dl>
-    <p class="after">The next add to <code>{name}</code> recreates the queue.</p>
+    <p class="after">Adding a job to <code>{name}</code> recreates the queue.</p>
   {:else}<p>{gone ?? 'Counting…'}</p>{/if}
 </ConfirmDialog>
 

@@ -147,7 +147,7 @@
     ...(!hasLog
       ? []
       : [
-          { id: 'dataDiffers', label: 'Different payload', n: counts?.dataDiffers },
+          { id: 'dataDiffers', label: 'Payload discarded', n: counts?.dataDiffers },
           { id: 'rejected', label: 'Rejected', n: counts?.rejected },
         ]),
     ...(counts?.replays || params.chip === 'replays' ? [{ id: 'replays', label: 'Replays', n: counts?.replays }] : []),

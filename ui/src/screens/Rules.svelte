@@ -153,7 +153,7 @@
           Rules deduplicate jobs without changes to your code. Add some jobs, then test a rule on them before you
           enforce it.
         </p>
-        <button class="btn" type="button" onclick={() => go('start')}>View example code</button>
+        <button class="btn" type="button" onclick={() => go('start')}>See how to add jobs</button>
       </EmptyState>
     </div>
   {/if}

@@ -261,7 +261,7 @@
 </ConfirmDialog>
 <ConfirmDialog
   bind:open={() => asking === 'delete', () => (asking = null)}
-  title="Delete {visible(named)}"
+  title={`Delete schedule "${visible(named)}"`}
   verb="Delete schedule"
   testid="schedules.delete.dialog"
   run={(send) => send({ type: 'actOnSchedule', name: named, act: 'delete' })}

@@ -106,19 +106,18 @@
   <SettingRow label="Webhooks" description="Send job events and alerts to a URL.">
     {@render opener('webhooks', live.readOnly ? 'View' : 'Manage', 'webhooks')}
   </SettingRow>
-  <SettingRow label="When to release keys" testid="settings.dedupWindow">
+  <SettingRow label="When to release keys that have a TTL" testid="settings.dedupWindow">
     {#snippet description()}
       {#if view.dedupWindowNext !== view.dedupWindow}
         <span class="warn" data-testid="settings.needsRestart">Applies after a restart.</span>
         {#if shell}
           <button class="link" type="button" onclick={() => (dialogs.restart = true)}>Restart broker…</button>
         {/if}
-      {:else if view.kept}Applies to keys with a TTL.
-      {:else}Applies to keys with a TTL. Set with <code class="flag">--dedup-window</code>.{/if}
+      {:else if !view.kept}Set with <code class="flag">--dedup-window</code>.{/if}
     {/snippet}
     {#if view.kept && !live.readOnly}
       <Select
-        label="When to release keys"
+        label="When to release keys that have a TTL"
         testid="settings.dedupWindowNext"
         options={KEY_RELEASES}
         bind:value={() => view.dedupWindowNext, (window) => void change({ setting: 'dedupWindow', window })}

@@ -26,7 +26,7 @@
     {
       mark: false,
       label: 'Enforce',
-      then: 'From now on, duplicates will not create extra jobs. Existing jobs are not affected. You can remove the rule at any time.',
+      then: 'Duplicates do not create extra jobs. Existing jobs are not affected. You can remove the rule at any time.',
     },
   ];
 

@@ -135,7 +135,7 @@ pub fn describe(
         _ => "They will never run, and their keys are released.",
     };
     let deleted = match (exact, matching) {
-        (true, 0) => format!("Nothing, because no {noun}s match."),
+        (true, 0) => "Nothing.".to_owned(),
         (true, _) => format!("{share}. {effect}"),
         (false, _) => format!("At least {share}. There are too many to count them all. {effect}"),
     };

@@ -89,7 +89,7 @@ impl AlertKind {
             AlertKind::RenewedKeys => "Keys kept alive by duplicates",
             AlertKind::LongWait => "Long wait time",
             AlertKind::PostponedJobs => "Endless debouncing",
-            AlertKind::WorkerGone => "Disconnected workers",
+            AlertKind::WorkerGone => "Worker disconnected",
             AlertKind::LeaseLost => "Repeated stalls",
             AlertKind::Twin => "Shared keys",
         }
@@ -104,12 +104,17 @@ impl AlertKind {
             }
             AlertKind::StuckKeys => format!("{} in {queue}", plural(affected, "stuck key")),
             AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
+            AlertKind::BlockedKeys if affected == 1 => format!("A key is held by a blocked flow in {queue}"),
             AlertKind::BlockedKeys => format!("{keys} held by blocked flows in {queue}"),
+            AlertKind::RenewedKeys if affected == 1 => format!("Duplicates are keeping a key alive in {queue}"),
             AlertKind::RenewedKeys => format!("{keys} kept alive by duplicates in {queue}"),
+            AlertKind::WorkerGone if affected == 1 => format!("Worker disconnected while running a job in {queue}"),
             AlertKind::WorkerGone => {
                 format!("Worker disconnected while running {} in {queue}", plural(affected, "job"))
             }
+            AlertKind::LeaseLost if affected == 1 => format!("A job stalled repeatedly in {queue}"),
             AlertKind::LeaseLost => format!("{} stalled repeatedly in {queue}", plural(affected, "job")),
+            AlertKind::Twin if affected == 1 => format!("Multiple jobs share a key in {queue}"),
             AlertKind::Twin => format!("Multiple jobs share {keys} in {queue}"),
         }
     }

@@ -31,7 +31,7 @@ fn a_key_alert_is_counted_muted_and_resolved_without_delay() {
     let alert = alerts(&bench)["active"][0].clone();
     assert_eq!(
         (&alert["title"], &alert["fix"]["key"], count()),
-        (&json!("Multiple jobs share 1 key in queue \"q\""), &json!("k"), json!(1))
+        (&json!("Multiple jobs share a key in queue \"q\""), &json!("k"), json!(1))
     );
 
     let mute =

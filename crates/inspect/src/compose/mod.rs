@@ -52,10 +52,15 @@ fn notes(record: &AddRecord) -> Vec<String> {
         notes
             .push(format!("The original was entry {index} of {total} in a bulk add. It will be sent as a single add."));
     }
-    if spec.delay.0 > 0 || spec.dedup.ttl.is_some() {
-        notes.push("Delays and TTLs start when the add is sent.".to_owned());
-    }
     let rare = spec.rare.as_deref();
+    let is_delay_restarted = spec.delay.0 > 0 && rare.is_none_or(|rare| rare.timestamp.is_none());
+    let restarted = match (is_delay_restarted, spec.dedup.ttl.is_some()) {
+        (true, true) => Some("The delay and TTL are"),
+        (true, false) => Some("The delay is"),
+        (false, true) => Some("The TTL is"),
+        (false, false) => None,
+    };
+    notes.extend(restarted.map(|subject| format!("{subject} measured from the replay, not from the original add.")));
     if rare.is_some_and(|rare| rare.parent_id.is_some() && rare.parent_queue.is_none()) {
         notes.push("The parent ID is stored with the job, but the jobs are not linked.".to_owned());
     }

@@ -120,7 +120,7 @@ impl Hotspots {
         });
         let (jobs, adds) = (plural(self.jobs, "finished job"), plural(self.adds, "deduplicated add"));
         let note = match self.jobs + self.adds {
-            0 => "No finished jobs or deduplicated adds are stored for this period.".to_owned(),
+            0 => "No finished jobs or deduplicated adds were found for this period.".to_owned(),
             _ => format!("These lists cover the {jobs} and {adds} that are still stored for this period."),
         };
         HotspotsView {

@@ -132,15 +132,22 @@ fn risk(state: Option<JobState>) -> u8 {
 
 /// Describes the owners in this state, and what the next add does after the release.
 pub fn describe_owners(state: Option<JobState>, keys: u64) -> KeyGroup {
+    let (object, article) = if keys == 1 { ("this key", "the") } else { ("these keys", "a") };
     let next = match state {
-        None | Some(JobState::Completed | JobState::Failed) => "Releasing will unblock new jobs.",
-        Some(JobState::Waiting | JobState::Prioritized) => "Releasing may cause the same work to run twice.",
-        Some(JobState::WaitingChildren | JobState::Delayed) => "Releasing may let a duplicate job run first.",
-        Some(JobState::Active) => "Releasing may let two copies of a job run at the same time.",
+        None | Some(JobState::Completed | JobState::Failed) => format!("Releasing {object} will unblock new jobs."),
+        Some(JobState::Waiting | JobState::Prioritized | JobState::WaitingChildren) => {
+            format!("If you release {object}, the same work could run twice.")
+        }
+        Some(JobState::Delayed) => {
+            format!("If you release {object}, a duplicate could run before {article} delayed job, and both would run.")
+        }
+        Some(JobState::Active) => {
+            format!("If you release {object}, two copies of {article} job could run at the same time.")
+        }
     };
     let jobs = if keys == 1 { job_in_state(state) } else { jobs_in_state(state) };
     let owners = format!("{} held by {jobs}", plural(keys, "key"));
-    KeyGroup { state: state_view(state), keys, owners, next: next.to_owned() }
+    KeyGroup { state: state_view(state), keys, owners, next }
 }
 
 /// Runs a command for each key, in batches. Returns the changed keys, the rejected keys with their reasons, and the

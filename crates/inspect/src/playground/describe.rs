@@ -52,10 +52,10 @@ pub fn run_summary(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
         (false, false) => "an older payload",
     };
     let missed: BTreeSet<u32> = added.iter().filter(|v| !runs.contains(v)).copied().collect();
-    let missed_note = if missed.is_empty() {
-        String::new()
-    } else {
-        format!(" No job ran with {}.", format_versions(&missed, payloads))
+    let missed_note = match missed.len() {
+        0 => String::new(),
+        1 => format!(" The {} payload was not processed.", format_versions(&missed, payloads)),
+        _ => format!(" Payloads {} were not processed.", format_versions(&missed, payloads)),
     };
     match runs.iter().all(|run| run == last) {
         true => format!("Only {payload} ({name}) ran."),

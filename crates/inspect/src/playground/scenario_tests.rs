@@ -80,7 +80,7 @@ fn search_as_you_type_runs_the_first_text_with_extend_and_the_last_with_replace(
     assert_eq!(run_summaries(&run)[2], "Only the newest payload (`coffee`) ran.");
     let removed = run.lanes[2].jobs.iter().filter(|job| job.end.as_ref().unwrap().how == LaneEnding::Removed);
     assert_eq!(removed.count(), 5);
-    assert!(run.lanes[1].adds[1].why.ends_with("The TTL was reset to 1.5s (it had 1.4s left)."));
+    assert!(run.lanes[1].adds[1].why.ends_with("The remaining TTL was reset from 1.4s to 1.5s."));
     assert!(run.lines.iter().any(|line| line.text == "Key `search-box` was released when its TTL expired."));
 }
 
@@ -95,8 +95,8 @@ fn latest_settings_win_with_replace_and_get_lost_with_a_plain_key() {
     assert_eq!(outcome(&run), expected);
     let summaries = [
         "Only the first payload (`light`) ran.",
-        "The last job ran with the newest payload (`auto`). No job ran with `dark` and `sepia`.",
-        "The last job ran with the newest payload (`auto`). No job ran with `dark` and `sepia`.",
+        "The last job ran with the newest payload (`auto`). Payloads `dark` and `sepia` were not processed.",
+        "The last job ran with the newest payload (`auto`). Payloads `dark` and `sepia` were not processed.",
     ];
     assert_eq!(run_summaries(&run), summaries);
     let deferred = run.lanes[2].adds.last().unwrap();
@@ -242,12 +242,12 @@ fn run_summary_names_the_payloads_that_ran() {
         (&[1, 1], &[1], "v1 ran once."),
         (&[1], &[1, 1], "v1 ran twice."),
         (&[1, 2, 3], &[1, 2, 3], "The last job ran with the newest payload (v3)."),
-        (&[1, 2, 3, 4], &[1, 3], "The last job ran with an older payload (v3). No job ran with v2 and v4."),
+        (&[1, 2, 3, 4], &[1, 3], "The last job ran with an older payload (v3). Payloads v2 and v4 were not processed."),
         (&[1, 2, 3, 4], &[1], "Only the first payload (v1) ran."),
         (
             &[1, 2, 3, 4, 5, 6, 8],
             &[3, 8],
-            "The last job ran with the newest payload (v8). No job ran with v1, v2 and v4 to v6.",
+            "The last job ran with the newest payload (v8). Payloads v1, v2 and v4 to v6 were not processed.",
         ),
     ];
     for (added, runs, expected) in cases {
@@ -264,5 +264,8 @@ fn file_without_rule_sets_or_labels_plays_with_onceover_rules() {
             {"atMs": 200, "act": {"do": "add", "v": 3}}, {"atMs": 900, "act": {"do": "add", "v": 4}}], "lengthMs": 3000}"#;
     let run = play(parse(text).unwrap());
     assert_eq!(outcome(&run), [("replace", [4, 3, 0, 1, 0], Some(4)), ("job ID", [2, 2, 2, 0, 0], Some(4))]);
-    assert_eq!(run_summaries(&run)[0], "The last job ran with the newest payload (v4). No job ran with v2.");
+    assert_eq!(
+        run_summaries(&run)[0],
+        "The last job ran with the newest payload (v4). The v2 payload was not processed."
+    );
 }

@@ -79,7 +79,6 @@ fn groups(keys: &[Key]) -> Vec<KeyGroup> {
 }
 
 fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
-    let next = "Releasing will unblock new jobs.".to_owned();
     let (jobs, do_not) = if keys == 1 { ("a job", "does not reference it") } else { ("jobs", "do not reference them") };
     let subject = plural(keys, "key");
     let owners = match owner {
@@ -90,7 +89,7 @@ fn owner_group(owner: Option<JobState>, keys: u64) -> KeyGroup {
     };
     let next = match owner {
         None => "Deferred adds will be discarded.".to_owned(),
-        Some(_) => next,
+        Some(_) => describe_owners(None, keys).next,
     };
     KeyGroup { state: crate::api::view::JobState::Gone, keys, owners, next }
 }

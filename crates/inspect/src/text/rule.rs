@@ -6,6 +6,16 @@ pub use onceover_engine::model::deduplication_rule::DeduplicationRule;
 /// Describes which adds the rule treats as duplicates, and what it does with them.
 #[must_use]
 pub fn sentence(rule: &DeduplicationRule) -> String {
+    describe(rule, "Duplicates")
+}
+
+/// Describes a rule that has not been applied yet, and that may start as a dry run.
+pub(crate) fn proposal(rule: &DeduplicationRule) -> String {
+    describe(rule, "When the rule is enforced, duplicates")
+}
+
+/// Starts the sentence about the effect with `subject`, unless the rule is a dry run.
+fn describe(rule: &DeduplicationRule, subject: &str) -> String {
     let equal = match rule.same.as_deref() {
         None => "the same job name and payload".to_owned(),
         Some(fields) => {
@@ -32,7 +42,7 @@ pub fn sentence(rule: &DeduplicationRule) -> String {
             "This is a dry run, so every add still creates a job. If you enforce the rule, duplicates will {action}"
         )
     } else {
-        format!("Duplicates {action}")
+        format!("{subject} {action}")
     };
     format!("In the {} queue, an add is a duplicate if {other} {equal}. {effect}.", code(&rule.queue))
 }
@@ -55,6 +65,7 @@ mod rule_tests {
         };
         let text = "In the `invoices` queue, an add is a duplicate if an unfinished job has the same job name and payload. Duplicates replace the waiting job.";
         assert_eq!(sentence(&all), text);
+        assert!(proposal(&all).ends_with("When the rule is enforced, duplicates replace the waiting job."));
         let same = Some(["a", "b.c", "d"].map(Arc::from).to_vec());
         let fields =
             DeduplicationRule { same, ttl: Some(Millis(600_000)), extend: true, replace: false, mark: true, ..all };

@@ -16,7 +16,7 @@ use crate::api::scenario::Scenario;
 use crate::api::view::{ApiError, WhatIfField, WhatIfQueue, WhatIfView};
 use crate::query::core_access::{broker_error, not_found};
 use crate::query::limits::PAGE_ROWS_MAX;
-use crate::text::rule::sentence;
+use crate::text::rule::proposal;
 use analysis::{Analysis, proposed_fields};
 use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::AddSource;
@@ -74,7 +74,7 @@ fn build_view(analysis: &Analysis, queues: Vec<WhatIfQueue>, query: &WhatIfQuery
         queue: sample.queue().to_owned(),
         queues,
         rule: rules::to_spec(&analysis.rule),
-        rule_text: sentence(&analysis.rule),
+        rule_text: proposal(&analysis.rule),
         parts: fields,
         adds: analysis.predictions.len() as u64,
         jobs: analysis.groups.len() as u64,

@@ -26,11 +26,15 @@ pub fn headline(analysis: &Analysis, spoiled_by: &[String]) -> String {
         let (jobs, actual_jobs) = (analysis.groups.len() as u64, analysis.sample.jobs);
         let comparison = if jobs == actual_jobs {
             ", the same as without this rule".to_owned()
+        } else if actual_jobs == adds {
+            String::new()
         } else {
             format!(" instead of {}", count(actual_jobs))
         };
         let jobs = plural(jobs, "job");
-        return format!("{deduplicated} of the last {total} adds would have been deduplicated: {jobs}{comparison}.");
+        return format!(
+            "This rule would have deduplicated {deduplicated} of the last {total} adds, leaving {jobs}{comparison}."
+        );
     }
     let cause = match (analysis.shortest_interval(), analysis.rule.ttl) {
         _ if !spoiled_by.is_empty() => always_different(spoiled_by),
@@ -63,11 +67,14 @@ pub fn payload_effect(analysis: &Analysis) -> String {
         (0, _) => String::new(),
         (_, 0) => "Every duplicate has the same payload as the original add.".to_owned(),
         (deduplicated, _) => {
-            let subject = match different {
-                _ if different == deduplicated => "Every duplicate has".to_owned(),
-                1 => "1 duplicate has".to_owned(),
-                _ => format!("{} duplicates have", count(different)),
+            let subject = match (different, deduplicated) {
+                (1, 1) => "The duplicate".to_owned(),
+                (1, _) => "One duplicate".to_owned(),
+                (2, 2) => "Both duplicates".to_owned(),
+                _ if different == deduplicated => format!("All {} duplicates", count(different)),
+                _ => format!("{} duplicates", count(different)),
             };
+            let (matches, differs) = if different == 1 { ("matches", "differs") } else { ("match", "differ") };
             let differs_beyond_timestamps = |add: &usize| {
                 let owner = analysis.predictions[*add].owner();
                 owner.is_some_and(|owner| analysis.fields.differ_beyond_timestamps(*add, owner))
@@ -77,8 +84,10 @@ pub fn payload_effect(analysis: &Analysis) -> String {
                 others if others < different => " In some cases, only the timestamps differ.",
                 _ => "",
             };
-            let kept = if analysis.rule.replace { "newest" } else { "first" };
-            format!("{subject} a different payload from the original job.{extent} The {kept} payload is used.")
+            let kept = if analysis.rule.replace { "use the newest" } else { "keep its original" };
+            format!(
+                "{subject} {matches} on the selected fields but {differs} elsewhere in the payload.{extent} Each job would {kept} payload."
+            )
         }
     }
 }

@@ -41,8 +41,8 @@ fn proposed_rule_excludes_timestamp_fields() {
         view["parts"],
         json!([field("amount.net", 3, false), field("invoice", 2, false), field("sentAt", 5, true)])
     );
-    assert_eq!(view["answer"], "2 of the last 5 adds would have been deduplicated: 3 jobs instead of 5.");
-    let data = "Every duplicate has a different payload from the original job. Only the timestamps differ. The first payload is used.";
+    assert_eq!(view["answer"], "This rule would have deduplicated 2 of the last 5 adds, leaving 3 jobs.");
+    let data = "Both duplicates match on the selected fields but differ elsewhere in the payload. Only the timestamps differ. Each job would keep its original payload.";
     assert_eq!((&view["data"], &view["programs"]), (&json!(data), &json!(["UI"])));
     assert_eq!(view["notes"], json!(["The rule ignores `sentAt`, which looks like a timestamp."]));
 }
@@ -52,10 +52,10 @@ fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference
     let bench = TestBroker::new("whatif-lost");
     add_invoices(&bench);
     let view = what_if(&bench, rule(json!(["invoice"]), json!(600_000)));
-    assert_eq!(view["answer"], "3 of the last 5 adds would have been deduplicated: 2 jobs instead of 5.");
+    assert_eq!(view["answer"], "This rule would have deduplicated 3 of the last 5 adds, leaving 2 jobs.");
     assert_eq!(
         view["data"],
-        "Every duplicate has a different payload from the original job. In some cases, only the timestamps differ. The first payload is used."
+        "All 3 duplicates match on the selected fields but differ elsewhere in the payload. In some cases, only the timestamps differ. Each job would keep its original payload."
     );
     let [first, second] = [&view["groups"][0], &view["groups"][1]];
     assert_eq!((&first["title"], &first["adds"], &first["loses"]), (&json!("A-1"), &json!(4), &json!(true)));
@@ -70,7 +70,7 @@ fn groups_that_differ_in_more_than_timestamps_come_first_and_show_the_difference
     let view = what_if(&bench, replacing);
     assert_eq!(
         view["data"],
-        "Every duplicate has a different payload from the original job. In some cases, only the timestamps differ. The newest payload is used."
+        "All 3 duplicates match on the selected fields but differ elsewhere in the payload. In some cases, only the timestamps differ. Each job would use the newest payload."
     );
     assert_eq!(view["groups"][0]["data"], "replaced: amount.net=10 (kept 12)");
 }
@@ -125,7 +125,7 @@ fn adds_with_explicit_keys_are_included_on_request() {
     );
     assert_eq!(
         what_if(true)["answer"],
-        "1 of the last 2 adds would have been deduplicated: 1 job, the same as without this rule."
+        "This rule would have deduplicated 1 of the last 2 adds, leaving 1 job, the same as without this rule."
     );
 }
 

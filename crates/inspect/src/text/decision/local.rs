@@ -192,18 +192,18 @@ impl<'a> Describer<'a> {
         let id = self.owner_id();
         let loss = match self.record.decision.freed.as_ref().map(|freed| freed.by) {
             Some(by) => phrases::key_loss(by)
-                .map_or_else(|| format!("was released when the job {}", words::freed(by)), str::to_owned),
+                .map_or_else(|| format!("was released when its owner {}", words::freed(by)), str::to_owned),
             None => "was released".to_owned(),
         };
         if !self.is_short {
             return format!(
-                "Created: job {id} has not finished, but its key {} {loss}. Both jobs can run.",
+                "Created: the key {} {loss}, but job {id} has not finished. Both jobs can run.",
                 self.key_text()
             );
         }
         let status = if self.state() == Some(JobState::Active) { "running" } else { "waiting" };
         self.fit(
-            format!("Created a second job. Job {id} is still {status}, but its key {loss}."),
+            format!("Created a second job because the key {loss}. Job {id} is still {status}."),
             format!("Created a second job while job {id} is still {status}. Both jobs can run."),
         )
     }
@@ -252,7 +252,7 @@ impl<'a> Describer<'a> {
         let was = self.tense.pick("was", "will be");
         let reset = match self.remaining().map(remaining_time) {
             Some(time) if time == ttl => format!("The TTL {was} reset to {ttl}."),
-            Some(time) => format!("The TTL {was} reset to {ttl} (it {} {time} left).", self.tense.pick("had", "has")),
+            Some(time) => format!("The remaining TTL {was} reset from {time} to {ttl}."),
             None => format!("The key {} a TTL of {ttl}.", self.tense.pick("now has", "will get")),
         };
         match (self.has_rule_key(), self.is_short) {
@@ -291,16 +291,23 @@ impl<'a> Describer<'a> {
     }
 
     fn rejected_extend(&self) -> String {
-        let has = self.tense.pick("had", "has");
+        let (has, is) = (self.tense.pick("had", "has"), self.tense.pick("was", "is"));
         let status = match self.state() {
             None => words::MISSING.to_owned(),
-            Some(JobState::Active) => format!("{has} already started"),
+            Some(JobState::Active) => format!("{is} already running"),
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("{has} already {}", state.as_str()),
-            Some(state) => format!("{} {}", self.tense.pick("was", "is"), state.as_str()),
+            Some(state) => format!("{is} {}", state.as_str()),
         };
-        let reset = self.tense.pick("was still reset", "will still be reset");
         let (owner, ttl) = (self.owner_id(), self.ttl());
-        format!("Rejected: job {owner} {status}. The TTL {reset} to {ttl} because `extend` is set.")
+        if self.is_short {
+            return format!(
+                "Rejected: the key's owner, job {owner}, {status}. `extend` reset the TTL to {ttl} anyway."
+            );
+        }
+        let (was, reset) = (self.tense.pick("was", "will be"), self.tense.pick("reset", "will reset"));
+        format!(
+            "Rejected: the key {is} held by job {owner}, which {status}. Although the add {was} rejected, `extend` {reset} the key's TTL to {ttl}."
+        )
     }
 
     /// Returns `full`, or `fallback` if a row has no room for it.

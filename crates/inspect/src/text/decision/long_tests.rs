@@ -103,7 +103,7 @@ fn created_with_a_key_that_became_free() {
     let mut twin = freed_key_record(FreedBy::ReleasedByHand, 1_000, None);
     twin.decision.code = DecisionCode::CreatedTwin;
     twin.decision.owner = Some(owner(Some(EngineJobState::Waiting)));
-    let text = "Created: job …a1b2c3 has not finished, but its key `k` was released manually. Both jobs can run.";
+    let text = "Created: the key `k` was released manually, but job …a1b2c3 has not finished. Both jobs can run.";
     assert_eq!(sentence(&twin), text);
 }
 
@@ -157,7 +157,7 @@ fn extended_replaced_transferred_and_deferred() {
     let table = [
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m (it had 13s left).",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The remaining TTL was reset from 13s to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, Some(59_990)),
@@ -200,7 +200,7 @@ fn rejected() {
     let table = [
         (
             held_key_record(Code::RejectedExtend, Some(EngineJobState::Active), Some(1_000)),
-            "Rejected: job …a1b2c3 had already started. The TTL was still reset to 1m because `extend` is set.",
+            "Rejected: the key was held by job …a1b2c3, which was already running. Although the add was rejected, `extend` reset the key's TTL to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, Some(EngineJobState::Waiting), None),
@@ -232,7 +232,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL will be reset to 1m (it has 13s left).",
+            "Extended: job …a1b2c3 (waiting) keeps the key. The remaining TTL will be reset from 13s to 1m.",
         ),
         (
             held_key_record(Code::ExtendedNoTtl, waiting, None),
@@ -252,7 +252,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 has already started. The TTL will still be reset to 1m because `extend` is set.",
+            "Rejected: the key is held by job …a1b2c3, which is already running. Although the add will be rejected, `extend` will reset the key's TTL to 1m.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),

@@ -70,7 +70,7 @@ fn created_with_a_key_that_became_free() {
             "Created job …d4e5f6. The key was released by a client 12m 34s ago, 1h before the TTL would have expired.",
         ),
         (freed_key_record(FreedBy::WindowEnded, 1_000, Some(0)), "Created job …d4e5f6"),
-        (twin(FreedBy::WindowEnded), "Created a second job. Job …a1b2c3 is still waiting, but its key expired."),
+        (twin(FreedBy::WindowEnded), "Created a second job because the key expired. Job …a1b2c3 is still waiting."),
         (twin(FreedBy::RuleStopped), "Created a second job while job …a1b2c3 is still waiting. Both jobs can run."),
     ]);
 }
@@ -124,7 +124,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
     check([
         (
             held_key_record(Code::Extended, waiting, Some(12_000)),
-            "Extended: job …a1b2c3 (waiting) keeps this key. The TTL was reset to 1m (it had 12s left).",
+            "Extended: job …a1b2c3 (waiting) keeps this key. The remaining TTL was reset from 12s to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, None),
@@ -149,7 +149,7 @@ fn extended_replaced_transferred_deferred_and_rejected() {
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
-            "Rejected: job …a1b2c3 had already started. The TTL was still reset to 1m because `extend` is set.",
+            "Rejected: the key's owner, job …a1b2c3, was already running. `extend` reset the TTL to 1m anyway.",
         ),
         (
             held_key_record(Code::RejectedDependents, waiting, None),

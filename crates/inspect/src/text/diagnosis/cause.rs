@@ -68,18 +68,22 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
 
 /// Returns a clause such as "Job `7` failed 3h ago".
 fn status(key: &Key, owner: &Owner) -> String {
+    format!("Job {} {}", code(&owner.id), predicate(key, owner))
+}
+
+/// Returns the part of a status that follows the job's ID, such as "failed 3h ago".
+fn predicate(key: &Key, owner: &Owner) -> String {
     let finished = |verb: &str| match owner.finished_at {
         Some(at) => format!("{verb} {}", ago(Millis(key.read_at.saturating_sub(at)))),
         None => format!("has {verb}"),
     };
-    let predicate = match owner.state {
+    match owner.state {
         JobState::Completed => finished("completed"),
         JobState::Failed => finished("failed"),
         JobState::WaitingChildren => "is waiting for its children".to_owned(),
         JobState::OtherJob => "does not reference this key".to_owned(),
         state => condition(state),
-    };
-    format!("Job {} {predicate}", code(&owner.id))
+    }
 }
 
 fn condition(state: JobState) -> String {
@@ -93,6 +97,7 @@ fn condition(state: JobState) -> String {
 
 fn key_cause(key: &Key, owner: &Owner) -> String {
     let status = status(key, owner);
+    let owner_status = format!("The key's owner, job {}, {}", code(&owner.id), predicate(key, owner));
     let expiry = key.ttl_ms.map(|ttl| match (key.is_ttl_minimum, remaining_time(millis(ttl))) {
         (true, _) if ttl == 0 => "Its TTL was extended, and the server does not report until when.".to_owned(),
         (true, time) => format!("The key expires in {time}, or later if its TTL was extended."),
@@ -100,10 +105,12 @@ fn key_cause(key: &Key, owner: &Owner) -> String {
     });
     match (key.stuck(), expiry) {
         (Some(StuckReason::Renewed { for_ms }), _) => format!(
-            "{status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
+            "{owner_status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
             duration(millis(for_ms))
         ),
-        (Some(StuckReason::Stray), _) => format!("{status}, and the key has no TTL, so nothing will release it."),
+        (Some(StuckReason::Stray), _) => {
+            format!("{owner_status}. The key has no TTL, so it will never be released automatically.")
+        }
         (_, Some(expiry)) if owner.state.is_unfinished() => format!("{status} and holds the key. {expiry}"),
         (_, Some(expiry)) => format!("{status}, but still holds the key. {expiry}"),
         (_, None) => format!("{status} and holds the key until it finishes."),

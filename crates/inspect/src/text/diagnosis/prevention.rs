@@ -72,7 +72,7 @@ fn renewed(key: &Key, system: System) -> Vec<Prevention> {
         }
         false => change("Remove `extend`, so that duplicates do not reset the TTL.", "deduplication: { id, ttl }"),
     };
-    let text = "Start the broker with this flag, so that a key is released when its job finishes. In the desktop app, this is \"When to release keys\" in Settings.";
+    let text = "Start the broker with this flag, so that a key is released when its job finishes. In the desktop app, this is \"When to release keys that have a TTL\" in Settings.";
     let setting = (system == System::Onceover).then(|| change(text, "--dedup-window until-done"));
     setting.into_iter().chain([without_extend]).collect()
 }
