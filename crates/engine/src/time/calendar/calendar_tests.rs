@@ -194,7 +194,7 @@ fn rules_are_given_and_the_first_that_know_a_zone_count() {
 
 #[test]
 fn values_are_expanded() {
-    let expected = FieldValues {
+    let expected = super::FieldValues {
         seconds: vec![0],
         minutes: vec![5, 25, 45],
         hours: vec![8, 9],
