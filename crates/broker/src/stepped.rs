@@ -47,7 +47,9 @@ impl Stepped {
     pub fn new() -> Result<Stepped, StartError> {
         let config = BrokerConfig::new(DataPlace::File(PathBuf::new()));
         let engine = EngineConfig { hash_seed: u128::from(SEED), ..engine_config(&config) };
-        let core: AnyCore = Core::open(Box::new(Nowhere) as Box<dyn Storage>, engine, SEED, BEGINNING)?;
+        let mut core: AnyCore = Core::open(Box::new(Nowhere) as Box<dyn Storage>, engine, SEED, BEGINNING)?;
+        // Latency depends on the machine's load, and a slow add gets an extra note, which takes instructions to write.
+        core.records_latency = false;
         let Parts { runtime, core, thread } = Parts::of(config, core, PathBuf::new(), Builder::new_current_thread())?;
         let (mailbox, handle) = (thread.mailbox, thread.handle);
         Ok(Stepped { core, mailbox, outbox: Outbox::default(), now: BEGINNING, handle, _runtime: runtime })

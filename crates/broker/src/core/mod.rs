@@ -69,6 +69,7 @@ pub struct Core<S: Storage> {
     seed: u64,
     opened_at: Timestamp,
     pub(crate) clock_offset: ClockOffset,
+    pub(crate) records_latency: bool,
     activity: Activity,
     last_minute: LastMinute,
     history: History,
@@ -97,6 +98,7 @@ impl<S: Storage> Core<S> {
             seed,
             opened_at: now,
             clock_offset: ClockOffset::default(),
+            records_latency: true,
             activity: Activity::default(),
             last_minute: LastMinute::default(),
             history: History::new(now),
@@ -430,7 +432,7 @@ impl<S: Storage> Core<S> {
             {
                 decided.push(as_answered(record));
             }
-            let took = read_at.map_or(0, |read_at| released.saturating_duration_since(read_at).as_micros());
+            let took = read_at.filter(|_| self.records_latency).map_or(0, |at| released.duration_since(at).as_micros());
             let (took, owner_data) = (u64::try_from(took).unwrap_or(u64::MAX), owner_data(&self.engine, &add));
             let seq = self.activity.record_with_owner_data(now, add, source, took, owner_data);
             if let Origin::Inspector { call } = origin {
