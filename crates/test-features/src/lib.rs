@@ -1,0 +1,4 @@
+//! This crate has no code. Its manifest lists the dependency features that only dev-dependencies enable.
+//!
+//! Cargo merges the features of all selected packages, so `cargo build` and `cargo test` at the root share one build of each
+//! dependency. Release builds select their packages with `--package` and do not get these features.
