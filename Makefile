@@ -3,10 +3,11 @@
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 PYTHON := $(TARGET)/venv/bin/python
 TAURI := ui/node_modules/.bin/tauri
-UI_SOURCES := $(shell find ui/src ui/public ui/index.html ui/package.json ui/package-lock.json ui/vite.config.ts -type f 2>/dev/null)
+# The same files as in crates/http/build.rs. The folders are included so that deleting a file rebuilds the UI.
+UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test run dev headless test simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test run dev headless test test-programs simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -45,6 +46,10 @@ dev: setup ## Start the desktop app with hot reload for the front end
 
 test: setup-test ## Run all tests; STAGES=quick runs a fast subset, STAGES=list describes the stages
 	@$(PYTHON) tests/run.py $(STAGES)
+
+# pytest makes this target before the first test that needs an executable.
+test-programs: ui/dist/index.html
+	@cargo build --quiet --bins --examples
 
 simulate: ## Run randomized model tests, then simulate crashes and power failures; MINUTES=10, SEED=1
 	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --package onceover-engine --test model

@@ -15,9 +15,8 @@ import tempfile
 
 from kit.broker import ROOT, TARGET, Broker
 from kit.certificates import authority
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("readme")
 HERE = os.path.dirname(os.path.abspath(__file__))
 MODULES = os.path.join(HERE, "sdk", "npm", "node_modules")
 BUN = os.path.join(MODULES, ".bin", "bun")
@@ -51,32 +50,27 @@ def runs_typescript(page, language="ts"):
     return runs(os.path.join(MODULES, ".readme"), f"readme.{language}", language, [BUN], page)
 
 
-@checks
-def first_job():
+def test_first_job():
     """the first job of README.md"""
     same(runs_typescript("README.md"), "")
 
 
-@checks
-def typescript():
+def test_typescript():
     """the example in TypeScript"""
     contains(runs_typescript("docs/clients.md"), "42")
 
 
-@checks
-def rule():
+def test_rule():
     """the example of a rule, over both ports"""
     contains(runs_typescript("docs/clients.md", "js"), "Deduplicated by the `reports` rule", "holds the key")
 
 
-@checks
-def node():
+def test_node():
     """the example for Node"""
     contains(runs(os.path.join(TARGET, "readme"), "readme.mjs", "mjs", ["node"]), "42")
 
 
-@checks
-def python():
+def test_python():
     """the example in Python"""
     contains(runs(os.path.join(TARGET, "readme"), "readme.py", "python", [sys.executable]), "42")
 
@@ -95,8 +89,7 @@ def rust_package():
     return os.path.join(package, "src"), command
 
 
-@checks
-def rust():
+def test_rust():
     """the example in Rust"""
     folder, command = rust_package()
     contains(runs(folder, "main.rs", "rust", command), "42")
@@ -122,8 +115,7 @@ def runs_start_program(name, path, command, has_token=False, has_tls=False):
             same([row["chip"] for row in broker.rpc({"type": "adds", "limit": 3})["rows"]], ["returned", "created"])
 
 
-@checks
-def start_scripts():
+def test_start_scripts():
     """the Start screen's programs for Bun, Python, Node and curl, with and without a token"""
     folder = os.path.join(TARGET, "readme")
     for name, path, program in (
@@ -136,8 +128,7 @@ def start_scripts():
         runs_start_program(name, path, [program, path], has_token=True, has_tls=name == "typescript")
 
 
-@checks
-def start_rust():
+def test_start_rust():
     """the Start screen's program for Rust, with a token and TLS"""
     folder, command = rust_package()
     # In the repository, so that its toolchain and Cargo settings apply.

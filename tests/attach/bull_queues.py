@@ -1,7 +1,7 @@
 """Bull queues for tests, driven by the real library."""
-from servers import onceoverd, rows
+from attach.servers import onceoverd, rows
 
-from kit.checks import same, until
+from kit.assertions import same, until
 
 VERSIONS = ("bull3", "bull4")
 HOUR = 3_600_000

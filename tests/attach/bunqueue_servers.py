@@ -8,10 +8,10 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, ROOT, free_port, program  # noqa: E402
-from kit.checks import PATIENCE_S, same, until  # noqa: E402
-from kit.wire import Wire  # noqa: E402
+from kit.broker import NAMES, ROOT, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, same, until
+from kit.wire import Wire
 
 MODULES = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules")
 TOKEN = "a token"
@@ -22,7 +22,7 @@ class Postgres:
     """A server on a free port of 127.0.0.1, with an empty database."""
 
     def __enter__(self):
-        self.folder, port = tempfile.TemporaryDirectory(prefix="onceover-postgres-"), str(free_port())
+        self.folder, port = tempfile.TemporaryDirectory(prefix="onceover-postgres-"), str(reserve_port())
         self.url = f"postgres://ada@127.0.0.1:{port}/postgres"
         programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb")))
         options = {"cwd": self.folder.name, **SILENT}
@@ -45,7 +45,7 @@ class Server:
     """bunqueue from npm."""
 
     def __init__(self, postgres=None):
-        self.folder, self.port = tempfile.TemporaryDirectory(prefix="onceover-bunqueue-"), free_port()
+        self.folder, self.port = tempfile.TemporaryDirectory(prefix="onceover-bunqueue-"), reserve_port()
         self.file, self.url = os.path.join(self.folder.name, "data.db"), f"bunqueue://127.0.0.1:{self.port}"
         self.storage = {"BUNQUEUE_POSTGRES_URL": postgres.url} if postgres else {"BUNQUEUE_DATA_PATH": self.file}
 
@@ -58,7 +58,7 @@ class Server:
 
     def start(self):
         clean = {key: value for key, value in os.environ.items() if key not in NAMES}
-        env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(free_port()), "AUTH_TOKENS": TOKEN}
+        env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(reserve_port()), "AUTH_TOKENS": TOKEN}
         command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"]
         self.process = subprocess.Popen(command, env={**clean, **env, **self.storage}, **SILENT)
         self.wire = until("bunqueue listens", self._connect)

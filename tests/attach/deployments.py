@@ -1,10 +1,10 @@
 """A Redis cluster and a Sentinel on loopback, made of real servers."""
 import contextlib
 
-from servers import Redis, Refused
+from attach.servers import Redis, Refused
 
-from kit.broker import free_port
-from kit.checks import until
+from kit.ports import reserve_port
+from kit.assertions import until
 
 SLOT_COUNT = 16384
 
@@ -14,7 +14,7 @@ class Cluster:
 
     def __init__(self, stack: contextlib.ExitStack, shards=3, spares=0, **options):
         options = {"cluster_enabled": "yes", "repl_diskless_sync_delay": 0, **options}
-        self.nodes = [stack.enter_context(Redis(cluster_port=free_port(), **options)) for _ in range(shards + spares)]
+        self.nodes = [stack.enter_context(Redis(cluster_port=reserve_port(), **options)) for _ in range(shards + spares)]
         self.port = self.nodes[0].port
         for index, node in enumerate(self.nodes):
             node("CLUSTER", "SET-CONFIG-EPOCH", index + 1)

@@ -1,7 +1,7 @@
 """Counts what an open UI sends to a Redis server whose queues are idle."""
 import time
 
-from kit.checks import until
+from kit.assertions import until
 
 # Writes queues as BullMQ leaves them after one add, because creating thousands of them through the library is slow.
 MAKE_QUEUES = """

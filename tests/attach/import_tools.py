@@ -4,10 +4,10 @@ import os
 import sqlite3
 import subprocess
 
-from bunqueue_servers import MODULES
+from attach.bunqueue_servers import MODULES
 
 from kit.broker import program
-from kit.checks import PATIENCE_S, same
+from kit.assertions import PATIENCE_S, same
 
 EMBEDDED = """import { Queue, shutdownManager } from 'bunqueue/client';
 const queue = (name) => new Queue(name, { embedded: true, dataPath: process.env.DATABASE });

@@ -9,8 +9,8 @@ import sys
 import threading
 import time
 
-from servers import Program, Redis
-from idle import Ui, idle_cost, make_queues
+from attach.servers import Program, Redis
+from attach.idle import Ui, idle_cost, make_queues
 from kit.broker import Broker
 
 JOBS, KEYS, SECONDS = 100_000, 20_000, 10

@@ -10,9 +10,9 @@ import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.dirname(HERE))
-from kit.broker import NAMES, free_port, program  # noqa: E402
-from kit.checks import PATIENCE_S, until  # noqa: E402
+from kit.broker import NAMES, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, until
 
 # Set REDIS_SERVER to test another version, or Valkey.
 EXECUTABLE = os.environ.get("REDIS_SERVER", "redis-server")
@@ -30,7 +30,7 @@ class Redis:
 
     def __init__(self, disabled=(), sentinel=None, **options):
         self.disabled, self.sentinel = disabled, sentinel
-        self.port, self.folder = options.get("port") or free_port(), tempfile.mkdtemp(prefix="onceover-redis-")
+        self.port, self.folder = options.get("port") or reserve_port(), tempfile.mkdtemp(prefix="onceover-redis-")
         self.options, self.process, self.reader = options, None, None
         atexit.register(self.remove)
         self.start()

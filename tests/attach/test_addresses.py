@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Pasted addresses: a listener records the bytes that each command and the web UI send, and no password may be among them."""
 import contextlib
 import os
@@ -10,16 +9,14 @@ import threading
 
 from playwright.sync_api import sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from servers import Redis, onceoverd  # noqa: E402
+from attach.servers import Redis, onceoverd
 
-from kit.broker import Broker  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.mcp import Mcp  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+from kit.broker import Broker
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.mcp import Mcp
+from kit.scenes import CHROMIUM, FLAGS, Stage
 
-checks = Checks("addresses")
 SECRET = "s3cret"
 TLS_HANDSHAKE = b"\x16\x03"
 WITH_TLS = [
@@ -87,8 +84,7 @@ class Directory(Listener):
                 secure.sendall(self.answers.get(lines[1], "+OK\r\n").encode())
 
 
-@checks
-def commands_use_tls():
+def test_commands_use_tls():
     """every way of asking for TLS starts a handshake"""
     listener = Listener()
     for form in WITH_TLS:
@@ -102,8 +98,7 @@ def commands_use_tls():
     listener.expect_tls("mcp")
 
 
-@checks
-def commands_reject():
+def test_commands_reject():
     """an address that is not understood is rejected without a connection, and the error omits the password"""
     listener = Listener()
     with Broker() as broker:
@@ -115,8 +110,7 @@ def commands_reject():
         same((code, SECRET in out + said), (2, False))
 
 
-@checks
-def redirects_use_tls():
+def test_redirects_use_tls():
     """the primary that a Sentinel or a cluster names is also reached over TLS"""
     primary = Listener()
     with tempfile.TemporaryDirectory() as folder:
@@ -128,8 +122,7 @@ def redirects_use_tls():
             primary.expect_tls(mode)
 
 
-@checks
-def same_database():
+def test_same_database():
     """options and unencoded passwords select the same database as in the application"""
     with Redis(requirepass="ab/c#d+e=") as redis:
         for address in (f"REDIS_URL=redis://:ab/c#d+e=@127.0.0.1:{redis.port}?db=2", f"redis-cli -p {redis.port} -a 'ab/c#d+e=' -n 2"):
@@ -138,8 +131,7 @@ def same_database():
             contains(said, "database 2")
 
 
-@checks
-def web_ui():
+def test_web_ui():
     """the connection form uses TLS, hides a pasted password, and never carries it over to another address"""
     listener = Listener()
     with Broker() as broker, sync_playwright() as playwright:

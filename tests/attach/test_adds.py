@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What became of adds, read from BullMQ's events: random ones of two versions on one queue, and single ones as they come.
 
 `ADDS=10000` tries more random adds than a thousand, `SEED=2` others.
@@ -10,11 +9,10 @@ import subprocess
 import sys
 import threading
 
-from servers import Program, Redis, keys, make, onceoverd, rows
+from attach.servers import Program, Redis, keys, make, onceoverd, rows
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 
-checks = Checks("adds")
 PART = 500
 # What an add of the past can be told apart by: the rest shows only while it happens.
 SEEN_LATER = {"extended": {"existing.key"}, "next.held": {"existing.key", "next.held"}, "next.updated": {"existing.key", "next.held"}}
@@ -42,8 +40,7 @@ class Follower:
         return self.rows[-1]
 
 
-@checks
-def random_adds(redis, bullmq):
+def test_random_adds(redis, bullmq):
     """each of many random adds has the right decision, job and key, and those without an event are counted"""
     seed = int(os.environ.get("SEED", "1"))
     for part in range(int(os.environ.get("ADDS", "1000")) // PART):
@@ -68,8 +65,7 @@ def _compare(told, truth, seed):
         assert right, f"seed {seed}, add {number}: {row} is {add}"
 
 
-@checks
-def live(redis, bullmq):
+def test_live(redis, bullmq):
     """an add that is seen as it comes says whether it extended, and whether it is kept for later"""
     at = ("bullmq6", "bull", "live")
     bullmq.ask("open", *at)
@@ -100,8 +96,7 @@ def _is_watched(redis):
     return sum(map(int, calls)) >= 8
 
 
-@checks
-def goes_on(_, __):
+def test_goes_on(_, __):
     """a server that was stopped and started again is followed further"""
     with Redis() as redis:
         make(redis, "waiting")
@@ -119,8 +114,7 @@ def goes_on(_, __):
             bullmq.end()
 
 
-@checks
-def sentences(redis, bullmq):
+def test_sentences(redis, bullmq):
     """people read one sentence an add, and hear once what BullMQ does not keep"""
     at = ("bullmq5", "bull", "told")
     for options in ({}, {"deduplication": {"id": "k"}}, {"deduplication": {"id": "k"}}):
@@ -132,8 +126,7 @@ def sentences(redis, bullmq):
     contains(said, "does not record which client sent an add")
 
 
-@checks
-def stuck(redis, _):
+def test_stuck(redis, _):
     """an add that a stuck key absorbed says so, and such keys are found although the queue has many others"""
     with Redis() as other:
         make(other, "stray-completed")
@@ -141,8 +134,7 @@ def stuck(redis, _):
         same(keys(other.url)[0]["verdict"], "stray")
 
 
-@checks
-def own_broker(_, __):
+def test_own_broker(_, __):
     """without an address it is the log of the local broker, with who sent each add"""
     with Broker() as broker:
         port = ("--port", str(broker.port))

@@ -1,12 +1,10 @@
-#!/usr/bin/env python3
 """The alerts, mutes and recorded history of a BullMQ connection."""
 import sys
 
-from servers import Program, Redis, make  # isort: skip
+from attach.servers import Program, Redis, make  # isort: skip
 from kit.broker import Broker
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 
-checks = Checks("remote alerts")
 STUCK = "at-stray-owner-lost"
 
 
@@ -30,8 +28,7 @@ def fail_jobs(program, queue, count):
     return ids
 
 
-@checks
-def stuck_key(broker, redis, _):
+def test_stuck_key(broker, redis, _):
     """a stuck key is muted while read-only, stays the same alert across kill -9, and is resolved by its fix"""
     make(redis, "stray-owner-lost")
     request = connect(broker, redis)
@@ -52,8 +49,7 @@ def stuck_key(broker, redis, _):
     same((view["active"], [(past["startedAt"], past["end"]) for past in view["resolved"]]), ([], [(alert["startedAt"], "resolved")]))
 
 
-@checks
-def retried_jobs(broker, redis, program):
+def test_retried_jobs(broker, redis, program):
     """failed jobs stay in the chart after they are retried here or elsewhere, also across a restart"""
     earlier = fail_jobs(program, "payments", 4)
     broker.stop()
@@ -79,8 +75,7 @@ def retried_jobs(broker, redis, program):
     same((view["total"]["failed"], view["total"]["depth"], view["points"][0]["gap"]), (4, 1, True))
 
 
-@checks
-def counted_jobs(broker, redis, program):
+def test_counted_jobs(broker, redis, program):
     """jobs that failed while the connection was open are charted, even if they were removed before the chart was opened"""
     program.ask("send", "bullmq5", "bull", "refunds", options={"delay": 3_600_000})
     request = connect(broker, redis)

@@ -1,17 +1,15 @@
-#!/usr/bin/env python3
 """Reads of a bunqueue server and of a remote Onceover are bounded in bytes. A proxy counts what the servers send."""
 import contextlib
 import sys
 import urllib.parse
 
-from bunqueue_servers import TOKEN, Server
-from servers import onceoverd, rows
+from attach.bunqueue_servers import TOKEN, Server
+from attach.servers import onceoverd, rows
 
 from kit.broker import Broker
-from kit.checks import Checks, same, until
+from kit.assertions import same, until
 from kit.proxy import Proxy
 
-checks = Checks("bounded reads")
 MB = 1_000_000
 LARGE = "x" * MB
 MEDIUM = "x" * 100_000
@@ -62,8 +60,7 @@ def window(remote):
         yield lambda **request: broker.rpc({**request, "at": at})
 
 
-@checks
-def long_list(remote):
+def test_long_list(remote):
     """a list of 1 MB jobs is read one job at a time, only as far as needed, and without keeping the payloads"""
     jobs = [remote.push("long", LARGE) for _ in range(remote.large_jobs)]
     listed = remote.table("long", "--limit", "1000")
@@ -76,8 +73,7 @@ def long_list(remote):
     remote.call("Obliterate", queue=f"{remote.name}-long")
 
 
-@checks
-def keys(remote):
+def test_keys(remote):
     """listing keys downloads each large owner at most once"""
     jobs = [remote.push("keyed", LARGE, uniqueKey=f"key-{number}", delay=number * 3_600_000) for number in range(3)]
     same(sorted(key["owner"] for key in remote.rows("keys", "keyed")), sorted(jobs))
@@ -85,8 +81,7 @@ def keys(remote):
     assert remote.proxy.total < len(jobs) * ONE_JOB, remote.proxy.total
 
 
-@checks
-def large_after_small(remote):
+def test_large_after_small(remote):
     """a page that turns out large is abandoned and read again one job at a time; a search still covers whole payloads"""
     jobs = [remote.push("mixed", number) for number in range(30)]
     jobs += [remote.push("mixed", f"{LARGE} needle-{number:02}") for number in range(5)]
@@ -95,8 +90,7 @@ def large_after_small(remote):
     same([row["id"] for row in remote.rows("jobs", "mixed", "--find", "needle-03")], [jobs[33]])
 
 
-@checks
-def results_and_dead_letters(remote):
+def test_results_and_dead_letters(remote):
     """completed jobs with large results and dead letters with large payloads are read one at a time"""
     for _ in range(2):
         remote.push("finished", 1)
@@ -108,8 +102,7 @@ def results_and_dead_letters(remote):
         remote.assert_bounded()
 
 
-@checks
-def logs(remote):
+def test_logs(remote):
     """a long log is read in pages, newest lines included and in order"""
     job = remote.push("logged", 1)
     lines = [f"{number:03}{'l' * 16_000}" for number in range(70)]
@@ -121,8 +114,7 @@ def logs(remote):
     remote.assert_bounded()
 
 
-@checks
-def refresh(remote):
+def test_refresh(remote):
     """refreshing a list or a job does not download unchanged large jobs again, and shows every change"""
     queue = f"{remote.name}-refreshed"
     jobs = [remote.push("refreshed", MEDIUM) for _ in range(12)]
@@ -161,8 +153,7 @@ def refresh(remote):
             remote.proxy.latency = 0
 
 
-@checks
-def adds(remote):
+def test_adds(remote):
     """the add log of Onceover comes in bounded pages; the events of bunqueue are read as they come, so large results lose no add"""
     if not remote.is_bunqueue:
         jobs = [remote.push("followed", MEDIUM) for _ in range(15)]

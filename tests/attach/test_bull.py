@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Reading the queues of the real Bull 3 and 4: detection, job IDs, duplicates and clusters. tests/conformance has the shared cases."""
 import contextlib
 import json
@@ -6,23 +5,20 @@ import subprocess
 import sys
 import threading
 
-from bull_queues import HOUR, VERSIONS, BullQueue
-from deployments import Cluster
-from servers import Program, Redis, keys, onceoverd, rows
+from attach.bull_queues import HOUR, VERSIONS, BullQueue
+from attach.deployments import Cluster
+from attach.servers import Program, Redis, keys, onceoverd, rows
 
 from kit.broker import program as executable
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.mcp import Mcp
-
-checks = Checks("Bull")
 
 
 def listed_queues(redis):
     return {row["queue"]: row for row in rows("queues", redis.url)}
 
 
-@checks
-def detection(redis, program):
+def test_detection(redis, program):
     """Bull queues are found beside BullMQ's under any prefix, and other applications' `NAME:id` keys are not queues"""
     redis("FLUSHALL")
     BullQueue(redis, program, "bull3", "three").add()
@@ -46,8 +42,7 @@ def detection(redis, program):
          [(queue, "user:id", "rightful") for queue in ("modern", "opened", "trimmed")])
 
 
-@checks
-def jobs_and_workers(redis, program):
+def test_jobs_and_workers(redis, program):
     """counts, workers and job details match Bull's, also in a paused queue and with colons in names"""
     for version in VERSIONS:
         redis("FLUSHALL")
@@ -71,8 +66,7 @@ def jobs_and_workers(redis, program):
         same(queue.rows("jobs", "--state", "waiting")[1]["id"], "0:not-a-marker")
 
 
-@checks
-def stuck_keys_and_ids(redis, program):
+def test_stuck_keys_and_ids(redis, program):
     """keys that `empty` leaves behind and the IDs of failed jobs are stuck, and after the fix an add creates a job"""
     redis("FLUSHALL")
     queue = BullQueue(redis, program, "bull4", "mail")
@@ -99,8 +93,7 @@ def stuck_keys_and_ids(redis, program):
     same(queue.do("state", id=queue.add(jobId="account-8")), "waiting")
 
 
-@checks
-def many_failed_jobs(redis, program):
+def test_many_failed_jobs(redis, program):
     """a custom ID is found among thousands of failed jobs without reading them, and a list that reaches its limit says so"""
     redis("FLUSHALL")
     queue = BullQueue(redis, program, "bull3", "many", "shop")
@@ -122,8 +115,7 @@ def many_failed_jobs(redis, program):
     contains(err, "incomplete", "newest 1000")
 
 
-@checks
-def past_adds(redis, program):
+def test_past_adds(redis, program):
     """past adds of Bull queues are reported once as unknown, and those of a BullMQ queue beside them are listed"""
     redis("FLUSHALL")
     for version in VERSIONS:
@@ -139,8 +131,7 @@ def past_adds(redis, program):
         contains(mcp.call("list_adds", queue="bull4")[1], "Bull does not record adds")
 
 
-@checks
-def live_duplicates(redis, program):
+def test_live_duplicates(redis, program):
     """duplicates are followed with their key or job ID, also after the subscription is cut, but not those of another database"""
     redis("FLUSHALL")
     queue = BullQueue(redis, program, "bull4", "live")
@@ -168,8 +159,7 @@ def live_duplicates(redis, program):
     same([(add["decision"], add["job"], add["key"]) for add in adds], [("existing.key", owner, "order"), ("existing.job_id", "done-once", None)] * 2)
 
 
-@checks
-def cluster(_redis, _program):
+def test_cluster(_redis, _program):
     """a queue with a hash tag is read and changed through another node of a cluster"""
     with contextlib.ExitStack() as stack:
         nodes = Cluster(stack, shards=2).nodes

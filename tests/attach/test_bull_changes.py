@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """Changes in Bull queues leave the same data and publish the same events as the methods of the real Bull 3 and 4."""
 import copy
 import sys
 
-from bull_queues import HOUR, VERSIONS, BullQueue
-from servers import Program, Redis, onceoverd
+from attach.bull_queues import HOUR, VERSIONS, BullQueue
+from attach.servers import Program, Redis, onceoverd
 
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 
-checks = Checks("Bull changes")
 OPTIONS = ({}, {"priority": 3}, {"lifo": True})
 
 
@@ -79,8 +77,7 @@ def queues(redis, program, name):
         yield queue, is_paused, BullQueue(redis, program, "bull4" if is_paused else version, queue.name)
 
 
-@checks
-def jobs(redis, program):
+def test_jobs(redis, program):
     """retry, promote, replay and remove match Bull with priorities, LIFO, logs and a paused queue, and a worker then runs the jobs"""
     for queue, is_paused, reference in queues(redis, program, "jobs"):
         failed = [queue.add_finished("fail", **options) for options in OPTIONS]
@@ -101,8 +98,7 @@ def jobs(redis, program):
         same(queue.work_until(ready), ready[::-1])
 
 
-@checks
-def adds(redis, program):
+def test_adds(redis, program):
     """add, pause and resume match Bull, for new jobs and for duplicates"""
     for version in VERSIONS:
         queue = BullQueue(redis, program, version, f"adds-{version}")
@@ -114,8 +110,7 @@ def adds(redis, program):
         compare(queue, steps)
 
 
-@checks
-def first_add(redis, program):
+def test_first_add(redis, program):
     """the first add to a queue is Bull's if a Bull worker waits on it, and is refused if the queue's library is unknown"""
     queue = BullQueue(redis, program, "bull4", "first")
     queue.do("work")
@@ -129,8 +124,7 @@ def first_add(redis, program):
     refused(idle, "whether it belongs to Bull", "add", "--data", "{}")
 
 
-@checks
-def keys(redis, program):
+def test_keys(redis, program):
     """release, replay and remove treat debounce keys and the rate limiter's index as Bull 4 does"""
     queue = BullQueue(redis, program, "bull4", "keys")
     older = queue.add_finished("fail", debounce={"id": "shared"})
@@ -145,8 +139,7 @@ def keys(redis, program):
     ])
 
 
-@checks
-def clean(redis, program):
+def test_clean(redis, program):
     """clean removes the same jobs and keys as Bull, in more than one step"""
     for version in VERSIONS:
         queue = BullQueue(redis, program, version, f"clean-{version}")
@@ -170,8 +163,7 @@ def refused(queue, reason, *command):
     same(queue.redis.exact(f"{queue.base}:"), before)
 
 
-@checks
-def refusals(redis, program):
+def test_refusals(redis, program):
     """a change that Bull refuses, or that would lose a job or stop a schedule, is refused with the reason"""
     queue = BullQueue(redis, program, "bull3", "refusals")
     completed, locked, failed, active = queue.add_finished("complete"), queue.add_finished("fail"), queue.add_finished("fail"), queue.add_active()
@@ -193,8 +185,7 @@ def refusals(redis, program):
     refused(queue, "would lose", "resume")
 
 
-@checks
-def missing_permission(redis, program):
+def test_missing_permission(redis, program):
     """a user who lacks one of a change's commands changes nothing, and one without channels can still make it"""
     queue = BullQueue(redis, program, "bull4", "permissions")
     queue.add(priority=1)

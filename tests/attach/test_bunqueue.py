@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`onceoverd` looks into a real bunqueue server, and changes what it is told to: keys of live jobs, jobs, releases, retries, replays."""
 import json
 import os
@@ -6,15 +5,12 @@ import subprocess
 import sys
 import threading
 
-from bunqueue_servers import TOKEN, Postgres, Server
+from attach.bunqueue_servers import TOKEN, Postgres, Server
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
-
-checks = Checks("bunqueue")
+from kit.assertions import PATIENCE_S, contains, same, until
 
 
-@checks
-def looked_into_and_changed(server, push):
+def test_looked_into_and_changed(server, push):
     """keys, jobs and changes are as with our own broker; what bunqueue does not tell is said"""
     held = push("PUSH", queue="q", name="n", data={"user": 42}, uniqueKey="held", dedup={"ttl": 600_000})["id"]
     push("PUSH", queue="q", name="n", data=1, uniqueKey="later", delay=600_000)
@@ -38,8 +34,7 @@ def looked_into_and_changed(server, push):
     until("it waits again", lambda: push("GetState", id=failed)["state"] == "waiting")
 
 
-@checks
-def adds_as_they_come(server, push):
+def test_adds_as_they_come(server, push):
     """adds are told while somebody listens: the job that was made or returned, with its key"""
     told = []
     command = [program(), "adds", f"bunqueue://127.0.0.1:{server.port}", "--queue", "heard", "--follow", "--json"]
@@ -57,8 +52,7 @@ def adds_as_they_come(server, push):
         follower.terminate()
 
 
-@checks
-def history(server, push):
+def test_history(server, push):
     """the window counts the jobs that have ended there, and groups their errors"""
     for end in ("ACK", "FAIL", "FAIL"):
         id_ = push("PUSH", queue="past", name="n", data={}, maxAttempts=1)["id"]
@@ -77,8 +71,7 @@ def history(server, push):
         same([(error["parts"], error["jobs"]) for error in errors], [(["no ", ""], 2)])
 
 
-@checks
-def too_many_to_follow(server, push):
+def test_too_many_to_follow(server, push):
     """following more queues than the limit says which are left out"""
     for number in range(51):
         push("PUSH", queue=f"many-{number:02}", name="n", data={})

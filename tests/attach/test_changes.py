@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """What can be done with BullMQ's jobs: each change leaves in Redis what BullMQ's own method leaves, key by key."""
 import itertools
 import sys
 
-from servers import Program, Redis, onceoverd, rows
+from attach.servers import Program, Redis, onceoverd, rows
 from kit.broker import Broker
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("changes")
 VERSIONS = ("bullmq5", "bullmq6")
 HOUR = 3_600_000
 KEY = "order-42"
@@ -47,8 +45,7 @@ def failed(bench, **options):
     return job
 
 
-@checks
-def retry(redis, bullmq):
+def test_retry(redis, bullmq):
     """a failed job runs again as after BullMQ's `retry`, with and without a priority"""
     for version, priority in itertools.product(VERSIONS, (0, 3)):
         bench = Bench(redis, bullmq, version, f"retry-{version}-{priority}")
@@ -57,8 +54,7 @@ def retry(redis, bullmq):
                       lambda: onceoverd("retry", redis.url, "--queue", bench.queue, job, "--yes"), f"priority {priority}")
 
 
-@checks
-def promote(redis, bullmq):
+def test_promote(redis, bullmq):
     """a delayed job runs now as after BullMQ's `promote`, with and without a priority"""
     for version, priority in itertools.product(VERSIONS, (0, 3)):
         bench = Bench(redis, bullmq, version, f"promote-{version}-{priority}")
@@ -67,8 +63,7 @@ def promote(redis, bullmq):
                       lambda: onceoverd("promote", redis.url, "--queue", bench.queue, job, "--yes"), f"priority {priority}")
 
 
-@checks
-def remove(redis, bullmq):
+def test_remove(redis, bullmq):
     """a job in any state is removed as by BullMQ's `remove`, with its key; one that a worker has, or that is part of more, is not"""
     ways = {
         "waiting": lambda bench: bench.send(deduplication={"id": KEY}),
@@ -89,8 +84,7 @@ def remove(redis, bullmq):
         assert bench.do("state", id=job)
 
 
-@checks
-def paused(redis, bullmq):
+def test_paused(redis, bullmq):
     """a job that is retried or sent again while its queue is paused runs once the queue goes on, whichever version lets it"""
     for version, resumer in itertools.product(VERSIONS, VERSIONS):
         bench = Bench(redis, bullmq, version, f"paused-{version}-{resumer}")
@@ -104,8 +98,7 @@ def paused(redis, bullmq):
         same([bench.do("take"), bench.do("take")], [job, again["job"]])
 
 
-@checks
-def retry_all(redis, bullmq):
+def test_retry_all(redis, bullmq):
     """--all retries every failed job, one of them first asks, and what has not failed is left alone"""
     bench = Bench(redis, bullmq, "bullmq5", "retry-all")
     jobs = [failed(bench) for _ in range(3)]
@@ -133,8 +126,7 @@ STRATEGIES = [
 ]
 
 
-@checks
-def replay(redis, bullmq):
+def test_replay(redis, bullmq):
     """an add that is sent again leaves what BullMQ's `add` leaves, for each strategy and each state of who holds its key"""
     for version in VERSIONS:
         strategies = STRATEGIES + ([{"reschedule": True}] if version == "bullmq6" else [])
@@ -153,8 +145,7 @@ def replay(redis, bullmq):
                           lambda: onceoverd("replay", redis.url, "--queue", bench.queue, model, "--yes"), f"{options}, {state}")
 
 
-@checks
-def replay_plain(redis, bullmq):
+def test_replay_plain(redis, bullmq):
     """an add without a key, one with an id of its own, and one with other data; the next worker gets them"""
     for version in VERSIONS:
         bench = Bench(redis, bullmq, version, f"plain-{version}")
@@ -169,8 +160,7 @@ def replay_plain(redis, bullmq):
         contains(said, "not valid JSON")
 
 
-@checks
-def jobs(redis, bullmq):
+def test_jobs(redis, bullmq):
     """jobs are found by state, words and id, and one is shown with its errors and log"""
     bench = Bench(redis, bullmq, "bullmq5", "found")
     lost = failed(bench)
@@ -189,8 +179,7 @@ def jobs(redis, bullmq):
     contains(onceoverd("jobs", *at)[1], "no stock", '{"order":42}')
 
 
-@checks
-def own_broker(_, __):
+def test_own_broker(_, __):
     """without an address the same is done at the local broker"""
     with Broker() as broker, broker.connect() as wire:
         port = ("--port", str(broker.port), "--queue", "emails")

@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """The commands that change a BullMQ queue leave what BullMQ's own methods leave, also with few permissions or little memory."""
 import itertools
 import sys
 
-from servers import Program, Redis, onceoverd, rows
-from test_changes import HOUR, KEY, OWNERS, VERSIONS, Bench, failed
+from attach.servers import Program, Redis, onceoverd, rows
+from attach.test_changes import HOUR, KEY, OWNERS, VERSIONS, Bench, failed
 
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("commands")
 ADDS = [
     ("", {}),
     ("--job-id order-42 --delay 1h", {"jobId": "order-42", "delay": HOUR}),
@@ -40,8 +38,7 @@ def add_flow(bench, **child_options):
     return parent
 
 
-@checks
-def add(redis, bullmq):
+def test_add(redis, bullmq):
     """add leaves what BullMQ's `add` leaves, and rejects the job IDs that BullMQ rejects"""
     for version, state in itertools.product(VERSIONS, ("free", "delayed")):
         bench = Bench(redis, bullmq, version, f"add-{version}-{state}")
@@ -52,8 +49,7 @@ def add(redis, bullmq):
         contains(command(bench, "add", "--data={}", "--job-id", job_id)[2], "does not allow a job ID")
 
 
-@checks
-def add_to_new_queue(redis, bullmq):
+def test_add_to_new_queue(redis, bullmq):
     """a job that is added to a new queue reaches a worker, and a port's low version number is not taken for an old BullMQ"""
     [row] = rows("add", redis.url, "shop:new", "--data", "{}", "--yes")
     same((row["prefix"], redis("HGETALL", "shop:new:meta")), ("shop", ["opts.maxLenEvents", "10000"]))
@@ -63,8 +59,7 @@ def add_to_new_queue(redis, bullmq):
         same(onceoverd("replay", redis.url, "--queue", "new", row["job"], "--yes")[0], code)
 
 
-@checks
-def pause_and_resume(redis, bullmq):
+def test_pause_and_resume(redis, bullmq):
     """pause and resume leave what BullMQ's own methods leave, and lose no job if both versions have added to a paused queue"""
     for version, options in itertools.product(VERSIONS, ({}, {"delay": HOUR}, {"priority": 1})):
         bench = Bench(redis, bullmq, version, f"pause-{version}-{''.join(options)}")
@@ -79,8 +74,7 @@ def pause_and_resume(redis, bullmq):
     same([new.do("take"), new.do("take")], jobs)
 
 
-@checks
-def clean(redis, bullmq):
+def test_clean(redis, bullmq):
     """clean leaves what BullMQ's `clean` leaves, and keeps the jobs that a flow or a schedule needs"""
     for version in VERSIONS:
         bench = Bench(redis, bullmq, version, f"clean-{version}")
@@ -104,8 +98,7 @@ def clean(redis, bullmq):
     same((row["removed"], row["kept"], bench.do("state", id=parent)), (0, 1, "waiting-children"))
 
 
-@checks
-def retry_finished(redis, bullmq):
+def test_retry_finished(redis, bullmq):
     """a completed job and the child of a flow are retried as by BullMQ's `retry`"""
     outcomes = [("complete", "completed", {}), ("fail", "failed", {}), ("fail", "failed", {"ignoreDependencyOnFailure": True}),
                 ("fail", "failed", {"failParentOnFailure": True})]
@@ -120,8 +113,7 @@ def retry_finished(redis, bullmq):
     same((command(bench, "retry", job)[0], bench.do("state", id=job)), (0, "waiting"))
 
 
-@checks
-def damaged_jobs(redis, bullmq):
+def test_damaged_jobs(redis, bullmq):
     """a job in no list and an active job without a lock can be removed"""
     bench = Bench(redis, bullmq, "bullmq5", "damaged")
     abandoned, unlisted = bench.send(), bench.send()
@@ -131,8 +123,7 @@ def damaged_jobs(redis, bullmq):
     same([redis("EXISTS", f"bull:damaged:{name}") for name in ("active", abandoned, unlisted)], [0] * 3)
 
 
-@checks
-def promote_all(redis, bullmq):
+def test_promote_all(redis, bullmq):
     """promote --all leaves out the next run of a schedule"""
     bench = Bench(redis, bullmq, "bullmq6", "scheduled")
     next_run, job = bench.do("schedule", id="nightly", repeat={"pattern": "0 3 1 1 *"}), bench.send(delay=HOUR)
@@ -140,8 +131,7 @@ def promote_all(redis, bullmq):
     same(bench.do("state", id=next_run), "delayed")
 
 
-@checks
-def missing_permission(redis, bullmq):
+def test_missing_permission(redis, bullmq):
     """a script that lacks a permission for a later write changes nothing, and names the permission"""
     bench = Bench(redis, bullmq, "bullmq5", "restricted")
     job = failed(bench)
@@ -154,8 +144,7 @@ def missing_permission(redis, bullmq):
         same((code, redis.exact("bull:restricted:")), (1, before))
 
 
-@checks
-def full_redis(redis, bullmq):
+def test_full_redis(redis, bullmq):
     """a Redis at maxmemory refuses an add, but allows releases, removals and pauses"""
     bench = Bench(redis, bullmq, "bullmq5", "full")
     first, *_ = [completed(bench) for _ in range(3)]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Saved connections in Chromium: every type of server goes through the same steps, from connecting to reading the activity log."""
 import contextlib
 import json
@@ -9,20 +8,19 @@ from urllib.parse import quote
 
 from playwright.sync_api import expect, sync_playwright
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / folder) for folder in ("", "conformance")]
-from driver_bull import Bull  # noqa: E402
-from drivers import BullMq, Bunqueue, Onceover, OnceoverLink  # noqa: E402
-from servers import Redis  # noqa: E402
+from conformance.driver_bull import Bull
+from conformance.drivers import BullMq, Bunqueue, Onceover, OnceoverLink
+from attach.servers import Redis
 
-from kit.axe import grave  # noqa: E402
-from kit.broker import Broker, closed_port, free_port  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.connections import connect  # noqa: E402
-from kit.controls import choose  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+from kit.axe import grave
+from kit.broker import Broker, closed_port
+from kit.ports import reserve_port
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.connections import connect
+from kit.controls import choose
+from kit.scenes import CHROMIUM, FLAGS, Stage
 
-checks = Checks("connections")
 expect.set_options(timeout=PATIENCE_S * 1000)
 QUEUE = "orders"
 
@@ -131,32 +129,27 @@ def walk_through(stage, server, label):
     same([form for form in (server.secret, quote(server.secret)) if form.encode() in stored], [])
 
 
-@checks
-def bullmq(stage, stack):
+def test_bullmq(stage, stack):
     """BullMQ: connect, be refused, allow changes, act, and read the activity log"""
     walk_through(stage, BullMq(stack, "bullmq5"), "BullMQ")
 
 
-@checks
-def bull(stage, stack):
+def test_bull(stage, stack):
     """Bull: the same steps"""
     walk_through(stage, Bull(stack, "bull4"), "Bull")
 
 
-@checks
-def bunqueue(stage, stack):
+def test_bunqueue(stage, stack):
     """bunqueue: the same steps"""
     walk_through(stage, Bunqueue(stack), "bunqueue")
 
 
-@checks
-def onceover_address(stage, stack):
+def test_onceover_address(stage, stack):
     """Onceover by its TCP address: the same steps"""
     walk_through(stage, Onceover(stack), "Onceover")
 
 
-@checks
-def onceover_link(stage, stack):
+def test_onceover_link(stage, stack):
     """Onceover by its link: the same steps, and no local screen or command is offered"""
     walk_through(stage, OnceoverLink(stack), "Onceover")
     same([screen for screen in ("start", "clients", "whatif") if stage.at(f"nav.{screen}").count()], [])
@@ -170,12 +163,11 @@ def onceover_link(stage, stack):
     expect(stage.at("screen.unavailable")).to_contain_text("local broker")
 
 
-@checks
-def test_connection(stage, stack):
+def test_test_connection(stage, stack):
     """Test connection names what is wrong, host:port is detected, and the current connection stays open meanwhile"""
     folder = stack.enter_context(tempfile.TemporaryDirectory())
     ca, certificate, key = authority(folder, "redis")
-    tls_port = free_port()
+    tls_port = reserve_port()
     tls = {"tls_port": tls_port, "tls_cert_file": certificate, "tls_key_file": key, "tls_auth_clients": "no"}
     redis = stack.enter_context(Redis(requirepass="s3cret", **tls))
     redis("HSET", f"bull:{QUEUE}:meta", "version", "bullmq:5.0.0")
@@ -207,8 +199,7 @@ def test_connection(stage, stack):
     same((stage.page.url, stage.at("header.place").inner_text()), (route, f"127.0.0.1:{redis.port}"))
 
 
-@checks
-def edit_restart_delete(stage, stack):
+def test_edit_restart_delete(stage, stack):
     """a connection is renamed, survives a restart, then asks only for its password, and is deleted"""
     redis = stack.enter_context(Redis(requirepass="s3cret"))
     connect(stage, f"redis://:s3cret@127.0.0.1:{redis.port}", name="Mailer")
@@ -243,8 +234,7 @@ def edit_restart_delete(stage, stack):
     same("Mailer staging" in saved(stage), False)
 
 
-@checks
-def migration(stage, stack):
+def test_migration(stage, stack):
     """the browser's old list becomes saved connections, without passwords, and an unsaved link needs a click"""
     redis = stack.enter_context(Redis())
     old = [

@@ -1,12 +1,9 @@
-#!/usr/bin/env python3
 """History, flows and alarms of BullMQ's queues, as the window is told them."""
 import sys
 
-from servers import Program, Redis, make
+from attach.servers import Program, Redis, make
 from kit.broker import Broker
-from kit.checks import Checks, contains, same, until
-
-checks = Checks("history")
+from kit.assertions import contains, same, until
 
 
 def opened(broker, redis, *queues):
@@ -21,8 +18,7 @@ def opened(broker, redis, *queues):
     return ask
 
 
-@checks
-def metrics(redis, program):
+def test_metrics(redis, program):
     """jobs that are gone count in the minute in which they ended where workers have `metrics`; where not, that is said"""
     versions = ["bullmq5", "bullmq6"]
     ended = {version: program.ask("counted", version, "bull", version, minutes=[[2_500, 4], [30, 7], [29, 1], [2, 3]]) for version in versions}
@@ -42,8 +38,7 @@ def metrics(redis, program):
              "does not report how many adds it rejected")
 
 
-@checks
-def flow_and_alarm(redis, program):
+def test_flow_and_alarm(redis, program):
     """a child leads to its whole tree, with the job that holds it up; stuck keys raise an alarm"""
     options = {"cover": {"ignoreDependencyOnFailure": True}, "index": {}, "text": {}}
     children = [{"name": name, "queueName": "parts", "opts": {"jobId": name, **more}} for name, more in options.items()]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`onceoverd import` imports what a real bunqueue has written: jobs in all states, keys, schedules, settings."""
 import contextlib
 import hashlib
@@ -9,11 +8,10 @@ import subprocess
 import sys
 import tempfile
 
-from bunqueue_servers import Server
+from attach.bunqueue_servers import Server
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 
-checks = Checks("import")
 ALL = "2 waiting jobs, 1 delayed job, 1 failed job, 1 completed job, 1 key, 1 schedule and 2 queues with settings"
 
 
@@ -86,8 +84,7 @@ def is_all_there(broker, ids):
         same(call("PULL", queue="mail")["job"]["id"], ids["held"])
 
 
-@checks
-def beside_no_broker():
+def test_beside_no_broker():
     """while no broker runs; twice brings nothing new, and bunqueue's file stays as it is"""
     file, ids = written(lambda process: process.terminate())
     before = sums(file)
@@ -99,8 +96,7 @@ def beside_no_broker():
             is_all_there(broker, ids)
 
 
-@checks
-def into_a_running_broker():
+def test_into_a_running_broker():
     """a running broker takes it in, also from a bunqueue that was killed"""
     file, ids = written(lambda process: process.kill())
     assert os.path.getsize(file + "-wal"), "a killed bunqueue leaves its log"
@@ -111,8 +107,7 @@ def into_a_running_broker():
         is_all_there(broker, ids)
 
 
-@checks
-def refused():
+def test_refused():
     """a file that does not fit says why"""
     with tempfile.TemporaryDirectory() as data:
         text = os.path.join(data, "notes.txt")
@@ -122,8 +117,7 @@ def refused():
         contains(imported(os.path.join(data, "missing.db"), data, code=1), "missing.db")
 
 
-@checks
-def given_up():
+def test_given_up():
     """while another program keeps the file, a long import ends with the reason"""
     with Server() as server:
         for _ in range(5):

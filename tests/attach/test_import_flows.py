@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """After `import`, flows and schedules are in the state that bunqueue restores from the same file."""
 import sys
 
-from bunqueue_servers import Server
-from import_tools import ok, run_import, sql, stop
+from attach.bunqueue_servers import Server
+from attach.import_tools import ok, run_import, sql, stop
 
 from kit.broker import Broker
-from kit.checks import Checks, same, until
+from kit.assertions import same, until
 
-checks = Checks("import flows")
 # The child of "wait" has no failure policy; `lifo` is only a harmless option.
 POLICIES = {"ignore": "ignoreDependencyOnFailure", "continue": "continueParentOnFailure", "remove": "removeDependencyOnFailure",
             "fail": "failParentOnFailure", "wait": "lifo"}
@@ -72,8 +70,7 @@ def schedules(wire):
     return {cron["name"]: [cron[field] for field in ("nextRun", "executions", "maxLimit")] for cron in wire.call("CronList")["crons"]}
 
 
-@checks
-def same_state_as_bunqueue():
+def test_same_state_as_bunqueue():
     """both programs restore one file to the same states, and release the same parents afterward"""
     with Server() as server, Broker() as broker:
         parents, others = fill(Jobs(server.wire))
@@ -102,8 +99,7 @@ def same_state_as_bunqueue():
             same({name: ours.state(name) for name in parents + released}, {name: theirs.state(name) for name in parents + released})
 
 
-@checks
-def active_jobs():
+def test_active_jobs():
     """an interrupted attempt counts as it does in bunqueue"""
     with Server() as server, Broker() as broker, broker.connect() as wire:
         for name, attempts in (("once", 1), ("thrice", 3)):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A repeated `import` brings in what is new and never runs a job twice."""
 import contextlib
 import os
@@ -8,13 +7,12 @@ import subprocess
 import sys
 import tempfile
 
-from bunqueue_servers import TOKEN, Server
-from import_tools import ok, process_all, run_embedded, run_import, sql, stop
+from attach.bunqueue_servers import TOKEN, Server
+from attach.import_tools import ok, process_all, run_embedded, run_import, sql, stop
 
 from kit.broker import ROOT, Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 
-checks = Checks("repeated import")
 JOBS = 2_000
 
 
@@ -38,8 +36,7 @@ def many_jobs():
         yield os.path.join(folder, "crashed.db")
 
 
-@checks
-def only_new_jobs():
+def test_only_new_jobs():
     """finished, canceled and deleted things stay gone, after a restart and from a copy; new jobs come in"""
     with Server() as server, Broker() as broker:
         canceled, failing = push(server.wire, queue="other"), push(server.wire, queue="other", maxAttempts=1, removeOnFail=True)
@@ -71,8 +68,7 @@ def only_new_jobs():
             contains(run_import(copy, broker.data), "Nothing new was imported.")
 
 
-@checks
-def after_a_move():
+def test_after_a_move():
     """a job and a schedule that were moved back to bunqueue can be imported again"""
     with Server() as first, Server() as second, Broker() as broker, broker.connect() as wire:
         push(first.wire, jobId="traveler")
@@ -86,8 +82,7 @@ def after_a_move():
         contains(run_import(second.file, broker.data), "Imported 1 waiting job and 1 schedule.")
 
 
-@checks
-def after_an_upgrade():
+def test_after_an_upgrade():
     """a job that completed before the data file had an import log does not run again"""
     with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder:
         file = os.path.join(folder, "app.db")
@@ -96,8 +91,7 @@ def after_an_upgrade():
         contains(run_import(file, folder), "Imported 1 waiting job.", "earlier version of Onceover", 'paid-1 in queue "pay"')
 
 
-@checks
-def killed():
+def test_killed():
     """a killed import leaves no copy of the database, and repeating it runs each job once"""
     with many_jobs() as file, tempfile.TemporaryDirectory() as temp, Broker() as broker:
         broker.stop()
@@ -114,8 +108,7 @@ def killed():
         same((len(ran), len(set(ran))), (JOBS, JOBS))
 
 
-@checks
-def failed_partway():
+def test_failed_partway():
     """an import that fails partway reports its counts with the error, in the UI and on the command line"""
     with many_jobs() as file, Broker() as broker:
         data_file = os.path.join(broker.data, "onceover.db")

@@ -1,16 +1,14 @@
-#!/usr/bin/env python3
 """`import` takes everything it can from a bunqueue database, and reports what it adjusted, renamed or skipped."""
 import os
 import shutil
 import sys
 import tempfile
 
-from import_tools import ok, process_all, run_embedded, run_import, sql
+from attach.import_tools import ok, process_all, run_embedded, run_import, sql
 
 from kit.broker import Broker
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("import values")
 DAY = 86_400_000
 SCRIPT = """
 const options = {
@@ -32,8 +30,7 @@ def job(wire, job_id):
     return ok(wire.call("GetJob", id=job_id))["job"]
 
 
-@checks
-def unusual_values(source):
+def test_unusual_values(source):
     """values and queue names that a new job cannot have are kept, adjusted or renamed, and reported"""
     with Broker() as broker, broker.connect() as wire:
         report = run_import(copy_of(source), broker.data)
@@ -51,8 +48,7 @@ def unusual_values(source):
             same([schedule["queue"] for schedule in restarted.call("CronList")["crons"]], ["Send-Email"])
 
 
-@checks
-def requested_names(source):
+def test_requested_names(source):
     """--rename-queue chooses a name, and a mistake in it is refused before anything is imported"""
     file = copy_of(source)
     with Broker() as broker, broker.connect() as wire:
@@ -63,8 +59,7 @@ def requested_names(source):
         same([job(wire, name)["queue"] for name in ("Send Email", "plain", "tenant 42")], ["emails", "tenant-42", "tenant-42-2"])
 
 
-@checks
-def skipped_then_imported(source):
+def test_skipped_then_imported(source):
     """a skipped job is reported with a remedy, and is imported once the cause is fixed"""
     file = copy_of(source)
     sql(file, "UPDATE jobs SET data = x'c1' WHERE id = 'broken'")
@@ -79,8 +74,7 @@ def skipped_then_imported(source):
         same([job(wire, name)["queue"] for name in ("plain", "broken", "new")], ["mails", "mails", "Send-Email"])
 
 
-@checks
-def dead_letter_limit(source):
+def test_dead_letter_limit(source):
     """dead letters beyond a queue's limit are skipped instead of displacing others"""
     file = copy_of(source)
     run_embedded(file, """
@@ -96,8 +90,7 @@ def dead_letter_limit(source):
         same(len(wire.call("Dlq", queue="dead")["entries"]), 2)
 
 
-@checks
-def too_many_schedules(source):
+def test_too_many_schedules(source):
     """schedules beyond the limit are skipped, and the UI reports what was imported"""
     file = copy_of(source)
     sql(file, """WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10000)
@@ -107,8 +100,7 @@ def too_many_schedules(source):
         contains(result["message"], "11 waiting jobs", "10000 schedules and", "1 schedule: the limit of 10000 schedules is reached")
 
 
-@checks
-def truncated(source):
+def test_truncated(source):
     """a truncated database is reported as damaged, wherever it ends"""
     file = copy_of(source)
     sql(file, "PRAGMA wal_checkpoint(TRUNCATE)")

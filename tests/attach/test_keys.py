@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """The deduplication keys of BullMQ's queues: what they are taken for, and what a release leaves behind."""
 import json
 import os
 import sys
 
-from servers import HERE, Program, Redis, keys, make, onceoverd
+from attach.servers import HERE, Program, Redis, keys, make, onceoverd
 from kit.broker import Broker
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("keys")
 VERSIONS = ("bullmq5", "bullmq6")
 with open(os.path.join(HERE, "scenarios.json"), encoding="utf-8") as file:
     SCENARIOS = json.load(file)["scenarios"]
@@ -26,8 +24,7 @@ def release(redis, scenario, *more, **options):
     return onceoverd("release", redis.url, "--queue", beginning(scenario)[:-1], scenario["key"], *more, **options)
 
 
-@checks
-def verdicts(redis, _):
+def test_verdicts(redis, _):
     """each key of scenarios.json is read as it says there, whichever BullMQ made it"""
     with Redis() as other:
         make(other, bullmq="bullmq6")
@@ -42,8 +39,7 @@ def verdicts(redis, _):
                     assert row[field] == scenario[field], f"{scenario['name']}: {field} is {row[field]}, not {scenario[field]}"
 
 
-@checks
-def chosen(redis, _):
+def test_chosen(redis, _):
     """--queue finds a queue with and without its prefix, --stray the stuck keys only, and these come first"""
     same([row["prefix"] for row in keys(redis.url, "--queue", "at-other-prefix")], ["shop:{eu}"])
     same([row["queue"] for row in keys(redis.url, "--queue", "shop:{eu}:at-other-prefix")], ["at-other-prefix"])
@@ -56,8 +52,7 @@ def chosen(redis, _):
     contains(said, "BullMQ queue `nowhere` was not found")
 
 
-@checks
-def table(redis, _):
+def test_table(redis, _):
     """people get a table, with a sentence for each key and one for all"""
     code, out, said = onceoverd("keys", redis.url)
     same(code, 0)
@@ -66,8 +61,7 @@ def table(redis, _):
     same(len(out.splitlines()), 21)
 
 
-@checks
-def foreign_names(redis, _):
+def test_foreign_names(redis, _):
     """names that only look like BullMQ's are left alone, and a key may look like another queue"""
     redis("SET", "shop:texts:de:hello", "Hallo")
     redis("SET", "shop:texts:dn", "x")
@@ -83,8 +77,7 @@ def foreign_names(redis, _):
     redis("DEL", "bull:at-colons:meta", "shop:texts:de:hello", "shop:texts:dn")
 
 
-@checks
-def long_lists(redis, _):
+def test_long_lists(redis, _):
     """a job is found in a long list, and a missing one is missed"""
     at = "bull:at-long:"
     redis("HSET", f"{at}meta", "opts.maxLenEvents", 10000)
@@ -99,8 +92,7 @@ def long_lists(redis, _):
     redis.restore(at, {})
 
 
-@checks
-def as_bullmq(redis, bullmq):
+def test_as_bullmq(redis, bullmq):
     """a release leaves in Redis exactly what BullMQ's own leaves, key by key, and the next add does what was foretold"""
     for scenario in SCENARIOS:
         for version in VERSIONS:
@@ -125,8 +117,7 @@ def as_bullmq(redis, bullmq):
             redis.restore(beginning(scenario), before)
 
 
-@checks
-def questions(redis, _):
+def test_questions(redis, _):
     """a release says what it does and asks; no answer is a No, and another owner than the named one keeps its key"""
     scenario = next(scenario for scenario in SCENARIOS if scenario["name"] == "active")
     code, _, said = release(redis, scenario)
@@ -144,8 +135,7 @@ def questions(redis, _):
     redis.restore(beginning(scenario), before)
 
 
-@checks
-def kept_adds(redis, _):
+def test_kept_adds(redis, _):
     """--drop-kept removes the add that is kept, with a key or without one"""
     for name in ("next-kept", "kept-add-left"):
         scenario = next(scenario for scenario in SCENARIOS if scenario["name"] == name)
@@ -156,8 +146,7 @@ def kept_adds(redis, _):
         redis.restore(beginning(scenario), before)
 
 
-@checks
-def own_broker(_, __):
+def test_own_broker(_, __):
     """without an address it is the local broker, with the same columns"""
     with Broker() as broker:
         port = ("--port", str(broker.port))

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Jobs with values of 1 MB in a Redis that is nearly full: no screen or command evicts a key or makes another client fail."""
 import json
 import os
@@ -7,14 +6,13 @@ import sys
 import time
 import urllib.error
 
-from servers import HERE, Redis, keys, onceoverd, rows
-from traffic import Meter, nearly_full
+from attach.servers import HERE, Redis, keys, onceoverd, rows
+from attach.traffic import Meter, nearly_full
 
 # isort: split
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 
-checks = Checks("large values")
 MB = 1_000_000
 ROUND_TRIP_MAX = 1.1 * MB
 POLICIES = ("allkeys-lru", "noeviction")
@@ -122,8 +120,7 @@ def read_by_screens(screens):
         assert len(screens.ask("jobData", id=failed, part=part)["text"]) > MB, part
 
 
-@checks
-def reads(redis, broker):
+def test_reads(redis, broker):
     """at 90% of maxmemory every screen and command reads about 1 MB per round trip at most, under both policies"""
     meter = Meter(redis)
     for policy in POLICIES:
@@ -141,8 +138,7 @@ def reads(redis, broker):
     assert meter.largest < ROUND_TRIP_MAX, meter.largest
 
 
-@checks
-def restricted_users(redis, broker):
+def test_restricted_users(redis, broker):
     """the same holds for users who may not run scripts, check sizes, or call INFO"""
     meter = Meter(redis)
     for user, policy in zip(USERS, POLICIES * 2, strict=False):
@@ -157,8 +153,7 @@ def restricted_users(redis, broker):
         meter.reset()
 
 
-@checks
-def no_room(redis, broker):
+def test_no_room(redis, broker):
     """with less than 1 MB free, lists still work, and loading a large value, a replay and live capture are refused with the reason"""
     meter = Meter(redis)
     url = meter.url()
@@ -187,8 +182,7 @@ def no_room(redis, broker):
     assert meter.largest < 200_000, meter.largest
 
 
-@checks
-def unchanged_rows(redis, broker):
+def test_unchanged_rows(redis, broker):
     """a list fetches no data, and a search does not fetch the same data twice"""
     meter = Meter(redis)
     screens = Screens(broker, meter.url("no-info"))
@@ -201,8 +195,7 @@ def unchanged_rows(redis, broker):
     assert meter.total < 100_000, meter.total
 
 
-@checks
-def follow(redis, broker):
+def test_follow(redis, broker):
     """following adds passes over large events that arrive after small ones"""
     meter = Meter(redis)
     redis("HSET", "bull:live:meta", "version", "bullmq:5.81.6")
@@ -225,8 +218,7 @@ def follow(redis, broker):
     assert meter.largest < ROUND_TRIP_MAX, meter.largest
 
 
-@checks
-def changes(redis, broker):
+def test_changes(redis, broker):
     """at 90% of maxmemory every change works on large jobs, and a replay sends the complete data"""
     meter = Meter(redis)
     url, options = meter.url(), ("--queue", "files", "--yes")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`onceoverd move` brings queues to a real bunqueue, each job once. `MOVED_JOBS=100000` tries the kills with more jobs."""
 import contextlib
 import itertools
@@ -9,14 +8,13 @@ import sys
 import msgpack
 from playwright.sync_api import sync_playwright
 
-from bunqueue_servers import TOKEN, Postgres, Server
-from servers import onceoverd
+from attach.bunqueue_servers import TOKEN, Postgres, Server
+from attach.servers import onceoverd
 from kit.broker import Broker, closed_port
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.proxy import Disconnect, Relay
 from kit.scenes import CHROMIUM, FLAGS, Stage
 
-checks = Checks("move")
 JOBS, HOUR = int(os.environ.get("MOVED_JOBS", 2_000)), 3_600_000
 KEPT = ["name", "data", "state", "runAt", "priority", "lifo", "backoff", "backoffConfig", "timeout", "ttl", "tags", "groupId", "uniqueKey", "removeOnComplete"]
 
@@ -83,15 +81,13 @@ def arrives(url, there):
         same((here.call("CronList")["crons"], here.call("GetJobCounts", queue="books")["counts"]["waiting"]), ([], 1))
 
 
-@checks
-def everything():
+def test_everything():
     """what would stay is said first; then jobs, keys, schedules and limits are there as they were here"""
     with Server() as server:
         arrives(server.url, server.wire.call)
 
 
-@checks
-def to_a_fleet():
+def test_to_a_fleet():
     """the same on PostgreSQL, seen by another broker of the fleet"""
     with Postgres() as postgres, Server(postgres) as server, Server(postgres) as other:
         arrives(server.url, other.wire.call)
@@ -116,8 +112,7 @@ def stored(broker):
         return [sorted(file.execute(question)) for question in questions]
 
 
-@checks
-def killed():
+def test_killed():
     """jobs move out and come back, none lost and none twice, though each side is killed while both have some"""
     def job(number):
         key = {"uniqueKey": f"key-{number}", "dedup": {"ttl": HOUR}} if number % 10 == 0 else {}
@@ -145,8 +140,7 @@ def killed():
         assert stored(broker) == before, "they came back otherwise"
 
 
-@checks
-def refused():
+def test_refused():
     """a job that the server does not take stays and is named; a wrong address or queue changes nothing"""
     with Server() as server, Broker() as broker, broker.connect() as here, closed_port() as nobody:
         server.wire.call("PUSH", queue="q", name="n", data={}, uniqueKey="taken")
@@ -160,8 +154,7 @@ def refused():
         same([row[0] for row in stored(broker)[0]], ["apart", "big", "twin"])
 
 
-@checks
-def by_button():
+def test_by_button():
     """the page moves only after it has shown what would move"""
     with Server() as server, Broker() as broker, broker.connect() as here, sync_playwright() as playwright:
         fill(here.call)

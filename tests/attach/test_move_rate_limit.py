@@ -1,20 +1,17 @@
-#!/usr/bin/env python3
 """A move completes against bunqueue's default rate limit. This waits a minute for the limit's window, and is idle meanwhile."""
 import sys
 
-from bunqueue_servers import TOKEN, Server
-from servers import onceoverd
+from attach.bunqueue_servers import TOKEN, Server
+from attach.servers import onceoverd
 
 from kit.broker import Broker
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("move rate limit")
 # Each queue takes five requests, and the limit is 10,000.
 QUEUES = [f"queue-{number}" for number in range(2_600)]
 
 
-@checks
-def many_queues():
+def test_many_queues():
     """all queues move, and none stays paused"""
     with Server() as server, Broker() as broker:
         with broker.connect() as local:

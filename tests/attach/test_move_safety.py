@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`onceoverd move` overwrites nothing on a bunqueue server, and removes a local job only if the server has stored that very job."""
 import itertools
 import json
@@ -9,14 +8,12 @@ import sys
 from urllib.parse import quote
 
 import msgpack
-from bunqueue_servers import TOKEN, Postgres, Server
-from servers import onceoverd, rows
+from attach.bunqueue_servers import TOKEN, Postgres, Server
+from attach.servers import onceoverd, rows
 
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same
+from kit.assertions import PATIENCE_S, contains, same
 from kit.proxy import Disconnect, Relay
-
-checks = Checks("move safety")
 
 
 def move(broker, url, confirm=True, code=0):
@@ -73,23 +70,20 @@ def check_collisions(server, other_jobs):
     same(snapshot(), before)
 
 
-@checks
-def collisions():
+def test_collisions():
     """jobs, keys and schedules that collide stay local and are listed, in a small move and in a large one"""
     for other_jobs in (10, 1_000):
         with Server() as server:
             check_collisions(server, other_jobs)
 
 
-@checks
-def collisions_on_postgres():
+def test_collisions_on_postgres():
     """the same on PostgreSQL"""
     with Postgres() as postgres, Server(postgres) as server:
         check_collisions(server, 10)
 
 
-@checks
-def settings():
+def test_settings():
     """the server keeps its own limits, settings and running state, and gets those that it lacks"""
     def configure(wire, number):
         wire.call("RateLimit", queue="q", limit=number, duration=1_000)
@@ -122,8 +116,7 @@ def settings():
         assert server.wire.call("GetGroupRateLimitTtl", queue="q", groupId="new")["data"]["ttl"] > 0
 
 
-@checks
-def ok_is_not_proof():
+def test_ok_is_not_proof():
     """a job that is dropped, altered, preempted or changed locally on its way is not counted as moved, and is on one side at most"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         def interfere(command, forward):
@@ -145,8 +138,7 @@ def ok_is_not_proof():
         same((job_ids(local, "q"), job_ids(server.wire, "q"), job_ids(server.wire, "theirs")), (kept, ["fine"], ["preempted"]))
 
 
-@checks
-def collision_during_a_large_move():
+def test_collision_during_a_large_move():
     """a job that the server completes after the move has started is not overwritten"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         def interfere(command, forward):
@@ -160,8 +152,7 @@ def collision_during_a_large_move():
         same((job_ids(local, "q"), server.wire.call("GetState", id="job-999")["state"]), (["job-999"], "completed"))
 
 
-@checks
-def long_lists():
+def test_long_lists():
     """a list of collisions is cut off and has a count"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         for wire, queue in ((server.wire, "theirs"), (local, "q")):
@@ -171,16 +162,14 @@ def long_lists():
         same(result.count('in queue "q"'), 20)
 
 
-@checks
-def many_keys():
+def test_many_keys():
     """the preview warns of more keys in a queue than bunqueue keeps"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}, "uniqueKey": f"key-{number}"} for number in range(1_001)])
         contains(move(broker, server.url, confirm=False), "1 queue with more than 1,000 keys will lose keys")
 
 
-@checks
-def interrupted_schedule():
+def test_interrupted_schedule():
     """a repeated move recognizes the schedule that it has sent"""
     def disconnect(command, forward):
         response = forward(command)
@@ -197,8 +186,7 @@ def interrupted_schedule():
         same((local.call("CronList")["crons"], len(server.wire.call("CronList")["crons"])), ([], 1))
 
 
-@checks
-def rate_limited_requests():
+def test_rate_limited_requests():
     """any request that the rate limit refuses is sent again, by a move and by other commands"""
     requests = itertools.count()
 
@@ -214,8 +202,7 @@ def rate_limited_requests():
         same(len(rows("keys", url, AUTH_TOKENS=TOKEN)), 3)
 
 
-@checks
-def canceled():
+def test_canceled():
     """Ctrl-C ends the wait for the rate limit, finishes the batch, and resumes the queue unless jobs may be on both sides"""
     def cancel_at(name, number):
         """Runs a move whose connection is rate limited from the given request on, and interrupts it then."""
@@ -257,8 +244,7 @@ def canceled():
         same(state(), [(0, False), (510, False)])
 
 
-@checks
-def undecodable_payload():
+def test_undecodable_payload():
     """a payload that the server cannot decode keeps only its own job local"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         for job_id, data in (("before", 1), ("odd", msgpack.ExtType(33, b"x")), ("later", 2)):
@@ -267,8 +253,7 @@ def undecodable_payload():
         same((job_ids(local, "q"), job_ids(server.wire, "q")), (["odd"], ["before", "later"]))
 
 
-@checks
-def single_queue_journal():
+def test_single_queue_journal():
     """a move resumes from a journal that has the fields of one queue at its top level"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         push(local, "q", "job")
@@ -280,8 +265,7 @@ def single_queue_journal():
         same([wire.call("IsPaused", queue="q")["paused"] for wire in (local, server.wire)], [False, False])
 
 
-@checks
-def bounded_reads():
+def test_bounded_reads():
     """a move takes few requests, and no round trip returns much more than 1 MB"""
     with Server() as server, Broker() as broker, broker.connect() as local:
         for number in range(3):

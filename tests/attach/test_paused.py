@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """Changes in paused BullMQ queues, for every combination of the versions that pause, add to, open and resume them."""
 import itertools
 import sys
 
-from servers import Program, Redis, rows
+from attach.servers import Program, Redis, rows
 
-from kit.checks import Checks, same
+from kit.assertions import same
 
-checks = Checks("paused queues")
 VERSIONS = ("bullmq5", "bullmq6")
 HOUR = 3_600_000
 OPTIONS = ({}, {"priority": 3}, {"lifo": True})
@@ -86,16 +84,14 @@ def compare(queue, replay_first):
     assert not differing, f"{queue.name} differs from {version}: {differing}"
 
 
-@checks
-def matrix(redis, bullmq):
+def test_matrix(redis, bullmq):
     """retry, promote, replay and remove leave what BullMQ leaves, and no resume loses a job because of them"""
     for number, case in enumerate(itertools.product(VERSIONS, (0, 2), (None, *VERSIONS), VERSIONS)):
         redis("FLUSHALL")
         compare(PausedQueue(redis, bullmq, *case), replay_first=number % 4 < 2)
 
 
-@checks
-def replay_takes_its_number_atomically(redis, bullmq):
+def test_replay_takes_its_number_atomically(redis, bullmq):
     """a replay takes its job number inside its script, so a concurrent add cannot appear to skip one"""
     job = bullmq.ask("send", "bullmq6", "bull", "numbers")
     redis("CONFIG", "SET", "slowlog-log-slower-than", 0)

@@ -1,15 +1,13 @@
-#!/usr/bin/env python3
 """Reading BullMQ queues in unusual states: a full Redis, refused reads, old versions, misplaced data, and the cost of idle queues."""
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from servers import Program, Redis, onceoverd, rows  # isort: skip
-from idle import Ui, idle_cost, make_queues
+from attach.servers import Program, Redis, onceoverd, rows  # isort: skip
+from attach.idle import Ui, idle_cost, make_queues
 
 from kit.broker import Broker
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 
-checks = Checks("reads")
 # Enough polls to include every periodic check at least once.
 IDLE_POLLS = 10
 
@@ -43,8 +41,7 @@ def measure_idle(queues):
         return idle_cost(Ui(broker, redis.url), redis, IDLE_POLLS)
 
 
-@checks
-def full_redis(t):
+def test_full_redis(t):
     """a Redis at maxmemory can be read with and without scripts, and says that it is full"""
     redis = t.reset()
     job = t.bullmq("add", "full", key="held")["id"]
@@ -62,8 +59,7 @@ def full_redis(t):
     assert "is full" not in onceoverd("keys", redis.url)[2]
 
 
-@checks
-def refused_reads_recover(t):
+def test_refused_reads_recover(t):
     """lists that the server refuses say so, and are read once it allows them"""
     redis = t.reset()
     t.bullmq("add", "refused", key="held")
@@ -77,8 +73,7 @@ def refused_reads_recover(t):
         ("keys", {"limit": 5}), ("adds", {"limit": 5}), ("queues", {}))))
 
 
-@checks
-def forbidden_queue(t):
+def test_forbidden_queue(t):
     """a queue that the user may not read is not reported as missing"""
     redis = t.reset()
     make_queues(redis, 1)
@@ -89,8 +84,7 @@ def forbidden_queue(t):
         contains(message, "permission", "bull:org-1:*")
 
 
-@checks
-def forbidden_prefix(t):
+def test_forbidden_prefix(t):
     """lists name the queues that the user may not read, and a check does not pass without them"""
     redis = t.reset()
     t.bullmq("add", "orders", key="held")
@@ -117,8 +111,7 @@ def forbidden_prefix(t):
     same(onceoverd("keys", url, "--check")[0], 3)
 
 
-@checks
-def without_exec(t):
+def test_without_exec(t):
     """a user who may not run EXEC can read, with and without scripts, and a release names the permission"""
     redis = t.reset()
     t.bullmq("add", "exec", key="held")
@@ -131,8 +124,7 @@ def without_exec(t):
     contains(message, "`+exec`")
 
 
-@checks
-def same_name_under_two_prefixes(t):
+def test_same_name_under_two_prefixes(t):
     """a lookup that finds nothing under the default prefix names the other queue"""
     redis = t.reset()
     t.bullmq("add", "orders", key="other")
@@ -150,8 +142,7 @@ def same_name_under_two_prefixes(t):
     contains(onceoverd("remove", redis.url, "--queue", "orders", "1")[2], "in bull:orders")
 
 
-@checks
-def owner_that_cannot_start(t):
+def test_owner_that_cannot_start(t):
     """`why` and a key's details say that the owner's queue has no workers or is paused"""
     redis = t.reset()
     # The test program would connect a worker.
@@ -171,8 +162,7 @@ def owner_that_cannot_start(t):
     expect("paused", "The queue is paused")
 
 
-@checks
-def changes_without_events(t):
+def test_changes_without_events(t):
     """a release, a drain and a deleted queue reach the UI although they write no event"""
     redis = t.reset()
     make_queues(redis, 3)
@@ -184,8 +174,7 @@ def changes_without_events(t):
     ui.wait("no key is stuck", lambda: not ui.ask("overview")["place"]["stuck"])
 
 
-@checks
-def empty_stream(t):
+def test_empty_stream(t):
     """adds whose events are all gone are reported as missed"""
     redis = t.reset()
     make_queues(redis, 30)
@@ -196,8 +185,7 @@ def empty_stream(t):
     contains(message, "Missed 1 add in bull:org-7", "maxLenEvents")
 
 
-@checks
-def misplaced_keys(t):
+def test_misplaced_keys(t):
     """keys under an empty prefix are listed, and those under a keyPrefix or with invalid names are reported"""
     redis = t.reset()
     for base, queue in ((":empty", ":empty"), ("bull:prefixed", "abcbull:prefixed"), ("bull:binary", "bull:binary")):
@@ -211,8 +199,7 @@ def misplaced_keys(t):
             contains(message, "Skipped 1 key", reason)
 
 
-@checks
-def older_versions(t):
+def test_older_versions(t):
     """BullMQ 4's names with a colon, markers and repeatable jobs are understood"""
     redis = t.reset()
     redis("HSET", "bull:jobs:daily:meta", "opts.maxLenEvents", 10_000)
@@ -227,8 +214,7 @@ def older_versions(t):
     same(schedules, [("ping", None, "", "Every 5 seconds"), ("report", "25 * * * *", "Europe/Berlin", "")])
 
 
-@checks
-def stopped_schedule_and_stalls(t):
+def test_stopped_schedule_and_stalls(t):
     """a schedule whose next job is lost is shown as stopped, and a job shows its stalls"""
     redis = t.reset()
     jobs = [t.bullmq("schedule", "nightly", id=name, repeat={"pattern": "0 3 * * *"}) for name in ("lost", "working")]
@@ -239,8 +225,7 @@ def stopped_schedule_and_stalls(t):
     same(ui.ask("job", id=f"nightly/{jobs[1]}")["row"]["stalls"], 2)
 
 
-@checks
-def idle_queues(t):
+def test_idle_queues(t):
     """an open UI sends at most 5 commands per second for 11 idle queues, and 20 for 500"""
     for cost, (commands_max, bytes_max) in zip(t.costs, ((5, 10_000), (20, 100_000)), strict=True):
         commands, transferred = cost.result()

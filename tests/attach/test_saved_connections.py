@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Saved connections, type detection and "Test connection", against real servers and through the UI's requests."""
 
 import contextlib
@@ -15,15 +14,15 @@ import urllib.error
 from pathlib import Path
 from types import SimpleNamespace
 
-from bunqueue_servers import TOKEN, Server
-from servers import Redis
+from attach.bunqueue_servers import TOKEN, Server
+from attach.servers import Redis
 
-from kit.broker import Broker, closed_port, free_port
+from kit.broker import Broker, closed_port
+from kit.ports import reserve_port
 from kit.certificates import authority
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.drafts import draft, server
 
-checks = Checks("saved connections")
 PASSWORD = "s3cret/@"
 PRODUCTION_WRITE_MS = 15 * 60_000
 
@@ -72,8 +71,7 @@ def recorder(greeting):
         yield listener.getsockname()[1], received
 
 
-@checks
-def pasted_text(world):
+def test_pasted_text(world):
     """pasted text becomes form fields without its secret, and the fields become an address again"""
     line = "redis-cli -h db -p 6380 --user ops -a s3cret --tls --cacert /etc/ca.pem --cert c.pem --key c.key"
     parsed = world.host.rpc({"type": "parseAddress", "address": line})
@@ -90,8 +88,7 @@ def pasted_text(world):
     same(build(server("http://db:6790/#token=s3cret", tls=True))["server"]["url"], "https://db:6790/")
 
 
-@checks
-def detection(world):
+def test_detection(world):
     """a bare host:port is detected without a password, and a broker receives no malformed request"""
     http_port = world.remote.url.rsplit(":", 1)[1]
     for port, url, kind in (
@@ -106,8 +103,7 @@ def detection(world):
     same({problem["label"] for problem in world.remote.rpc({"type": "clients"})["problems"]}, {"not authenticated"})
 
 
-@checks
-def successes(world):
+def test_successes(world):
     """a test reports the version and the number of queues of each type of server"""
     for url, password, label, text in (
         (f"127.0.0.1:{world.redis.port}", PASSWORD, "BullMQ", r"(Redis|Valkey) [\d.]+, 2 BullMQ queues, \d+ms\."),
@@ -122,8 +118,7 @@ def successes(world):
         same((result["success"]["queues"], result["server"]["url"]), (2, world.redis.url))
 
 
-@checks
-def failures(world):
+def test_failures(world):
     """a failed test names the cause and the field to fix"""
     host, redis = world.host, world.redis
     with closed_port() as port:
@@ -145,8 +140,7 @@ def failures(world):
     same(empty["success"]["queues"], 0)
 
 
-@checks
-def tls(world):
+def test_tls(world):
     """TLS is detected and never dropped, and a certificate problem names its field"""
     host, bare = world.host, f"127.0.0.1:{world.tls_port}"
     untrusted = test(host, bare)
@@ -163,8 +157,7 @@ def tls(world):
     same((result["problem"], result["server"]["url"], result["server"]["caFile"]), (None, f"rediss://{bare}", world.ca))
 
 
-@checks
-def pinned_link(world):
+def test_pinned_link(world):
     """the certificate in a link is saved with the connection, and trusted when the token is entered later"""
     fingerprint = hashlib.sha256(ssl.PEM_cert_to_DER_cert(Path(world.cert).read_text())).hexdigest()
     env = {"AUTH_TOKENS": TOKEN, "TLS_CERT_FILE": world.cert, "TLS_KEY_FILE": world.key}
@@ -179,8 +172,7 @@ def pinned_link(world):
         same((found["problem"], found["server"]["url"]), (None, f"bunqueues://127.0.0.1:{remote.port}"))
 
 
-@checks
-def password_is_not_probed(world):
+def test_password_is_not_probed(world):
     """an unknown server never receives the password, and a TLS address never sends plain text"""
     with recorder(b"SSH-2.0-OpenSSH_9.2\r\n") as (port, received):
         for url in (f"127.0.0.1:{port}", f"redis://127.0.0.1:{port}", f"bunqueue://127.0.0.1:{port}"):
@@ -191,8 +183,7 @@ def password_is_not_probed(world):
         same({data[:2] for data in received}, {b"\x16\x03"})
 
 
-@checks
-def lifecycle(world):
+def test_lifecycle(world):
     """connections are saved without secrets, validated, kept across restarts, edited and deleted"""
     with Broker() as host:
         first = save(host, world.redis.url, name=" Shop  production ", password=PASSWORD, connect=True)
@@ -217,8 +208,7 @@ def lifecycle(world):
         same(host.rpc({"type": "deleteConnection", "id": id_})["connections"], [offline["connection"]])
 
 
-@checks
-def write_access(world):
+def test_write_access(world):
     """a remote Onceover opens read-only, production allows changes for 15m at most, and development can open writable"""
     host, at = world.host, f"{world.remote.url}/"
     id_ = save(host, f"{at}#token={world.remote.token}", connect=True)["connection"]["id"]
@@ -239,8 +229,7 @@ def write_access(world):
     same(refusal(host, {"type": "overview", "at": at})["code"], "notOpen")
 
 
-@checks
-def read_only_link(world):
+def test_read_only_link(world):
     """a read-only link can neither see, change nor test connections"""
     links = until("the links are printed", lambda: re.findall(r"#token=(\S+)", "".join(world.host.output))[1:])
     reader = Broker(data=world.host.data)
@@ -250,8 +239,7 @@ def read_only_link(world):
         same(refusal(reader, {"type": name, **arguments})["code"], "readOnly")
 
 
-@checks
-def stored_file(_):
+def test_stored_file(_):
     """the old list is imported once, a damaged file is set aside, and a newer file is left alone"""
     recent = [
         {"address": "redis://shop?password=s3cret", "title": "Redis 7.0.15 at shop", "production": None},
@@ -284,7 +272,7 @@ def main():
         data = stack.enter_context(tempfile.TemporaryDirectory())
         Path(data, "certs").mkdir()
         ca, cert, key = authority(f"{data}/certs", "test", usage="serverAuth,clientAuth")
-        tls_port = free_port()
+        tls_port = reserve_port()
         files = {"tls_cert_file": cert, "tls_key_file": key, "tls_ca_cert_file": ca}
         redis = stack.enter_context(Redis(requirepass=PASSWORD, tls_port=tls_port, **files))
         for queue in ("mail", "orders"):

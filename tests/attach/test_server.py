@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """Servers that refuse, are replicas, or go away: what is said then, and that nothing is touched without a right to it."""
 import json
 import socket
 import sys
 import threading
 
-from servers import Redis, documented_rules, keys, make, onceoverd, rows
-from kit.checks import Checks, contains, same, until
+from attach.servers import Redis, documented_rules, keys, make, onceoverd, rows
+from kit.assertions import contains, same, until
 
-checks = Checks("server")
 READ = documented_rules("read")
 
 
@@ -22,8 +20,7 @@ def release(address, queue="at-waiting"):
     return onceoverd("release", address, "--queue", queue, "order-42", "--yes")
 
 
-@checks
-def passwords():
+def test_passwords():
     """a missing and a wrong password are told apart, and no text repeats one"""
     with Redis(requirepass="s3cret/word") as redis:
         at = f"127.0.0.1:{redis.port}"
@@ -39,8 +36,7 @@ def passwords():
             assert "s3cret" not in said
 
 
-@checks
-def user_without_password():
+def test_user_without_password():
     """a user name without a password never falls back to the default user"""
     with Redis() as redis:
         make(redis, "waiting")
@@ -55,8 +51,7 @@ def user_without_password():
         same(redis("GET", "bull:at-waiting:de:order-42"), "1")
 
 
-@checks
-def rights():
+def test_rights():
     """a user with the permissions in docs/bullmq.md sees all, may not change anything, and hears so"""
     with Redis() as redis:
         make(redis, "waiting", "stray-owner-lost", "other-prefix")
@@ -82,8 +77,7 @@ def rights():
         contains(refusal("keys", address.format("blind")), "does not have permission to list keys")
 
 
-@checks
-def replica():
+def test_replica():
     """a replica shows its keys, and a release there says where to go"""
     with Redis() as primary:
         make(primary, "waiting")
@@ -95,16 +89,14 @@ def replica():
             contains(said, "is a read-only replica", "its primary")
 
 
-@checks
-def evictions():
+def test_evictions():
     """a server that throws keys away is told of, because BullMQ's keys get stuck by it"""
     with Redis(maxmemory="100mb", maxmemory_policy="allkeys-lru") as redis:
         make(redis, "waiting")
         contains(onceoverd("keys", redis.url)[2], "allkeys-lru", "noeviction")
 
 
-@checks
-def nobody():
+def test_nobody():
     """a port without a server, one with something else, a Redis without queues, and an address that is none"""
     with Redis() as redis:
         redis("SELECT", 3)
@@ -128,8 +120,7 @@ def nobody():
         contains(refusal("keys", "rediss://127.0.0.1:%d" % other.getsockname()[1]), "does not support TLS", "use redis://")
 
 
-@checks
-def gentle():
+def test_gentle():
     """only commands that take no longer however much there is, and few names at a time"""
     with Redis(slowlog_log_slower_than=0, slowlog_max_len=100_000) as redis:
         make(redis)

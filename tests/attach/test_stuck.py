@@ -1,16 +1,14 @@
-#!/usr/bin/env python3
 """What counts as stuck on BullMQ, under conditions that tests/conformance cannot set up for every server."""
 import itertools
 import json
 import sys
 import threading
 
-from servers import Program, Redis, keys, onceoverd
+from attach.servers import Program, Redis, keys, onceoverd
 
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.proxy import Proxy
 
-checks = Checks("stuck")
 HOUR = 3_600_000
 READER = ("-@all +ping +info +time +scan +type +exists +get +pttl +hmget +hstrlen +hlen +hkeys +llen +lrange +lpos +zcard +zscore +zrange"
           " +zrevrange +xrange +xrevrange +multi +exec").split()
@@ -52,8 +50,7 @@ class Queue:
         return self("flow", tree={"name": "report", "queueName": self.name, "opts": {"deduplication": {"id": key}}, "children": children})
 
 
-@checks
-def moving_job(redis, program):
+def test_moving_job(redis, program):
     """a job that moves between waiting and active from one request to the next is not called lost, in a short or a long list"""
     queue = Queue(redis, program, "moving")
     job = queue.add(deduplication={"id": "order"})
@@ -77,8 +74,7 @@ def moving_job(redis, program):
             assert row["ownerState"] in ("waiting", "active"), (others, period, phase, row)
 
 
-@checks
-def shrinking_list(redis, program):
+def test_shrinking_list(redis, program):
     """a waiting job is found although many entries before it are removed while its list is read"""
     queue = Queue(redis, program, "shrinking")
     redis("LPUSH", f"{queue.prefix}wait", *(f"old-{number}" for number in range(10_000)))
@@ -94,8 +90,7 @@ def shrinking_list(redis, program):
     same(redis("LLEN", f"{queue.prefix}wait"), 21_001)
 
 
-@checks
-def reused_id(redis, program):
+def test_reused_id(redis, program):
     """a job is waiting although the failed set still has its ID from an earlier job whose hash was deleted"""
     queue, options = Queue(redis, program, "reused"), {"jobId": "order-42", "deduplication": {"id": "customer"}}
     redis("DEL", queue.prefix + queue.run("fail", **options))
@@ -104,8 +99,7 @@ def reused_id(redis, program):
     same(json.loads(onceoverd("jobs", redis.url, "--queue", "reused", "--id", "order-42", "--json")[1])["state"], "waiting")
 
 
-@checks
-def healing_version(redis, program):
+def test_healing_version(redis, program):
     """a key whose job is gone is stray on every version, but stuck only where the next add does not free it"""
     for package, heals in (("bullmq5", False), ("bullmq6", True)):
         queue = Queue(redis, program, f"healing-{package}", package)
@@ -115,8 +109,7 @@ def healing_version(redis, program):
         same(queue("add", key="order")["created"], heals)
 
 
-@checks
-def flows(redis, program):
+def test_flows(redis, program):
     """a parent is blocked by a child that is gone, but not by one that may fail"""
     queue = Queue(redis, program, "flows")
     queue.add_flow("report", {"jobId": "optional", "ignoreDependencyOnFailure": True}, {"jobId": "lost", "delay": HOUR})
@@ -127,8 +120,7 @@ def flows(redis, program):
     same(queue.rows("--stuck")["report"]["blockedBy"], {"prefix": "bull", "queue": "flows", "id": "lost", "state": "gone", "depth": 1})
 
 
-@checks
-def removed_owner(redis, program):
+def test_removed_owner(redis, program):
     """if the owner was removed, a second read tells renewals from duplicates that leave the TTL alone"""
     queue, done = Queue(redis, program, "removed"), threading.Event()
     options = {key: {"deduplication": {"id": key, "ttl": 60_000, "extend": key == "renewed"}} for key in ("renewed", "throttled")}
@@ -152,8 +144,7 @@ def removed_owner(redis, program):
         adder.join()
 
 
-@checks
-def many_retained_jobs(redis, program):
+def test_many_retained_jobs(redis, program):
     """a blocking job ID is found among 100,000 retained jobs without reading them, even behind thousands of newer events"""
     with Redis() as large, Proxy(large.port) as proxy:
         queue = Queue(redis, program, "large")
@@ -170,8 +161,7 @@ def many_retained_jobs(redis, program):
         assert commands < 1_000 and proxy.total < 1_500_000, f"{commands} commands, {proxy.total} bytes"
 
 
-@checks
-def restricted(redis, program):
+def test_restricted(redis, program):
     """a read-only user gets the same verdicts from a full Redis, with or without scripts, and learns what could not be checked"""
     queue = Queue(redis, program, "restricted")
     queue.run("fail", jobId="order-42")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """In Chromium: a dialog, popover, palette action or undo changes only the server that it was opened for."""
 import os
 import sys
@@ -7,15 +6,13 @@ from urllib.parse import quote
 
 from playwright.sync_api import sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from servers import Redis  # noqa: E402
+from attach.servers import Redis
 
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.connections import connect  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import contains, same, until
+from kit.connections import connect
+from kit.scenes import CHROMIUM, FLAGS, Stage
 
-checks = Checks("targets")
 KEY = "bull:mail:de:order-1"
 
 
@@ -47,8 +44,7 @@ class Servers:
         return self.wire.call("GetDeduplicationJobId", queue="mail", deduplicationId="order-1")["data"]["jobId"]
 
 
-@checks
-def settings(both):
+def test_settings(both):
     """Settings of a remote connection only links to the local broker's, and the server refuses local requests addressed to it"""
     stage = both.stage
     both.open(both.remote, "settings")
@@ -68,8 +64,7 @@ def settings(both):
     stage.see("settings.data.empty")
 
 
-@checks
-def switch_closes(both):
+def test_switch_closes(both):
     """a switch in either direction closes what is open, and the page remains usable"""
     stage = both.stage
 
@@ -110,8 +105,7 @@ def switch_closes(both):
     same((bool(both.local_key()), both.redis("EXISTS", KEY)), (True, 1))
 
 
-@checks
-def switch_while_confirming(both):
+def test_switch_while_confirming(both):
     """a switch between the permission request and the release cancels the release"""
     stage, held, sent = both.stage, [], []
     both.open(both.remote, "keys")
@@ -133,8 +127,7 @@ def switch_while_confirming(both):
     contains(stage.at("toast").inner_text(), "Canceled")
 
 
-@checks
-def undo_keeps_its_server(both):
+def test_undo_keeps_its_server(both):
     """undoing a local release from a remote connection restores the local key, and the toast says so"""
     stage = both.stage
     both.open("#/", "keys")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """TLS to Redis and to brokers: private CAs, self-signed certificates, other server names and client certificates."""
 import contextlib
 import json
@@ -9,13 +8,13 @@ import tempfile
 import urllib.error
 from pathlib import Path
 
-from servers import Redis, keys, onceoverd
+from attach.servers import Redis, keys, onceoverd
 
-from kit.broker import Broker, free_port
-from kit.checks import Checks, contains, same
+from kit.broker import Broker
+from kit.ports import reserve_port
+from kit.assertions import contains, same
 from kit.mcp import Mcp
 
-checks = Checks("tls")
 LOOPBACK = "subjectAltName=IP:127.0.0.1"
 
 
@@ -56,7 +55,7 @@ class Certificates:
 @contextlib.contextmanager
 def redis_with(certs, name, **options):
     """Yields the TLS address of a Redis with this certificate and one key."""
-    port = free_port()
+    port = reserve_port()
     files = {"tls_cert_file": certs(name), "tls_key_file": certs(name, "key"), "tls_ca_cert_file": certs("ca")}
     with Redis(tls_port=port, **files, **{"tls_auth_clients": "no", **options}) as redis:
         redis("HSET", "bull:orders:meta", "version", "bullmq:5.81.6")
@@ -74,8 +73,7 @@ def failure(*words, code=1, **env):
     return result[2]
 
 
-@checks
-def private_ca(certs):
+def test_private_ca(certs):
     """a private CA is trusted only if a flag, the address or SSL_CERT_FILE names it"""
     with redis_with(certs, "server") as address:
         contains(failure(address), "not signed by a trusted CA", "--cacert")
@@ -92,8 +90,7 @@ def private_ca(certs):
             contains(mcp.call("list_keys")[1], "order-42")
 
 
-@checks
-def unusual_certificates(certs):
+def test_unusual_certificates(certs):
     """a self-signed certificate, another name and a certificate without extensions work, but none is accepted unverified"""
     ca = ["--cacert", certs("ca")]
     with redis_with(certs, "self-signed") as address:
@@ -115,8 +112,7 @@ def unusual_certificates(certs):
             contains(failure(address, "--cacert", certs(trusted)), "has expired")
 
 
-@checks
-def client_certificates(certs):
+def test_client_certificates(certs):
     """a server that requires a client certificate gets one, and a missing, rejected or unusable one is named"""
     def identity(name, key=None):
         return ["--cacert", certs("ca"), "--cert", certs(name), "--key", certs(key or name, "key")]
@@ -134,8 +130,7 @@ def client_certificates(certs):
     contains(failure(address, "--cacert", certs("ca", "key")), "BEGIN CERTIFICATE")
 
 
-@checks
-def brokers(certs):
+def test_brokers(certs):
     """the options apply to a broker's client port and link, and the local broker needs none"""
     with Broker(args=["--tls-cert", certs("named"), "--tls-key", certs("named", "key")], env={"AUTH_TOKENS": "t0ken"}) as broker:
         same(keys("--port", str(broker.port), AUTH_TOKENS="t0ken"), [])
@@ -148,8 +143,7 @@ def brokers(certs):
         contains(failure(link, *trust, code=2, AUTH_TOKENS=broker.token), "https://")
 
 
-@checks
-def web_ui_files(certs):
+def test_web_ui_files(certs):
     """the web UI uses client certificates only from the certs folder, and does not reveal which other files exist"""
     with Broker() as broker, redis_with(certs, "server", tls_auth_clients="yes") as address:
         def refusal(request):

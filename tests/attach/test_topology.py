@@ -1,19 +1,17 @@
-#!/usr/bin/env python3
 """Clusters and Sentinels: failover, resharding, tunnels, and servers that deny or disable commands."""
 import contextlib
 import socket
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from deployments import Cluster, sentinel
-from servers import Redis, Refused, keys, onceoverd
+from attach.deployments import Cluster, sentinel
+from attach.servers import Redis, Refused, keys, onceoverd
 
 from kit.broker import closed_port
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.mcp import Mcp
 from kit.proxy import Proxy
 
-checks = Checks("topology")
 # These hash tags belong to the first, second and third of three shards.
 TAGS = ["{b}", "{c}", "{a}"]
 
@@ -39,8 +37,7 @@ def is_accepted(redis, *words):
     return None
 
 
-@checks
-def restricted_cluster(started):
+def test_restricted_cluster(started):
     """any node leads to the whole cluster, also for a user without INFO"""
     cluster = started["cluster"].result()
     for tag, node in zip(TAGS, cluster.nodes, strict=False):
@@ -53,8 +50,7 @@ def restricted_cluster(started):
     contains(failure("keys", f"lost:pw@127.0.0.1:{cluster.port}"), "+cluster|slots")
 
 
-@checks
-def resharding(started):
+def test_resharding(started):
     """a queue is found or reported as unavailable while its slot moves to a new node, and can be changed afterward"""
     cluster = started["cluster"].result()
     _, _, source, target, _ = cluster.nodes
@@ -76,8 +72,7 @@ def resharding(started):
         contains(mcp.call("list_keys")[1], "order-43")
 
 
-@checks
-def dead_seed(started):
+def test_dead_seed(started):
     """an open connection survives the loss of the node that the address names"""
     cluster = started["cluster"].result()
     seed, *others, replica = cluster.nodes
@@ -95,8 +90,7 @@ def dead_seed(started):
         contains(mcp.call("list_keys")[1], "{b}seed")
 
 
-@checks
-def tunnel(started):
+def test_tunnel(started):
     """a cluster with one shard works through a tunnel, and ?nat= maps any other announced address"""
     [node] = started["hidden"].result().nodes
     add_stuck_key(node, "{a}")
@@ -110,8 +104,7 @@ def tunnel(started):
             same(queues_with_keys(f"{watcher.url}?nat=127.0.0.1:{port}=127.0.0.1:{primary.port}"), ["orders"])
 
 
-@checks
-def sentinel_logins(_):
+def test_sentinel_logins(_):
     """a Sentinel may have no password, the primary's or its own, and the database applies only to the primary"""
     with Redis(requirepass="pw") as orders, Redis() as mails:
         orders("SELECT", 3)
@@ -131,8 +124,7 @@ def sentinel_logins(_):
             contains(failure("keys", f"redis://:wrong@127.0.0.1:{watcher.port}/3#orders"), "wrong username or password")
 
 
-@checks
-def failover(started):
+def test_failover(started):
     """a change after a failover goes to the new primary, and none is made without a Sentinel"""
     old, new, watcher = started["replicated"].result()
     for key in ("first", "second"):
@@ -151,8 +143,7 @@ def failover(started):
         same(new("EXISTS", "bull:orders:de:second"), 1)
 
 
-@checks
-def disabled_commands(_):
+def test_disabled_commands(_):
     """optional commands may be disabled, a required one is named, and no error repeats the password"""
     optional = ["INFO", "HELLO", "CLIENT", "CONFIG", "KEYS", "MONITOR", "DBSIZE", "MEMORY", "CLUSTER", "EVAL_RO"]
     with Redis(disabled=optional) as redis:
@@ -168,8 +159,7 @@ def disabled_commands(_):
         assert "AUTH command" in said and "s3cret" not in said, said
 
 
-@checks
-def busy(_):
+def test_busy(_):
     """a server that is blocked by a script is reported as unavailable, not as empty"""
     with Redis(lua_time_limit=1) as redis, Mcp("mcp", redis.url) as mcp, socket.create_connection(("127.0.0.1", redis.port)) as blocker:
         add_stuck_key(redis)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The window on queues of BullMQ, in Chromium: connecting, stuck keys, their release and its undo, and a server that goes away."""
 import contextlib
 import json
@@ -7,13 +6,12 @@ import sys
 
 from playwright.sync_api import sync_playwright
 
-from servers import HERE, Program, Redis, make
+from attach.servers import HERE, Program, Redis, make
 from kit.broker import Broker
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.connections import connect
 from kit.scenes import CHROMIUM, FLAGS, Stage
 
-checks = Checks("window")
 with open(os.path.join(HERE, "scenarios.json"), encoding="utf-8") as file:
     SCENARIOS = json.load(file)["scenarios"]
 STUCK = {scenario["queue"] for scenario in SCENARIOS if scenario["verdict"] == "stray"}
@@ -38,8 +36,7 @@ class Window(Stage):
         self.at(testid).wait_for(state="detached")
 
 
-@checks
-def connects(fresh):
+def test_connects(fresh):
     """one address leads there; the page says where it is, and keeps the password nowhere"""
     window, redis, _ = fresh()
     redis("ACL", "SETUSER", "ada", "on", ">s3cret/word", "~*", "&*", "+@all")
@@ -53,8 +50,7 @@ def connects(fresh):
     assert "s3cret" not in kept + "".join(window.broker.output), kept
 
 
-@checks
-def shows_stuck_keys(fresh):
+def test_shows_stuck_keys(fresh):
     """the keys that nothing will ever end stand first, with the reason, under a sentence for all of them"""
     window, redis, _ = fresh()
     window.connect(redis)
@@ -65,8 +61,7 @@ def shows_stuck_keys(fresh):
     contains(window.text("keys.row", queue="at-stray-owner-lost"), "Job 1 no longer exists", "Never")
 
 
-@checks
-def releases_and_undoes(fresh):
+def test_releases_and_undoes(fresh):
     """a release does what its preview said, for a real program, and an undo gives the key back"""
     window, redis, program = fresh()
     window.connect(redis)
@@ -82,8 +77,7 @@ def releases_and_undoes(fresh):
     same(program.ask("add", "bullmq5", "bull", "at-delayed", key="order-42")["created"], False)
 
 
-@checks
-def watches_closely(fresh):
+def test_watches_closely(fresh):
     """only where it is no production: who adds, and the data of absorbed adds, until somebody ends it"""
     window, redis, program = fresh()
     window.connect(redis)
@@ -103,8 +97,7 @@ def watches_closely(fresh):
     until("it has ended", lambda: "cmd=monitor" not in redis("CLIENT", "LIST"))
 
 
-@checks
-def permission_ends(fresh):
+def test_permission_ends(fresh):
     """write permission belongs to one tab, and ends when the tab reloads or leaves the connection"""
     window, redis, _ = fresh()
     window.connect(redis, environment="development")
@@ -120,8 +113,7 @@ def permission_ends(fresh):
     other.close()
 
 
-@checks
-def denied_scan(fresh):
+def test_denied_scan(fresh):
     """lists that cannot be read say so, instead of looking empty"""
     window, redis, _ = fresh()
     redis("ACL", "SETUSER", "ada", "on", ">word", "~*", "+@all", "-scan")
@@ -132,8 +124,7 @@ def denied_scan(fresh):
         contains(window.text("banner.incomplete"), "scan")
 
 
-@checks
-def goes_on(fresh):
+def test_goes_on(fresh):
     """while the server is away the last rows stay, and the page goes on by itself"""
     window, redis, _ = fresh()
     window.connect(redis)
@@ -149,8 +140,7 @@ def goes_on(fresh):
     contains(window.text("header.address"), str(window.broker.port))
 
 
-@checks
-def releases_many(fresh):
+def test_releases_many(fresh):
     """all stuck keys are released in two presses, and the next add of a real program makes a job again"""
     window, redis, program = fresh()
     window.connect(redis)

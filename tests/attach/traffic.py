@@ -4,7 +4,7 @@ import socket
 import threading
 import time
 
-from servers import Redis
+from attach.servers import Redis
 
 from kit.proxy import Proxy
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What others wrote and we ship: no known hole, from a registry and unchanged, under a licence that lets us.
 
 The advisories are RustSec's as of the day in `advisories.json`, kept here so that the check needs no network; `make audit`
@@ -13,11 +12,9 @@ import tomllib
 
 from semantic_version import SimpleSpec, Version
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import ROOT  # noqa: E402
-from kit.checks import Checks, same  # noqa: E402
+from kit.broker import ROOT
+from kit.assertions import same
 
-checks = Checks("audit")
 CARGO_LOCKS = ["Cargo.lock", "tests/sdk/rust/Cargo.lock"]
 NPM_LOCKS = ["ui/package-lock.json", "tests/sdk/npm/package-lock.json", "packaging/npm/package-lock.json"]
 REGISTRY = "registry+https://github.com/rust-lang/crates.io-index"
@@ -68,8 +65,7 @@ def allowed(expression):
     return eval(" ".join(terms), {"__builtins__": {}})  # only True, False, and, or, and parentheses
 
 
-@checks
-def advisories(_):
+def test_advisories(_):
     """no crate has a known hole"""
     known = json.loads(read("tests/audit/advisories.json"))
     by_package = {}
@@ -87,8 +83,7 @@ def advisories(_):
     same([hole for hole in sorted(holes) if hole.split()[0] not in EXCEPTIONS], [])
 
 
-@checks
-def ranges(_):
+def test_ranges(_):
     """the ranges of advisories are read as Cargo reads them"""
     advisory = {"patched": [">= 1.38.2, < 1.39.0", ">= 1.44.2"], "unaffected": ["< 0.2.5"]}
     verdicts = {"0.2.4": False, "0.2.5": True, "1.38.1": True, "1.38.2": False, "1.39.0": True, "1.44.2": False, "2.0.0": False}
@@ -97,8 +92,7 @@ def ranges(_):
     same(concerns({"patched": ["^1.2"], "unaffected": []}, Version("1.9.0")), False)
 
 
-@checks
-def sources(_):
+def test_sources(_):
     """every crate comes from the registry, with its checksum; so does every npm package, and none of the window's runs a program when it is installed"""
     same([crate["name"] for crate in crates() if crate["source"] != REGISTRY or len(crate.get("checksum", "")) != 64], [])
     for lock in NPM_LOCKS:
@@ -108,8 +102,7 @@ def sources(_):
     same([path for path, package in window.items() if package.get("hasInstallScript") and not package.get("optional")], [])
 
 
-@checks
-def licences(_):
+def test_licences(_):
     """every licence is one under which we may ship"""
     shown = subprocess.run(["cargo", "metadata", "--format-version", "1", "--locked"], cwd=ROOT, capture_output=True, text=True, check=True)
     packages = json.loads(shown.stdout)["packages"]
@@ -121,8 +114,7 @@ def licences(_):
     same((allowed("GPL-3.0"), allowed("MIT OR GPL-3.0"), allowed("MIT AND GPL-3.0"), allowed("(MIT OR GPL-3.0) AND ISC")), (False, True, False, True))
 
 
-@checks
-def release_features(_):
+def test_release_features(_):
     """the programs that `make build` compiles have no test features, and the manifests have one version"""
     packages = re.search(r"^build:.*\n\tcargo build --release (.*) --bins$", read("Makefile"), re.MULTILINE)[1].split()
     command = ["cargo", "tree", "--locked", *packages, "--edges", "normal", "--prefix", "none", "--format", "{lib} {f}"]
@@ -133,8 +125,7 @@ def release_features(_):
     same(json.loads(read("ui/package.json"))["version"], tomllib.loads(read("Cargo.toml"))["workspace"]["package"]["version"])
 
 
-@checks
-def window(_):
+def test_window(_):
     """the window's page may call the program's own commands and nothing else: no plugin, no remote page, no script but its own"""
     folder = os.path.join(ROOT, "src-tauri", "capabilities")
     given = [json.loads(read(f"src-tauri/capabilities/{name}")) for name in os.listdir(folder)]

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The window's HTTP door: nobody without the token learns anything or changes anything, and odd requests harm nothing."""
 import http.client
 import json
@@ -7,11 +6,8 @@ import socket
 import sys
 from urllib.parse import quote, urlencode
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, same  # noqa: E402
-
-checks = Checks("door")
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S, same
 
 
 def place(broker):
@@ -44,8 +40,7 @@ def session(broker):
 OVERVIEW = json.dumps({"type": "overview"})
 
 
-@checks
-def without_token(broker):
+def test_without_token(broker):
     """without the token there is no view, no change and no event stream"""
     for method, path, body in [("POST", "/rpc", OVERVIEW), ("GET", "/changes", None), ("GET", "/rpc", None)]:
         for headers in ({}, {"Authorization": "Bearer wrong"}, {"Cookie": "session=wrong"}):
@@ -56,8 +51,7 @@ def without_token(broker):
     assert status in (401, 403), f"a wrong token answered {status}"
 
 
-@checks
-def with_token(broker):
+def test_with_token(broker):
     """the token opens the door, and so does the session that a page gets for it"""
     status, headers, text = ask(broker, "POST", "/rpc", OVERVIEW, bearer(broker))
     same(status, 200)
@@ -69,8 +63,7 @@ def with_token(broker):
     same(ask(broker, "POST", "/rpc", OVERVIEW, {**headers, "Host": "localhost:9999", "Origin": "http://localhost:9999"})[0], 200)
 
 
-@checks
-def foreign_sites(broker):
+def test_foreign_sites(broker):
     """requests that other pages make a browser send are refused, even with the session"""
     known = bearer(broker, Authorization=f"Bearer {session(broker)}")
     for more in ({"Origin": "https://evil.example"}, {"Host": "evil.example"}, {"Host": f"evil.example:{place(broker)[1]}"}, {"Origin": "null"}, {"Origin": "http://127.0.0.1:9999"}):
@@ -82,8 +75,7 @@ def foreign_sites(broker):
         assert status >= 400
 
 
-@checks
-def nothing_by_get(broker):
+def test_nothing_by_get(broker):
     """looking changes nothing: no GET, HEAD or OPTIONS with the token does what a POST would do"""
     with broker.connect() as wire:
         assert wire.call("PUSH", queue="looked", uniqueKey="k", dedup={"ttl": 600_000}, data={})["ok"]
@@ -96,8 +88,7 @@ def nothing_by_get(broker):
         assert wire.call("GetDeduplicationJobId", queue="looked", deduplicationId="k")["data"]["jobId"], "the key is gone"
 
 
-@checks
-def secrets(_):
+def test_secrets(_):
     """no token is in the log, not even at its most talkative, whether it was right or wrong"""
     tokens = ["first-secret-token", "second-secret-token"]
     with Broker(env={"AUTH_TOKENS": ",".join(tokens), "RUST_LOG": "trace"}) as broker:
@@ -116,8 +107,7 @@ def secrets(_):
         same([line for line in log if secret in line], [])
 
 
-@checks
-def page(broker):
+def test_page(broker):
     """the page itself is served with a strict policy and knows no other host"""
     status, headers, text = ask(broker, "GET", "/")
     same(status, 200)
@@ -130,8 +120,7 @@ def page(broker):
     same(headers.get("x-content-type-options"), "nosniff")
 
 
-@checks
-def odd_paths(broker):
+def test_odd_paths(broker):
     """paths that leave the page's folder lead nowhere"""
     for path in ("/../Cargo.toml", "/..%2f..%2fetc%2fpasswd", "/%2e%2e/%2e%2e/etc/passwd", "//etc/passwd", "/assets/../../../etc/passwd", "/%00"):
         status, _, text = ask(broker, "GET", path)
@@ -139,8 +128,7 @@ def odd_paths(broker):
         assert status < 500, f"{path} answered {status}"
 
 
-@checks
-def odd_bodies(broker):
+def test_odd_bodies(broker):
     """a request that cannot be understood is answered with a failure, and the next one works"""
     for body in (b"", b"{", b"[]", b"null", b"\xff\xff", b'{"type":"nothing"}', b'{"type":"add"}', b'{"type":"adds","limit":-1}', b'{"type":"adds","limit":"x"}',
                  b'{"type":"replayAdd","seq":999999999}', b'{"type":"releaseKey","queue":"no","key":"no","ownerId":"x","generation":1}', b"[" * 100_000):
@@ -151,8 +139,7 @@ def odd_bodies(broker):
     same(status, 200)
 
 
-@checks
-def huge_body(broker):
+def test_huge_body(broker):
     """a body without end is cut off"""
     with socket.create_connection(place(broker), timeout=PATIENCE_S) as raw:
         head = f"POST /rpc HTTP/1.1\r\nHost: {broker.url.removeprefix('http://')}\r\nAuthorization: Bearer {broker.token}\r\n"
@@ -167,8 +154,7 @@ def huge_body(broker):
     same(ask(broker, "POST", "/rpc", OVERVIEW, bearer(broker))[0], 200)
 
 
-@checks
-def many_listeners(broker):
+def test_many_listeners(broker):
     """event streams that nobody reads, and that vanish, cost nothing"""
     raws = []
     for _ in range(60):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a broker does when it cannot start, or is started wrongly: one clear text, the right exit code, no file touched."""
 import glob
 import hashlib
@@ -13,12 +12,11 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, ROOT, VERSION, Broker, free_port, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.wire import Gone  # noqa: E402
+from kit.broker import NAMES, ROOT, VERSION, Broker, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.wire import Gone
 
-checks = Checks("start")
 NOBODY = 65534
 
 
@@ -84,8 +82,7 @@ def used_folder(path):
     return data_file(path)
 
 
-@checks
-def help_and_version():
+def test_help_and_version():
     """serve --help names every flag, environment name and exit code; --version tells what a report needs"""
     code, text = run("serve", "--help")
     same(code, 0)
@@ -95,8 +92,7 @@ def help_and_version():
     same(code, 0)
 
 
-@checks
-def wrong_flags():
+def test_wrong_flags():
     """wrong flags end with code 2 and say what is wrong"""
     for args, part in [
         (["--nonsense"], "--nonsense"), (["--port"], "--port"), (["--port", "abc"], "abc"), (["--port", "70000"], "70000"),
@@ -107,16 +103,14 @@ def wrong_flags():
         contains(text, part, "--help")
 
 
-@checks
-def wrong_environment():
+def test_wrong_environment():
     """a wrong value in the environment ends with code 2 and names the variable"""
     code, text = run("--no-ui", env={"TCP_PORT": "many"})
     same(code, 2)
     contains(text, "TCP_PORT", "many")
 
 
-@checks
-def tls_files():
+def test_tls_files():
     """TLS files that cannot be used are named with their setting, before the data is touched"""
     with Folder() as folder:
         path = lambda name: os.path.join(folder, name)  # noqa: E731
@@ -138,13 +132,12 @@ def tls_files():
             ("cert.pem", "other-key.pem", "cert.pem", "other-key.pem", "TLS_CERT_FILE", "TLS_KEY_FILE", "does not match"),
         ]:
             env = {"TLS_CERT_FILE": path(cert), "TLS_KEY_FILE": path(key)}
-            code, text = run("--port", str(free_port()), "--no-ui", "--data", path("data"), env=env)
+            code, text = run("--port", str(reserve_port()), "--no-ui", "--data", path("data"), env=env)
             refused(code, text, *parts)
             assert not os.path.exists(path("data")), "the data folder was made"
 
 
-@checks
-def port_taken():
+def test_port_taken():
     """a taken port is named, with what to do; the one who has it goes on"""
     with Broker() as first, Folder() as folder:
         code, text = run("--port", str(first.port), "--no-ui", "--data", folder)
@@ -153,20 +146,18 @@ def port_taken():
             assert wire.call("Ping")["ok"]
 
 
-@checks
-def ui_port_taken():
+def test_ui_port_taken():
     """a taken port of the window's door is named"""
     with Broker() as first, Folder() as folder:
         door = first.url.rsplit(":", 1)[1]
-        code, text = run("--port", str(free_port()), "--ui-port", door, "--data", folder)
+        code, text = run("--port", str(reserve_port()), "--ui-port", door, "--data", folder)
         refused(code, text, door, "in use", "--ui-port")
 
 
-@checks
-def folder_in_use():
+def test_folder_in_use():
     """a second broker on the same data folder is refused; the first goes on"""
     with Broker() as first:
-        code, text = run("--port", str(free_port()), "--no-ui", "--data", first.data)
+        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", first.data)
         refused(code, text, first.data, "in use")
         with first.connect() as wire:
             assert wire.call("PUSH", queue="q", data={})["ok"]
@@ -176,8 +167,7 @@ def folder_in_use():
             same(wire.call("Count", queue="q")["count"], 1)
 
 
-@checks
-def another_programs_database():
+def test_another_programs_database():
     """a database of another program is refused and stays as it is"""
     with Folder() as folder:
         name = os.path.basename(used_folder(os.path.join(folder, "ours")))
@@ -188,33 +178,31 @@ def another_programs_database():
             theirs.execute("INSERT INTO recipes (title) VALUES ('soup')")
         theirs.close()
         before = prints(place)
-        code, text = run("--port", str(free_port()), "--no-ui", "--data", place)
+        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", place)
         refused(code, text, name, "not")
         same({path: print_ for path, print_ in prints(place).items() if path in before}, before)
 
 
-@checks
-def not_a_database():
+def test_not_a_database():
     """a file that is no database is refused and stays as it is"""
     with Folder() as folder:
         for content in (b"dear diary\n" * 500, os.urandom(8192)):
             path = os.path.join(folder, "notes.db")
             with open(path, "wb") as file:
                 file.write(content)
-            code, text = run("--port", str(free_port()), "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
+            code, text = run("--port", str(reserve_port()), "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
             refused(code, text, "notes.db")
             with open(path, "rb") as file:
                 same(file.read() == content, True)
 
 
-@checks
-def newer_schema():
+def test_newer_schema():
     """a file of a newer version is refused, says so, and opens again with the version that wrote it"""
     with Folder() as folder:
         path = used_folder(folder)
         version = set_version(path, 9999)
         before = prints(folder)[path]
-        code, text = run("--port", str(free_port()), "--no-ui", "--data", folder)
+        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", folder)
         refused(code, text, "newer")
         same(prints(folder)[path], before)
         set_version(path, version)
@@ -231,8 +219,7 @@ def set_version(path, version):
     return old
 
 
-@checks
-def damaged_file():
+def test_damaged_file():
     """a damaged file of ours is refused, not overwritten"""
     with Folder() as folder:
         path = used_folder(folder)
@@ -242,18 +229,17 @@ def damaged_file():
                 file.seek(page * 4096)
                 file.write(b"\xde\xad" * 2048)
         before = prints(folder)[path]
-        code, text = run("--port", str(free_port()), "--no-ui", "--data", folder)
+        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", folder)
         refused(code, text, os.path.basename(path))
         same(prints(folder)[path], before)
 
 
-@checks
-def bunqueue_file():
+def test_bunqueue_file():
     """a file that bunqueue wrote is recognised, refused by name, and stays as it is"""
     bun = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules", ".bin")
     with Folder() as folder:
         path = os.path.join(folder, "bunqueue.db")
-        env = {**os.environ, "PATH": bun + os.pathsep + os.environ["PATH"], "TCP_PORT": str(free_port()), "HTTP_PORT": str(free_port()),
+        env = {**os.environ, "PATH": bun + os.pathsep + os.environ["PATH"], "TCP_PORT": str(reserve_port()), "HTTP_PORT": str(reserve_port()),
                "HOST": "127.0.0.1", "DATA_PATH": path, "BUNQUEUE_DATA_PATH": path}
         server = subprocess.Popen([os.path.join(bun, "bunqueue"), "start"], env=env, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                                   stderr=subprocess.DEVNULL, start_new_session=True)
@@ -263,7 +249,7 @@ def bunqueue_file():
             os.killpg(server.pid, signal.SIGTERM)
             server.wait(PATIENCE_S)
         before = prints(folder)
-        code, text = run("--port", str(free_port()), "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
+        code, text = run("--port", str(reserve_port()), "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
         refused(code, text, "bunqueue", path)
         same(prints(folder)[path], before[path])
 
@@ -279,8 +265,7 @@ def tables(path):
         return False
 
 
-@checks
-def read_only_folder():
+def test_read_only_folder():
     """a folder that cannot be written to is named"""
     with Folder() as folder:
         # Root may write anywhere, so the broker then runs as nobody, from a place where nobody may read it.
@@ -293,15 +278,14 @@ def read_only_folder():
         as_nobody = []
         if os.geteuid() == 0:
             as_nobody = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
-        done = subprocess.run([*as_nobody, binary, "--port", str(free_port()), "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
+        done = subprocess.run([*as_nobody, binary, "--port", str(reserve_port()), "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=PATIENCE_S)
         refused(done.returncode, done.stdout + done.stderr, data, "writ")
         same(os.listdir(data), [])
         same(stat.S_IMODE(os.stat(data).st_mode), 0o555)
 
 
-@checks
-def read_only_file():
+def test_read_only_file():
     """a data file that cannot be written to is named and stays as it is"""
     with Folder() as folder:
         os.chmod(folder, 0o755)
@@ -315,14 +299,13 @@ def read_only_file():
             os.chown(data, NOBODY, NOBODY)
             as_nobody = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
         os.chmod(path, 0o444)
-        done = subprocess.run([*as_nobody, binary, "--port", str(free_port()), "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
+        done = subprocess.run([*as_nobody, binary, "--port", str(reserve_port()), "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=PATIENCE_S)
         refused(done.returncode, done.stdout + done.stderr, data, "writ")
         same(prints(data)[path], before)
 
 
-@checks
-def full_disk():
+def test_full_disk():
     """a disk that is full: adds are answered with an error, every acknowledged one is there afterwards"""
 
     def small_files():
@@ -353,11 +336,10 @@ def full_disk():
             assert wire.call("PUSH", queue="full", data={})["ok"]
 
 
-@checks
-def open_to_the_network():
+def test_open_to_the_network():
     """listening beyond loopback needs a token"""
     with Folder() as folder:
-        code, text = run("--host", "0.0.0.0", "--port", str(free_port()), "--no-ui", "--data", folder)
+        code, text = run("--host", "0.0.0.0", "--port", str(reserve_port()), "--no-ui", "--data", folder)
         refused(code, text, "AUTH_TOKENS", "0.0.0.0")
         with Broker(data=folder, args=["--host", "0.0.0.0"], env={"AUTH_TOKENS": "one, two"}) as broker, broker.connect() as wire:
             same(wire.call("PUSH", queue="q", data={})["error"], "Not authenticated")
@@ -366,12 +348,11 @@ def open_to_the_network():
             same(wire.call("PUSH", queue="q", data={})["ok"], True)
 
 
-@checks
-def environment():
+def test_environment():
     """environment names work as bunqueue's do, and flags win over them"""
     with Folder() as folder:
         path = os.path.join(folder, "mine.db")
-        port = free_port()
+        port = reserve_port()
         env = {"TCP_PORT": "1", "BUNQUEUE_DATA_PATH": path, "HOST": "127.0.0.1"}
         clean = {key: value for key, value in os.environ.items() if key not in NAMES}
         process = subprocess.Popen([program(), "--port", str(port), "--no-ui"], env={**clean, **env}, stdin=subprocess.DEVNULL,
@@ -384,8 +365,7 @@ def environment():
             same(process.wait(PATIENCE_S), 0)
 
 
-@checks
-def page_link():
+def test_page_link():
     """the page's link survives a restart, as long as nobody else could have read it; other data has another one"""
     with Broker() as broker:
         first = broker.token
@@ -401,8 +381,7 @@ def page_link():
         assert other.token != first
 
 
-@checks
-def too_many_connections():
+def test_too_many_connections():
     """one client too many is told so; the limit of open files bounds them, and is raised where it can be"""
     with Broker(args=["--max-connections", "3"]) as broker:
         wires = [broker.connect() for _ in range(3)]
@@ -422,8 +401,7 @@ def too_many_connections():
         [wire.close() for wire in wires]
 
 
-@checks
-def signals():
+def test_signals():
     """SIGTERM and SIGINT end it cleanly, also with clients, and what was accepted is kept"""
     for how in (signal.SIGTERM, signal.SIGINT):
         with Broker() as broker:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a broker does with bytes and commands it cannot use: an answer that says why, and it goes on serving.
 
 One broker serves all checks, so whatever one of them broke shows in the next.
@@ -11,12 +10,10 @@ import threading
 
 import msgpack
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.wire import Gone, Wire  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import contains, same, until
+from kit.wire import Gone, Wire
 
-checks = Checks("bad input")
 FRAME_BYTES_MAX = 64 * 1024 * 1024
 INVALID_FORMAT, INVALID = "Invalid command format", "Invalid command"
 
@@ -42,8 +39,7 @@ def answer_to(broker, payload):
         return answer
 
 
-@checks
-def frames_that_are_no_message(broker):
+def test_frames_that_are_no_message(broker):
     """a frame that is not one MessagePack value is answered with: Invalid command format"""
     whole = msgpack.packb({"cmd": "Ping"})
     broken = [
@@ -54,8 +50,7 @@ def frames_that_are_no_message(broker):
         same((payload, answer_to(broker, payload)), (payload, {"ok": False, "error": INVALID_FORMAT}))
 
 
-@checks
-def messages_that_are_no_command(broker):
+def test_messages_that_are_no_command(broker):
     """a message without a command is answered with: Invalid command, and with its reqId"""
     for value in [7, "text", [1, 2], True, {}, {"reqId": "a"}, {"cmd": None, "reqId": "a"}, {"cmd": "", "reqId": "a"}]:
         wanted = {"ok": False, "error": INVALID}
@@ -64,8 +59,7 @@ def messages_that_are_no_command(broker):
         same((value, answer_to(broker, msgpack.packb(value))), (value, wanted))
 
 
-@checks
-def unknown_commands(broker):
+def test_unknown_commands(broker):
     """an unknown command is answered by name"""
     with broker.connect() as wire:
         for name in ["Nonsense", "push", "PUSH ", "Crons", "x" * 1000, "数据"]:
@@ -73,8 +67,7 @@ def unknown_commands(broker):
             same((answer["ok"], answer["error"]), (False, f"Unknown command: {name}"))
 
 
-@checks
-def nesting(broker):
+def test_nesting(broker):
     """a message nested a hundred thousand deep is refused without harm"""
     for start in (b"\x91", b"\x81\xa1k"):
         answer = answer_to(broker, b"\x82\xa3cmd\xa4PUSH\xa4data" + start * 100_000 + b"\xc0")
@@ -82,8 +75,7 @@ def nesting(broker):
     healthy(broker)
 
 
-@checks
-def deepest_payload(broker):
+def test_deepest_payload(broker):
     """the most deeply nested payload that is allowed can be added, deduplicated, shown and pulled"""
     for queue, start in (("deep-maps", b"\x81\xa1k"), ("deep-arrays", b"\x91")):
         head = b"\x84\xa3cmd\xa4PUSH\xa5queue" + msgpack.packb(queue)
@@ -98,8 +90,7 @@ def deepest_payload(broker):
     healthy(broker)
 
 
-@checks
-def oversized_frames(broker):
+def test_oversized_frames(broker):
     """a frame over 64 MiB is refused by its header, the connection is closed, no memory is taken"""
     before = broker.memory_mib()
     for size in [FRAME_BYTES_MAX + 1, 0xFFFFFFFF, struct.unpack(">I", b"GET ")[0]]:
@@ -115,8 +106,7 @@ def oversized_frames(broker):
     healthy(broker)
 
 
-@checks
-def announced_but_never_sent(broker):
+def test_announced_but_never_sent(broker):
     """frames that are announced and never sent take no memory"""
     before = broker.memory_mib()
     wires = [broker.connect() for _ in range(50)]
@@ -128,8 +118,7 @@ def announced_but_never_sent(broker):
         wire.close()
 
 
-@checks
-def chopped_and_glued(broker):
+def test_chopped_and_glued(broker):
     """frames that arrive byte by byte, or many in one piece, are all answered"""
     frame = msgpack.packb({"cmd": "Ping", "reqId": "p"})
     data = struct.pack(">I", len(frame)) + frame
@@ -141,8 +130,7 @@ def chopped_and_glued(broker):
         same({wire.message()["reqId"] for _ in range(500)}, {"p"})
 
 
-@checks
-def gone_in_the_middle(broker):
+def test_gone_in_the_middle(broker):
     """a client that leaves in the middle of a frame, or with commands in flight, harms nobody"""
     for _ in range(50):
         wire = broker.connect()
@@ -156,8 +144,7 @@ def gone_in_the_middle(broker):
     healthy(broker)
 
 
-@checks
-def wrong_types(broker):
+def test_wrong_types(broker):
     """fields of a wrong type or range are named, and the add leaves nothing behind"""
     table = [
         ({"queue": None}, "Queue name is required"),
@@ -198,8 +185,7 @@ def wrong_types(broker):
     same(total(broker, "typed"), 0)
 
 
-@checks
-def texts_that_are_not_utf8(broker):
+def test_texts_that_are_not_utf8(broker):
     """a job id that is not valid UTF-8 is refused, so that two broken ids never become one"""
     for broken in (b"\xff", b"\xc3\x28", b"\xed\xa0\x80"):
         answer = answer_to(broker, b"\x84\xa3cmd\xa4PUSH\xa5queue\xa4utf8\xa5jobId" + bytes([0xA0 + len(broken)]) + broken + b"\xa5reqId\xa1r")
@@ -207,8 +193,7 @@ def texts_that_are_not_utf8(broker):
     same(total(broker, "utf8"), 0)
 
 
-@checks
-def numbers_of_every_kind(broker):
+def test_numbers_of_every_kind(broker):
     """every numeric encoding of an option is accepted: 64-bit integers, floats, small integers"""
     with broker.connect() as wire:
         for ttl in (5000, 5000.0, 2**33, float(2**33)):
@@ -217,8 +202,7 @@ def numbers_of_every_kind(broker):
         same(wire.call("GetJob", id=answer["id"])["job"]["data"]["big"], 2**53 + 1)
 
 
-@checks
-def wrong_token(broker):
+def test_wrong_token(broker):
     """a lock token that is not the delivery's does not finish the job"""
     with broker.connect() as wire:
         id_ = wire.call("PUSH", queue="token", data={})["id"]
@@ -229,8 +213,7 @@ def wrong_token(broker):
         same(wire.call("ACK", id=id_, token=token)["ok"], False)
 
 
-@checks
-def full_inbox(broker):
+def test_full_inbox(broker):
     """a client that sends without reading is slowed down or cut off; others are served, what was accepted is whole"""
     sent = bytearray()
     frame = msgpack.packb({"cmd": "PUSH", "queue": "flood", "data": {"pad": "x" * 8000}})
@@ -265,8 +248,7 @@ def full_inbox(broker):
         same(wire.call("Obliterate", queue="flood")["ok"], True)
 
 
-@checks
-def slow_reader(broker):
+def test_slow_reader(broker):
     """a client that asks for much and reads nothing is cut off or held; others are served"""
     with broker.connect() as wire:
         wire.call("PUSH", queue="slow", data={"pad": "x" * 1_000_000})
@@ -282,8 +264,7 @@ def slow_reader(broker):
         assert broker.memory_mib() < 1_500, f"{broker.memory_mib():.0f} MiB in use"
 
 
-@checks
-def many_connections(broker):
+def test_many_connections(broker):
     """more than a thousand connections are served, and there is room again afterwards; the bound is tested in bad-start"""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft < 4096:
@@ -303,8 +284,7 @@ def room(broker):
         return False
 
 
-@checks
-def still_whole(broker):
+def test_still_whole(broker):
     """after all this the broker works, and what it kept is whole after a restart"""
     with broker.connect() as wire:
         id_ = wire.call("PUSH", queue="whole", data={"n": 1}, uniqueKey="k", dedup={"ttl": 60_000})["id"]

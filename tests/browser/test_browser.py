@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The page of `onceoverd` in a real browser: Chromium, driven by Playwright, against a broker of its own.
 
 Jobs are added through raw frames, as any client would; the checks read what the page says about them and act as a user would.
@@ -10,58 +9,14 @@ import sys
 
 from playwright.sync_api import Error, expect, sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import TARGET, Broker, free_port  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
-
-expect.set_options(timeout=PATIENCE_S * 1000)
-
-checks = Checks("browser")
-WINDOW = {"ttl": 600_000}
+from kit.broker import TARGET, Broker
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.page import WINDOW, Page
 
 
-class Page:
-    """The page, a client of the broker, and short ways to look and act."""
 
-    def __init__(self, browser, broker):
-        self.broker, self.wire = broker, broker.connect()
-        self.context = browser.new_context(viewport={"width": 1280, "height": 800})
-        self.page, self.troubles = self.context.new_page(), []
-        self.page.on("pageerror", lambda error: self.troubles.append(f"exception: {error}"))
-        self.page.on("console", self._console)
-        self.page.on("request", self._request)
-        self.page.goto(f"{broker.url}/#token={broker.token}")
-
-    def _console(self, message):
-        # A broken connection to a stopped broker is reported by the browser itself.
-        if message.type == "error" and "net::ERR" not in message.text and "Failed to load resource" not in message.text:
-            self.troubles.append(f"console: {message.text}")
-
-    def _request(self, request):
-        if not request.url.startswith((self.broker.url, "data:", "blob:")):
-            self.troubles.append(f"asks elsewhere: {request.url}")
-
-    def show(self, screen, **params):
-        query = "&".join(f"{name}={value}" for name, value in params.items())
-        self.page.evaluate("hash => { location.hash = hash }", f"#/{screen}" + (f"?{query}" if query else ""))
-        expect(self.page.get_by_test_id("screen")).to_have_attribute("data-screen", screen)
-
-    def at(self, testid, **attributes):
-        selector = f'[data-testid="{testid}"]' + "".join(f'[data-{name}="{value}"]' for name, value in attributes.items())
-        return self.page.locator(selector)
-
-    def add(self, queue, key=None, data=None, **fields):
-        if key is not None:
-            fields = {"uniqueKey": key, "dedup": WINDOW, **fields}
-        return self.wire.call("PUSH", queue=queue, name="task", data=data or {"n": 1}, **fields)
-
-    def owner(self, queue, key):
-        return self.wire.call("GetDeduplicationJobId", queue=queue, deduplicationId=key)["data"]["jobId"]
-
-
-@checks
-def sentence_of_an_add(page):
+def test_sentence_of_an_add(page):
     """an add and its repetition appear, the second with the sentence that names the first and the time left"""
     page.show("adds")
     first = page.add("emails", "order-1", {"order": 1})["id"]
@@ -85,8 +40,7 @@ def sentence_of_an_add(page):
     expect(page.at("adds.drawer")).to_have_count(0)
 
 
-@checks
-def rows_come_by_themselves(page):
+def test_rows_come_by_themselves(page):
     """each add has its row on the screen without anything being pressed, and the rows before it stay"""
     page.show("adds", q="queue:coming")
     for number in range(5):
@@ -95,8 +49,7 @@ def rows_come_by_themselves(page):
     expect(page.at("adds.row")).to_have_count(5)
 
 
-@checks
-def decisions(page):
+def test_decisions(page):
     """each decision of an add shows under its own word"""
     page.show("adds", q="queue:decisions")
     page.add("decisions", "a")
@@ -117,8 +70,7 @@ def decisions(page):
     expect(page.at("adds.row", decision="existing.elsewhere")).to_be_visible()
 
 
-@checks
-def release_a_key(page):
+def test_release_a_key(page):
     """a key is released from its row after a preview; the job stays and the next add makes a second one"""
     first = page.add("stuck", "sync")["id"]
     page.show("keys", q="queue:stuck")
@@ -134,8 +86,7 @@ def release_a_key(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def release_of_a_changed_key(page):
+def test_release_of_a_changed_key(page):
     """a key that changed while its preview was open is not released"""
     page.add("changed", "k")
     page.show("keys", q="queue:changed")
@@ -155,8 +106,7 @@ def release_of_a_changed_key(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def replay_an_add(page):
+def test_replay_an_add(page):
     """a logged add is sent again with the same options and leaves a row that points to its origin"""
     page.add("again", "k", {"big": 2**53 + 1, "text": "ä"})
     page.show("adds", q="queue:again")
@@ -175,8 +125,7 @@ def replay_an_add(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def job_drawer(page):
+def test_job_drawer(page):
     """a job's drawer shows payload, error and attempts; a failed job is retried from there"""
     id_ = page.add("jobs", data={"invoice": "R-77"}, maxAttempts=1)["id"]
     token = page.wire.call("PULL", queue="jobs", owner="w")["token"]
@@ -196,8 +145,7 @@ def job_drawer(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def filter_and_chips(page):
+def test_filter_and_chips(page):
     """the filter and the chips are answered by the broker; a wrong filter is marked, not followed"""
     for number in range(3):
         page.add("filtered", f"user-{number}")
@@ -214,8 +162,7 @@ def filter_and_chips(page):
     expect(page.at("adds.empty")).to_contain_text("No matching adds")
 
 
-@checks
-def many_rows(page):
+def test_many_rows(page):
     """ten thousand adds are listed without being drawn"""
     page.show("adds")
     page.wire.many(({"cmd": "PUSH", "queue": "many", "name": "n", "data": {"n": n}} for n in range(10_000)), window=500)
@@ -233,8 +180,7 @@ SEEN = """() => {
 TOO_WIDE = "document.documentElement.scrollWidth > innerWidth || document.documentElement.scrollHeight > innerHeight"
 
 
-@checks
-def sizes(page):
+def test_sizes(page):
     """at 1280x800 and 960x600 there are at least 14 and 10 rows of adds, and nothing wider than the window"""
     page.show("adds")
     for width, height, rows in ((1280, 800, 14), (960, 600, 10)):
@@ -244,8 +190,7 @@ def sizes(page):
     page.page.set_viewport_size({"width": 1280, "height": 800})
 
 
-@checks
-def without_mouse(page):
+def test_without_mouse(page):
     """an add is opened and replayed with the keyboard alone"""
     page.add("keyboard", "k")
     page.show("adds", q="queue:keyboard")
@@ -269,8 +214,7 @@ def started_again(page):
         page.page.goto(f"{page.broker.url}/#token={page.broker.token}")
 
 
-@checks
-def restart_of_the_broker(page):
+def test_restart_of_the_broker(page):
     """while the broker is down the page says so; afterwards it is live again, with the same keys and time left"""
     page.add("restart", "kept")
     page.show("keys", q="queue:restart")
@@ -285,8 +229,7 @@ def restart_of_the_broker(page):
     expect(page.at("adds.row", key="after")).to_be_visible()
 
 
-@checks
-def log_after_a_restart(page):
+def test_log_after_a_restart(page):
     """the log of adds is there again after the broker was ended, and its adds can be sent again"""
     page.add("log", "earlier")
     page.show("adds", q="queue:log")
@@ -301,15 +244,14 @@ def log_after_a_restart(page):
     expect(page.at("adds.row", key="earlier", decision="existing.key")).to_be_visible()
 
 
-@checks
-def no_trouble(page):
+def test_no_trouble(page):
     """in all this the page threw nothing, logged no error and asked no other host"""
     same(page.troubles, [])
 
 
 def run(checks, subject=lambda page: page, args=()):
     """Runs checks on what `subject` makes of a page on a broker of its own. A failed one leaves a picture of the page."""
-    with sync_playwright() as playwright, Broker(ui_port=free_port(), args=args) as broker:
+    with sync_playwright() as playwright, Broker(ui_port=reserve_port(), args=args) as broker:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         page = Page(browser, broker)
         code = checks.run(subject(page))

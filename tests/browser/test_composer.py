@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The composer in a real browser: Chromium, driven by Playwright and mostly by keyboard, against a broker of its own.
 
 What is foreseen is compared with what then happens, what is replayed with what was logged, and a payload of ten megabytes is
@@ -12,14 +11,11 @@ import tempfile
 
 from playwright.sync_api import expect, sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, same, until  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S, same, until
+from kit.scenes import CHROMIUM, FLAGS
 
 expect.set_options(timeout=PATIENCE_S * 1000)
-
-checks = Checks("composer")
 
 
 class Page:
@@ -63,8 +59,7 @@ class Page:
         expect(self.at("composer")).to_have_count(0)
 
 
-@checks
-def foreseen(page):
+def test_foreseen(page):
     """N opens it, what is said of an add happens when Ctrl Enter sends it, and again for its repetition"""
     for decision in ("created", "existing.key"):
         page.page.keyboard.press("n")
@@ -88,8 +83,7 @@ def foreseen(page):
         same(page.broker.rpc({"type": "draft", "seq": row["seq"]})["add"]["ttlMs"], 3_600_000)
 
 
-@checks
-def named(page):
+def test_named(page):
     """a mistake is named at its field, nothing is sent, and the draft is there again after closing"""
     before = page.newest()["seq"]
     page.page.keyboard.press("n")
@@ -107,8 +101,7 @@ def named(page):
     same(page.newest()["seq"], before)
 
 
-@checks
-def as_text(page):
+def test_as_text(page):
     """the command can be written as JSON, and the form shows what was written"""
     page.page.keyboard.press("n")
     page.at("composer.tab.json").click()
@@ -122,8 +115,7 @@ def as_text(page):
     page.close()
 
 
-@checks
-def replayed(page):
+def test_replayed(page):
     """E opens a logged add; its edit points to it, and a run of a thousand over sixteen connections makes one job"""
     page.wire.call("PUSH", queue="runs", name="task", data={"n": 1}, uniqueKey="once", delay=60_000)
     page.wire.call("RemoveDeduplicationKey", queue="runs", deduplicationId="once")
@@ -145,8 +137,7 @@ def replayed(page):
     same((row["replayOf"], page.broker.rpc({"type": "adds", "filter": "run:1", "limit": 0})["total"]), (seq, 1000))
 
 
-@checks
-def exported(page):
+def test_exported(page):
     """the filtered log is saved as a file, every matching add in it"""
     for n in range(450):
         page.wire.call("PUSH", queue="kept", name="task", data={"n": n})
@@ -162,8 +153,7 @@ def exported(page):
     same([json.loads(line["data"]) for line in lines], [{"n": n} for n in reversed(range(450))])
 
 
-@checks
-def large(page):
+def test_large(page):
     """ten megabytes are loaded, copied, edited and sent whole"""
     text = "x" * 1000
     data = {"list": [{"n": n, "text": text} for n in range(9_500)], "exact": 2**53 + 1}

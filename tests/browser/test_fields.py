@@ -1,24 +1,19 @@
-#!/usr/bin/env python3
 """In Chromium: typed numbers keep their meaning, and the key drawer's buttons stay where the user aims."""
 import os
 import sys
 
 from playwright.sync_api import sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
-
-checks = Checks("fields")
+from kit.broker import Broker
+from kit.assertions import contains, same, until
+from kit.scenes import CHROMIUM, FLAGS, Stage
 
 
 def add(wire, key, number):
     wire.call("PUSH", queue="mail", data={"n": number}, uniqueKey=key, dedup={"ttl": 600_000})
 
 
-@checks
-def durations(stage, wire):
+def test_durations(stage, wire):
     """600,000 is ten minutes and is shown as such; an ambiguous duration is rejected with its cause"""
     add(wire, "any", 1)
     stage.go("queues")
@@ -34,16 +29,14 @@ def durations(stage, wire):
     same(wire.call("GetDlqConfig", queue="mail")["config"]["maxAge"], 600_000)
 
 
-@checks
-def filters(stage, wire):
+def test_filters(stage, wire):
     """a thousands separator in a filter does not split the number"""
     add(wire, "any", 1)
     totals = [stage.broker.rpc({"type": "adds", "filter": text, "limit": 1})["total"] > 0 for text in ("size:>1,000", "size:<1,000")]
     same(totals, [False, True])
 
 
-@checks
-def alert_during_click(stage, wire):
+def test_alert_during_click(stage, wire):
     """an alert that arrives between pointer down and up does not take the click away"""
     add(wire, "pressed", 1)
     stage.go("keys?open=mail/pressed")

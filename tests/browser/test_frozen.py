@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """No client waits for a window: while adds come a page is frozen, thawed and closed, and every add is answered.
 
 A frozen page is a browser whose processes are stopped: it keeps its connections and reads nothing from them. What the broker
@@ -11,13 +10,10 @@ import subprocess
 import sys
 from contextlib import contextmanager
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "budget"))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, same  # noqa: E402
-from viewers import Chromium  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S, same
+from budget.viewers import Chromium
 
-checks = Checks("frozen")
 ADDS = 20_000
 # A page of rows that it had asked for, and ten hints a second however slowly the adds come. One for each add would be more than a MB.
 UNREAD_MAX = 400_000
@@ -69,8 +65,7 @@ def add(broker, number):
     return len(answers)
 
 
-@checks
-def frozen(viewer, broker):
+def test_frozen(viewer, broker):
     """a page that is frozen costs clients no answer, holds up next to nothing, and shows the newest add once it is thawed"""
     viewer.open(broker, "adds?group=0")
     viewer.page.wait_for_selector('[data-testid="adds.empty"]')
@@ -84,8 +79,7 @@ def frozen(viewer, broker):
     viewer.close()
 
 
-@checks
-def closed(viewer, broker):
+def test_closed(viewer, broker):
     """a page that is closed while adds come costs clients no answer"""
     viewer.open(broker)
     with broker.connect() as client:

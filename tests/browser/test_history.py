@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The past of a broker whose clock the test sets: curves, what hurt, a job's life, flows, alarms."""
 import collections
 import contextlib
@@ -14,15 +13,13 @@ import time
 from playwright.sync_api import expect, sync_playwright
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [TESTS, os.path.join(TESTS, "http")]
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.clock import Clock  # noqa: E402
-from kit.controls import chosen  # noqa: E402
-from kit.night import check_alerts  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
-from test_webhooks import Receiver  # noqa: E402
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.clock import Clock
+from kit.controls import chosen
+from kit.night import check_alerts
+from kit.scenes import CHROMIUM, FLAGS, Stage
+from http.test_webhooks import Receiver
 
-checks = Checks("history")
 PERIODS = ["hour", "day", "week", "month"]
 COUNTS = ["created", "absorbed", "replaced", "rejected", "completed", "failed"]
 KINDS = {"existing": "absorbed"}
@@ -89,8 +86,7 @@ def compare(point, step, adds, jobs):
             assert point[name + suffix] == exact or abs(point[name + suffix] - exact) <= exact / 16, (name, point, exact)
 
 
-@checks
-def curves_equal_counts(clock, browser):
+def test_curves_equal_counts(clock, browser):
     """each point of each curve equals a count of the same adds and jobs, over restarts, a clock that jumps, and midnight in Nepal"""
     dice, jobs = random.Random(1), []
     # Midnight is at 18:15 UTC there.
@@ -117,8 +113,7 @@ def curves_equal_counts(clock, browser):
         assert all(world.history("day")["total"][name] for name in COUNTS), "a kind did not come up"
 
 
-@checks
-def clock_put_right(clock, browser):
+def test_clock_put_right(clock, browser):
     """what was counted while the clock was three days ahead is of today afterwards, and outlives a kill; so does the longest wait"""
     with World(clock, browser, ahead=3 * DAY_S) as world:
         due = world.call("GetJob", id=world.add())["job"]["runAt"]
@@ -135,8 +130,7 @@ def clock_put_right(clock, browser):
         same([world.history(period)["total"]["created"] for period in PERIODS], [3] * 4)
 
 
-@checks
-def drag_and_hotspots(clock, browser):
+def test_drag_and_hotspots(clock, browser):
     """a drag over a curve leads to the adds and jobs of that time; errors, names and keys lead to their rows"""
     with World(clock, browser) as world:
         for error in ('no user 17, "sorry"', 'no user 4711, "sorry"', "disk full\nat write"):
@@ -169,8 +163,7 @@ def drag_and_hotspots(clock, browser):
         expect(stage.at("adds.table")).not_to_contain_text("mail")
 
 
-@checks
-def life(clock, browser):
+def test_life(clock, browser):
     """a job's life has each wait, attempt and pause with its reason and worker, also after a restart"""
     with World(clock, browser) as world:
         id_ = world.add(delay=60_000, maxAttempts=3, backoff={"type": "fixed", "delay": 600_000})
@@ -185,8 +178,7 @@ def life(clock, browser):
         same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])
 
 
-@checks
-def flow(clock, browser):
+def test_flow(clock, browser):
     """from any of 1,000 children the tree says in a few rows why its root does not run"""
     def job(id_, parent, children):
         above = {"__parentId": parent, "__parentQueue": "q"} if parent else {}
@@ -210,8 +202,7 @@ def flow(clock, browser):
         expect(rows).to_have_count(109)
 
 
-@checks
-def last_night(clock, browser):
+def test_last_night(clock, browser):
     """after a restart the next morning, the Alerts panel leads to an outage's band, its queue depth and its jobs"""
     with World(clock, browser) as world:
         for _ in range(7):
@@ -251,8 +242,7 @@ def last_night(clock, browser):
         until("the chart has the new size", lambda: canvas.bounding_box()["width"] < wide)
 
 
-@checks
-def alarms(clock, browser):
+def test_alarms(clock, browser):
     """webhooks and the page hear of each cause once, for all its queues; muted queues and alert types stay muted"""
     with World(clock, browser) as world, contextlib.closing(Receiver()) as receiver:
         def told():

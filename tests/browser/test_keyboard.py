@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Everything without a mouse: each screen is reached, read and acted on with keys alone, and the broker says what came of it.
 
 No check clicks or points; focus is moved by keys only and must be seen wherever it goes. The playground's keys are tried in
@@ -9,13 +8,11 @@ import sys
 
 from playwright.sync_api import TimeoutError, sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS, Stage  # noqa: E402
-from kit.traffic import traffic  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import contains, same, until
+from kit.scenes import CHROMIUM, FLAGS, Stage
+from kit.traffic import traffic
 
-checks = Checks("keyboard")
 FOCUS = """() => {
     const at = document.activeElement;
     if (!at || at === document.body) return null;
@@ -114,8 +111,7 @@ class Keys:
         return self.stage.at(testid).inner_text()
 
 
-@checks
-def screens(keys):
+def test_screens(keys):
     """G and a letter reach every screen, Ctrl and comma the settings"""
     for screen in ("adds", "keys", "jobs", "queues", "schedules", "clients", "history", "whatif", "playground"):
         keys.go(screen[0], screen)
@@ -124,8 +120,7 @@ def screens(keys):
     keys.reach("settings.singleKeys")
 
 
-@checks
-def adds(keys):
+def test_adds(keys):
     """an add is found and opened, replayed only by a second key, and followed to its key"""
     keys.rows("adds", "key:user-43 decision:existing", key="user-43")
     keys.press("Enter")
@@ -148,8 +143,7 @@ def adds(keys):
     keys.press("Escape")
 
 
-@checks
-def many(keys):
+def test_many(keys):
     """rows are selected, a menu is opened and left, columns are chosen"""
     keys.rows("adds", "queue:profiles", queue="profiles")
     keys.press("Space", "Shift+ArrowDown", "Shift+ArrowDown")
@@ -166,8 +160,7 @@ def many(keys):
     keys.press("Escape")
 
 
-@checks
-def release(keys):
+def test_release(keys):
     """a key is released after a preview, and Z takes that back"""
     owner = {"queue": "mail", "deduplicationId": "daily-digest"}
     holder = keys.wire.call("GetDeduplicationJobId", **owner)["data"]["jobId"]
@@ -182,8 +175,7 @@ def release(keys):
     until("the key is held again", lambda: keys.wire.call("GetDeduplicationJobId", **owner)["data"]["jobId"] == holder)
 
 
-@checks
-def jobs(keys):
+def test_jobs(keys):
     """a job is opened, its tabs are read, a failed one is retried and a waiting one removed, and the focus is back in the table"""
     failed = keys.stage.broker.rpc({"type": "jobs", "queue": "reports", "state": "failed", "limit": 1})["rows"][0]["id"]
     keys.rows("jobs", f"id:{failed}", id=failed)
@@ -214,8 +206,7 @@ def jobs(keys):
     keys.at("jobs.table")
 
 
-@checks
-def queues(keys):
+def test_queues(keys):
     """a queue is paused and resumed from its menu, and one is obliterated after its name was typed"""
     keys.wire.call("PUSH", queue="rubbish", name="task", data=1)
     keys.rows("queues", "rubbish", queue="rubbish")
@@ -231,8 +222,7 @@ def queues(keys):
     until("it is gone", lambda: "rubbish" not in keys.wire.call("ListQueues")["queues"])
 
 
-@checks
-def clients(keys):
+def test_clients(keys):
     """a client and what it said wrong are opened"""
     keys.rows("clients")
     keys.press("Enter")
@@ -241,8 +231,7 @@ def clients(keys):
     keys.gone("clients.drawer")
 
 
-@checks
-def everywhere(keys):
+def test_everywhere(keys):
     """the palette finds a job by its id, the Alerts panel, the list of keys and the composer open and close, L pauses"""
     job = keys.stage.broker.rpc({"type": "jobs", "queue": "billing", "limit": 1, "state": "waiting"})["rows"][0]["id"]
     keys.go("a", "adds")
@@ -271,8 +260,7 @@ def everywhere(keys):
     until("it is live", lambda: "live" in keys.text("header.live").lower())
 
 
-@checks
-def compose(keys):
+def test_compose(keys):
     """an add is written and sent"""
     keys.go("a", "adds")
     keys.press("n")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The lists of adds and keys in a real browser: many keys at once, windows set by hand, what deserves a look, repeats.
 
 Jobs are added through raw frames, as any client would; the worker that is killed is a process of its own.
@@ -11,20 +10,16 @@ import sys
 from playwright.sync_api import TimeoutError, expect
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.dirname(HERE))
-sys.path.insert(0, HERE)
 
-from kit.broker import closed_port  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from test_browser import WINDOW, run  # noqa: E402
+from kit.broker import closed_port
+from kit.assertions import contains, same, until
+from browser.test_browser import WINDOW, run
 
-checks = Checks("lists")
 
 # Takes one job, renews its lock on a second connection and then waits to be killed: a job whose lock was renewed elsewhere
 # stays with its worker until the lease ends.
 WORKER = """
 import sys, time
-sys.path.insert(0, sys.argv[2])
 from kit.wire import Wire
 one, two = Wire(int(sys.argv[1])), Wire(int(sys.argv[1]))
 taken = one.call("PULL", queue="killed", owner="mailer-1", lockTtl=600000, detach=True)
@@ -38,8 +33,7 @@ def attention_of(page, key):
     return page.page.evaluate("key => document.querySelector(`[data-testid='keys.row'][data-key='${key}']`)?.dataset.attention", key)
 
 
-@checks
-def many_keys(page):
+def test_many_keys(page):
     """of 1,000 keys that match 990 are released, the 10 that changed are left alone and listed, and an undo puts all back"""
     page.wire.many([{"cmd": "PUSH", "queue": "bulk", "name": "n", "data": {"n": n}, "uniqueKey": f"b-{n:04}", "dedup": WINDOW} for n in range(1000)], window=200)
     page.show("keys", q="queue:bulk")
@@ -61,8 +55,7 @@ def many_keys(page):
     same(page.broker.rpc({"type": "keys", "filter": "queue:bulk", "limit": 0})["total"], 1000)
 
 
-@checks
-def schedules_page(page):
+def test_schedules_page(page):
     """of 450 schedules all can be reached by scrolling, in the order of a column"""
     for at in range(450):
         page.wire.call("Cron", name=f"many-{at:03}", queue="timed", repeatEvery=3_600_000 + at)
@@ -85,8 +78,7 @@ def schedules_page(page):
         page.wire.call("CronDelete", name=f"many-{at:03}")
 
 
-@checks
-def webhooks(page):
+def test_webhooks(page):
     """a webhook is added with the texts of a client's command, shows what came of its calls, is switched off and removed"""
     with closed_port() as port:
         webhook(page, f"http://127.0.0.1:{port}/hook")
@@ -120,8 +112,7 @@ def webhook(page, url):
     expect(page.page.get_by_role("dialog")).to_have_count(0)
 
 
-@checks
-def left_out(page):
+def test_left_out(page):
     """keys whose owner is active can be left out of a release of many"""
     page.add("out", "active", dedup=WINDOW)
     page.wire.call("PULL", queue="out", owner="w")
@@ -140,8 +131,7 @@ def left_out(page):
     assert page.owner("out", "active") is not None
 
 
-@checks
-def window_by_hand(page):
+def test_window_by_hand(page):
     """a key's window is extended from the keyboard, and Z puts the old one back"""
     page.add("window", "w", dedup={"ttl": 120_000})
     page.show("keys", q="queue:window")
@@ -158,8 +148,7 @@ def window_by_hand(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def ended_row(page):
+def test_ended_row(page):
     """a key whose window ends stays on the screen for a moment with its reason, then leaves"""
     page.show("keys", q="queue:ends")
     page.page.evaluate(NOTE_ENDS)
@@ -185,8 +174,7 @@ NOTE_ENDS = """() => {
 }"""
 
 
-@checks
-def killed_worker(page):
+def test_killed_worker(page):
     """a killed worker's key is marked before its lock ends, says when it heals, and the job comes back to waiting"""
     id_ = page.add("killed", "sync", dedup={"ttl": 600_000})["id"]
     command = [sys.executable, "-c", WORKER, str(page.broker.port), os.path.dirname(HERE)]
@@ -207,8 +195,7 @@ def killed_worker(page):
     expect(page.at("keys.row", key="sync", state="waiting")).to_be_visible()
 
 
-@checks
-def twins(page):
+def test_twins(page):
     """two live jobs with one key have an alert in the key's drawer, which shows both and asks about the one without the key"""
     first = page.add("twins", "t")["id"]
     page.wire.call("RemoveDeduplicationKey", queue="twins", deduplicationId="t")
@@ -236,8 +223,7 @@ def twins(page):
     expect(page.at("jobs.row")).to_have_count(1)
 
 
-@checks
-def repeats(page):
+def test_repeats(page):
     """in a storm repeats are one row with their number, which opens to the single adds"""
     page.show("adds")
     page.wire.many(({"cmd": "PUSH", "queue": "storm", "name": "n", "data": {"n": n}, "uniqueKey": "hot", "dedup": WINDOW} for n in range(2000)), window=200)
@@ -258,8 +244,7 @@ def repeats(page):
     expect(page.at("adds.row").nth(10)).to_be_visible()
 
 
-@checks
-def compare(page):
+def test_compare(page):
     """an absorbed add shows first what was lost, line by line beside its owner's data"""
     page.add("differs", "d", {"plan": "old", "same": 1})
     page.add("differs", "d", {"plan": "new", "same": 1}, priority=5)
@@ -273,8 +258,7 @@ def compare(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def filter_help(page):
+def test_filter_help(page):
     """the filter offers fields and values while one types; a mistake is underlined and the rows stay"""
     page.add("help", "me")
     page.show("keys", q="queue:help")
@@ -301,8 +285,7 @@ def filter_help(page):
     expect(page.at("keys.filter.problem")).to_have_count(0)
 
 
-@checks
-def long_key(page):
+def test_long_key(page):
     """a long key does not push the Queue column out of Adds beside the drawer; a day can be named in the filter"""
     for _ in range(2):
         page.add("long-keys", "student-" + "x" * 120)
@@ -316,8 +299,7 @@ def long_key(page):
     expect(page.at("adds.filter.problem")).to_have_count(0)
 
 
-@checks
-def columns_and_menu(page):
+def test_columns_and_menu(page):
     """a column is switched on, widened and remembered; Shift F10 has the row's actions"""
     page.show("keys", q="queue:help")
     page.at("keys.more").click()
@@ -344,8 +326,7 @@ def columns_and_menu(page):
     expect(page.at("keys.menu")).to_have_count(0)
 
 
-@checks
-def schedules(page):
+def test_schedules(page):
     """schedules count down, run by key, are found by name, and go after a question"""
     cron = lambda name, **fields: page.wire.call("Cron", name=name, queue="planned", **fields)["cron"]  # noqa: E731
     cron("nightly", schedule="0 3 * * *", timezone="Europe/Berlin", maxLimit=7)
@@ -373,8 +354,7 @@ def schedules(page):
     page.wire.call("CronDelete", name="nightly")
 
 
-@checks
-def limits_of_a_queue(page):
+def test_limits_of_a_queue(page):
     """a queue's limits are set and removed from its menu, its row shows them, and a group is paused and resumed"""
     limits = lambda: page.wire.call("GetQueueLimits", queue="mails")["data"]["limits"]  # noqa: E731
     for tenant in ("acme", "globex"):
@@ -404,8 +384,7 @@ def limits_of_a_queue(page):
     same((limits()["concurrencyLimit"], limits()["rateLimit"]), (None, None))
 
 
-@checks
-def no_trouble(page):
+def test_no_trouble(page):
     """in all this the page threw nothing, logged no error and asked no other host"""
     same(page.troubles, [])
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every scene of the page at both sizes and in both themes: no text is cut, nothing lies outside the window, and axe finds
 nothing serious (its WCAG 2.2 A and AA rules, the size of targets among them).
 
@@ -10,12 +9,11 @@ import time
 
 from playwright.sync_api import Error, sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.axe import COLOURS, WCAG, grave  # noqa: E402
-from kit.broker import TARGET, Broker  # noqa: E402
-from kit.checks import until  # noqa: E402
-from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage  # noqa: E402
-from kit.traffic import traffic  # noqa: E402
+from kit.axe import COLOURS, WCAG, grave
+from kit.broker import TARGET, Broker
+from kit.assertions import until
+from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage
+from kit.traffic import traffic
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # Each scene reloads the page, which discards optimized code before it has paid for its compilation.

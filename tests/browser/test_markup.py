@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What clients send is shown as text and never run as markup: on every screen, in every drawer, in the palette and in what is copied.
 
 Every text that a client or a worker can set holds markup that would add an element and call a function if a browser took it for such.
@@ -8,11 +7,9 @@ import sys
 
 from playwright.sync_api import expect
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.checks import Checks, same  # noqa: E402
-from test_browser import run  # noqa: E402
+from kit.assertions import same
+from browser.test_browser import run
 
-checks = Checks("markup")
 EVIL = "\"'></script></style></textarea><x-ran id=ran></x-ran><img src=x onerror=ran()><script>ran()</script><svg onload=ran()>{{ran()}}${ran()}\u202e"
 LINK = "javascript:ran()"
 QUEUE = "markup"
@@ -35,8 +32,7 @@ def shows(page, text="<x-ran id=ran>"):
     same(harm(page), NONE)
 
 
-@checks
-def filled(page):
+def test_filled(page):
     """jobs, keys, workers, logs, results and errors full of markup are there"""
     page.page.evaluate("() => { window.ran = () => { window.hasRun = (window.hasRun ?? 0) + 1 } }")
     data = {EVIL: EVIL, "link": LINK, "deep": [[{"html": EVIL}]]}
@@ -58,8 +54,7 @@ def filled(page):
             assert page.wire.call("FAIL", id=id_, token=token, error=EVIL, stack=[EVIL])["ok"]
 
 
-@checks
-def adds(page):
+def test_adds(page):
     """Adds and its drawer"""
     page.show("adds")
     rows = page.at("adds.row")
@@ -72,8 +67,7 @@ def adds(page):
     shows(page)
 
 
-@checks
-def keys(page):
+def test_keys(page):
     """Keys, its drawer, and the question before a release"""
     page.show("keys")
     page.at("keys.row").first.click()
@@ -85,8 +79,7 @@ def keys(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def jobs(page):
+def test_jobs(page):
     """Jobs and the drawer of one that waits, runs, is done and failed"""
     page.show("jobs")
     for state in ("waiting", "active", "completed", "failed"):
@@ -96,8 +89,7 @@ def jobs(page):
         page.page.keyboard.press("Escape")
 
 
-@checks
-def others(page):
+def test_others(page):
     """Queues, Clients, Attention, Settings"""
     for screen in ("queues", "clients", "settings"):
         page.show(screen)
@@ -108,8 +100,7 @@ def others(page):
     shows(page)
 
 
-@checks
-def palette_and_filter(page):
+def test_palette_and_filter(page):
     """the palette and a filter that is not understood repeat what was typed as text"""
     page.show("adds")
     page.page.keyboard.press("Control+k")
@@ -125,8 +116,7 @@ def palette_and_filter(page):
     same(harm(page), NONE)
 
 
-@checks
-def replay(page):
+def test_replay(page):
     """the composer with an add full of markup, and the program it would be in each language"""
     page.show("adds", q=f"queue:{QUEUE}")
     page.at("adds.row").last.click()
@@ -137,8 +127,7 @@ def replay(page):
     page.page.keyboard.press("Escape")
 
 
-@checks
-def nothing_ran(page):
+def test_nothing_ran(page):
     """a page opened by a link that holds markup shows it as text, too, and in all this nothing ran"""
     page.page.goto(f"{page.broker.url}/?{LINK}#/jobs?q=%3Cimg%20src%3Dx%20onerror%3Dran()%3E")
     expect(page.page.get_by_test_id("screen")).to_be_visible()

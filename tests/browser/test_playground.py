@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The playground as a user meets it: scenarios, the run by hand, files, and all of it without a mouse.
 
 It runs in Chromium on the page that the broker serves. The broker itself must not notice: at the end its log of adds is empty.
@@ -11,15 +10,13 @@ from xml.etree import ElementTree
 
 from playwright.sync_api import expect
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from attach.servers import Program, Redis  # noqa: E402
-from kit.axe import COLOURS, WCAG, drawn, grave  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.controls import choose  # noqa: E402
-from kit.scenes import SIZES, THEMES  # noqa: E402
-from test_browser import run  # noqa: E402
+from attach.servers import Program, Redis
+from kit.axe import COLOURS, WCAG, drawn, grave
+from kit.assertions import contains, same, until
+from kit.controls import choose
+from kit.scenes import SIZES, THEMES
+from browser.test_browser import run
 
-checks = Checks("playground")
 # So many ticks of a run's clock are looked at. Each may touch so many nodes: the clock's text and a few edges in each lane.
 TICKS, TOUCHED_MAX = 10, 20
 # The same for something that happens in each of three lanes: a job, its figures and a line of the log.
@@ -97,8 +94,7 @@ class Play:
         return [int(text.split()[0]) for text in texts]
 
 
-@checks
-def newest_wins(play):
+def test_newest_wins(play):
     """"Latest settings win" by keys alone: replace ends with the newest data, the plain key with the oldest, in words"""
     play.all.show("adds")
     play.press("g", "p")
@@ -122,8 +118,7 @@ def newest_wins(play):
     same([play.figures(at) for at in range(3)], [[1, 1], [4, 2], [2, 2]])
 
 
-@checks
-def rule_sets(play):
+def test_rule_sets(play):
     """a lane offers its system's strategies, and lanes with the same options say why they diverged"""
     play.finish("replace-without-delay")
     expect(play.at("last")).to_have_text(["Last processed: draft", "Last processed: final", "Last processed: final"])
@@ -147,8 +142,7 @@ def rule_sets(play):
     expect(play.lane(0, "rules")).to_have_attribute("data-value", "bullmq")
 
 
-@checks
-def connected_to_bullmq(play):
+def test_connected_to_bullmq(play):
     """on a BullMQ connection, lanes use BullMQ's rules, jobs and adds give BullMQ code, and Add job sends a lane's add"""
     with Redis() as redis, play.page.context.new_page() as page:
         program, there = Program(redis), Play(play.all)
@@ -186,8 +180,7 @@ def connected_to_bullmq(play):
         expect(at("composer.ifSent")).to_have_attribute("data-decision", "existing.job_id")
 
 
-@checks
-def saves_svg(play):
+def test_saves_svg(play):
     """a finished run is saved as a self-contained SVG, in which markup from the scenario is text"""
     markup = '<a href="x">&amp;</a>'
     lanes = [{"strategy": "jobId", "rules": rules} for rules in ("bullmq", "onceover")]
@@ -207,8 +200,7 @@ def saves_svg(play):
     expect(play.at("title")).to_have_text(markup)
 
 
-@checks
-def by_hand(play):
+def test_by_hand(play):
     """a run by hand without a mouse: adds, lanes, pick up, complete, fail, step and reset"""
     play.open("custom", "1")
     expect(play.at("empty")).to_have_text("Press Space to add a job. Every lane receives the same add, so you can compare the strategies.")
@@ -235,8 +227,7 @@ def by_hand(play):
     expect(play.at("line")).to_have_count(0)
 
 
-@checks
-def pointing(play):
+def test_pointing(play):
     """arrow keys and the pointer tell the same sentence that the log has; the table has it too"""
     play.finish("double-click")
     play.at("picture").nth(1).focus()
@@ -255,8 +246,7 @@ def pointing(play):
     play.at("tables").click()
 
 
-@checks
-def a_dead_worker(play):
+def test_a_dead_worker(play):
     """a killed worker's job stays active until its lease runs out, then it waits again"""
     play.open("custom", "5")
     play.at("auto").uncheck()
@@ -268,8 +258,7 @@ def a_dead_worker(play):
     expect(play.at("log")).to_contain_text("expired. The job is waiting again.")
 
 
-@checks
-def files(play):
+def test_files(play):
     """a run by hand is saved, opened in another window and plays there the same; it can be pasted as text; a broken file is refused by its field"""
     play.open("custom", "5")
     play.at("auto").uncheck()
@@ -312,8 +301,7 @@ def files(play):
     other.close()
 
 
-@checks
-def own_scenario(play):
+def test_own_scenario(play):
     """manual adds survive a lane change; an edited copy of a built-in scenario is saved, listed and restored as edited"""
     play.open("custom")
     play.press("Space", "Space")
@@ -350,8 +338,7 @@ def own_scenario(play):
     expect(play.at("title")).to_have_text("A file")
 
 
-@checks
-def code(play):
+def test_code(play):
     """the add of a lane is there as a program of each client, with the lane's options"""
     play.open("webhook-storm")
     play.at("share").click()
@@ -363,8 +350,7 @@ def code(play):
     play.press("Escape")
 
 
-@checks
-def windows(play):
+def test_windows(play):
     """two windows have runs of their own, and a reload keeps a window's run"""
     play.open("custom", "1")
     play.at("add").click()
@@ -377,8 +363,7 @@ def windows(play):
     expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
 
 
-@checks
-def takes_over(play):
+def test_takes_over(play):
     """"Use this strategy" opens the composer with the lane's options"""
     play.open("webhook-storm")
     play.choose(2, "use")
@@ -390,8 +375,7 @@ def takes_over(play):
     expect(sheet).to_have_count(0)
 
 
-@checks
-def presenting(play):
+def test_presenting(play):
     """at 960x600 the title, all lanes and the difference are in view, also when presenting; Escape exits"""
     play.page.set_viewport_size({"width": 960, "height": 600})
     play.finish("extend-after-finish")
@@ -410,8 +394,7 @@ def presenting(play):
     play.page.set_viewport_size({"width": 1280, "height": 800})
 
 
-@checks
-def tables(play):
+def test_tables(play):
     """the tables are not cut at either size, and have no serious accessibility fault in either theme"""
     # test_looks.py covers the timelines.
     play.finish("retained-job-id")
@@ -436,8 +419,7 @@ CUT = """() => [...document.querySelectorAll('[data-testid="playground"] *')].fi
 }).map((it) => it.className + ': ' + it.textContent.slice(0, 60))"""
 
 
-@checks
-def calm(play):
+def test_calm(play):
     """a run holds 200 adds and says so; with all of them in three lanes a tick of the clock, or one more event, touches a few nodes"""
     script = [{"atMs": 10 * at, "act": {"do": "add", "v": at + 1}} for at in range(200)]
     lanes = [{"strategy": "none"}, {"strategy": "replace"}, {"strategy": "extend", "ttlMs": 3_600_000}]
@@ -479,8 +461,7 @@ def passed(play, ticks):
     return play.page.evaluate("counted")
 
 
-@checks
-def untouched(play):
+def test_untouched(play):
     """in all this the broker logged no add, the page threw nothing and asked no other host"""
     same(play.all.broker.rpc({"type": "overview"})["counts"]["adds"], 0)
     same(play.all.troubles, [])

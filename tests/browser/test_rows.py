@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The rows of lists, with adds as programs send them: long ids that differ in their last letter, German and Japanese texts.
 
 Boxes are measured in the page, in windows as wide as people have them, with a drawer and without one.
@@ -10,13 +9,10 @@ import sys
 from playwright.sync_api import Error, expect
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.dirname(HERE))
-sys.path.insert(0, HERE)
 
-from kit.checks import Checks, same, until  # noqa: E402
-from test_browser import run  # noqa: E402
+from kit.assertions import same, until
+from browser.test_browser import run
 
-checks = Checks("rows")
 WIDTHS = [960, 1280, 1920]
 # So high that every row is drawn.
 HEIGHT = 2400
@@ -64,8 +60,7 @@ def finished(page, queue):
     page.wire.call("ACK", id=job["job"]["id"], token=job["token"])
 
 
-@checks
-def traffic(page):
+def test_traffic(page):
     """each decision is there"""
     for key in KEYS:
         for last in "67":
@@ -133,8 +128,7 @@ def measured(page):
     return rows
 
 
-@checks
-def sentences_are_whole(page):
+def test_sentences_are_whole(page):
     """in windows of 960, 1280 and 1920 px, with a drawer and without, no sentence or warning is cut and each id has its end"""
     page.show("adds", group="0")
     expect(page.at("adds.row").first).to_be_visible()
@@ -156,8 +150,7 @@ def sentences_are_whole(page):
                 expect(page.at("adds.drawer")).to_have_count(0)
 
 
-@checks
-def ids_look_different(page):
+def test_ids_look_different(page):
     """two keys that differ in their last letter do not look the same, in any list and beside a drawer"""
     for screen in ("adds", "keys", "jobs"):
         page.show(screen, q="queue:notifications")
@@ -182,8 +175,7 @@ def ids_look_different(page):
                     expect(page.at(f"{screen}.drawer")).to_have_count(0)
 
 
-@checks
-def nothing_scrolls_sideways(page):
+def test_nothing_scrolls_sideways(page):
     """no table is wider than its place, with a drawer and without"""
     page.wire.call("Cron", name="täglicher-Bericht-an-alle-Niederlassungen", queue="reports", schedule="30 2 * * *", timezone="Europe/Berlin")
     page.wire.call("RegisterWorker", name="メール送信-1", queues=["notifications"], hostname="localhost", pid=os.getpid())
@@ -208,8 +200,7 @@ def nothing_scrolls_sideways(page):
                 expect(page.at(f"{screen}.drawer")).to_have_count(0)
 
 
-@checks
-def what_was_lost(page):
+def test_what_was_lost(page):
     """a row names the data that was lost, and says what may run twice"""
     wide(page, 1280)
     page.show("adds", group="0")
@@ -226,8 +217,7 @@ def what_was_lost(page):
     expect(page.at("adds.row", decision="replaced").get_by_test_id("adds.lost")).to_have_count(0)
 
 
-@checks
-def ordinary_rows(page):
+def test_ordinary_rows(page):
     """an add that simply created a job has one line, and no tooltip shows the backticks that mark code"""
     wide(page, 1280)
     page.show("adds", group="0", q="queue:imports")
@@ -240,8 +230,7 @@ def ordinary_rows(page):
         expect(page.page.locator('[title*="`"]')).to_have_count(0)
 
 
-@checks
-def narrow_lists(page):
+def test_narrow_lists(page):
     """beside a drawer in a small window, the list stays visible and the quick filters that do not fit are in a menu"""
     wide(page, 960, 600)
     page.show("keys")
@@ -256,8 +245,7 @@ def narrow_lists(page):
     expect(page.at("keys.chips")).to_have_count(0)
 
 
-@checks
-def compact_rows(page):
+def test_compact_rows(page):
     """compact rows have one line, even with a warning"""
     wide(page, 1280, 800)
     page.show("adds", group="0")
@@ -270,8 +258,7 @@ def compact_rows(page):
     same(height(), 28)
 
 
-@checks
-def no_trouble(page):
+def test_no_trouble(page):
     """in all this the page threw nothing and logged no error"""
     same(page.troubles, [])
 

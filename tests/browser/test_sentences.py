@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every decision that an add can end with, made by the official Python client and read from the page.
 
 Each case has a queue of its own. What the client has no option for (Conveyor's hash, keepLastIfActive, groups) goes through
@@ -12,11 +11,11 @@ import sys
 from bunqueue import CommandError, Queue
 from playwright.sync_api import expect, sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, free_port  # noqa: E402
-from kit.checks import contains, same  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
-from test_browser import Page  # noqa: E402
+from kit.broker import Broker
+from kit.ports import reserve_port
+from kit.assertions import contains, same
+from kit.scenes import CHROMIUM, FLAGS
+from browser.test_browser import Page
 
 HOUR = {"id": "k", "ttl": 3_600_000}
 
@@ -255,7 +254,7 @@ def rejected_storage(browser):
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
         resource.setrlimit(resource.RLIMIT_FSIZE, (3_000_000, 3_000_000))
 
-    with Broker(ui_port=free_port(), setup=small_files) as broker:
+    with Broker(ui_port=reserve_port(), setup=small_files) as broker:
         text = None
         while text is None:
             with broker.connect() as wire:
@@ -271,7 +270,7 @@ def rejected_storage(browser):
 
 def main():
     failed = 0
-    with sync_playwright() as playwright, Broker(ui_port=free_port()) as broker:
+    with sync_playwright() as playwright, Broker(ui_port=reserve_port()) as broker:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         page = Page(browser, broker)
         tests = [(code, make.__name__, lambda code=code, make=make, facts=facts: judge(page, broker.port, code, make, facts))

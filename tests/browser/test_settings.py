@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The Start and Settings screens of the web UI: the demo, backups, the address, and read-only mode."""
 
 import json
@@ -8,13 +7,11 @@ import urllib.error
 
 from playwright.sync_api import expect
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from test_browser import Page, run
+from browser.test_browser import Page, run
 
-from kit.broker import Broker, free_port
-from kit.checks import Checks, same
-
-checks = Checks("settings")
+from kit.broker import Broker
+from kit.ports import reserve_port
+from kit.assertions import same
 
 
 def run_task(page, task, path=None):
@@ -44,8 +41,7 @@ def expect_demo_result(page, is_simulated):
     expect(page.at("start.outcome")).to_contain_text("2 adds, 1 job")
 
 
-@checks
-def demo(page):
+def test_demo(page):
     """the demo's result is in view at 960x600, and only a click adds to the broker, each time with a free key"""
     page.page.set_viewport_size({"width": 960, "height": 600})
     page.show("start")
@@ -65,8 +61,7 @@ def demo(page):
     page.page.set_viewport_size({"width": 1280, "height": 800})
 
 
-@checks
-def export(page):
+def test_export(page):
     """Export saves the add log"""
     page.add("exported")
     page.show("settings")
@@ -77,8 +72,7 @@ def export(page):
         same(json.loads(file.readline())["queue"], "exported")
 
 
-@checks
-def backup_and_restore(page):
+def test_backup_and_restore(page):
     """after a backup and a reset, both the backup and the replaced database can be restored, also by a quoted path"""
     page.add("q")
     page.show("settings")
@@ -92,8 +86,7 @@ def backup_and_restore(page):
     same(count_jobs(page), 2)
 
 
-@checks
-def refusals(page):
+def test_refusals(page):
     """Cancel changes nothing, and a backup over an existing file is refused in its dialog"""
     page.show("settings")
     count = count_jobs(page)
@@ -109,8 +102,7 @@ def refusals(page):
     same(count_jobs(page), count)
 
 
-@checks
-def read_only_switch(page):
+def test_read_only_switch(page):
     """the read-only switch hides the commands that change data, and can be turned off again"""
     page.show("settings")
     page.at("settings.readOnly").click()
@@ -120,10 +112,9 @@ def read_only_switch(page):
     expect(page.at("settings.readOnly")).not_to_be_checked()
 
 
-@checks
-def address(page):
+def test_address(page):
     """a public address needs a token, and a new port takes effect"""
-    port = free_port()
+    port = reserve_port()
     page.show("settings")
     page.at("settings.address.open").click()
     page.at("settings.host").fill("0.0.0.0")
@@ -136,8 +127,7 @@ def address(page):
     same(page.troubles, [])
 
 
-@checks
-def read_only_broker(page):
+def test_read_only_broker(page):
     """with --read-only the demo still runs, Settings offers no changes, and the broker refuses them"""
     with Broker(args=["--read-only"]) as broker:
         reader = Page(page.context.browser, broker)

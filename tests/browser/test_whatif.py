@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Rules: a rule is tried on the adds of a program that sends no keys, used, watched in Adds, and stopped."""
 import os
 import re
@@ -6,12 +5,10 @@ import sys
 
 from playwright.sync_api import expect
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.checks import Checks, same  # noqa: E402
-from kit.controls import choose  # noqa: E402
-from test_browser import run  # noqa: E402
+from kit.assertions import same
+from kit.controls import choose
+from browser.test_browser import run
 
-checks = Checks("whatif")
 QUEUE = "invoices"
 
 
@@ -98,8 +95,7 @@ def plays(page):
     assert jobs[1] < jobs[0], jobs
 
 
-@checks
-def rule_lifecycle(page):
+def test_rule_lifecycle(page):
     """a rule is simulated, applied as a dry run, enforced, stopped, restored and replayed in the Playground"""
     # Each step continues from the state that the previous one leaves.
     for step in (asks, accepts_any_ttl, marks, absorbs, stops, plays):

@@ -14,7 +14,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
-from callgrind import callgrind, instructions  # noqa: E402
+from budget.callgrind import callgrind, instructions  # noqa: E402
 from kit.broker import TARGET  # noqa: E402
 
 PROGRAM = os.path.join(TARGET, "debug", "examples", "growth")

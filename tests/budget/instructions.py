@@ -19,7 +19,7 @@ import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
-from callgrind import callgrind, instructions  # noqa: E402
+from budget.callgrind import callgrind, instructions  # noqa: E402
 from kit.broker import TARGET  # noqa: E402
 
 BUDGET = os.path.join(HERE, "instructions.json")

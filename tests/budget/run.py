@@ -18,10 +18,11 @@ import time
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 sys.path.insert(0, HERE)
-from kit.broker import TARGET, Broker, free_port, program  # noqa: E402
+from kit.broker import TARGET, Broker, program  # noqa: E402
+from kit.ports import reserve_port  # noqa: E402
 from kit.wire import Wire  # noqa: E402
 from processes import processor_s  # noqa: E402
-from viewers import MB, PROBE, Chromium, WebKit  # noqa: E402
+from budget.viewers import MB, PROBE, Chromium, WebKit  # noqa: E402
 
 RATE, CONNECTIONS = 5_000, 4
 # What is clicked, one after the other: a chip, all again, the newest row, and its drawer closed.
@@ -175,7 +176,7 @@ def webkit(seconds, rounds, report):
         without, with_ = [], []
         for at in range(rounds + 1):
             with tempfile.TemporaryDirectory(prefix="onceover-budget-") as data:
-                port, began = free_port(), time.monotonic()
+                port, began = reserve_port(), time.monotonic()
                 viewer.open(port, data, "" if at == 0 else PROBE)
                 started = (time.monotonic() - began) * 1000
                 Wire(port).close()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What the page does, counted: questions, touched nodes, drawn frames, reachable memory. None of it depends on how quick the
 machine is, because the test holds the page's clock: timers only run when it lets time pass.
 
@@ -9,14 +8,11 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.dirname(HERE))
-sys.path.insert(0, HERE)
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, same, until  # noqa: E402
-from playwright.sync_api import Error  # noqa: E402
-from viewers import MB, Chromium  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S, same, until
+from playwright.sync_api import Error
+from budget.viewers import MB, Chromium
 
-checks = Checks("page")
 # These tell how long ago something was, in minutes.
 WITH_AGES = ["jobs", "queues", "settings"]
 SCREENS = ["adds", "keys", "jobs", "queues", "schedules", "clients", "playground", "start", "settings"]
@@ -96,8 +92,7 @@ def add(client, number):
     assert answer["ok"], answer
 
 
-@checks
-def steps(page, broker):
+def test_steps(page, broker):
     """however many hints come, the page looks at what has changed four times a second at most, with two questions"""
     with broker.connect() as client:
         add(client, 200)
@@ -119,8 +114,7 @@ def steps(page, broker):
         page.close()
 
 
-@checks
-def rows(page, broker):
+def test_rows(page, broker):
     """a list draws the rows that can be seen, and fills them anew instead of making new ones"""
     with broker.connect() as client:
         add(client, 500)
@@ -138,8 +132,7 @@ def rows(page, broker):
         page.close()
 
 
-@checks
-def memory(page, broker):
+def test_memory(page, broker):
     """what a page has shown is forgotten: after 6,000 more adds it holds as much memory and as many nodes as before"""
     with broker.connect() as client:
         page.open(broker, "adds?group=0")
@@ -156,8 +149,7 @@ def memory(page, broker):
         page.close()
 
 
-@checks
-def idle(page, broker):
+def test_idle(page, broker):
     """where nothing happens the page asks nothing, draws nothing and touches nothing, on any screen"""
     until("the rates have come to rest", lambda: broker.rpc({"type": "overview"})["staleAt"] is None)
     page.open(broker)
@@ -186,8 +178,7 @@ def sleeps(process):
     return sum(counts)
 
 
-@checks
-def asleep(page, broker):
+def test_asleep(page, broker):
     """with a page open and nothing to do the broker wakes up a few times a second, to look at its clock and its file"""
     page.open(broker, "keys")
     until("the rates have come to rest", lambda: broker.rpc({"type": "overview"})["staleAt"] is None, PATIENCE_S)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checks the activity log across the web UI, the command line and MCP."""
 import contextlib
 import csv
@@ -13,13 +12,11 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from kit.broker import Broker, closed_port, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.mcp import Mcp
 from kit.proxy import Proxy
 
-checks = Checks("activity log")
 SECRET = "hunter2"
 
 
@@ -57,8 +54,7 @@ def read_only_rpc(broker, **request):
         return json.load(error)["code"]
 
 
-@checks
-def front_ends(local, remote, folder):
+def test_front_ends(local, remote, folder):
     """every front end records its changes, and nothing else, under the broker that they were made on"""
     env, port = local.activity_env, ("--port", local.port)
     for name in ("a", "b"):
@@ -90,8 +86,7 @@ def front_ends(local, remote, folder):
     assert SECRET not in Path(*env.values()).read_text()
 
 
-@checks
-def servers(local, remote, folder):
+def test_servers(local, remote, folder):
     """entries are listed by server and exported without secrets, and a read-only link sees no other server"""
     env, address = local.activity_env, f"bunqueue://{SECRET}@localhost:{remote.port}"
     push(remote, "sheet", jobId="=cmd()")
@@ -111,8 +106,7 @@ def servers(local, remote, folder):
     assert SECRET not in lines
 
 
-@checks
-def interrupted(local, remote, folder):
+def test_interrupted(local, remote, folder):
     """a command that is killed during its change leaves an unconfirmed entry, and one that cannot connect a failed one"""
     env = {"ONCEOVER_ACTIVITY_LOG": str(folder / "killed.jsonl")}
     push(local, "killed")
@@ -126,8 +120,7 @@ def interrupted(local, remote, folder):
     same(brief(entries(env)), [("cli", "unconfirmed", "Pause queue `killed`"), ("cli", "failed", "Resume queue `killed`")])
 
 
-@checks
-def storage(local, remote, folder):
+def test_storage(local, remote, folder):
     """the log is in the user's folder or else the data folder, and an unwritable one is reported without failing the change"""
     add = ("add", "stored", "--data", "{}", "--yes", "--port", local.port)
     home = {"HOME": str(folder / "home")}

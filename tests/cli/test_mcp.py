@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The MCP server as an assistant uses it: before its broker starts, with imprecise arguments, and with large results."""
 import contextlib
 import json
@@ -6,14 +5,11 @@ import re
 import sys
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
-from drivers import Onceover  # noqa: E402
+from conformance.drivers import Onceover
 
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same  # noqa: E402
-from kit.mcp import Mcp  # noqa: E402
-
-checks = Checks("mcp")
+from kit.broker import Broker
+from kit.assertions import contains, same
+from kit.mcp import Mcp
 
 
 def succeeds(mcp, tool, **arguments):
@@ -28,8 +24,7 @@ def fails(mcp, tool, **arguments):
     return text
 
 
-@checks
-def starts_first(*_):
+def test_starts_first(*_):
     """the server lists its tools while the broker is down, reports the outage, and connects once the broker runs"""
     broker = Broker()
     with Mcp("mcp", "--port", str(broker.port), env={}) as mcp:
@@ -40,8 +35,7 @@ def starts_first(*_):
     same(mcp.process.returncode, 0)
 
 
-@checks
-def schemas(_, mcp):
+def test_schemas(_, mcp):
     """each argument has one type and no format, and each tool has a title of its own"""
     for name, tool in mcp.tools().items():
         assert tool["title"].lower().replace(" ", "_") != name, name
@@ -49,8 +43,7 @@ def schemas(_, mcp):
             assert isinstance(argument["type"], str) and "format" not in argument, (name, argument)
 
 
-@checks
-def arguments(server, mcp):
+def test_arguments(server, mcp):
     """numbers, strings, null and objects are accepted where their meaning is clear"""
     server.add("7", jobId="42")
     contains(succeeds(mcp, "show_job", queue=7, id=42), "ship")
@@ -62,8 +55,7 @@ def arguments(server, mcp):
     same(len(succeeds(mcp, "list_jobs", queue="replayed", words="zoe").splitlines()), 1)
 
 
-@checks
-def invalid_arguments(_, mcp):
+def test_invalid_arguments(_, mcp):
     """unknown, missing and invalid arguments are named"""
     contains(fails(mcp, "list_jobs", status="failed"), 'Unknown argument "status"', "state", "words")
     contains(fails(mcp, "list_jobs", state="faild"), "waiting", "Did you mean failed?")
@@ -72,8 +64,7 @@ def invalid_arguments(_, mcp):
     contains(fails(mcp, "show_job", queue="q", id=2.0**70), "id must be a string")
 
 
-@checks
-def size(server, mcp):
+def test_size(server, mcp):
     """results stay under 50,000 characters, say what was cut, and lists continue at an offset"""
     jobs = {server.add("large", name=str(number), key=f"{number}" + '"' * 400, data={"text": '"' * 9_000}) for number in range(60)}
     for _ in range(30):

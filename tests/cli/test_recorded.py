@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Compares the exit codes, JSON output and effects of the command lines in commands.py with recorded.json.
 
   test_recorded.py                                       compare; output can have more fields than the recording
@@ -20,16 +19,16 @@ import tempfile
 import threading
 from pathlib import Path
 
-import broker_commands
-import commands
+from cli import broker_commands
+from cli import commands
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
-from drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover  # noqa: E402
+from conformance.drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
 
-from kit.broker import Broker, closed_port, free_port, program  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S  # noqa: E402
-from kit.mcp import Mcp  # noqa: E402
+from kit.broker import Broker, closed_port, program
+from kit.ports import reserve_port
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S
+from kit.mcp import Mcp
 
 RECORDING = Path(__file__).with_name("recorded.json")
 TABLES = {
@@ -124,7 +123,7 @@ class Fixture:
         folder.mkdir()
         jobs = fill(driver, queue) if "{q}" in line else self.mail[server]
         values = {"address": driver.address(), "wrong": driver.address(secret="wrong"), "port": driver.port, "closed": self.closed,
-                  "free": free_port(), "local": self.broker.port, "http": self.broker.url.rsplit(":", 1)[1], "data": self.broker.data,
+                  "free": reserve_port(), "local": self.broker.port, "http": self.broker.url.rsplit(":", 1)[1], "data": self.broker.data,
                   "link": f"{self.broker.url}/#token={self.broker.token}", "here": folder, "q": queue, **jobs}
         command, _, answer = line.format(**values).partition(" <<< ")
         args = shlex.split(command)

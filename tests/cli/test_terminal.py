@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Output on a real pseudo-terminal, in pipes and on a full disk, and the health check."""
 import contextlib
 import fcntl
@@ -15,14 +14,13 @@ import threading
 import unicodedata
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
-from drivers import TOKEN, BullMq, Onceover  # noqa: E402
+from conformance.drivers import TOKEN, BullMq, Onceover
 
-from kit.broker import Broker, closed_port, free_port, program  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.broker import Broker, closed_port, program
+from kit.ports import reserve_port
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S, contains, same, until
 
-checks = Checks("terminal")
 RAW = "\x1b]0;title\x07\x9b2J\u202e\u2066"
 COLOR = re.compile(r"\x1b\[\d+m")
 ERASE = "\r\x1b[K"
@@ -66,8 +64,7 @@ def width(line):
     return sum(2 if unicodedata.east_asian_width(character) == "W" else 1 for character in line)
 
 
-@checks
-def color(_, bullmq):
+def test_color(_, bullmq):
     """a terminal gets color, unless NO_COLOR is set or it is dumb, and a pipe gets none"""
     for args in (["jobs", bullmq.address()], ["keys", bullmq.address()], ["--help"], ["kyes"]):
         assert COLOR.search(Terminal(*args).finish()), args
@@ -77,8 +74,7 @@ def color(_, bullmq):
         assert "\x1b" not in piped.stdout + piped.stderr, args
 
 
-@checks
-def tables(local, _):
+def test_tables(local, _):
     """tables fit the terminal, keep job IDs whole, and are not shortened in a pipe"""
     key = "注文-" * 30
     job = local.add("notifications", name="send-welcome-email", key=key, data={"text": "word " * 40})
@@ -90,8 +86,7 @@ def tables(local, _):
     contains(run("keys", local.address(), COLUMNS="40").stdout, key)
 
 
-@checks
-def hints(local, bullmq):
+def test_hints(local, bullmq):
     """common mistakes get a hint, and previews and details are readable"""
     address, job = local.address(), local.add("hints", name="send", data={"to": "ada"})
     # A name this long fails to resolve without a DNS query.
@@ -114,16 +109,14 @@ def hints(local, bullmq):
     assert '"maxAttempts":' in details and "null" not in details, details
 
 
-@checks
-def progress(_, bullmq):
+def test_progress(_, bullmq):
     """scans show progress on a terminal and erase it"""
     for command in ("keys", "jobs", "adds"):
         output = Terminal(command, bullmq.address()).finish()
         assert re.search(re.escape(ERASE) + r"[^\r\n]*\d[^\r\n]*" + re.escape(ERASE), output), (command, output)
 
 
-@checks
-def write_errors(_, bullmq):
+def test_write_errors(_, bullmq):
     """a full disk is an error, and a closed pipe is not"""
     address = bullmq.address()
     lines = [[command, address, *json_flag] for command in ("keys", "adds", "jobs", "queues") for json_flag in ([], ["--json"])]
@@ -139,8 +132,7 @@ def write_errors(_, bullmq):
         same((args, done.returncode, "cannot write" in done.stderr), (args, 0, False))
 
 
-@checks
-def escaping(_, bullmq):
+def test_escaping(_, bullmq):
     """text from a server is escaped in tables, prompts and errors, and --json has one equal object per line"""
     queue, address = f"raw{RAW}", bullmq.address()
     job = bullmq.add(queue, name=RAW, key=RAW, data={"text": RAW})
@@ -156,8 +148,7 @@ def escaping(_, bullmq):
     same((json.loads(line)["queue"], json.loads(line)["data"]), (queue, {"text": RAW}))
 
 
-@checks
-def banner(*_):
+def test_banner(*_):
     """on a terminal the broker prints its addresses and no log lines, unless RUST_LOG is set"""
     def start(**env):
         with tempfile.TemporaryDirectory(prefix="onceover-test-") as data:
@@ -176,8 +167,7 @@ def banner(*_):
     contains(start(RUST_LOG="info"), " INFO stopping")
 
 
-@checks
-def health(local, _):
+def test_health(local, _):
     """health checks the broker that is named, including one with TLS, tokens and no HTTP API"""
     http = local.broker.url.rsplit(":", 1)[1]
     with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder, closed_port() as closed:
@@ -188,7 +178,7 @@ def health(local, _):
                          run("health", TCP_PORT=str(broker.port), HTTP_PORT=str(closed)), run("health", "--ui-port", http, HTTP_PORT=str(closed))):
                 same((done.args, done.returncode, done.stderr), (done.args, 0, ""))
                 same((json.loads(done.stdout)["status"], "queues" in json.loads(done.stdout)), ("healthy", True))
-        for flags in (["--port", closed], ["--ui-port", closed], ["--data", folder], ["--port", free_port(), "--ui-port", http]):
+        for flags in (["--port", closed], ["--ui-port", closed], ["--data", folder], ["--port", reserve_port(), "--ui-port", http]):
             done = run("health", *flags, HTTP_PORT=http, TCP_PORT=str(local.port))
             same((flags, done.returncode, done.stdout), (flags, 1, ""))
 

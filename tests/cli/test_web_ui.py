@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`onceoverd ADDRESS` in a real browser."""
 import contextlib
 import json
@@ -13,14 +12,12 @@ from pathlib import Path
 
 from playwright.sync_api import sync_playwright
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "conformance"))
-from drivers import BullMq, OnceoverLink  # noqa: E402
+from conformance.drivers import BullMq, OnceoverLink
 
-from kit.broker import closed_port, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
+from kit.broker import closed_port, program
+from kit.assertions import PATIENCE_S, contains, same
+from kit.scenes import CHROMIUM, FLAGS
 
-checks = Checks("web UI")
 REVERSED_QUEUE = "in\u202evoices"
 
 
@@ -60,8 +57,7 @@ def open_keys(page, link):
     page.get_by_test_id("keys.row").first.wait_for()
 
 
-@checks
-def opens_connected(page, bullmq, other):
+def test_opens_connected(page, bullmq, other):
     """both links open on the server beside a running broker, show no password, and neutralize a reversed queue name"""
     bullmq.add(REVERSED_QUEUE, key="order")
     running = {"TCP_PORT": str(other.broker.port), "HTTP_PORT": str(other.port), "DATA_PATH": f"{other.broker.data}/onceover.db"}
@@ -84,8 +80,7 @@ def opens_connected(page, bullmq, other):
         same(rpc(read_only_link, type="openPlace", address=f"bunqueue://127.0.0.1:{other.broker.port}", password=None), 403)
 
 
-@checks
-def link_as_address(page, _, other):
+def test_link_as_address(page, _, other):
     """the address can be the link of another Onceover"""
     other.add("mail", key="order")
     with serve(other.address()) as (link, _, output):
@@ -93,8 +88,7 @@ def link_as_address(page, _, other):
         assert other.secret not in output, output
 
 
-@checks
-def fails_at_once(_, bullmq, __):
+def test_fails_at_once(_, bullmq, __):
     """a wrong password or port exits with code 1, without repeating the password"""
     with closed_port() as closed:
         for address in (bullmq.address(secret="s3cret"), bullmq.address(port=closed, secret="s3cret")):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Copy as code: what the window's generators write is run against a broker, and the add that arrives is the one it was made from.
 
 Each case of a table is added through the window's door. Its programs, made by the window's own code, run with the official
@@ -14,12 +13,10 @@ import shutil
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import ROOT, TARGET, Broker  # noqa: E402
-from kit.checks import Checks, same  # noqa: E402
-from kit.client_source import PROFILE  # noqa: E402
+from kit.broker import ROOT, TARGET, Broker
+from kit.assertions import same
+from kit.client_source import PROFILE
 
-checks = Checks("codegen")
 BUN = os.path.join(ROOT, "tests/sdk/npm/node_modules/.bin/bun")
 FOLDER = os.path.join(TARGET, "codegen")
 KEY = {"dedupId": "k"}
@@ -131,8 +128,7 @@ class Bench:
         print(f"     {len(programs)} programs in {language}", flush=True)
 
 
-@checks
-def typescript(bench):
+def test_typescript(bench):
     """the programs for TypeScript add what they were made from"""
     programs = bench.programs("typescript")
     folder = os.path.join(FOLDER, "typescript")
@@ -150,8 +146,7 @@ def typescript(bench):
     bench.one_job_each("typescript")
 
 
-@checks
-def python(bench):
+def test_python(bench):
     """the programs for Python add what they were made from"""
     programs = bench.programs("python")
     folder = os.path.join(FOLDER, "python")
@@ -167,8 +162,7 @@ def python(bench):
     bench.one_job_each("python")
 
 
-@checks
-def rust(bench):
+def test_rust(bench):
     """the programs for Rust compile, and add what they were made from"""
     programs = bench.programs("rust")
     folder = os.path.join(FOLDER, "rust")
@@ -192,8 +186,7 @@ def rust(bench):
     bench.one_job_each("rust")
 
 
-@checks
-def raw(bench):
+def test_raw(bench):
     """the raw commands add what they were made from"""
     programs = bench.programs("raw")
     for program in programs.values():

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the code that the UI generates for BullMQ 5, BullMQ 6 and bunqueue against real servers, and checks the stored jobs."""
 import json
 import os
@@ -7,14 +6,13 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from attach.bunqueue_servers import MODULES, SILENT, Server  # noqa: E402
-from attach.servers import Redis  # noqa: E402
+from attach.bunqueue_servers import MODULES, SILENT, Server
+from attach.servers import Redis
 
-from kit.broker import NAMES, ROOT, free_port  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
+from kit.broker import NAMES, ROOT
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
 
-checks = Checks("codegen")
 BUN = os.path.join(MODULES, ".bin", "bun")
 HOUR = 3_600_000
 PASSWORD = "s3cret"
@@ -36,7 +34,7 @@ class OpenServer(Server):
 
     def start(self):
         env = {name: value for name, value in os.environ.items() if name not in NAMES}
-        env |= {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(free_port()), **self.storage}
+        env |= {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(reserve_port()), **self.storage}
         self.process = subprocess.Popen([BUN, os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"], env=env, **SILENT)
         self.wire = until("bunqueue listens", self._connect)
         return self
@@ -86,8 +84,7 @@ def bullmq_cases():
     return cases
 
 
-@checks
-def bullmq():
+def test_bullmq():
     """programs for BullMQ 5 and 6 log in, and store the payload and options of their lane or draft"""
     cases = bullmq_cases()
     with Redis(requirepass=PASSWORD) as redis:
@@ -104,8 +101,7 @@ def bullmq():
     contains(programs[-2], "does not support the option tags", "has no hash option", "backoff.maxDelay")
 
 
-@checks
-def bunqueue():
+def test_bunqueue():
     """TypeScript programs and raw commands for bunqueue create the lane's job and hold its key"""
     with OpenServer() as server:
         target = {"system": "bunqueue", "address": server.url}

@@ -3,10 +3,10 @@ import json
 import subprocess
 import threading
 
-from drivers import HOUR
-from session import WAIT_S, case
+from conformance.drivers import HOUR
+from conformance.session import WAIT_S, case
 
-from kit.checks import contains, same, until
+from kit.assertions import contains, same, until
 
 
 def add_duplicate(t):

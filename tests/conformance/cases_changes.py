@@ -1,8 +1,8 @@
 """Cases that change keys and jobs. Each checks the result on the server itself."""
-from drivers import HOUR
-from session import case
+from conformance.drivers import HOUR
+from conformance.session import case
 
-from kit.checks import same
+from kit.assertions import same
 
 # For each action: the state that it applies to, and the state afterward.
 ACTIONS = {"retry": ("failed", "waiting"), "promote": ("delayed", "waiting"), "remove": ("delayed", None)}

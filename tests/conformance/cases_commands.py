@@ -2,11 +2,11 @@
 import json
 import subprocess
 
-from drivers import HOUR, BullMq, Bunqueue
-from session import case
+from conformance.drivers import HOUR, BullMq, Bunqueue
+from conformance.session import case
 
 from kit.broker import program
-from kit.checks import PATIENCE_S, contains, same
+from kit.assertions import PATIENCE_S, contains, same
 
 
 def run(t, name, *args, stdin=""):

@@ -1,10 +1,10 @@
 """Cases for the read-only guard, authentication and outages."""
 import json
 
-from drivers import HOUR
-from session import case
+from conformance.drivers import HOUR
+from conformance.session import case
 
-from kit.checks import same
+from kit.assertions import same
 
 
 @case

@@ -4,11 +4,11 @@ import json
 import subprocess
 import threading
 
-from drivers import HOUR
-from session import WAIT_S, case
+from conformance.drivers import HOUR
+from conformance.session import WAIT_S, case
 
 from kit.broker import program
-from kit.checks import contains, same, until
+from kit.assertions import contains, same, until
 
 
 @contextlib.contextmanager

@@ -1,9 +1,9 @@
 """Cases in which an empty or short list would be a wrong result."""
 import subprocess
 
-from session import case
+from conformance.session import case
 
-from kit.checks import PATIENCE_S, contains, same
+from kit.assertions import PATIENCE_S, contains, same
 
 
 @case

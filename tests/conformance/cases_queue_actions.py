@@ -2,11 +2,11 @@
 import json
 
 import msgpack
-from driver_bull import Bull
-from drivers import HOUR, BullMq, Bunqueue
-from session import case
+from conformance.driver_bull import Bull
+from conformance.drivers import HOUR, BullMq, Bunqueue
+from conformance.session import case
 
-from kit.checks import contains, same
+from kit.assertions import contains, same
 
 
 def activity(t):

@@ -2,10 +2,10 @@
 import json
 import time
 
-from drivers import HOUR
-from session import case
+from conformance.drivers import HOUR
+from conformance.session import case
 
-from kit.checks import contains, same, until
+from kit.assertions import contains, same, until
 
 STATES = ("completed", "failed", "active", "waiting", "delayed", "prioritized")
 MB = 1_000_000

@@ -2,10 +2,10 @@
 import subprocess
 
 import msgpack
-from drivers import HOUR, BullMq, Bunqueue
-from session import case
+from conformance.drivers import HOUR, BullMq, Bunqueue
+from conformance.session import case
 
-from kit.checks import PATIENCE_S, contains, same
+from kit.assertions import PATIENCE_S, contains, same
 
 ACTIONS = ("retry", "promote", "remove", "replay")
 # The requests that carry a retry or an add, on any server.

@@ -1,8 +1,8 @@
 """Cases for each way in which a key or job ID can be stuck. Every front end must report the same rows."""
-from drivers import HOUR, Bunqueue
-from session import Refused, Skipped, case
+from conformance.drivers import HOUR, Bunqueue
+from conformance.session import Refused, Skipped, case
 
-from kit.checks import contains, same
+from kit.assertions import contains, same
 
 RENEWED_TTL = 1_000
 

@@ -1,9 +1,9 @@
 """Cases for the question what an add with a key or job ID would do now. `test_why.py` checks the predictions themselves."""
 import subprocess
 
-from session import case
+from conformance.session import case
 
-from kit.checks import PATIENCE_S, contains, same
+from kit.assertions import PATIENCE_S, contains, same
 
 FIELDS = ("blocked", "stuck", "kind", "owner", "ownerState", "ttlMs", "explanation")
 

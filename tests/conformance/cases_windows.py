@@ -3,9 +3,9 @@ import json
 import urllib.error
 import urllib.request
 
-from session import case
+from conformance.session import case
 
-from kit.checks import PATIENCE_S, same
+from kit.assertions import PATIENCE_S, same
 
 
 def request(t, window, kind, **fields):

@@ -1,8 +1,8 @@
 """The driver for Bull, BullMQ's predecessor. A case that needs a feature that Bull lacks is skipped."""
 from types import MappingProxyType
 
-from drivers import BullMq
-from session import Skipped
+from conformance.drivers import BullMq
+from conformance.session import Skipped
 
 
 class Bull(BullMq):

@@ -5,11 +5,10 @@ import sys
 from types import MappingProxyType, SimpleNamespace
 from urllib.parse import quote, urlsplit
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "attach"))
-from bunqueue_servers import TOKEN, Server  # noqa: E402
-from servers import Program, Redis  # noqa: E402
+from attach.bunqueue_servers import TOKEN, Server
+from attach.servers import Program, Redis
 
-from kit.broker import Broker  # noqa: E402
+from kit.broker import Broker
 
 HOUR = 3_600_000
 

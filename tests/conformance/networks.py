@@ -4,13 +4,13 @@ import re
 import threading
 from types import SimpleNamespace
 
-from drivers import TOKEN, BullMq
+from conformance.drivers import TOKEN, BullMq
 
 # isort: split
-from deployments import Cluster, sentinel
-from servers import Program, documented_rules
+from attach.deployments import Cluster, sentinel
+from attach.servers import Program, documented_rules
 
-from kit.checks import same
+from kit.assertions import same
 from kit.proxy import Disconnect
 
 # The start of a Redis round trip that only reads, or a broker request that only reads.

@@ -5,7 +5,7 @@ import time
 import urllib.error
 
 from kit.broker import program
-from kit.checks import PATIENCE_S, until
+from kit.assertions import PATIENCE_S, until
 from kit.mcp import Mcp
 
 # Not a time limit for the product: a case that waits this long has failed.

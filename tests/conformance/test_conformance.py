@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the same cases against every kind of server: `test_conformance.py [CASE [SERVER]]`, where each argument is part of a name.
 
 To add a case, write a function with `@case` in a `cases_*.py` file. To add a server or a variant of one, add an entry to `SERVERS`.
@@ -13,10 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from driver_bull import Bull
-from drivers import BullMq, Bunqueue, Driver, Onceover, OnceoverLink
-from networks import BullMqCluster, BullMqSentinel, cut_reads
-from session import CASES, Session, Skipped
+from conformance.driver_bull import Bull
+from conformance.drivers import BullMq, Bunqueue, Driver, Onceover, OnceoverLink
+from conformance.networks import BullMqCluster, BullMqSentinel, cut_reads
+from conformance.session import CASES, Session, Skipped
 
 from kit.broker import Broker
 from kit.proxy import Proxy

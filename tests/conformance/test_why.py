@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checks the predictions and fixes of `onceoverd why` against real adds: `test_why.py [SERVER [SEED [ROUNDS]]]`.
 
 Each round builds a random state in a queue of its own. For each of its keys and job IDs, the test then asks `why`, really adds, runs the
@@ -15,10 +14,10 @@ import sys
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 
-from drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
+from conformance.drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
 
 from kit.broker import program
-from kit.checks import PATIENCE_S, same
+from kit.assertions import PATIENCE_S, same
 
 SEED, ROUNDS, STEPS = 1, 16, 14
 # Each is used both as a key and as a job ID. All but the first need quoting.

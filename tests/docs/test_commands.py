@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the shell commands in README.md and docs/ as written, page by page, with and without a running broker.
 
 The test has a network namespace, a home folder and a hosts file of its own. So commands can use the default ports, the default
@@ -19,16 +18,14 @@ import tempfile
 from pathlib import Path
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [TESTS, os.path.join(TESTS, "attach")]
-from bunqueue_servers import MODULES  # noqa: E402
-from servers import Program, Redis  # noqa: E402
+from attach.bunqueue_servers import MODULES
+from attach.servers import Program, Redis
 
-from kit.broker import NAMES, ROOT, Broker, program  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, same, until  # noqa: E402
-from kit.wire import Wire  # noqa: E402
+from kit.broker import NAMES, ROOT, Broker, program
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S, same, until
+from kit.wire import Wire
 
-checks = Checks("docs")
 INSIDE = "ONCEOVER_TEST_NAMESPACE"
 # bunqueue has an address of its own, because its default port is also Onceover's.
 BUNQUEUE = "127.0.0.2"

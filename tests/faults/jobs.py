@@ -4,7 +4,7 @@ import shutil
 import subprocess
 import tempfile
 
-from kit.checks import contains, same, until
+from kit.assertions import contains, same, until
 
 
 class Folder:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The local broker's alert log, mutes and queue depth across a crash, a long stop and a reset."""
 import json
 import os
@@ -9,12 +8,10 @@ import tempfile
 import urllib.error
 import urllib.request
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import program
-from kit.checks import PATIENCE_S, Checks, same, until
+from kit.assertions import PATIENCE_S, same, until
 from kit.clock import Clock
 
-checks = Checks("alerts")
 OUTAGE_S, STOP_S = 125, 1_200
 
 
@@ -37,8 +34,7 @@ def through_read_only_link(broker, request):
         return json.load(response)
 
 
-@checks
-def outage(clock, broker):
+def test_outage(clock, broker):
     """an outage starts before its grace period ends, and the read-only link sees it but cannot mute it"""
     with broker.connect() as wire:
         for _ in range(3):
@@ -53,8 +49,7 @@ def outage(clock, broker):
     same(through_read_only_link(broker, {"type": "muteQueue", "queue": "reports", "muted": True})["code"], "readOnly")
 
 
-@checks
-def crash(_, broker):
+def test_crash(_, broker):
     """an active alert keeps its start, and its queue stays muted, across kill -9"""
     same(broker.rpc({"type": "muteQueue", "queue": "reports", "muted": True})["ok"], True)
     before = alerts(broker)
@@ -63,8 +58,7 @@ def crash(_, broker):
     same((after["active"], after["resolved"], after["mutedQueues"]), (before["active"], [], [{"queue": "reports", "until": None}]))
 
 
-@checks
-def long_stop(clock, broker):
+def test_long_stop(clock, broker):
     """after a long stop, the alert ends when it was last seen and the charts have a gap"""
     [alert] = alerts(broker)["active"]
     broker.stop()
@@ -78,8 +72,7 @@ def long_stop(clock, broker):
     same([point["depth"] for point in view["points"] if 0 <= past["endedAt"] - point["at"] < view["stepMs"]], [3])
 
 
-@checks
-def reset(_, broker):
+def test_reset(_, broker):
     """a reset keeps the alert log, and deletes the queue depth with the charts"""
     subprocess.run([program(), "reset", "--data", broker.data], check=True, capture_output=True, timeout=PATIENCE_S)
     until("the depth is deleted", lambda: history(broker)["total"]["depth"] == 0)

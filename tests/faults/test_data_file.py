@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Backups, and what people do to the data file between two runs: nothing acknowledged is lost, and nothing is mixed up."""
 import json
 import os
@@ -10,12 +9,10 @@ import sys
 import threading
 from contextlib import contextmanager
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from faults.jobs import Folder, accepted, expect, expect_after_kill, told  # noqa: E402
-from kit.broker import NAMES, Broker, program  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
+from faults.jobs import Folder, accepted, expect, expect_after_kill, told
+from kit.broker import NAMES, Broker, program
+from kit.assertions import contains, same, until
 
-checks = Checks("data file")
 PATIENCE_S = 60
 DATA_IN_USE, DATA_NOT_USABLE = 4, 5
 
@@ -60,8 +57,7 @@ STATES = {
 }
 
 
-@checks
-def back_up():
+def test_back_up():
     """a backup has every add that was acknowledged, is private, and takes the place of no other file"""
     for state, reach in STATES.items():
         with Folder() as folder, Broker(data=folder.data) as broker:
@@ -75,8 +71,7 @@ def back_up():
             same(sorted(os.listdir(folder.path)), ["backup.db", "data"])
 
 
-@checks
-def back_up_under_load():
+def test_back_up_under_load():
     """a backup that is made while clients add has every add that was acknowledged before, and disturbs nobody"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids, stop = accepted(broker, 300), threading.Event()
@@ -98,8 +93,7 @@ def back_up_under_load():
         expect_after_kill(broker, ids + more)
 
 
-@checks
-def restore():
+def test_restore():
     """a backup is restored by one command, and what was there before is kept and can be restored in turn"""
     for reach in STATES.values():
         with Folder() as folder, Broker(data=folder.data) as broker:
@@ -121,8 +115,7 @@ def restore():
             expect_after_kill(broker, old + more)
 
 
-@checks
-def restore_what_is_none():
+def test_restore_what_is_none():
     """a file that is no backup changes nothing, and nobody is disconnected"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 20)
@@ -139,8 +132,7 @@ def restore_what_is_none():
         expect_only(broker, ids)
 
 
-@checks
-def through_a_link():
+def test_through_a_link():
     """a link to the data file is the data file for the commands, too"""
     with Folder() as folder, Folder() as other, Broker(data=folder.data) as broker:
         ids = accepted(broker, 20)
@@ -152,8 +144,7 @@ def through_a_link():
         same(os.listdir(other.data), ["onceover.db"])
 
 
-@checks
-def reset():
+def test_reset():
     """one command starts afresh, and what was there before is kept"""
     for reach in STATES.values():
         with Folder() as folder, Broker(data=folder.data) as broker:
@@ -176,8 +167,7 @@ def by_sqlite(source, target):
     copy.close()
 
 
-@checks
-def put_back_by_hand():
+def test_put_back_by_hand():
     """a backup that is copied over the file after a crash is used as it is, whatever lies beside it"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ways = {
@@ -202,8 +192,7 @@ def put_back_by_hand():
             expect_after_kill(broker, ids)
 
 
-@checks
-def copied_without_its_log():
+def test_copied_without_its_log():
     """a copy of the main file alone, made while the broker ran, is told to lack jobs, and how to make a whole one"""
     with Folder() as folder, Folder() as other, Folder() as whole, Broker(data=folder.data) as broker:
         accepted(broker, 300)
@@ -219,8 +208,7 @@ def copied_without_its_log():
             same((count(second), second.rpc({"type": "overview"})["notices"]), (300, []))
 
 
-@checks
-def removed_after_a_crash():
+def test_removed_after_a_crash():
     """a data file that is removed after a crash is a fresh start, and what lay beside it is kept"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         accepted(broker, 20)
@@ -231,8 +219,7 @@ def removed_after_a_crash():
         told(broker, "-wal.kept")
 
 
-@checks
-def readable_by_others():
+def test_readable_by_others():
     """a restored file that others can read is theirs no more, and that is told once"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         accepted(broker, 20)
@@ -249,8 +236,7 @@ def readable_by_others():
         same(broker.rpc({"type": "overview"})["notices"], [])
 
 
-@checks
-def in_the_home_folder():
+def test_in_the_home_folder():
     """~/ in a flag or a variable is the home folder, not a folder of that name"""
     with Folder() as home, Folder() as elsewhere:
         env = {"HOME": home.path}
@@ -268,8 +254,7 @@ def in_the_home_folder():
         contains(onceoverd("--data=~ada/jobs", code=2), "~ada/jobs", "full path")
 
 
-@checks
-def free_space():
+def test_free_space():
     """the file gets smaller by itself once its jobs are gone"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         with broker.connect() as wire:
@@ -309,8 +294,7 @@ def opened(number):
             yield broker, wire
 
 
-@checks
-def released_formats():
+def test_released_formats():
     """data files of formats 13 to 17, written before, open whole"""
     with opened(13):
         pass
@@ -329,8 +313,7 @@ def released_formats():
         same(wire.call("GetJob", id="from-bunqueue")["job"]["data"], {"n": 1})
 
 
-@checks
-def rules_outlive_the_broker():
+def test_rules_outlive_the_broker():
     """a deduplication rule and its keys are there after a stop, after a crash, and in a backup"""
     def add(broker, invoice):
         with broker.connect() as wire:

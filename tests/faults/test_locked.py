@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a broker does while another program has changes of its file open, as a database tool has until they are written.
 
 Counts what was promised against what is in the file, and the connections that lived on.
@@ -7,11 +6,9 @@ import os
 import sqlite3
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import contains, same, until
 
-checks = Checks("locked")
 CLIENTS = 20
 # Longer than anything takes that does not hang.
 HANGS_AFTER_S = 120
@@ -77,8 +74,7 @@ def overview(broker):
     return broker.rpc({"type": "overview"})
 
 
-@checks
-def for_a_moment():
+def test_for_a_moment():
     """adds wait, everybody's questions are answered meanwhile, and all adds are stored afterwards"""
     with Broker() as broker, Clients(broker) as clients:
         clients.add()
@@ -98,8 +94,7 @@ def for_a_moment():
         clients.expect(added=len(clients.added), refused=len(clients.refused))
 
 
-@checks
-def for_long():
+def test_for_long():
     """adds are refused with the likely cause, leave no trace, and no connection is closed"""
     with Broker() as broker, Clients(broker) as clients:
         clients.add()
@@ -117,8 +112,7 @@ def for_long():
         same(overview(broker)["counts"]["jobs"], 2 * CLIENTS)
 
 
-@checks
-def worker():
+def test_worker():
     """a worker's signs of life are heard, and its job completes afterwards without another attempt"""
     with Broker() as broker, broker.connect(timeout=HANGS_AFTER_S) as wire:
         id_ = wire.call("PUSH", queue="q", data={}, maxAttempts=1)["id"]
@@ -132,8 +126,7 @@ def worker():
         same(wire.call("GetState", id=id_)["state"], "completed")
 
 
-@checks
-def at_the_start_and_the_end():
+def test_at_the_start_and_the_end():
     """the broker starts and stops while the file is locked, and nothing that was promised is lost"""
     with Broker() as broker:
         with broker.connect() as wire:

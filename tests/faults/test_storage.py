@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a running broker does when its file misbehaves: a clear error, nothing acknowledged lost, and no restart needed.
 
 Runs in a mount namespace of its own, because a full disk is a small file system in memory here.
@@ -9,17 +8,14 @@ import sqlite3
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from faults.jobs import Folder, accepted, add, expect, expect_after_kill, expect_no_trouble, expect_trouble, overview, refused, told  # noqa: E402
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
+from faults.jobs import Folder, accepted, add, expect, expect_after_kill, expect_no_trouble, expect_trouble, overview, refused, told
+from kit.broker import Broker
+from kit.assertions import contains, same, until
 
-checks = Checks("storage")
 INSIDE = "ONCEOVER_IN_NAMESPACE"
 
 
-@checks
-def full_disk():
+def test_full_disk():
     """a full disk refuses adds with its error, loses nothing, and goes on without a restart once there is room"""
     with Folder() as folder:
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6m", "tmpfs", folder.data], check=True)
@@ -39,8 +35,7 @@ def full_disk():
             expect_after_kill(broker, ids)
 
 
-@checks
-def full_disk_with_nobody_there():
+def test_full_disk_with_nobody_there():
     """that there is room again is noticed even when nobody asks for anything"""
     with Folder() as folder:
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6m", "tmpfs", folder.data], check=True)
@@ -65,8 +60,7 @@ def delete(folder):
     shutil.rmtree(gone)
 
 
-@checks
-def deleted():
+def test_deleted():
     """a data file that is deleted is written anew, adds of the meantime included, and the window tells"""
     for harm in (lambda folder: os.remove(folder.file), delete):
         with Folder() as folder, Broker(data=folder.data) as broker:
@@ -78,8 +72,7 @@ def deleted():
             expect_after_kill(broker, ids)
 
 
-@checks
-def deleted_while_idle():
+def test_deleted_while_idle():
     """the same when no client asks for anything afterwards"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 20)
@@ -89,8 +82,7 @@ def deleted_while_idle():
         expect_after_kill(broker, ids)
 
 
-@checks
-def deleted_and_stopped():
+def test_deleted_and_stopped():
     """the same when the broker is stopped before it has noticed"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 20)
@@ -106,8 +98,7 @@ def read_with_a_tool(path):
     subprocess.run([sys.executable, "-c", script, path], check=False, stderr=subprocess.DEVNULL)
 
 
-@checks
-def log_deleted():
+def test_log_deleted():
     """a deleted -wal or -shm file loses no acknowledged add, whoever reads the file afterwards and however the broker ends"""
     for suffix in ("-wal", "-shm"):
         for noticed in (False, True):
@@ -123,8 +114,7 @@ def log_deleted():
                 expect_after_kill(broker, ids)
 
 
-@checks
-def renamed():
+def test_renamed():
     """a renamed data folder refuses adds until it has its name back, without a restart"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 20)
@@ -139,8 +129,7 @@ def renamed():
         expect_after_kill(broker, ids)
 
 
-@checks
-def replaced():
+def test_replaced():
     """another file in the place of the data file is never touched; what the broker holds is kept beside it at the end"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 20)
@@ -161,8 +150,7 @@ def replaced():
         expect(broker, ids)
 
 
-@checks
-def log_cut_or_garbled():
+def test_log_cut_or_garbled():
     """of a cut or garbled write-ahead log exactly the first commits are there, and the broker goes on"""
 
     def cut(path, size):
@@ -189,8 +177,7 @@ def log_cut_or_garbled():
             expect_after_kill(broker, ids[:whole] + accepted(broker, 20))
 
 
-@checks
-def damaged_page():
+def test_damaged_page():
     """a damaged page is refused at the start with what to do, or is not in use: never a job less without a word"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 300, 300)
@@ -214,8 +201,7 @@ def damaged_page():
         assert told_of > 3, "hardly a page is in use"
 
 
-@checks
-def unreadable_row():
+def test_unreadable_row():
     """a row that cannot be read is set aside and told of; everything else goes on, and it can be put back"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         ids = accepted(broker, 10)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A broker that stood still, one whose wall clock is set, and machines in other time zones.
 
 What is looked at are the moments that the broker plans, so nothing depends on how fast the machine is.
@@ -11,12 +10,10 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, same, until  # noqa: E402
-from kit.clock import Clock  # noqa: E402
+from kit.broker import Broker, program
+from kit.assertions import PATIENCE_S, same, until
+from kit.clock import Clock
 
-checks = Checks("time")
 MINUTE_MS, HOUR_MS = 60_000, 3_600_000
 
 
@@ -56,8 +53,7 @@ def save(wire, name, **fields):
     return answer["cron"]["nextRun"]
 
 
-@checks
-def stood_still(_):
+def test_stood_still(_):
     """after standing still a broker does what was due meanwhile"""
     with Broker() as broker, broker.connect() as wire:
         later = add(wire, delay=1000)
@@ -69,8 +65,7 @@ def stood_still(_):
         until("the window has ended", lambda: not is_held(wire, "k"))
 
 
-@checks
-def a_day_ahead(clock):
+def test_a_day_ahead(clock):
     """the clock set ahead by a day ends windows and delays, and no lease; the window tells"""
     with clock.broker() as broker, broker.connect() as wire:
         taken = add(wire)
@@ -107,8 +102,7 @@ def expect_much(wire):
         assert left <= 10 * MINUTE_MS, f"{what} lasts for another {left / MINUTE_MS:.1f} minutes"
 
 
-@checks
-def ahead_and_put_right(clock):
+def test_ahead_and_put_right(clock):
     """a clock that was two hours ahead is put right while the broker runs: nothing waits longer, new jobs are dated right"""
     with clock.broker(ahead=7200) as broker, broker.connect() as wire:
         ask_for_much(wire)
@@ -119,8 +113,7 @@ def ahead_and_put_right(clock):
         assert abs(dated - now()) < 10 * MINUTE_MS, f"a new job is dated {(dated - now()) / MINUTE_MS:.1f} minutes ahead"
 
 
-@checks
-def ahead_until_the_end(clock):
+def test_ahead_until_the_end(clock):
     """a clock that was two hours ahead until the broker ended: after the next start nothing waits longer than was asked for"""
     with clock.broker(ahead=7200) as broker:
         with broker.connect() as wire:
@@ -136,8 +129,7 @@ def ahead_until_the_end(clock):
             same(state(wire, "later"), "delayed")
 
 
-@checks
-def times_of_day_after_it_was_put_right(clock):
+def test_times_of_day_after_it_was_put_right(clock):
     """a daily run that came two hours early comes at its time, too"""
     with clock.broker(ahead=7200) as broker, broker.connect() as wire:
         at = time.gmtime(now() / 1000 + 7200 + 1800)
@@ -154,8 +146,7 @@ def shown(seconds, zone):
     return subprocess.run(["date", "-d", f"@{int(seconds)}", "+%H:%M"], env={**os.environ, "TZ": zone}, capture_output=True, text=True, check=True).stdout.strip()
 
 
-@checks
-def the_zone_that_tz_says(_):
+def test_the_zone_that_tz_says(_):
     """nine o'clock is nine o'clock by `date`, however TZ is written"""
     zones = ["America/Vancouver", "EST5EDT,M3.2.0,M11.1.0", "CET-1CEST", "<+0545>-5:45", "/usr/share/zoneinfo/Europe/Berlin", ":Asia/Tokyo"]
     for zone in zones:
@@ -177,8 +168,7 @@ def nine(hours_west):
     return lambda at: at % (24 * HOUR_MS) == (9 + hours_west) % 24 * HOUR_MS
 
 
-@checks
-def another_zone_while_it_runs(_):
+def test_another_zone_while_it_runs(_):
     """a machine that is given another time zone runs its schedules by that one at once"""
     with tempfile.TemporaryDirectory(prefix="onceover-zone-") as folder:
         zone_file(folder, "localtime", -1)
@@ -203,8 +193,7 @@ def rules(folder, version, hours_west):
     os.replace(file.name, os.path.join(folder, "tzdata.zi"))
 
 
-@checks
-def newer_rules(_):
+def test_newer_rules(_):
     """the newer rules of a zone count, the system's or those in the program; new ones count while it runs"""
     vancouver = {"schedule": "0 9 * * *", "timezone": "America/Vancouver"}
     with tempfile.TemporaryDirectory(prefix="onceover-rules-") as folder:

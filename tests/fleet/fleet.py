@@ -5,11 +5,11 @@ import time
 from collections import Counter
 from itertools import cycle
 
-from kit.checks import same
+from kit.assertions import same
 from kit.peers import PeerWorker
 from kit.wire import Gone
-from leases import Ledger
-from tap import Tap, now
+from fleet.leases import Ledger
+from fleet.tap import Tap, now
 
 QUEUE = "fleet"
 WORKERS = ["npm", "npm", "npm", "python", "python", "python", "rust", "rust"]

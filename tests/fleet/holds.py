@@ -2,17 +2,15 @@
 from collections import Counter
 from types import SimpleNamespace
 
-from fleet import ATTEMPTS, STALLS, WORKERS
-from kit.checks import Checks, same
-from leases import Lease, overlaps
+from fleet.fleet import ATTEMPTS, STALLS, WORKERS
+from kit.assertions import same
+from fleet.leases import Lease, overlaps
 
-checks = Checks("fleet")
 # An end that the broker has accepted but not told yet when it is killed.
 UNTOLD_MS = 5_000
 
 
-@checks
-def the_rule_itself(_fleet):
+def test_the_rule_itself(_fleet):
     """the rule of overlaps tells a fault from what is allowed"""
     def lease(at, ended=None, renewed=(), settled=(), deaths=()):
         one = Lease({"id": "j", "startedAt": at}, "t", 100, SimpleNamespace(ended=ended), deaths)
@@ -30,8 +28,7 @@ def the_rule_itself(_fleet):
         same((vars(first), bool(overlaps([second, first]))), (vars(first), fault))
 
 
-@checks
-def enough_happened(fleet):
+def test_enough_happened(fleet):
     """connections were cut, workers were killed and retired, leases were lost in every way, every language worked"""
     languages = Counter(line["by"].split("-")[0] for line in fleet.runs.values())
     assert set(languages) == set(WORKERS) and min(languages.values()) > len(fleet.ids) / 50, languages
@@ -43,8 +40,7 @@ def enough_happened(fleet):
     assert all(any(lease.died() == death for lease in leases) for death in fleet.ledger.deaths), "the broker died idle"
 
 
-@checks
-def none_lost(fleet):
+def test_none_lost(fleet):
     """every job is completed or failed, and nothing else is left"""
     same(len(set(fleet.ids)), len(fleet.data))
     counts = Counter(fleet.states.values())
@@ -52,8 +48,7 @@ def none_lost(fleet):
     same({**fleet.counts(), **counts}, {**dict.fromkeys(fleet.counts(), 0), **counts})
 
 
-@checks
-def ended_once(fleet):
+def test_ended_once(fleet):
     """the end of each job is told exactly once, but for those that a broker which was killed had no time to tell"""
     def untold(one):
         leases = fleet.ledger.jobs[one]
@@ -64,8 +59,7 @@ def ended_once(fleet):
     same([(one, fleet.ends[one]) for one in fleet.ids if fleet.ends[one] != 1 and not (fleet.ends[one] == 0 and untold(one))][:5], [])
 
 
-@checks
-def right_end(fleet):
+def test_right_end(fleet):
     """a job that always throws has failed, and any other only when its leases expired too often"""
     for one, data in zip(fleet.ids, fleet.data):
         failed = fleet.states[one] == "failed"
@@ -81,16 +75,14 @@ def right_end(fleet):
             assert lost >= STALLS or lost + data.get("fails", 0) >= ATTEMPTS, (one, data, lost, unseen, timeline)
 
 
-@checks
-def one_lease_at_a_time(fleet):
+def test_one_lease_at_a_time(fleet):
     """no job was leased to a second worker while the first lease can still have been valid"""
     found = [(a.job, a.connection.worker, b.connection.worker, b.at - a.earliest_end())
              for leases in fleet.ledger.jobs.values() for a, b in overlaps(leases)]
     same(found[:5], [])
 
 
-@checks
-def one_run_per_lease(fleet):
+def test_one_run_per_lease(fleet):
     """no delivery was run twice, and none without a lease"""
     same(fleet.doubled, [])
     leases = {(lease.job, lease.at) for some in fleet.ledger.jobs.values() for lease in some}
@@ -98,8 +90,7 @@ def one_run_per_lease(fleet):
     same([key for key, line in fleet.runs.items() if line["t"] < int(key[1])][:5], [])
 
 
-@checks
-def results_of_accepted_runs(fleet):
+def test_results_of_accepted_runs(fleet):
     """a completed job has the result of the one run whose outcome the broker accepted"""
     for one, state in fleet.states.items():
         if state != "completed":

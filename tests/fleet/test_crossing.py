@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Jobs cross languages: added by one official client, worked by another, the result read by the adder.
 
 Protocol-2 clients (Python, Rust) carry a job's name inside its data, the npm client beside it. Whoever adds and whoever
@@ -12,12 +11,10 @@ import uuid
 
 import msgpack
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from kit.broker import Broker
-from kit.checks import Checks, same, until
+from kit.assertions import same, until
 from kit.peers import PROGRAMS, PeerWorker, add
 
-checks = Checks("crossing")
 
 ECHO = {"text": "grüße 🦊 \" \\ \n", "int": 7, "negative": -7, "big": 2**40, "float": 1.5, "yes": True, "no": False,
         "nothing": None, "list": [1, [2, {"deep": []}]], "map": {"": {"a b": {}}}}
@@ -56,8 +53,7 @@ def crossing(adder, worker, broker, folder):
         same(wire.call("GetJobCounts", queue=queue)["counts"]["completed"], len(JOBS))
 
 
-@checks
-def name_in_the_data(broker, folder):
+def test_name_in_the_data(broker, folder):
     """a `name` inside an npm job's data is its owner's, and no worker loses it"""
     data = {"name": "inner", "n": 1}
     for worker, wanted in {"npm": ("outer", data), "python": ("inner", data), "rust": ("inner", {"n": 1})}.items():
@@ -68,8 +64,7 @@ def name_in_the_data(broker, folder):
         same((worker, start["name"], start["data"]), (worker, *wanted))
 
 
-@checks
-def strict_decoder(broker, folder):
+def test_strict_decoder(broker, folder):
     """a payload that Python's decoder would refuse is changed so that it is read, and the job behind it runs too"""
     queue = f"cross-{uuid.uuid4().hex[:8]}"
     with broker.connect() as wire:

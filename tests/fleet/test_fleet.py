@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Eight workers in three languages drain a queue while connections are cut, workers are killed or retire, and the broker is killed if asked.
 
     test_fleet.py [--seed N] [--jobs N] [--broker-kills N]
@@ -12,9 +11,8 @@ import random
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from fleet import Fleet
-from holds import checks
+from fleet.fleet import Fleet
+from fleet.holds import checks
 from kit.broker import Broker
 
 

@@ -1,16 +1,13 @@
-#!/usr/bin/env python3
 """The official clients live through a killed broker: nobody restarts them, and they go on where they were."""
 import os
 import sys
 import tempfile
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from kit.broker import Broker
-from kit.checks import Checks, same, until
+from kit.assertions import same, until
 from kit.peers import PROGRAMS, PeerWorker, add
 
-checks = Checks("restart")
 # How long the broker is away.
 AWAY_SECONDS = 2.0
 
@@ -34,15 +31,13 @@ def every_worker():
 every_worker()
 
 
-@checks
-def what_was_running(site):
+def test_what_was_running(site):
     """the job that ran when the broker died is run again, and has one result"""
     states = [site.wire.call("GetJob", id=one)["job"] for one in site.held.values()]
     same([(job["state"], job["attempts"]) for job in states], [("completed", 1)] * len(states))
 
 
-@checks
-def events(site):
+def test_events(site):
     """npm's QueueEvents hears of jobs again by itself"""
     def heard():
         job = round_trip(site, "npm")

@@ -1,18 +1,15 @@
-#!/usr/bin/env python3
 """The official clients over TLS and with a token: what is promised to them, and what is refused to others."""
 import os
 import sys
 import tempfile
 import uuid
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from kit.broker import Broker
 from kit.certificates import authority
-from kit.checks import Checks, same, until
+from kit.assertions import same, until
 from kit.peers import PROGRAMS, PeerWorker, add, adder
 from kit.wire import Gone
 
-checks = Checks("secure")
 TOKENS = ["first-token", "second-token"]
 
 
@@ -45,8 +42,7 @@ def every_client():
 every_client()
 
 
-@checks
-def plain(site):
+def test_plain(site):
     """a client that does not speak TLS is closed for that, not for being silent"""
     with site.broker.connect() as wire:
         try:
@@ -57,8 +53,7 @@ def plain(site):
     until("the reason is logged", lambda: any("requires TLS, but the client does not use it" in line for line in site.broker.output))
 
 
-@checks
-def window_run(site):
+def test_window_run(site):
     """a run of many adds from the composer works on a broker that requires TLS and a token"""
     add = {"queue": "secure-run", "dedupId": "once", "ttlMs": 60_000}
     with Broker(env=site.env) as broker:
@@ -68,8 +63,7 @@ def window_run(site):
     same((run["created"], run["returned"], run["rejected"], run["error"]), (1, 39, 0, None))
 
 
-@checks
-def nothing_added(site):
+def test_nothing_added(site):
     """nothing that was refused is in a queue; this check ends the broker and comes last"""
     site.broker.stop()
     with Broker(data=site.broker.data, args=["--no-ui"]) as opened, opened.connect() as wire:

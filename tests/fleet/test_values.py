@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Values of all kinds cross languages: sent by each official client and over HTTP, read by each worker and over HTTP.
 
 What does not arrive as it was sent stands in the table of `docs/clients.md`, which is made of the same list: this test renews it
@@ -9,14 +8,12 @@ import os
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from kit.broker import ROOT, Broker
-from kit.checks import Checks, contains, same
+from kit.assertions import contains, same
 from kit.peers import PROGRAMS, PeerWorker, add, adder
 from kit.rest import Client
 from kit.tagged import tag, untag
 
-checks = Checks("values")
 PAGE, HEAD = os.path.join(ROOT, "docs", "clients.md"), "| Value sent | TypeScript | Python | Rust | HTTP |\n|---|---|---|---|---|\n"
 READERS = [*PROGRAMS, "http"]
 ALL, TYPED, NPM = READERS, list(PROGRAMS), ["npm"]
@@ -146,8 +143,7 @@ def every_worker():
 every_worker()
 
 
-@checks
-def refused(broker, _):
+def test_refused(broker, _):
     """what no client could read is refused at once, by name"""
     client = Client(broker)
     for what, value, senders, text in REFUSED:
@@ -175,8 +171,7 @@ def table():
     return HEAD + "".join(f"| {' | '.join(row)} |\n" for row in rows)
 
 
-@checks
-def documented(*_):
+def test_documented(*_):
     """the table in docs/clients.md says what was found here"""
     with open(PAGE, encoding="utf-8") as file:
         page = file.read()

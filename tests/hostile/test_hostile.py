@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Hostile clients: the broker's memory stays bounded, and other clients are served.
 
 Each attack goes on until all that it does has been done, while a well-behaved client adds, takes and finishes jobs in the same
@@ -10,13 +9,10 @@ import shutil
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from hostile import attacks  # noqa: E402
-from hostile.clients import Attack, Probe  # noqa: E402
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks  # noqa: E402
+from hostile import attacks
+from hostile.clients import Attack, Probe
+from kit.broker import Broker
 
-checks = Checks("hostile")
 # Answers that the well-behaved client gets at least during an attack, and how many it asks for at a time.
 ANSWERS, TOGETHER = 150, 30
 # Names in `docs/limits.md`: inbox 64, long frames 64, unfinished 256 and unsent 256 MiB; the rest is what jobs themselves take.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The values in `docs/limits.md` are those of the source."""
 import ast
 import glob

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What read-only visitors and browsers can do over HTTP, and pulling a job with GET."""
 import contextlib
 import http.client
@@ -10,12 +9,10 @@ from pathlib import Path
 
 import websocket
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from kit.broker import Broker, closed_port
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.rest import Client, Socket, Stream
 
-checks = Checks("access")
 TOKEN, ORIGIN = "worker-token", "https://dashboard.example"
 
 
@@ -25,8 +22,7 @@ def clients(broker):
     return [Client(broker, Authorization=f"Bearer {token}") for token in (TOKEN, line.strip().split("#token=")[1])]
 
 
-@checks
-def pull_with_get(broker):
+def test_pull_with_get(broker):
     """GET pulls a job for a worker, but not for a read-only token or a request that a browser may have sent"""
     worker, visitor = clients(broker)
     job = worker.good("POST", "/queues/get/jobs", {"data": 1})["id"]
@@ -41,8 +37,7 @@ def pull_with_get(broker):
     same(worker.good("GET", "/queues/get/jobs")["job"], None)
 
 
-@checks
-def pull_from_an_old_browser(_):
+def test_pull_from_an_old_browser(_):
     """without tokens, an image request from a browser that sends no Sec-Fetch-Site pulls nothing"""
     with Broker() as broker:
         client = Client(broker)
@@ -52,8 +47,7 @@ def pull_from_an_old_browser(_):
         until("the link has its caveat", lambda: "Set AUTH_TOKENS" in "".join(broker.output))
 
 
-@checks
-def keys_and_adds(broker):
+def test_keys_and_adds(broker):
     """the read-only token reads keys and adds, but cannot release or replay, and unauthorized adds are not logged"""
     worker, visitor = clients(broker)
     worker.good("POST", "/queues/keys/jobs", {"data": 1, "uniqueKey": "k"})
@@ -69,8 +63,7 @@ def keys_and_adds(broker):
     same(visitor.good("GET", "/adds")["newest"], seq)
 
 
-@checks
-def secrets(broker):
+def test_secrets(broker):
     """a read-only visitor sees neither a webhook's path nor what a client sent to the wrong port"""
     worker, visitor = clients(broker)
     stream, subscriber = Stream(visitor), Socket(visitor)
@@ -97,8 +90,7 @@ def secrets(broker):
     subscriber.close()
 
 
-@checks
-def connections(_):
+def test_connections(_):
     """read-only visitors get only a share of the connections, so workers still connect"""
     def few_files():
         resource.setrlimit(resource.RLIMIT_NOFILE, (512, 512))
@@ -120,8 +112,7 @@ def connections(_):
         worker.good("GET", "/queues/q/jobs")
 
 
-@checks
-def large_message(broker):
+def test_large_message(broker):
     """a WebSocket message above the limit closes the connection with a reason"""
     url = broker.url.replace("http", "ws") + "/ws"
     with contextlib.closing(websocket.create_connection(url, PATIENCE_S, header=[f"Authorization: Bearer {TOKEN}"])) as connection:

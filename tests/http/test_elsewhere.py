@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The HTTP interface as others than this machine reach it: by TLS, by a proxy, and by the links that the broker prints."""
 import http.client
 import json
@@ -10,13 +9,11 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, program  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.rest import Client  # noqa: E402
+from kit.broker import Broker, program
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.rest import Client
 
-checks = Checks("elsewhere")
 OVERVIEW, PAUSE = {"type": "overview"}, {"type": "pauseQueue", "queue": "q"}
 
 
@@ -52,8 +49,7 @@ def terminal(*args, code=0):
     return done.stdout + done.stderr
 
 
-@checks
-def by_tls(folder):
+def test_by_tls(folder):
     """with tokens and TLS others come in, by TLS only; without a token they learn whether all is well, and nothing else"""
     address = own_address()
     ca, cert, key = authority(folder, "here")
@@ -77,8 +73,7 @@ def by_tls(folder):
         same(ask(place, "POST", "/session", {"token": token}, ca=trusted, Origin="https://evil.example")[0], 403)
 
 
-@checks
-def by_link(folder):
+def test_by_link(folder):
     """`onceoverd keys LINK` shows a distant broker's keys; what a link allows decides whether they can be released"""
     _, cert, key = authority(folder, "distant")
     env = {"AUTH_TOKENS": "clients-token", "TLS_CERT_FILE": cert, "TLS_KEY_FILE": key}
@@ -100,8 +95,7 @@ def by_link(folder):
         assert "owner" not in terminal("keys", to_look)
 
 
-@checks
-def by_proxy(_):
+def test_by_proxy(_):
     """behind a proxy any name leads here, and nobody gets in without a token, from this machine neither"""
     with Broker(env={"AUTH_TOKENS": "clients-token", "BEHIND_PROXY": "true"}) as broker:
         place, name = Client(broker).place, {"Host": "queue.example", "Origin": "https://queue.example"}
@@ -115,8 +109,7 @@ def by_proxy(_):
             contains(probe.makefile().read(), "200 OK")
 
 
-@checks
-def only_looking(_):
+def test_only_looking(_):
     """the token for looking shows everything but secrets, and changes nothing at any door"""
     with Broker(env={"AUTH_TOKENS": "clients-token"}) as broker:
         place, (_, look) = Client(broker).place, link(broker, "only to look at")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`onceoverd --ephemeral` and its /testing routes."""
 import http.client
 import os
@@ -7,14 +6,13 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, free_port, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.broker import Broker, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.ephemeral import EphemeralBroker
 from kit.rest import Client, Socket
 from kit.wire import Gone
 
-checks = Checks("ephemeral")
 MINUTE, HOUR, DAY = 60_000, 3_600_000, 86_400_000
 ROUTES = {"reset": {}, "clock": {"advanceMs": 1}, "idle": {}, "faults": {"queue": "q", "fault": "redeliver"}}
 
@@ -65,8 +63,7 @@ def raises(error, function, *args, **fields):
     raise AssertionError(f"got {result!r}, wanted {error}")
 
 
-@checks
-def starts_without_files(_):
+def test_starts_without_files(_):
     """the flag and :memory: paths print one line, use free ports, write no file and stop when stdin closes"""
     ways = [(["--ephemeral"], {"DATA_PATH": "x.db"}), (["--data", ":memory:"], {}), ([], {"BUNQUEUE_DATA_PATH": ":memory:"})]
     for args, env in ways:
@@ -78,14 +75,13 @@ def starts_without_files(_):
             same(broker.files(), [])
             broker.process.stdin.close()
             same((broker.process.wait(PATIENCE_S), broker.process.stdout.read(), broker.files()), (0, "", []))
-    port = free_port()
+    port = reserve_port()
     with EphemeralBroker(["--ephemeral", "--port", str(port), "--no-ui"]) as broker:
         same(broker.ready, {"host": "127.0.0.1", "port": port, "httpUrl": None, "uiUrl": None})
         same(broker.stop(), 0)
 
 
-@checks
-def maintenance(broker):
+def test_maintenance(broker):
     """commands that need a database file are refused, and the UI's backup opens as a normal database"""
     api, port = Api(broker), str(broker.port)
     job = api.add()["id"]
@@ -109,8 +105,7 @@ def maintenance(broker):
     same(broker.files(), [])
 
 
-@checks
-def access(broker):
+def test_access(broker):
     """the routes need an ephemeral broker, write permission, an allowed origin and JSON"""
     api = Api(broker)
     with (
@@ -131,8 +126,7 @@ def access(broker):
         same(normal.rpc({"type": "skipAhead", "ms": 1})["ok"], False)
 
 
-@checks
-def invalid_input(broker):
+def test_invalid_input(broker):
     """invalid input and steps beyond the limits are refused, and change nothing"""
     api = Api(broker)
     api.good("POST", "/crons", {"name": "fast", "queue": "q", "repeatEvery": MINUTE})
@@ -161,8 +155,7 @@ def invalid_input(broker):
     contains(api.ask("POST", "/testing/clock", {"advanceMs": 1})[1]["error"], "100 years")
 
 
-@checks
-def reset(broker):
+def test_reset(broker):
     """a reset deletes all data and restores real time, while workers, subscriptions and long polls continue"""
     api = Api(broker)
     with broker.connect() as wire:
@@ -189,8 +182,7 @@ def reset(broker):
         assert any(event["jobId"] == new[0] for event in wire.events), wire.events
 
 
-@checks
-def clock(broker):
+def test_clock(broker):
     """a step expires keys, ends delays and backoffs, and runs a schedule at each of its times"""
     api = Api(broker)
     options = {"deduplication": {"id": "k", "ttl": 2 * HOUR}, "delay": 2 * HOUR, "backoff": {"type": "fixed", "delay": HOUR}}
@@ -213,8 +205,7 @@ def clock(broker):
     assert api.count() >= len(runs) >= 4 * 1440
 
 
-@checks
-def locks(broker):
+def test_locks(broker):
     """connected workers keep their locks and long polls across a step, and a lock taken over HTTP expires"""
     api = Api(broker)
     with broker.connect() as wire:
@@ -230,8 +221,7 @@ def locks(broker):
         same(api.state(abandoned), "waiting")
 
 
-@checks
-def idle(broker):
+def test_idle(broker):
     """idle ignores delayed jobs and paused queues, waits for the others, and names them on a timeout"""
     api = Api(broker)
     api.add(delay=HOUR)
@@ -253,8 +243,7 @@ def idle(broker):
         same(waiting.result()["idle"], True)
 
 
-@checks
-def duplicate_add(broker):
+def test_duplicate_add(broker):
     """duplicate-add repeats single, bulk and HTTP adds, under keys and rules, and labels the copies"""
     api = Api(broker)
     same(api.testing("faults", queue="q", fault="duplicate-add", count=4)["faults"], [{"queue": "q", "fault": "duplicate-add", "count": 4}])
@@ -279,8 +268,7 @@ def duplicate_add(broker):
     same(api.testing("faults", queue="q", fault="duplicate-add", count=0)["faults"], [])
 
 
-@checks
-def drop_response(broker):
+def test_drop_response(broker):
     """drop-response applies the entire request, then closes its TCP, WebSocket or HTTP connection"""
     api = Api(broker)
     batch = [{"data": 1}] * 1500
@@ -303,8 +291,7 @@ def drop_response(broker):
     same(api.count(), 2 * len(batch) + 7)
 
 
-@checks
-def redeliver(broker):
+def test_redeliver(broker):
     """redeliver returns acknowledged jobs to their queue, with the same ID, key and attempts"""
     api = Api(broker)
     job = api.add(uniqueKey="k", attempts=1)["id"]

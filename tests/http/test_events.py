@@ -1,15 +1,12 @@
-#!/usr/bin/env python3
 """Every name that event streams know, each driven once by what causes it, with the members it has to carry."""
 import os
 import socket
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, closed_port  # noqa: E402
-from kit.checks import Checks, same, until  # noqa: E402
-from kit.rest import Client, Socket, Stream  # noqa: E402
+from kit.broker import Broker, closed_port
+from kit.assertions import same, until
+from kit.rest import Client, Socket, Stream
 
-checks = Checks("events")
 Q = "told"
 
 JOB = {"queue", "jobId", "timestamp"}
@@ -186,8 +183,7 @@ def outside(broker, wire):
             good(wire, "RemoveWebhook", webhookId=hook)
 
 
-@checks
-def each_name(broker):
+def test_each_name(broker):
     """each name of an event is told when its cause happens, with its members and without any job's data, to streams and WebSockets"""
     stream, socket = Stream(Client(broker)), Socket(Client(broker))
     same(socket.ask("Subscribe", events=sorted(MEMBERS))["subscribed"], sorted(MEMBERS))
@@ -219,8 +215,7 @@ def each_name(broker):
     stream.close()
 
 
-@checks
-def at_the_door(_):
+def test_at_the_door(_):
     """wrong tokens and clients that send too much are told of"""
     with Broker(env={"AUTH_TOKENS": "one", "RATE_LIMIT_MAX_REQUESTS": "3"}) as broker:
         stream = Stream(Client(broker, Authorization="Bearer one"))
@@ -237,8 +232,7 @@ def at_the_door(_):
         stream.close()
 
 
-@checks
-def counts_follow_soon(broker):
+def test_counts_follow_soon(broker):
     """the counts of a queue follow its event without waiting for those of the whole broker, and many events share them"""
     stream = Stream(Client(broker))
     with broker.connect() as wire:

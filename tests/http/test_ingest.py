@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`POST /queues/:queue/ingest`: another service's webhook becomes a job as it is."""
 import json
 import os
@@ -6,12 +5,10 @@ import subprocess
 import sys
 from urllib.parse import urlencode
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, program  # noqa: E402
-from kit.checks import Checks, contains, same  # noqa: E402
-from kit.rest import Client  # noqa: E402
+from kit.broker import Broker, program
+from kit.assertions import contains, same
+from kit.rest import Client
 
-checks = Checks("ingest")
 FORM = "application/x-www-form-urlencoded"
 
 
@@ -23,8 +20,7 @@ def job_of(client, response):
     return client.good("GET", f"/jobs/{response['id']}")["job"]
 
 
-@checks
-def whole_body(broker):
+def test_whole_body(broker):
     """any JSON value is the payload, even one with fields that are named like an add's options"""
     client = Client(broker)
     for body in ({"name": "#1001", "data": 1, "delay": 5, "queue": "other", "cmd": "Drain"}, [{"event": "open"}], "text", {}):
@@ -42,8 +38,7 @@ def whole_body(broker):
     same(operation["requestBody"]["required"], True)
 
 
-@checks
-def notes_in_the_terminal(broker):
+def test_notes_in_the_terminal(broker):
     """only the sender sees a webhook's response, so `onceoverd adds` also reports a missing rule field and a rounded number"""
     client = Client(broker)
     client.good("PUT", "/queues/noted/deduplication-rule", {"same": ["data.objcet.id"]})
@@ -52,8 +47,7 @@ def notes_in_the_terminal(broker):
     contains(output, "The rule was not applied: the payload has no `data.objcet.id`.", "`data.object.id` was rounded.")
 
 
-@checks
-def nested_rule(broker):
+def test_nested_rule(broker):
     """a rule matches nested fields of an event, and What if offers its ID"""
     client = Client(broker)
     for queue, path in (("dots", "data.object.id"), ("jsonpath", "$.data.object.id")):
@@ -65,8 +59,7 @@ def nested_rule(broker):
     same({part["name"]: part["values"] for part in what_if["parts"]}["data.object.id"], 2)
 
 
-@checks
-def ordinary_route(broker):
+def test_ordinary_route(broker):
     """the ordinary add routes refuse a bare payload and point to /ingest"""
     client, event = Client(broker), {"action": "opened", "number": 1}
     for route, body in (("", b""), ("", event), ("", {**event, "name": "#1001"}), ("", [event]), ("/bulk", {"jobs": [{"data": 1}, event]})):
@@ -78,8 +71,7 @@ def ordinary_route(broker):
         client.good("POST", "/queues/bare/jobs", body)
 
 
-@checks
-def other_origins(broker):
+def test_other_origins(broker):
     """a page of another origin cannot post, with or without a preflight request"""
     client, path = Client(broker), "/queues/origins/ingest?token=guess"
     same(post(client, path, {}, Origin="https://example.com")[0], 403)
@@ -87,8 +79,7 @@ def other_origins(broker):
     same(client.good("GET", "/queues/origins/count")["count"], 0)
 
 
-@checks
-def token_in_url(_):
+def test_token_in_url(_):
     """a token in the URL opens this route only, also for forms and plain text, and never a read-only interface"""
     token, event = "s3cret+/s3cret", {"action": "opened & closed"}
     path = f"/queues/hooks/ingest?token={token}"

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The REST routes for keys and the add log, `Idempotency-Key`, unknown options, and the deduplication metrics."""
 import sys
 from pathlib import Path
@@ -6,12 +5,10 @@ from urllib.parse import quote
 
 import msgpack
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from kit.broker import Broker
-from kit.checks import Checks, contains, same, until
+from kit.assertions import contains, same, until
 from kit.rest import Client
 
-checks = Checks("keys and adds")
 DAY_MS = 86_400_000
 
 
@@ -24,8 +21,7 @@ def metrics(client):
     return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines if not line.startswith("#"))}
 
 
-@checks
-def keys(broker):
+def test_keys(broker):
     """keys are paged without gaps while earlier ones are released, and one key can be read by any name"""
     client, names = Client(broker), ["a", "b", "tenant/1?x#y%", "42", "grüß"]
     owners = [add(client, "keys", name)["id"] for name in names]
@@ -45,8 +41,7 @@ def keys(broker):
         contains(response["error"], error)
 
 
-@checks
-def release(broker):
+def test_release(broker):
     """a conditional release changes nothing unless the named job holds the key"""
     client, path = Client(broker), "/queues/release/deduplication-keys/k"
     owner = add(client, "release", "k")["id"]
@@ -60,8 +55,7 @@ def release(broker):
     assert add(client, "release", "k")["id"] != owner
 
 
-@checks
-def add_log(broker):
+def test_add_log(broker):
     """following `after` returns every add once, oldest first, and a replay is decided like any add"""
     client = Client(broker)
     for number in range(7):
@@ -83,8 +77,7 @@ def add_log(broker):
          [404, 400, 400])
 
 
-@checks
-def idempotency_key(broker):
+def test_idempotency_key(broker):
     """the header is the key of an add with a TTL of a day, unless the body says otherwise"""
     def send(key, path="jobs", **body):
         return Client(broker, **{"Idempotency-Key": key}).ask("POST", f"/queues/once/{path}", body)
@@ -105,8 +98,7 @@ def idempotency_key(broker):
     same([send("", data=1)[0], send("f", data=1, dedup="x")[0]], [400, 400])
 
 
-@checks
-def unknown_options(broker):
+def test_unknown_options(broker):
     """an unknown option is named in the add's row, and once on the Clients screen"""
     with broker.connect() as wire:
         for _ in range(3):
@@ -118,8 +110,7 @@ def unknown_options(broker):
     contains(str(broker.rpc({"type": "add", "seq": logged["seq"]})["row"]["facts"]), "`backoff.jitter`, `prioriti`")
 
 
-@checks
-def malformed_adds(broker):
+def test_malformed_adds(broker):
     """every route logs and counts a malformed add as TCP does, and the JSON response has the decision"""
     client, bad = Client(broker), {"name": "n", "data": {}, "uniqueKey": "k", "lifo": "false"}
     add(client, "bad")
@@ -175,8 +166,7 @@ def malformed_adds(broker):
     same(newest(), before)
 
 
-@checks
-def series_across_restarts(broker):
+def test_series_across_restarts(broker):
     """a program that adds its named series at every start has one series, also after the broker restarts"""
     ids = set()
     for _ in range(3):
@@ -186,8 +176,7 @@ def series_across_restarts(broker):
     same((len(ids), Client(broker).good("GET", "/queues/series/count")["count"]), (1, 1))
 
 
-@checks
-def deduplication_metrics(broker):
+def test_deduplication_metrics(broker):
     """Prometheus counts adds by decision, held keys and stuck keys"""
     client = Client(broker)
     before = metrics(client)

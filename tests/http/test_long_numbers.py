@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Integers beyond 2^53: keys, job IDs, hashes and rules use the digits that were sent, and rounding is reported."""
 import hashlib
 import json
@@ -6,12 +5,10 @@ import os
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, Broker, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same  # noqa: E402
-from kit.rest import Client, Socket  # noqa: E402
+from kit.broker import NAMES, Broker, program
+from kit.assertions import PATIENCE_S, contains, same
+from kit.rest import Client, Socket
 
-checks = Checks("long numbers")
 ID = 820982911946154508
 STORED = 820982911946154496
 # Each of these rounds to the same double as the next integer.
@@ -38,8 +35,7 @@ def set_rule(broker, queue, **rule):
     Client(broker).good("PUT", f"/queues/{queue}/deduplication-rule", rule)
 
 
-@checks
-def every_way_in(broker):
+def test_every_way_in(broker):
     """neighboring long integers are different jobs, and the same integer is one job whichever way it arrives"""
     client = Client(broker)
     socket = Socket(client)
@@ -63,8 +59,7 @@ def every_way_in(broker):
     socket.close()
 
 
-@checks
-def digits(broker):
+def test_digits(broker):
     """a job ID, a dependency and a hash have the digits that were sent"""
     client = Client(broker)
     for number in LONG:
@@ -77,8 +72,7 @@ def digits(broker):
     same(client.good("GET", f"/jobs/{hashed}")["job"]["uniqueKey"], hashlib.sha256(b'{"id":%d}' % ID).hexdigest())
 
 
-@checks
-def lost_digits(broker):
+def test_lost_digits(broker):
     """a float beyond 2^53 is refused as a key, ID or hash input; under a rule it creates a job, and the add says why"""
     lost = float(ID)
     set_rule(broker, "floats", same=["id"])
@@ -99,8 +93,7 @@ def lost_digits(broker):
     contains(" ".join(what_if["notes"]), "2 adds have a float")
 
 
-@checks
-def rounding_is_reported(broker):
+def test_rounding_is_reported(broker):
     """the response and the add's row name rounded numbers, and workers get a double"""
     client, add = Client(broker), {"name": "n", "data": {"items": [{"id": ID}], "exact": 2**60}}
     socket = Socket(client)
@@ -123,8 +116,7 @@ def rounding_is_reported(broker):
     same([(type(number), number) for number in stored], [(float, STORED)] * 2)
 
 
-@checks
-def in_the_app(broker):
+def test_in_the_app(broker):
     """replay, the composer, its dry run and What if use the digits that were sent, also after a restart"""
     client, queue = Client(broker), "app"
     set_rule(broker, queue, same=["a.b.n"], ttl=600_000)
@@ -147,8 +139,7 @@ def in_the_app(broker):
     same({group["title"] for group in what_if["groups"]}, {str(number) for number in (*numbers, 10**30 + 3)})
 
 
-@checks
-def terminal_replay(broker):
+def test_terminal_replay(broker):
     """a replay from the terminal keeps 64-bit integers and the key of a rounded payload, and refuses data that it would round"""
     set_rule(broker, "terminal", same=["id"])
     environment = {name: value for name, value in os.environ.items() if name not in NAMES}

@@ -1,16 +1,13 @@
-#!/usr/bin/env python3
 """Metrics that monitoring can rely on: counters only grow, the start stands still, and the dashboard in docs/ asks for what there is."""
 import json
 import os
 import re
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import ROOT, Broker  # noqa: E402
-from kit.checks import Checks, same, until  # noqa: E402
-from kit.rest import Client  # noqa: E402
+from kit.broker import ROOT, Broker
+from kit.assertions import same, until
+from kit.rest import Client
 
-checks = Checks("metrics")
 LINE = re.compile(r"^([a-z_]+)(\{[^}]*\})? (\S+)$")
 # What a histogram's series are called beside its name.
 PARTS = ("_bucket", "_sum", "_count")
@@ -52,8 +49,7 @@ def work(broker, queue, processed):
         until("the worker is gone", lambda: not wire.call("ListWorkers")["data"]["workers"])
 
 
-@checks
-def only_grow(broker):
+def test_only_grow(broker):
     """no counter falls and the start stands still while workers restart and jobs, queues and connections go"""
     scrapes = []
     for round_, processed in enumerate((100, 40, 70)):
@@ -84,8 +80,7 @@ def queries(board):
             yield variable["query"]["query"]
 
 
-@checks
-def dashboard(broker):
+def test_dashboard(broker):
     """the dashboard in docs/grafana.json asks only for metrics that the broker has"""
     with open(os.path.join(ROOT, "docs", "grafana.json"), encoding="utf-8") as file:
         board = json.load(file)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs schemathesis against /openapi.json, with a fixed seed: `test_openapi.py [EXAMPLES_PER_OPERATION [SEED]]`."""
 import os
 import subprocess
@@ -6,7 +5,6 @@ import sys
 import tempfile
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from kit.broker import Broker, closed_port
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"

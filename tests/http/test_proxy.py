@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Serves the broker under a sub-path of nginx, with the configuration from the manual. Another application owns the rest of the site."""
 import contextlib
 import json
@@ -15,12 +14,11 @@ from pathlib import Path
 import websocket
 from playwright.sync_api import expect, sync_playwright
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from kit.broker import ROOT, Broker, free_port, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.broker import ROOT, Broker, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.scenes import CHROMIUM, FLAGS
 
-checks = Checks("proxy")
 expect.set_options(timeout=PATIENCE_S * 1000)
 TOKEN, PATH = "client-token", "/internal/queue"
 
@@ -34,7 +32,7 @@ def is_listening(port):
 def nginx(broker, folder):
     """Yields the site's address. Requests for the other application are logged in `other.log`."""
     location = re.search(r"```nginx\n(.*?)```", Path(ROOT, "docs/http.md").read_text(), re.DOTALL)[1]
-    port = free_port()
+    port = reserve_port()
     temporary = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     (folder / "nginx.conf").write_text(f"""
         daemon off; master_process off; pid nginx.pid; events {{}}
@@ -57,8 +55,7 @@ def add(base, key):
         return json.load(response)
 
 
-@checks
-def web_ui(broker, site, _):
+def test_web_ui(broker, site, _):
     """the page shows old and new adds, with or without the trailing slash, and after a reload"""
     add(site + PATH, "before")
     with sync_playwright() as playwright, playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS) as browser:
@@ -72,8 +69,7 @@ def web_ui(broker, site, _):
         expect(page.locator('[data-testid="adds.row"][data-key="live"]')).to_be_visible()
 
 
-@checks
-def command_line(broker, site, _):
+def test_command_line(broker, site, _):
     """a link keeps its path"""
     add(site + PATH, "listed")
     for path in (PATH, f"{PATH}/", f"{PATH}/index.html"):
@@ -81,8 +77,7 @@ def command_line(broker, site, _):
         contains(done.stdout + done.stderr, "listed")
 
 
-@checks
-def api(_, site, __):
+def test_api(_, site, __):
     """OpenAPI names the sub-path as its server, and WebSockets work"""
     address, headers = f"{site}{PATH}/openapi.json", {"Authorization": f"Bearer {TOKEN}"}
     with urllib.request.urlopen(urllib.request.Request(address, headers=headers), timeout=PATIENCE_S) as response:
@@ -92,8 +87,7 @@ def api(_, site, __):
         assert json.loads(connection.recv())["ok"]
 
 
-@checks
-def other_application(_, __, folder):
+def test_other_application(_, __, folder):
     """no request has left the sub-path"""
     same([line for line in (folder / "other.log").read_text().splitlines() if "GET /favicon.ico" not in line], [])
 

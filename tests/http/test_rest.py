@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The HTTP interface over real sockets: each route with a right answer and with bad input, event streams, and scrapes."""
 import http.client
 import json
@@ -8,16 +7,12 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.rest import Client, Stream  # noqa: E402
-
-checks = Checks("http")
+from kit.broker import Broker, program
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.rest import Client, Stream
 
 
-@checks
-def jobs(broker):
+def test_jobs(broker):
     """a job is added, looked at, changed, taken, completed and cancelled over HTTP"""
     client = Client(broker)
     body = {"name": "n", "data": {"z": 1, "a": [2**53 + 1]}, "jobId": "h 1", "priority": 3, "dedup": {"key": "k", "ttl": 60000}}
@@ -55,8 +50,7 @@ def jobs(broker):
     same(client.ask("DELETE", "/jobs/later"), (200, {"ok": False, "error": "Job not found or cannot be cancelled"}))
 
 
-@checks
-def decisions(broker):
+def test_decisions(broker):
     """the answer to an add says what was decided, in the words of the page, and which members meant nothing"""
     client = Client(broker)
     body = {"data": {"user": 42}, "deduplication": {"id": "user-42", "ttl": 60000}}
@@ -83,8 +77,7 @@ def decisions(broker):
         same(sorted(wire.call("PUSH", queue="decided", name="n", data=1)), ["id", "ok", "reqId"])
 
 
-@checks
-def large_batches(broker):
+def test_large_batches(broker):
     """a batch may be as large as one by TCP; what is too large is refused with the limit, also to a client that still sends"""
     client = Client(broker)
     jobs = [{"name": "n", "data": "x" * 2000}] * 10_000
@@ -96,8 +89,7 @@ def large_batches(broker):
     client.good("POST", "/queues/large/obliterate")
 
 
-@checks
-def both_loopbacks(broker):
+def test_both_loopbacks(broker):
     """`localhost` may be ::1 first: the page, the HTTP interface and the port for clients answer there, too"""
     try:
         with socket.create_server(("::1", 0), family=socket.AF_INET6):
@@ -113,8 +105,7 @@ def both_loopbacks(broker):
         same(wire.call("Ping")["ok"], True)
 
 
-@checks
-def described(broker):
+def test_described(broker):
     """the OpenAPI document names each route with its fields"""
     document = Client(broker).ask("GET", "/openapi.json")[1]
     same(document["openapi"], "3.1.0")
@@ -125,8 +116,7 @@ def described(broker):
     assert "get" in document["paths"]["/prometheus"]
 
 
-@checks
-def batches(broker):
+def test_batches(broker):
     """batches are added, taken, completed, kept alive and extended"""
     client = Client(broker)
     ids = client.good("POST", "/queues/batch/jobs/bulk", {"jobs": [{"name": "n", "data": n} for n in range(3)]})["ids"]
@@ -151,8 +141,7 @@ def batches(broker):
     same(client.good("POST", "/queues/batch/dlq/purge")["count"], 0)
 
 
-@checks
-def queues(broker):
+def test_queues(broker):
     """queues are listed, counted, paused, cleaned, drained, configured and obliterated"""
     client = Client(broker)
     for delay in (0, 0, 60000):
@@ -185,8 +174,7 @@ def queues(broker):
     same((status, answer["error"]), (400, "Queue name contains invalid characters"))
 
 
-@checks
-def figures(broker):
+def test_figures(broker):
     """health, storage, figures, overview and a scrape say what there is"""
     client = Client(broker)
     health = client.good("GET", "/health")
@@ -216,8 +204,7 @@ def figures(broker):
     contains(scraped, "bunqueue_jobs_pushed_total")
 
 
-@checks
-def over_tcp(broker):
+def test_over_tcp(broker):
     """the monitoring commands answer over TCP what HTTP answers"""
     with broker.connect() as wire:
         stats = wire.call("Stats")["stats"]
@@ -234,8 +221,7 @@ def over_tcp(broker):
         contains(wire.call("TrimEvents", queue=names[0], maxLength=-1)["error"], "maxLength must be")
 
 
-@checks
-def minutes(broker):
+def test_minutes(broker):
     """what completed and failed in a queue is told minute by minute, also of a queue that is removed, and how long jobs took"""
     with broker.connect() as wire:
         def ended(queue, cmd, **more):
@@ -320,8 +306,7 @@ NEEDED = {
 }
 
 
-@checks
-def dashboard(broker):
+def test_dashboard(broker):
     """each route that the official dashboard needs has the members it reads, with jobs in every state behind it"""
     client = Client(broker)
     with broker.connect() as wire:
@@ -346,8 +331,7 @@ def dashboard(broker):
         wire.call("Obliterate", queue="shown")
 
 
-@checks
-def workers(broker):
+def test_workers(broker):
     """workers register, beat, are listed and unregister; unknown ones are not found"""
     client = Client(broker)
     added = client.good("POST", "/workers", {"name": "w", "queues": ["rest"], "workerId": "w1"})
@@ -359,8 +343,7 @@ def workers(broker):
     same(client.ask("DELETE", "/workers/w1")[0], 404)
 
 
-@checks
-def events(broker):
+def test_events(broker):
     """a stream tells of jobs, of their queue's counts and of what operators did, and a client that comes back gets what it missed"""
     client = Client(broker)
     stream, other = Stream(client), Stream(client, "/events/queues/elsewhere")
@@ -392,8 +375,7 @@ def events(broker):
     until("streams are given back", lambda: client.good("GET", "/health")["connections"]["sse"] == 0)
 
 
-@checks
-def unknown(broker):
+def test_unknown(broker):
     """what is not there is answered so, and nothing is broken by odd requests"""
     client = Client(broker)
     same(client.ask("GET", "/ws")[0], 426)
@@ -409,8 +391,7 @@ def unknown(broker):
     client.good("GET", "/health")
 
 
-@checks
-def tokens(_):
+def test_tokens(_):
     """with AUTH_TOKENS a bearer token is needed, and CORS lets in those who are named"""
     env = {"AUTH_TOKENS": "one,two", "CORS_ALLOW_ORIGIN": "http://dash.example, http://other.example"}
     with Broker(env=env) as broker:

@@ -1,16 +1,12 @@
-#!/usr/bin/env python3
 """A rule is the one that was typed, or it is refused."""
 import json
 import os
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, Broker, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same  # noqa: E402
-from kit.rest import Client, Socket  # noqa: E402
-
-checks = Checks("rule input")
+from kit.broker import NAMES, Broker, program
+from kit.assertions import PATIENCE_S, contains, same
+from kit.rest import Client, Socket
 
 
 def terminal(broker, *args):
@@ -19,8 +15,7 @@ def terminal(broker, *args):
     return subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
 
-@checks
-def misspelled_fields(broker):
+def test_misspelled_fields(broker):
     """a misspelled field of a rule is refused with a suggestion, and so are an empty body and a wrapped rule"""
     client, path = Client(broker), "/queues/typos/deduplication-rule"
     typos = {"marks": "mark", "dry_run": "mark", "within": "ttl", "tll": "ttl", "ttlMs": "ttl", "TTL": "ttl", "parts": "same", "repalce": "replace"}
@@ -36,8 +31,7 @@ def misspelled_fields(broker):
     same(client.good("GET", path)["data"]["rule"], None)
 
 
-@checks
-def unknown_fields(broker):
+def test_unknown_fields(broker):
     """other unknown fields of a rule and of an add's deduplication option are named, and a rule that was read can be set again"""
     client, path = Client(broker), "/queues/unknown/deduplication-rule"
     same(client.good("PUT", path, {"same": ["id"], "name": "n", "comment": "c"})["ignored"], ["comment", "name"])
@@ -55,8 +49,7 @@ def unknown_fields(broker):
     same(client.good("POST", "/queues/unknown/jobs", {"dedup": {"id": "a"}, "deduplication": {"id": "b"}})["ignored"], ["deduplication"])
 
 
-@checks
-def missing_field(broker):
+def test_missing_field(broker):
     """an add that lacks a field of the rule says so; under a dry run only its row does"""
     client, why = Client(broker), "Created. The rule was not applied: the payload has no `invoiceId`."
     for mark in (False, True):
@@ -70,8 +63,7 @@ def missing_field(broker):
     same("rule" in broker.rpc({"type": "replayAdd", "seq": row["seq"]})["message"], False)
 
 
-@checks
-def repeated_flags(broker):
+def test_repeated_flags(broker):
     """--same, --state and --find add up; another flag with two values is a usage error"""
     rule = json.loads(terminal(broker, "rule", "flags", "--same", "invoice", "--same", "event", "--json").stdout)
     same(rule["same"], ["event", "invoice"])

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Deduplication rules: the broker finds repeats of programs that name no key, whichever way their adds come."""
 import os
 import re
@@ -7,12 +6,10 @@ import sys
 
 import msgpack
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, Broker, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.rest import Client, Socket  # noqa: E402
+from kit.broker import NAMES, Broker, program
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.rest import Client, Socket
 
-checks = Checks("rules")
 MINUTE_MS = 60_000
 ID = re.compile(rb"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f-]{21}")
 MOMENT = re.compile(rb"\b17\d{11}\b")
@@ -22,8 +19,7 @@ def rule_of(queue, **fields):
     return {"queue": queue, "same": None, "ttl": None, "extend": False, "replace": False, "mark": False, **fields}
 
 
-@checks
-def by_http(broker):
+def test_by_http(broker):
     """a rule is set, read, listed and removed over HTTP; a wrong one is refused by the name of its field"""
     client, path = Client(broker), "/queues/by-http/deduplication-rule"
     same(client.good("GET", path)["data"], {"rule": None})
@@ -38,8 +34,7 @@ def by_http(broker):
     same([client.good("DELETE", path)["data"] for _ in range(2)], [{"removed": True}, {"removed": False}])
 
 
-@checks
-def every_way(broker):
+def test_every_way(broker):
     """an add meets the first one whether it comes alone or in a batch, by TCP, over HTTP or through a WebSocket"""
     client, queue = Client(broker), "every-way"
     client.good("PUT", f"/queues/{queue}/deduplication-rule", {"same": ["invoice"], "ttl": MINUTE_MS})
@@ -64,8 +59,7 @@ def every_way(broker):
         same(wire.call("ListDeduplicationKeys", queue=queue)["data"]["total"], 0)
 
 
-@checks
-def left_alone(broker):
+def test_left_alone(broker):
     """adds with a key or an id, children, parents and runs of schedules make their own jobs"""
     queue, data = "left-alone", {"invoice": 7}
     with broker.connect() as wire:
@@ -99,8 +93,7 @@ def answers(broker, queue):
     return [MOMENT.sub(b"MOMENT", ID.sub(b"ID", text)).replace(queue.encode(), b"QUEUE") for text in said]
 
 
-@checks
-def marks(broker):
+def test_marks(broker):
     """a rule that only marks changes no answer, and the log of adds says what it would have done"""
     with broker.connect() as wire:
         wire.call("SetDeduplicationRule", queue="marked", mark=True)
@@ -110,8 +103,7 @@ def marks(broker):
     contains(rows[0]["why"], "Created (dry run): the `marked` rule would treat this add as a duplicate")
 
 
-@checks
-def by_terminal(broker):
+def test_by_terminal(broker):
     """a rule is set, shown and stopped in a terminal"""
     environment = {name: value for name, value in os.environ.items() if name not in NAMES}
 

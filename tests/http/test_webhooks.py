@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Webhooks against receivers of every kind: right, dead, slow, failing at first, not HTTP, over TLS; and over a restart."""
 import hashlib
 import hmac
@@ -15,11 +14,9 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, closed_port  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
+from kit.broker import Broker, closed_port
+from kit.assertions import contains, same, until
 
-checks = Checks("webhooks")
 # Retries soon, so that the test need not wait for seconds.
 ENV = {"WEBHOOK_RETRY_DELAY_MS": "50"}
 
@@ -91,8 +88,7 @@ def job(wire, queue, end="ACK", **more):
     return added
 
 
-@checks
-def each_event(broker):
+def test_each_event(broker):
     """each event is sent with its body, its headers and a signature that other code finds right"""
     receiver = Receiver()
     with broker.connect() as wire:
@@ -121,8 +117,7 @@ def each_event(broker):
     receiver.close()
 
 
-@checks
-def retries(broker):
+def test_retries(broker):
     """a receiver that fails at first gets the same call again; one that goes on failing is given up after three tries, one that is gone at once"""
     shaky, broken, gone = Receiver(statuses=[500, 503]), Receiver(statuses=[404] * 99), Receiver(statuses=[410] * 99)
     with broker.connect() as wire:
@@ -137,8 +132,7 @@ def retries(broker):
         receiver.close()
 
 
-@checks
-def bad_receivers(broker):
+def test_bad_receivers(broker):
     """a dead, a silent and a slow receiver hold up neither the broker nor other receivers"""
     fast, slow = Receiver(), Receiver(pause=3.0)
     deaf = socket.create_server(("127.0.0.1", 0))
@@ -168,8 +162,7 @@ def bad_receivers(broker):
     slow.close()
 
 
-@checks
-def switching(broker):
+def test_switching(broker):
     """one that is switched off or removed is not called"""
     receiver = Receiver()
     with broker.connect() as wire:
@@ -190,8 +183,7 @@ def switching(broker):
     receiver.close()
 
 
-@checks
-def restart(_):
+def test_restart(_):
     """webhooks, their secrets and their counters survive a kill"""
     receiver = Receiver()
     with Broker(env=ENV) as broker:
@@ -213,8 +205,7 @@ def restart(_):
     receiver.close()
 
 
-@checks
-def strict(_):
+def test_strict(_):
     """a strict broker refuses addresses of this machine, and does not call a name that leads there"""
     # The machine's own name leads to itself, in whatever way it is known here.
     name = socket.gethostname()
@@ -235,8 +226,7 @@ def strict(_):
     receiver.close()
 
 
-@checks
-def over_tls(_):
+def test_over_tls(_):
     """a receiver with a certificate that the system trusts is called over TLS, one without trust is not"""
     folder = tempfile.mkdtemp(prefix="onceover-tls-")
     name = lambda file: os.path.join(folder, file)  # noqa: E731
@@ -258,8 +248,7 @@ def over_tls(_):
     shutil.rmtree(folder)
 
 
-@checks
-def bad_input(broker):
+def test_bad_input(broker):
     """bad fields are refused by name, and a secret in a refused frame is shown nowhere"""
     with broker.connect() as wire:
         refused = wire.call("AddWebhook", url="nowhere", events=["job.pushed"], secret="never shown anywhere")

@@ -1,20 +1,15 @@
-#!/usr/bin/env python3
 """WebSockets: events that were subscribed to, commands as over TCP, and who may come in. Each event's name is in test_events.py."""
 import os
 import sys
 
 import websocket
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import Checks, same, until  # noqa: E402
-from kit.rest import Client, Socket  # noqa: E402
-
-checks = Checks("websocket")
+from kit.broker import Broker
+from kit.assertions import same, until
+from kit.rest import Client, Socket
 
 
-@checks
-def unsubscribed(broker):
+def test_unsubscribed(broker):
     """before its first subscription a client is told of jobs, in the words of `SubscribeEvents`"""
     client = Client(broker)
     everything, one = Socket(client), Socket(client, "/ws/queues/first")
@@ -30,8 +25,7 @@ def unsubscribed(broker):
         socket.close()
 
 
-@checks
-def subscribed(broker):
+def test_subscribed(broker):
     """events come by name, by group or all, until they are unsubscribed; unknown names are refused as a whole"""
     client = Client(broker)
     jobs, queues = Socket(client), Socket(client)
@@ -57,8 +51,7 @@ def subscribed(broker):
     until("both have left", lambda: client.good("GET", "/health")["connections"]["ws"] == 0)
 
 
-@checks
-def commands(broker):
+def test_commands(broker):
     """commands are answered as over TCP; the jobs that a client holds go back when it leaves, without having lost an attempt"""
     socket = Socket(Client(broker))
     same(socket.ask("PUSH", queue="work", name="n", data={"a": [1, None]}, jobId="w1")["id"], "w1")
@@ -81,8 +74,7 @@ def commands(broker):
     waits.close()
 
 
-@checks
-def too_much(broker):
+def test_too_much(broker):
     """a message that is too large ends its connection, and no other"""
     first, second = Socket(Client(broker)), Socket(Client(broker))
     try:
@@ -103,8 +95,7 @@ def refused(status, client, **options):
         raise AssertionError("it was let in")
 
 
-@checks
-def strangers(_):
+def test_strangers(_):
     """tokens and origins are asked for as everywhere, a token that goes takes its clients along, and who may only look does so"""
     with Broker(env={"AUTH_TOKENS": "one,two", "CORS_ALLOW_ORIGIN": "http://dash.example"}) as broker:
         known = Client(broker, Authorization="Bearer two")

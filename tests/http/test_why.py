@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`GET /queues/:queue/why/:key` gives the answer of `onceoverd why --json`."""
 import json
 import os
@@ -6,12 +5,9 @@ import subprocess
 import sys
 from urllib.parse import quote
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker, program
-from kit.checks import PATIENCE_S, Checks, contains, same
+from kit.assertions import PATIENCE_S, contains, same
 from kit.rest import Client
-
-checks = Checks("why")
 
 
 def why(broker, queue, text):
@@ -22,8 +18,7 @@ def why(broker, queue, text):
     return answer
 
 
-@checks
-def key_and_job_id(broker):
+def test_key_and_job_id(broker):
     """a text that is a key in this queue and a job ID in another one gets both answers"""
     client, text = Client(broker), "a/b ä"
     owner = [client.good("POST", "/queues/orders/jobs", {"data": 1, "deduplication": {"id": text}})["id"] for _ in range(2)][0]
@@ -34,8 +29,7 @@ def key_and_job_id(broker):
     same(answer["also"]["fixes"][0]["command"], f"onceoverd remove --port {broker.port} --queue mail 'a/b ä'")
 
 
-@checks
-def former_owners(broker):
+def test_former_owners(broker):
     """a job ID that is free again leads to the failed job, or to the add that replaced the job"""
     with broker.connect() as wire:
         wire.call("PUSH", queue="former", data=1, jobId="failed-1", maxAttempts=1)
@@ -48,8 +42,7 @@ def former_owners(broker):
     same([add["decision"] for add in why(broker, "former", "draft-1")["recentAdds"]], ["replaced", "created"])
 
 
-@checks
-def invalid_batch(broker):
+def test_invalid_batch(broker):
     """the add log does not claim that an add had no key if the add could not be read"""
     with broker.connect() as wire:
         same(wire.call("PUSHB", queue="my queue", jobs=[{"data": 1, "uniqueKey": "k"}])["ok"], False)
@@ -57,8 +50,7 @@ def invalid_batch(broker):
     assert broker.rpc({"type": "add", "seq": add["seq"]})["row"]["idKind"] in ("key", "unknown")
 
 
-@checks
-def rule(broker):
+def test_rule(broker):
     """a value that a rule compares leads to the rule's key"""
     client, key = Client(broker), 'rule:["paid","in_1"]'
     client.good("PUT", "/queues/invoices/deduplication-rule", {"same": ["invoice"]})
@@ -69,8 +61,7 @@ def rule(broker):
     same(why(broker, "invoices", key)["blocked"], True)
 
 
-@checks
-def unknown_queue(broker):
+def test_unknown_queue(broker):
     """an unknown queue is a 404 that names similar queues"""
     client = Client(broker)
     client.good("POST", "/queues/reports/jobs", {"data": 1})
@@ -79,8 +70,7 @@ def unknown_queue(broker):
     contains(body["error"], "Did you mean `reports`?")
 
 
-@checks
-def read_only(_):
+def test_read_only(_):
     """a read-only API answers too"""
     with Broker(args=["--read-only"]) as broker, broker.connect() as wire:
         wire.call("PUSH", queue="orders", name="ship", data=1, uniqueKey="k")

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Each way to install Onceover ends with a first add that the page shows.
 
 `cargo install` compiles all our crates again, so it runs only with `test_install.py from_repository` (`make check-install`). It makes a
@@ -16,15 +15,14 @@ import tempfile
 from playwright.sync_api import expect, sync_playwright
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [TESTS, os.path.join(TESTS, "browser"), os.path.join(TESTS, "window")]
-from kit.broker import ROOT, TARGET, VERSION, Broker, free_port  # noqa: E402
-from kit.checks import Checks, contains  # noqa: E402
-from kit.scenes import CHROMIUM, FLAGS  # noqa: E402
-from test_browser import Page  # noqa: E402
-from test_window import App, at  # noqa: E402
-from webdriver import Display  # noqa: E402
+from kit.broker import ROOT, TARGET, VERSION, Broker
+from kit.ports import reserve_port
+from kit.assertions import contains
+from kit.scenes import CHROMIUM, FLAGS
+from browser.test_browser import Page
+from test_window import App, at
+from window.webdriver import Display
 
-checks = Checks("install")
 # Compiles sooner.
 PLAIN = ["--config", "profile.dev.debug=false", "--config", "profile.dev.incremental=false"]
 
@@ -48,7 +46,7 @@ def libraries():
 def shown_in_window(program, display, folder):
     """The window of this program shows the first add."""
     os.environ["ONCEOVER"] = program
-    with App(display, os.path.join(folder, "data"), free_port()) as app:
+    with App(display, os.path.join(folder, "data"), reserve_port()) as app:
         app.connect()
         app.add("emails", "first")
         app.show("adds")
@@ -58,7 +56,7 @@ def shown_in_window(program, display, folder):
 def shown_in_browser(program):
     """The same of `onceoverd` and its page."""
     os.environ["ONCEOVERD"] = program
-    with sync_playwright() as playwright, Broker(ui_port=free_port()) as broker:
+    with sync_playwright() as playwright, Broker(ui_port=reserve_port()) as broker:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
         page = Page(browser, broker)
         page.add("emails", "first")
@@ -67,8 +65,7 @@ def shown_in_browser(program):
         browser.close()
 
 
-@checks
-def from_sources(_display, folder):
+def test_from_sources(_display, folder):
     """the build script builds the web UI from the committed sources alone, as it must for cargo install, and leaves them unchanged"""
     sources, out = os.path.join(folder, "sources"), os.path.join(folder, "out")
     os.makedirs(out)
@@ -91,8 +88,7 @@ def from_repository(display, folder):
     shown_in_window(program, display, folder)
 
 
-@checks
-def from_package(display, folder):
+def test_from_package(display, folder):
     """the Debian package holds both programs and what belongs to them"""
     call("scripts/package", "debug")
     package = os.path.join(TARGET, "debug", "bundle", "deb", f"Onceover_{VERSION}_amd64.deb")

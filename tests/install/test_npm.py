@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Installs the npm tarballs in an empty folder outside the checkout, and runs the package, docs/testing.md and the examples there.
 
 The commands come from the guide and from the examples' README. They run offline, with an empty npm cache and without Rust on the PATH.
@@ -16,14 +15,12 @@ import tempfile
 import threading
 from pathlib import Path
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from processes import family, stat  # noqa: E402
+from processes import family, stat
 
-from kit.broker import ROOT, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.wire import Wire  # noqa: E402
+from kit.broker import ROOT, program
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.wire import Wire
 
-checks = Checks("npm")
 GUIDE, EXAMPLES = Path(ROOT, "docs/testing.md"), Path(ROOT, "examples")
 SDK_MODULES = Path(ROOT, "tests/sdk/npm/node_modules")
 TARBALLS = "target/release/bundle/npm"
@@ -121,8 +118,7 @@ def install(project):
     (shared / "bunqueue").symlink_to(SDK_MODULES / "bunqueue")
 
 
-@checks
-def manifests(project):
+def test_manifests(project):
     """the two packages have the broker's version and no install script, and only the platform package has the executable"""
     installed = {path.parent.name: json.loads(path.read_text()) for path in project.folder.glob("node_modules/*/package.json")}
     main = installed.pop("onceover")
@@ -135,8 +131,7 @@ def manifests(project):
     contains(project.call("node_modules/.bin/onceoverd --version"), f"onceoverd {main['version']}")
 
 
-@checks
-def api(project):
+def test_api(project):
     """startBroker() works under Node and Bun"""
     shutil.copy(Path(__file__).with_name("npm_api.test.mjs"), project.folder)
     write_script(project.folder / "never-ready", "read -r line")
@@ -147,8 +142,7 @@ def api(project):
     same(passed, {str(len(re.findall(r"^test\(", (project.folder / "npm_api.test.mjs").read_text(), re.MULTILINE)))})
 
 
-@checks
-def parent(project):
+def test_parent(project):
     """a broker does not keep its parent running, and ends with it even after kill -9"""
     start = "require('onceover').startBroker().then(({ pid }) => console.log(JSON.stringify({ pid })));"
     (project.folder / "exits.cjs").write_text(start)
@@ -161,8 +155,7 @@ def parent(project):
             kill_and_expect_no_survivors(process)
 
 
-@checks
-def command_line(project):
+def test_command_line(project):
     """the command passes on arguments, stdin, exit codes and signals"""
     onceover = "node_modules/.bin/onceover"
     contains(project.call(f"{onceover} --nonsense", code=2), "--nonsense")
@@ -175,8 +168,7 @@ def command_line(project):
         same(process.wait(PATIENCE_S), 0)
 
 
-@checks
-def killed(project):
+def test_killed(project):
     """kill -9 of the command or of npx leaves no broker behind"""
     with project.start("node_modules/.bin/onceover --ephemeral --json") as process:
         ready(process)
@@ -187,8 +179,7 @@ def killed(project):
         kill_and_expect_no_survivors(process)
 
 
-@checks
-def missing_platform(project):
+def test_missing_platform(project):
     """without the platform package, the error names it"""
     alone = project.clone.parent / "alone"
     shutil.copytree(project.folder / "node_modules/onceover", alone / "node_modules/onceover")
@@ -196,8 +187,7 @@ def missing_platform(project):
     contains(project.call(str(script), code=1, cwd=alone), "the package onceover-linux-", "is not installed")
 
 
-@checks
-def examples(project):
+def test_examples(project):
     """the examples pass"""
     folder = project.clone / "examples"
     shutil.copytree(EXAMPLES, folder, ignore=shutil.ignore_patterns("node_modules", ".*", "__pycache__"))
@@ -214,8 +204,7 @@ def examples(project):
     contains(project.call(command(EXAMPLES / "README.md", "ONCEOVERD="), cwd=folder), " 4 passed")
 
 
-@checks
-def guide(project):
+def test_guide(project):
     """the programs in the guide and in the package's README work as written"""
     for language, name in (("mjs", "throttle.test.mjs"), ("ts", "worker.test.ts"), ("python", "test_reminder.py")):
         [source] = blocks(GUIDE, language)

@@ -6,7 +6,7 @@ import random
 import threading
 
 from kit.wire import Gone
-from model import HOUR, SLOW_MS, Model, now_ms
+from kill.model import HOUR, SLOW_MS, Model, now_ms
 
 # Most outlast the test; the short ones end while the broker is down, while it runs, and between two rounds.
 WINDOWS = [HOUR, HOUR, 4_000, 1_500]

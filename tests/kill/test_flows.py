@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills the broker while trees of a thousand jobs are made and worked on: a tree is there whole or not at all.
 
     test_flows.py [ROUNDS [SEED]]
@@ -14,10 +13,9 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S  # noqa: E402
-from kit.wire import Gone  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S
+from kit.wire import Gone
 
 JOBS = 1000
 GROUPS = 9  # parents between the root and the leaves

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills the broker at random moments under load and compares what it restores with what its clients were told.
 
     test_kill.py [ROUNDS [SEED]]
@@ -14,12 +13,11 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from client import Client  # noqa: E402
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S, until  # noqa: E402
-from kit.wire import Gone  # noqa: E402
-from model import now_ms  # noqa: E402
+from kill.client import Client
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S, until
+from kit.wire import Gone
+from kill.model import now_ms
 
 CLIENTS = 6
 STATES = ["waiting", "prioritized", "delayed", "active", "completed", "failed", "waiting-children"]

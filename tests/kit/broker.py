@@ -1,6 +1,6 @@
 """A broker process of its own for one test: started, stopped or killed, started again on the same data.
 
-The program is `$ONCEOVERD`, or `onceoverd` in the debug folder of the target directory. Ports are free ones, the data
+The program is `$ONCEOVERD`, or `onceoverd` in the debug folder of the target directory. It chooses its own ports, the data
 folder is temporary unless given, and nothing of it outlives the test.
 """
 import atexit
@@ -20,7 +20,7 @@ import urllib.request
 from contextlib import contextmanager
 
 from . import ACTIVITY_FOLDER
-from .checks import PATIENCE_S
+from .assertions import PATIENCE_S
 from .wire import Wire
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -38,12 +38,6 @@ def program(name="onceoverd"):
     return os.environ.get(name.upper(), os.path.join(TARGET, "debug", name))
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 @contextmanager
 def closed_port():
     """A port at which nobody listens, and nobody else can begin to until the end of the block."""
@@ -53,12 +47,16 @@ def closed_port():
 
 
 class Broker:
-    """`start` returns when the broker listens, or raises with what it printed."""
+    """`start` returns when the broker listens, or raises with what it printed.
+
+    `port` changes with each start. If clients must find the broker again after a restart, pass `port=reserve_port()`.
+    """
 
     def __init__(self, data=None, port=None, ui_port=0, args=(), env=None, setup=None):
         self.own_data = data is None
         self.data = data or tempfile.mkdtemp(prefix="onceover-test-")
-        self.port, self.ui_port = port or free_port(), ui_port
+        self.fixed_port, self.port, self.ui_port = port, port, ui_port
+        self.was_stopped = False
         self.args, self.env, self.setup = list(args), dict(env or {}), setup
         # A command's entries appear in this broker's web UI if the command gets `activity_env`.
         self.activity_env = {"ONCEOVER_ACTIVITY_LOG": os.path.join(tempfile.mkdtemp(dir=ACTIVITY_FOLDER), "activity.jsonl")}
@@ -82,8 +80,8 @@ class Broker:
     def spawn(self):
         """Starts the process and returns at once."""
         env = {key: value for key, value in os.environ.items() if key not in NAMES}
-        command = [program(), "--port", str(self.port), "--ui-port", str(self.ui_port), "--data", self.data, *self.args]
-        self.output = []
+        command = [program(), "--port", str(self.fixed_port or 0), "--ui-port", str(self.ui_port), "--data", self.data, *self.args]
+        self.output, self.was_stopped = [], False
         self.process = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
             env={**env, **self.activity_env, **self.env}, start_new_session=True, preexec_fn=self.setup,
@@ -95,6 +93,7 @@ class Broker:
     def stop(self, how=signal.SIGTERM, timeout=PATIENCE_S):
         """Ends the process and returns its exit code."""
         if self.process.poll() is None:
+            self.was_stopped = True
             self.process.send_signal(how)
         return self.process.wait(timeout)
 
@@ -131,12 +130,9 @@ class Broker:
         with urllib.request.urlopen(urllib.request.Request(self.url + "/rpc", body, headers), timeout=PATIENCE_S) as answer:
             return json.load(answer)
 
-    def judge(self, code):
-        """The exit code of a test: `code`, or 1 with what the broker printed when it has ended by itself."""
-        if self.alive():
-            return code
-        print(f"the broker ended with {self.process.returncode}: {self.tail()}")
-        return 1
+    def assert_did_not_exit(self):
+        """Fails if the process has exited without a call of `stop` or `kill`."""
+        assert self.alive() or self.was_stopped, f"the broker exited with {self.process.returncode}: {self.tail()}"
 
     def tail(self):
         return " | ".join(line.strip() for line in self.output[-12:])
@@ -147,7 +143,10 @@ class Broker:
         if door:
             self.url, self.token = door[1], door[2]
         no_door = "--no-ui" in self.args
-        return "listening on" in text and (door is not None or no_door)
+        address = re.search(r"onceoverd listening on \S+:(\d+)\n", text)
+        if address:
+            self.port = int(address[1])
+        return address is not None and (door is not None or no_door)
 
     @staticmethod
     def _collect(stream, lines):

@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 from .broker import NAMES, Broker, program
-from .checks import PATIENCE_S
+from .assertions import PATIENCE_S
 
 FOLDER_VARIABLES = ["HOME", "TMPDIR", "XDG_DATA_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME", "XDG_RUNTIME_DIR"]
 

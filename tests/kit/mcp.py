@@ -3,7 +3,7 @@ import json
 import subprocess
 
 from .broker import program
-from .checks import PATIENCE_S
+from .assertions import PATIENCE_S
 
 
 class Mcp:

@@ -17,7 +17,7 @@ import subprocess
 import sys
 
 from .broker import ROOT, TARGET
-from .checks import PATIENCE_S
+from .assertions import PATIENCE_S
 
 SDK = os.path.join(ROOT, "tests", "sdk")
 PROGRAMS = {

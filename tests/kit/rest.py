@@ -6,7 +6,7 @@ import threading
 
 import websocket
 
-from .checks import PATIENCE_S, until
+from .assertions import PATIENCE_S, until
 
 
 class Client:

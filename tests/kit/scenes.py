@@ -7,7 +7,7 @@ import os
 from urllib.parse import quote
 
 from .axe import drawn
-from .checks import PATIENCE_S
+from .assertions import PATIENCE_S
 from .controls import choose
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES

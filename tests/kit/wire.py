@@ -8,7 +8,7 @@ import struct
 
 import msgpack
 
-from .checks import PATIENCE_S
+from .assertions import PATIENCE_S
 
 
 class Gone(Exception):

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Maintenance commands act on the broker and the file that were named, and only while their caller lives."""
 import contextlib
 import json
@@ -15,15 +14,13 @@ import threading
 from pathlib import Path
 
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-sys.path[:0] = [TESTS, os.path.join(TESTS, "attach")]
-from bunqueue_servers import TOKEN, Server  # noqa: E402
+from attach.bunqueue_servers import TOKEN, Server
 
-from kit.broker import NAMES, Broker, closed_port, program  # noqa: E402
-from kit.certificates import authority  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.proxy import Proxy  # noqa: E402
+from kit.broker import NAMES, Broker, closed_port, program
+from kit.certificates import authority
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.proxy import Proxy
 
-checks = Checks("maintenance")
 USAGE, DATA_NOT_USABLE, INTERRUPTED = 2, 5, 130
 
 
@@ -131,8 +128,7 @@ class Control:
         self.socket.sendall(json.dumps(message).encode() + b"\n")
 
 
-@checks
-def relative_paths(server):
+def test_relative_paths(server):
     """bare, relative and ~ paths name the same file as in a shell, with and without a running broker"""
     same(server.wire.call("PUSH", queue="theirs", data={}, durable=True)["ok"], True)
     for is_running in (True, False):
@@ -167,8 +163,7 @@ def relative_paths(server):
             same(queues(broker), ["mine", "theirs"])
 
 
-@checks
-def relative_is_not_absolute(_):
+def test_relative_is_not_absolute(_):
     """a relative path is not confused with the absolute path that has the same components"""
     with Home() as home, Broker(data=home.default_data) as broker:
         absolute = home.path / "backup.db"
@@ -182,8 +177,7 @@ def relative_is_not_absolute(_):
         same(queues(broker.start()), ["meant"])
 
 
-@checks
-def port_selects(_):
+def test_port_selects(_):
     """--port and TCP_PORT select the broker on that port, in both programs, and leave the default one alone"""
     with Home() as home, Broker(data=home.default_data) as own, Broker() as other:
         add(own, "mine")
@@ -199,8 +193,7 @@ def port_selects(_):
             (home.cwd / "other.db").unlink()
 
 
-@checks
-def port_with_tls(_):
+def test_port_with_tls(_):
     """--port finds a broker that requires TLS and a token, and has no HTTP port"""
     with Home() as home:
         _, cert, key = authority(home.path, "test")
@@ -208,8 +201,7 @@ def port_with_tls(_):
             contains(home.run("reset", "--port", broker.port), broker.data)
 
 
-@checks
-def ambiguous_target(server):
+def test_ambiguous_target(server):
     """flags that contradict each other, or name no broker, change nothing"""
     with Home() as home, Broker(data=home.default_data) as own, Broker() as other, closed_port() as closed:
         add(own, "mine")
@@ -234,8 +226,7 @@ def ambiguous_target(server):
         same(queues(own.start()), [])
 
 
-@checks
-def copied_data_folder(_):
+def test_copied_data_folder(_):
     """a copy of a running broker's data folder does not lead to that broker"""
     with Home() as home, Broker() as broker:
         add(broker, "mine")
@@ -244,8 +235,7 @@ def copied_data_folder(_):
         same(queues(broker), ["mine"])
 
 
-@checks
-def owner_only(_):
+def test_owner_only(_):
     """the socket needs the secret from a file that only the owner can read, and that file comes and goes with the broker"""
     with Home() as home, Broker() as broker:
         control = Path(broker.data, "onceover.db.control")
@@ -257,8 +247,7 @@ def owner_only(_):
         same(control.exists(), False)
 
 
-@checks
-def abandoned_before_restart(_):
+def test_abandoned_before_restart(_):
     """a reset that was interrupted while the broker hung does not run at the next start"""
     with Home() as home, Broker() as broker:
         add(broker, "mine")
@@ -277,8 +266,7 @@ def abandoned_before_restart(_):
         same(queues(broker), ["mine"])
 
 
-@checks
-def abandoned_while_suspended(_):
+def test_abandoned_while_suspended(_):
     """a reset whose caller died after sending it does not run when the broker resumes"""
     with Home() as home, Broker() as broker:
         add(broker, "mine")
@@ -293,8 +281,7 @@ def abandoned_while_suspended(_):
         same(queues(broker), ["mine"])
 
 
-@checks
-def named_pipe(_):
+def test_named_pipe(_):
     """a named pipe is refused, and does not block later commands"""
     with Home() as home, Broker(data=home.default_data):
         os.mkfifo(home.cwd / "pipe")
@@ -303,8 +290,7 @@ def named_pipe(_):
         home.run("reset")
 
 
-@checks
-def damaged_backup(_):
+def test_damaged_backup(_):
     """a damaged backup is named as such, without advice to reset the healthy database"""
     with Home() as home, Broker(data=home.default_data) as broker:
         add(broker, "mine", 500)
@@ -321,8 +307,7 @@ def damaged_backup(_):
         same(("reset" in output, "data folder" in output, waiting(broker, "mine")), (False, False, 500))
 
 
-@checks
-def concurrent_commands(_):
+def test_concurrent_commands(_):
     """commands that are started together each get their own response"""
     with Home() as home, Broker(data=home.default_data) as broker:
         home.run("backup", "good.db")
@@ -338,8 +323,7 @@ def concurrent_commands(_):
         same(len([name for name in os.listdir(broker.data) if ".kept" in name and not name.endswith("-wal")]), 8)
 
 
-@checks
-def interrupted_move(server):
+def test_interrupted_move(server):
     """Ctrl-C stops a move with a report, and drops a reset that waits behind it; repeating the move completes it"""
     with Home() as home, Broker() as broker:
         terminal, other_terminal = Terminal(), Terminal()
@@ -361,8 +345,7 @@ def interrupted_move(server):
         same((waiting(broker, "interrupted"), server.wire.call("Count", queue="interrupted")["count"]), (0, 3_000))
 
 
-@checks
-def killed_caller(server):
+def test_killed_caller(server):
     """a move stops when its caller is killed, and the next command gets its own response"""
     with Home() as home, Broker() as broker:
         move, gate = start_move(home, broker, server, "killed")

@@ -17,8 +17,9 @@ import tempfile
 HERE = os.path.dirname(os.path.abspath(__file__))
 TESTS = os.path.dirname(HERE)
 sys.path.insert(0, TESTS)
-from kit.broker import NAMES, free_port, program  # noqa: E402
-from kit.checks import until  # noqa: E402
+from kit.broker import NAMES, program  # noqa: E402
+from kit.ports import reserve_port  # noqa: E402
+from kit.assertions import until  # noqa: E402
 from processes import processor_s  # noqa: E402
 
 SDK = os.path.join(TESTS, "sdk", "npm", "node_modules")
@@ -47,7 +48,7 @@ def listens(port):
 @contextlib.contextmanager
 def running(command, port):
     env = {name: value for name, value in os.environ.items() if name not in NAMES}
-    env |= {"HOST": "127.0.0.1", "TCP_PORT": str(port), "HTTP_PORT": str(free_port()), "BUNQUEUE_DATA_PATH": "data.db"}
+    env |= {"HOST": "127.0.0.1", "TCP_PORT": str(port), "HTTP_PORT": str(reserve_port()), "BUNQUEUE_DATA_PATH": "data.db"}
     env |= {"RATE_LIMIT_MAX_REQUESTS": "1000000000"} if command is BUNQUEUE else {}
     with tempfile.TemporaryDirectory(prefix="onceover-rivals-") as folder:
         words = [word.replace("{port}", str(port)) for word in command]
@@ -61,7 +62,7 @@ def running(command, port):
 
 def measure(command, client, batch, jobs):
     """Three rates, and the seconds that they kept the server busy."""
-    port = free_port()
+    port = reserve_port()
     with running(command, port) as server:
         idle = processor_s([server.pid])
         rates = subprocess.check_output([BUN, os.path.join(HERE, "drive.ts"), client, str(port), str(jobs), *batch], timeout=600)

@@ -10,11 +10,10 @@ import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "attach"))
-from bunqueue_servers import Server  # noqa: E402
-from servers import Redis  # noqa: E402
+from attach.bunqueue_servers import Server
+from attach.servers import Redis
 
-from kit.checks import PATIENCE_S, same  # noqa: E402
+from kit.assertions import PATIENCE_S, same
 
 HOUR = 3_600_000
 # The playground's retry settings.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checks the playground's rule sets against real BullMQ 5, BullMQ 6 and bunqueue: `test_differential.py [SYSTEM [SEED [COUNT]]]`.
 
 Each seed plays a random script of adds, pulls, completions and failures with every strategy that the system has, once in a
@@ -11,7 +10,7 @@ import json
 import random
 import sys
 
-from systems import BullMq, Bunqueue
+from rule_sets.systems import BullMq, Bunqueue
 
 from kit.broker import Broker
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Cron patterns over a year in five time zones, moment by moment, against Bun's calendar: the one bunqueue runs on.
 
 Changes of the clock included. Patterns that fire every minute are compared on the days around each change only, and so are those
@@ -12,8 +11,7 @@ import time
 from datetime import datetime, timezone
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, ".."))
-from kit.broker import ROOT, TARGET  # noqa: E402
+from kit.broker import ROOT, TARGET
 
 BUN = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules", ".bin", "bun")
 OURS = os.path.join(TARGET, "debug", "examples", "occurrences")

@@ -17,8 +17,9 @@ import time
 import urllib.request
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import Broker, free_port  # noqa: E402
-from kit.checks import PATIENCE_S  # noqa: E402
+from kit.broker import Broker  # noqa: E402
+from kit.ports import reserve_port  # noqa: E402
+from kit.assertions import PATIENCE_S  # noqa: E402
 
 # So many adds are kept in the window's log, and so many ids of removed jobs.
 KEPT = 50_000
@@ -234,7 +235,7 @@ def main():
     adds, step, window_ms = ADDS, ADDS // SAMPLES, 1_000
     if asked.minutes:
         adds, step, window_ms = int(asked.minutes * 60 * asked.rate), int(asked.every * asked.rate), 30_000
-    with Broker(ui_port=free_port(), args=["--max-completed-jobs", str(asked.kept)]) as broker:
+    with Broker(ui_port=reserve_port(), args=["--max-completed-jobs", str(asked.kept)]) as broker:
         soak, began = Soak(broker, window_ms), time.monotonic()
         soak.prepare()
         threads = soak.start()

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from webdriver import SILENT, Display, end
+from window.webdriver import SILENT, Display, end
 
-from kit.checks import PATIENCE_S, until
+from kit.assertions import PATIENCE_S, until
 
 # Lists no service folders, so the bus never starts a keychain or a portal by itself.
 BUS_CONFIG = """<busconfig>

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The app on a desktop with a session bus: a second start, notifications, the keychain, file dialogs and the tray icon."""
 import json
 import os
@@ -8,16 +7,16 @@ import sys
 import tempfile
 from unittest import mock
 
-from test_ends import takes_job, waits
-from test_window import App, at
+from window.test_ends import takes_job, waits
+from window.test_window import App, at
 import desktop_session as session
-from desktop_session import running
-from kit.broker import Broker, free_port, program
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from window.desktop_session import running
+from kit.broker import Broker, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.drafts import draft
-from webdriver import Display
+from window.webdriver import Display
 
-checks = Checks("desktop")
 NO_DISPLAY = {"DISPLAY": "", "GDK_BACKEND": "x11"}
 
 
@@ -26,26 +25,23 @@ def run_to_its_end(display, data, *args, **env):
     return subprocess.run(command, env={**display.environment(data), **env}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
 
-@checks
-def second_start(display, data):
+def test_second_start(display, data):
     """a second start ends, and the first window goes to the address that it was given"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.show("adds")
         same(run_to_its_end(display, data).returncode, 0)
         same(run_to_its_end(display, data, f"bunqueue://127.0.0.1:{app.port}").returncode, 0)
         app.window.find(at("header.changes", allowed="no"))
 
 
-@checks
-def hands_over_first(display, data):
+def test_hands_over_first(display, data):
     """a second start ends before it touches the display, whose threads an exit can crash"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.show("adds")
         same(run_to_its_end(display, data, **NO_DISPLAY).returncode, 0)
 
 
-@checks
-def without_a_display(display, data):
+def test_without_a_display(display, data):
     """a start without a display names the program that needs none, and makes no data"""
     folder = os.path.join(data, "unseen")
     refused = run_to_its_end(display, folder, **NO_DISPLAY)
@@ -53,15 +49,13 @@ def without_a_display(display, data):
     contains(refused.stderr, "DISPLAY", "onceoverd")
 
 
-@checks
-def other_data(display, data):
+def test_other_data(display, data):
     """other data get a window of their own"""
-    with App(display, data, free_port()) as first, App(display, os.path.join(data, "other"), free_port()) as second:
+    with App(display, data, reserve_port()) as first, App(display, os.path.join(data, "other"), reserve_port()) as second:
         same([app.connect().call("Ping")["ok"] for app in (first, second)], [True, True])
 
 
-@checks
-def ephemeral(display, data):
+def test_ephemeral(display, data):
     """ephemeral apps run side by side, and leave no file of their own"""
     home = pathlib.Path(data, "ephemeral")
     home.mkdir()
@@ -77,22 +71,20 @@ def ephemeral(display, data):
     same([path for path in home.rglob("*") if any(word in path.name for word in ("onceover", "memory", "settings.json"))], [])
 
 
-@checks
-def without_a_bus(display, data):
+def test_without_a_bus(display, data):
     """a second start that finds no bus is refused by the data file"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.connect()
         second = run_to_its_end(display, data, DBUS_SESSION_BUS_ADDRESS=f"unix:path={data}/no-bus")
         same(second.returncode, 4)
         contains(second.stderr, "already running")
 
 
-@checks
-def notification(display, data):
+def test_notification(display, data):
     """an alert becomes a desktop notification"""
     log = pathlib.Path(data, "bus.log")
     calls = "interface=org.freedesktop.Notifications,member=Notify"
-    with log.open("w") as out, running("dbus-monitor", "--session", calls, stdout=out), App(display, data, free_port()) as app:
+    with log.open("w") as out, running("dbus-monitor", "--session", calls, stdout=out), App(display, data, reserve_port()) as app:
         until("the bus is watched", lambda: "NameLost" in log.read_text())
         wire = app.connect()
         for _ in range(5):
@@ -103,11 +95,10 @@ def notification(display, data):
     contains(log.read_text(), 'string "Onceover"', 'string "5 jobs in queue search failed permanently')
 
 
-@checks
-def keychain(display, data):
+def test_keychain(display, data):
     """a password is stored on request, used only by the window and for its own server, and deleted with its connection"""
     token, folder = "s3cret-token", os.path.join(data, "keychain")
-    with Broker(env={"AUTH_TOKENS": token}) as remote, tempfile.TemporaryDirectory() as home, App(display, folder, free_port()) as app:
+    with Broker(env={"AUTH_TOKENS": token}) as remote, tempfile.TemporaryDirectory() as home, App(display, folder, reserve_port()) as app:
         url = f"bunqueue://127.0.0.1:{remote.port}"
 
         def rpc(kind, **fields):
@@ -160,11 +151,10 @@ def keychain(display, data):
             same(rpc("openPlace", address=url, password=token)["address"], url)
 
 
-@checks
-def dialogs_and_tray(display, data):
+def test_dialogs_and_tray(display, data):
     """native dialogs choose files or are canceled, and the tray icon shows the hidden window and quits cleanly"""
     with session.tray_host(), tempfile.TemporaryDirectory() as folder:
-        with App(display, folder, free_port()) as app:
+        with App(display, folder, reserve_port()) as app:
             job = takes_job(app.connect())
             app.show("adds")
 
@@ -199,14 +189,13 @@ def dialogs_and_tray(display, data):
         waits(folder, job)
 
 
-@checks
-def without_a_tray(display, data):
+def test_without_a_tray(display, data):
     """without a tray or its library, the broker keeps running when the window is hidden, and a second start shows it"""
     with tempfile.TemporaryDirectory() as libraries:
         for name in ("libayatana-appindicator3.so", "libappindicator3.so"):
             for suffix in ("", ".1"):
                 pathlib.Path(libraries, name + suffix).touch()
-        with mock.patch.dict(os.environ, LD_LIBRARY_PATH=libraries), App(display, data, free_port()) as app:
+        with mock.patch.dict(os.environ, LD_LIBRARY_PATH=libraries), App(display, data, reserve_port()) as app:
             app.show("adds")
             same(app.window.invoke("shell", {"type": "closing"})["hasTray"], False)
             with session.tray_host():

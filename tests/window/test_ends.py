@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """However one ends a program, a job that a worker holds loses no attempt: with `attempts: 1` it waits at the next start.
 
 Both programs, each in a terminal of its own, the app's window under a virtual display.
@@ -17,13 +16,12 @@ import tempfile
 import termios
 import threading
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import NAMES, Broker, free_port, program  # noqa: E402
-from kit.checks import Checks, contains, same, until  # noqa: E402
-from kit.wire import Wire  # noqa: E402
-from webdriver import Display  # noqa: E402
+from kit.broker import NAMES, Broker, program
+from kit.ports import reserve_port
+from kit.assertions import contains, same, until
+from kit.wire import Wire
+from window.webdriver import Display
 
-checks = Checks("ends")
 PROGRAMS = ("onceoverd", "onceover")
 # Longer than anything takes that does not hang.
 HANGS_AFTER_S = 120
@@ -33,7 +31,7 @@ class Terminal:
     """A program in a terminal of its own, and a client of its broker."""
 
     def __init__(self, display, name, data, setup=None):
-        self.port, self.data, self.setup = free_port(), data, setup
+        self.port, self.data, self.setup = reserve_port(), data, setup
         self.command = [program(name), "--port", str(self.port), "--data", data, "--no-ui"]
         self.home = tempfile.mkdtemp(prefix="onceover-home-")
         self.env = {key: value for key, value in display.environment(self.home).items() if key not in NAMES}
@@ -134,8 +132,7 @@ def every_way():
 every_way()
 
 
-@checks
-def without_terminal(_):
+def test_without_terminal(_):
     """a service without a certificate ends in order by SIGHUP, too"""
     with tempfile.TemporaryDirectory() as data:
         with Broker(data=data) as broker, broker.connect() as wire:
@@ -144,8 +141,7 @@ def without_terminal(_):
         waits(data, id_)
 
 
-@checks
-def outlives_its_terminal(display):
+def test_outlives_its_terminal(display):
     """nohup: both programs go on when their terminal is closed"""
     for name in PROGRAMS:
         with tempfile.TemporaryDirectory() as data, Terminal(display, name, data, lambda: signal.signal(signal.SIGHUP, signal.SIG_IGN)) as terminal:
@@ -156,8 +152,7 @@ def outlives_its_terminal(display):
             same(terminal.process.wait(HANGS_AFTER_S), 0)
 
 
-@checks
-def full_file(display):
+def test_full_file(display):
     """a data file at the limit of file sizes refuses adds and ends neither program"""
     for name in PROGRAMS:
         with tempfile.TemporaryDirectory() as data, Terminal(display, name, data, small_files) as terminal:

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The real window under a virtual display: the program as built, its own broker inside, driven by WebKitWebDriver.
 
 Adds come through a socket, as from any client. A failed check leaves a picture of the window in the target folder.
@@ -13,13 +12,12 @@ import tempfile
 import urllib.error
 import urllib.request
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from kit.broker import TARGET, Broker, free_port, program  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same, until  # noqa: E402
-from kit.wire import Wire  # noqa: E402
-from webdriver import Display, Refused, Window  # noqa: E402
+from kit.broker import TARGET, Broker, program
+from kit.ports import reserve_port
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.wire import Wire
+from window.webdriver import Display, Refused, Window
 
-checks = Checks("window")
 PICTURES = os.path.join(TARGET, "window")
 WINDOW = {"ttl": 600_000}
 
@@ -71,10 +69,9 @@ def at(testid, **attributes):
     return f'[data-testid="{testid}"]' + "".join(f'[data-{name}="{value}"]' for name, value in attributes.items())
 
 
-@checks
-def whole_slice(display, data):
+def test_whole_slice(display, data):
     """an add through a socket is explained in the window, its key released and the add replayed"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         wire = app.connect()
         contains(app.window.title(), "Onceover")
         # Without a worker, an alert appears above the release button after 30 s, possibly while the driver aims at it.
@@ -108,14 +105,13 @@ def whole_slice(display, data):
         app.window.picture(os.path.join(PICTURES, "adds.png"))
 
 
-@checks
-def remote_connection(display, data):
+def test_remote_connection(display, data):
     """a remote Onceover is saved, refuses changes until they are allowed, and its changes are in the activity log"""
     with Broker(env={"AUTH_TOKENS": "t0ken"}) as remote, remote.connect() as wire, tempfile.TemporaryDirectory() as folder:
         wire.call("Auth", token="t0ken")
         wire.call("PUSH", queue="orders", data={})
         link = f"{remote.url}/#token={remote.token}"
-        with App(display, folder, free_port()) as app:
+        with App(display, folder, reserve_port()) as app:
             window = app.window
             window.click(at("header.places"))
             window.click(at("places.other"))
@@ -151,15 +147,14 @@ def remote_connection(display, data):
             window.find(at("activity.row", action="pause", outcome="readOnly"))
             window.picture(os.path.join(PICTURES, "activity.png"))
         # After a restart, a link on the command line opens the saved connection, read-only again.
-        with App(display, folder, free_port(), link) as app:
+        with App(display, folder, reserve_port(), link) as app:
             app.window.find(at("header.changes", allowed="no"))
             same(app.window.text(at("header.place")), "Billing")
 
 
-@checks
-def rows_come_by_themselves(display, data):
+def test_rows_come_by_themselves(display, data):
     """each add has its row in the window without anything being pressed"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.connect()
         app.show("adds")
         for number in range(5):
@@ -167,22 +162,20 @@ def rows_come_by_themselves(display, data):
             app.window.find(f'[data-testid="adds.row"][data-key="next-{number}"]')
 
 
-@checks
-def second_start_keeps_everything(display, data):
+def test_second_start_keeps_everything(display, data):
     """closed and opened again, the window shows the same keys"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.connect()
         id_ = app.add("kept", "k")
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.connect()
         app.show("keys", "queue:kept")
         app.window.find(at("keys.row", key="k", owner=id_))
 
 
-@checks
-def http_interface(display, data):
+def test_http_interface(display, data):
     """the address in Settings takes an add from any program; the settings close it and open it again"""
-    with App(display, data, free_port()) as app:
+    with App(display, data, reserve_port()) as app:
         app.connect()
         app.show("settings")
         url = app.window.text(at("settings.http"))
@@ -206,8 +199,7 @@ def http_interface(display, data):
         same(add(), "existing.key")
 
 
-@checks
-def port_taken(display, data):
+def test_port_taken(display, data):
     """when the port is taken the window opens, says so, and offers another one that works"""
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))

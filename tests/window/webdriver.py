@@ -17,7 +17,7 @@ import time
 import urllib.error
 import urllib.request
 
-from kit.checks import PATIENCE_S, until
+from kit.assertions import PATIENCE_S, until
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 # What the protocol calls keys that write no character.

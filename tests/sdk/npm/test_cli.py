@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """bunqueue's own command line works with this broker: what people type and what their scripts read."""
 import json
 import os
@@ -9,11 +8,9 @@ import subprocess
 import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.dirname(os.path.dirname(HERE)))
-from kit.broker import Broker  # noqa: E402
-from kit.checks import PATIENCE_S, Checks, contains, same  # noqa: E402
+from kit.broker import Broker
+from kit.assertions import PATIENCE_S, contains, same
 
-checks = Checks("bunqueue")
 MODULES = os.path.join(HERE, "node_modules")
 COMMAND = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js")]
 
@@ -45,22 +42,19 @@ def add(broker, queue):
         return wire.call("PUSH", queue=queue, data={"n": 1})["id"]
 
 
-@checks
-def doctor(broker):
+def test_doctor(broker):
     """`doctor` finds nothing wrong, so that scripts can use it as a check"""
     contains(say(broker, "doctor"), "2.9.5")
 
 
-@checks
-def delay(broker):
+def test_delay(broker):
     """`job delay` puts off a job that waits"""
     job = add(broker, "put-off")
     say(broker, "job", "delay", job, "60000")
     contains(say(broker, "job", "state", job), "delayed")
 
 
-@checks
-def result(broker):
+def test_result(broker):
     """`job result` says when there is none, and what it is when there is one"""
     job = add(broker, "results")
     contains(say(broker, "job", "result", job), "No result available")
@@ -70,8 +64,7 @@ def result(broker):
     contains(say(broker, "job", "result", job), "42")
 
 
-@checks
-def stats(broker):
+def test_stats(broker):
     """`stats` counts the completed jobs that are kept"""
     told = json.loads(say(broker, "stats", "--json"))
     same((told.get("stats") or told)["completed"], 1)

@@ -4,14 +4,12 @@ import os
 import sys
 import uuid
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 from bunqueue import CommandError, Job, Queue, Worker
 from kit.broker import Broker
-from kit.checks import Checks, same, until
+from kit.assertions import same, until
 
 __all__ = ["broker", "checks", "connect", "differs", "fresh", "pull", "refused", "same", "unused", "until", "work"]
 
-checks = Checks("python")
 broker = Broker()
 USED = set()
 

@@ -1,7 +1,7 @@
 """Trees of jobs with the Python client: its `FlowProducer` builds, reads and fails them as its documentation says."""
 from bunqueue import FlowProducer, UnrecoverableError
 
-from client import broker, checks, connect, fresh, pull, refused, same, until, work
+from sdk.python.client import broker, checks, connect, fresh, pull, refused, same, until, work
 
 
 def producer():
@@ -16,8 +16,7 @@ def never(_):
     raise UnrecoverableError("never")
 
 
-@checks
-def a_tree_runs_leaf_first():
+def test_a_tree_runs_leaf_first():
     """a tree over two queues: built, read back, run leaf first, and its parent reads what the children returned"""
     with connect() as parents, connect() as children, producer() as flow:
         grandchild = leaf("grandchild", children)
@@ -48,8 +47,7 @@ def a_tree_runs_leaf_first():
         same(parents.get_children_values(root), {f"{children.name}:{middle}": {"done": "middle"}})
 
 
-@checks
-def many_trees_chains_and_fan_in():
+def test_many_trees_chains_and_fan_in():
     """add_bulk, add_chain and add_bulk_then: what follows runs when what comes before is done"""
     with connect() as queue, producer() as flow:
         trees = flow.add_bulk([{**leaf(f"root {n}", queue), "children": [leaf(f"leaf {n}", queue)]} for n in (1, 2)])
@@ -79,8 +77,7 @@ def failing(policy):
     return queue, flow, made.job.id, f"{others.name}:{bad}"
 
 
-@checks
-def failures_of_children():
+def test_failures_of_children():
     """each failure policy: what becomes of the parent, and what it can read of the failure"""
     for policy, state, failed, ignored, after in (
         (None, "waiting-children", False, False, "waiting-children"),
@@ -104,8 +101,7 @@ def failures_of_children():
             same((policy, "waiting" if got == "delayed" else got), (policy, after))
 
 
-@checks
-def links_by_hand():
+def test_links_by_hand():
     """a child is detached, what has not begun is removed, and unknown jobs are refused by name"""
     with connect() as queue, connect() as children, producer() as flow:
         made = flow.add({**leaf("root", queue), "children": [leaf(name, children) for name in "abc"]})
@@ -121,8 +117,7 @@ def links_by_hand():
         same(queue.get_children_values("nobody"), {})
 
 
-@checks
-def a_flow_that_fails_leaves_nothing():
+def test_a_flow_that_fails_leaves_nothing():
     """the client takes back what it had added when a part of a tree is refused"""
     with connect() as queue, producer() as flow:
         child = leaf("child", queue, job_id=fresh("child"))

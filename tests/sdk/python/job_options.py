@@ -2,15 +2,14 @@
 import threading
 import time
 
-from client import checks, connect, refused, same, until, work
+from sdk.python.client import checks, connect, refused, same, until, work
 
 
 def fail(job):
     raise RuntimeError(f"no {job.name}")
 
 
-@checks
-def removed_at_the_end():
+def test_removed_at_the_end():
     """remove_on_complete and remove_on_fail leave nothing behind"""
     with connect() as queue:
         done = queue.add("x", {}, remove_on_complete=True)
@@ -23,8 +22,7 @@ def removed_at_the_end():
         same(sum(queue.get_job_counts().values()), 0)
 
 
-@checks
-def too_long():
+def test_too_long():
     """timeout: a job that runs longer has failed at that moment, and its late result does not count"""
     with connect() as queue:
         began, has_failed = time.monotonic(), threading.Event()
@@ -36,8 +34,7 @@ def too_long():
         same((queue.get_state(job.id), queue.get_job(job.id).raw["failedReason"]), ("failed", "Job timeout exceeded"))
 
 
-@checks
-def too_old():
+def test_too_old():
     """ttl: a job that was not started in time is gone"""
     with connect() as queue:
         job = queue.add("old", {}, ttl=200)
@@ -46,8 +43,7 @@ def too_old():
         same(queue.count(), 0)
 
 
-@checks
-def repeated():
+def test_repeated():
     """repeat: a job comes again as often as its limit says, each time with an id of its own"""
     with connect() as queue:
         ran = []
@@ -58,8 +54,7 @@ def repeated():
         same((len(set(ran)), {n for _, n in ran}, queue.count()), (3, {7}, 0))
 
 
-@checks
-def stacks():
+def test_stacks():
     """stack_trace_limit: so many lines of the stack are kept, the last ones of this client's"""
     with connect() as queue:
         short, none = queue.add("short", {}, attempts=1, stack_trace_limit=2), queue.add("none", {}, attempts=1, stack_trace_limit=0)
@@ -69,8 +64,7 @@ def stacks():
         same(queue.get_job(short.id).stacktrace[-1], "RuntimeError: no short")
 
 
-@checks
-def groups():
+def test_groups():
     """group_id: groups take turns, each in its own order"""
     with connect() as queue:
         queue.add_bulk([{"name": name, "group_id": name[0]} for name in ("a1", "a2", "a3", "b1", "b2")])
@@ -81,8 +75,7 @@ def groups():
         same(([name for name in ran if name[0] == "a"], [name for name in ran if name[0] == "b"]), (["a1", "a2", "a3"], ["b1", "b2"]))
 
 
-@checks
-def backoff():
+def test_backoff():
     """backoff: no pause is shorter than a fixed one less a fifth; zero is a pause, too"""
     with connect() as queue:
         for delay, shortest in ((300, 0.24), (0, 0.0)):

@@ -5,7 +5,7 @@ What the client has no method for (looking up and removing a key) goes through i
 import threading
 import time
 
-from client import checks, connect, differs, fresh, refused, same, until, work
+from sdk.python.client import checks, connect, differs, fresh, refused, same, until, work
 
 
 def owner(queue, key):
@@ -19,8 +19,7 @@ def window_end(queue):
     return key["expiresAt"]
 
 
-@checks
-def job_id_twice():
+def test_job_id_twice():
     """the same job_id twice gives the same job"""
     with connect() as queue:
         text = fresh("order")
@@ -33,8 +32,7 @@ def job_id_twice():
         same(queue.get_job_by_custom_id(text).id, text)
 
 
-@checks
-def rule():
+def test_rule():
     """a rule finds repeats of a program that names no key, one by one and in a batch"""
     with connect() as queue:
         queue.connection.call({"cmd": "SetDeduplicationRule", "queue": queue.name, "same": ["invoice"], "ttl": 60_000})
@@ -45,8 +43,7 @@ def rule():
         same(queue.count(), 2)
 
 
-@checks
-def job_id_after_the_end():
+def test_job_id_after_the_end():
     """a job_id is free again after its job completed"""
     with connect() as queue:
         text = fresh("order")
@@ -57,8 +54,7 @@ def job_id_after_the_end():
             until("the second one is done", lambda: queue.get_result(text) == 2)
 
 
-@checks
-def window():
+def test_window():
     """deduplication with a ttl: one job in the window, the next one after it"""
     with connect() as queue:
         option = {"id": "user-42", "ttl": 60_000}
@@ -71,8 +67,7 @@ def window():
         same(queue.count(), 3)
 
 
-@checks
-def window_outlives_completion():
+def test_window_outlives_completion():
     """a key with a ttl stays to the end of its window although its job completed"""
     with connect() as queue:
         option = {"id": "digest", "ttl": 60_000}
@@ -83,8 +78,7 @@ def window_outlives_completion():
         same(queue.count(), 0)
 
 
-@checks
-def key_without_ttl():
+def test_key_without_ttl():
     """a key without a ttl is held until its job ends"""
     with connect() as queue:
         option = {"id": "report"}
@@ -95,8 +89,7 @@ def key_without_ttl():
         differs(queue.add("build", {}, deduplication=option).id, first.id)
 
 
-@checks
-def extend():
+def test_extend():
     """extend keeps the pending job and starts its window anew"""
     with connect() as queue:
         option = {"id": "index", "ttl": 60_000, "extend": True}
@@ -108,8 +101,7 @@ def extend():
         assert window_end(queue) >= end + 49, f"it ended at {end}, and now at {window_end(queue)}"
 
 
-@checks
-def replace():
+def test_replace():
     """replace removes the pending job and queues a new one with the new data"""
     with connect() as queue:
         option = {"id": "settings", "ttl": 60_000, "replace": True}
@@ -122,8 +114,7 @@ def replace():
         same(owner(queue, "settings"), second.id)
 
 
-@checks
-def busy_owner():
+def test_busy_owner():
     """while the owner runs, extend is refused and replace queues a successor"""
     with connect() as queue:
         go_on, started = threading.Event(), threading.Event()
@@ -148,8 +139,7 @@ def busy_owner():
             same(queue.wait_for_job(second.id, 60_000), 3)
 
 
-@checks
-def look_up_and_remove():
+def test_look_up_and_remove():
     """a key can be looked up and removed; its job stays"""
     with connect() as queue:
         option = {"id": "stuck", "ttl": 60_000}
@@ -167,8 +157,7 @@ def look_up_and_remove():
         same(owner(queue, "stuck"), None)
 
 
-@checks
-def add_bulk():
+def test_add_bulk():
     """add_bulk answers one id for each entry, in order, duplicates included"""
     with connect() as queue:
         text = fresh("bulk")

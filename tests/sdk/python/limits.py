@@ -1,15 +1,14 @@
 """Rate and concurrency of a queue, set by the Python client and measured with its worker."""
 import time
 
-from client import checks, connect, same, until, work
+from sdk.python.client import checks, connect, same, until, work
 
 
 def limits(queue):
     return queue.connection.call({"cmd": "GetQueueLimits", "queue": queue.name})["data"]["limits"]
 
 
-@checks
-def rate():
+def test_rate():
     """set_global_rate_limit: over time no more than the rate, give or take 5 %; remove_global_rate_limit: no limit any more"""
     with connect() as queue:
         queue.set_global_rate_limit(20, 1_000)
@@ -26,8 +25,7 @@ def rate():
         same((limits(queue)["rateLimit"], limits(queue)["rateLimitTtl"]), (None, -2))
 
 
-@checks
-def concurrency():
+def test_concurrency():
     """set_global_concurrency: no more are active at once, whatever the worker could do; remove_global_concurrency"""
     with connect() as queue:
         queue.set_global_concurrency(2)

@@ -3,15 +3,14 @@ import time
 
 from bunqueue import CommandTimeoutError, UnrecoverableError
 
-from client import broker, checks, connect, fresh, pull, refused, same, until, work
+from sdk.python.client import broker, checks, connect, fresh, pull, refused, same, until, work
 
 
 def ids(jobs):
     return [job.id for job in jobs]
 
 
-@checks
-def queue_opens_and_closes():
+def test_queue_opens_and_closes():
     """a queue becomes ready, pings, and can be closed by either name"""
     with connect() as queue:
         same(queue.wait_until_ready(), None)
@@ -23,8 +22,7 @@ def queue_opens_and_closes():
         same(queue.ping(), False)
 
 
-@checks
-def adds():
+def test_adds():
     """add and add_bulk: every option arrives in the job's record"""
     with connect() as queue:
         first = queue.add("first", {"n": 1})
@@ -52,8 +50,7 @@ def adds():
         same([queue.get_job(one).custom_id for one in many], many)
 
 
-@checks
-def lists_and_counts():
+def test_lists_and_counts():
     """one job of each state: the lists show it, the counts count it"""
     with connect() as queue:
         done = queue.add("done", {"n": 1})
@@ -92,8 +89,7 @@ def lists_and_counts():
         same(queue.name in queue.list_queues(), True)
 
 
-@checks
-def results_and_waiting():
+def test_results_and_waiting():
     """results and waiting for them: completed, failed, not in time, by either name"""
     with connect() as queue:
         good, bad, slow = queue.add("good", {}), queue.add("bad", {}, attempts=1), queue.add("slow", {})
@@ -114,8 +110,7 @@ def results_and_waiting():
                 pass
 
 
-@checks
-def a_failed_wait_ends_early():
+def test_a_failed_wait_ends_early():
     """who waits for a job is told as soon as it fails for good"""
     with connect() as queue:
         job = queue.add("bad", {}, attempts=1)
@@ -128,8 +123,7 @@ def a_failed_wait_ends_early():
             refused("failed before completion", lambda: queue.wait_for_job(job.id, 60_000))
 
 
-@checks
-def control():
+def test_control():
     """pause, resume, drain, clean, obliterate"""
     with connect() as queue:
         queue.add("a", {})
@@ -154,8 +148,7 @@ def control():
         same(sum(queue.get_job_counts().values()), 0)
 
 
-@checks
-def removal_and_promotion():
+def test_removal_and_promotion():
     """remove, cancel, discard, promote_job, promote_jobs"""
     with connect() as queue:
         for name in ("remove", "cancel"):
@@ -175,8 +168,7 @@ def removal_and_promotion():
         same(queue.promote_jobs(), 1)
 
 
-@checks
-def retries():
+def test_retries():
     """retry_job, retry_jobs of both kinds, retry_completed"""
     with connect() as queue:
         for n in range(3):
@@ -199,8 +191,7 @@ def retries():
         same(queue.retry_completed(), 0)
 
 
-@checks
-def dead_letters():
+def test_dead_letters():
     """get_dlq, retry_dlq, purge_dlq"""
     with connect() as queue:
         dead = [queue.add("dead", {"n": n}, attempts=1).id for n in range(4)]
@@ -217,8 +208,7 @@ def dead_letters():
         same(queue.get_dlq(), [])
 
 
-@checks
-def changes():
+def test_changes():
     """progress, data, priority, delay, moves of a job by its id"""
     with connect() as queue:
         job = queue.add("x", {"n": 1})
@@ -240,8 +230,7 @@ def changes():
         refused("Lock token required", lambda: queue.discard(job.id))
 
 
-@checks
-def moves_without_a_lock():
+def test_moves_without_a_lock():
     """a job that was pulled without a lock moves without a token"""
     with connect() as queue:
         job = queue.add("x", {})
@@ -254,8 +243,7 @@ def moves_without_a_lock():
         same(queue.get_state(job.id), "waiting")
 
 
-@checks
-def logs():
+def test_logs():
     """add_job_log, get_job_logs with a range, clear_job_logs"""
     with connect() as queue:
         job = queue.add("x", {})
@@ -271,8 +259,7 @@ def logs():
         refused("Job not found", lambda: queue.add_job_log("nobody", "x"))
 
 
-@checks
-def custom_ids():
+def test_custom_ids():
     """get_job_by_custom_id, and get_deduplication_job_id, which this client answers from custom ids"""
     with connect() as queue:
         name = fresh("custom")
@@ -282,8 +269,7 @@ def custom_ids():
         same(queue.get_deduplication_job_id("nobody"), None)
 
 
-@checks
-def settings():
+def test_settings():
     """set_stall_config and get_stall_config"""
     with connect() as queue:
         same(queue.get_stall_config(), {"enabled": True, "stallInterval": 30_000, "maxStalls": 3, "gracePeriod": 5_000})
@@ -291,8 +277,7 @@ def settings():
         same(queue.get_stall_config(), {"enabled": True, "stallInterval": 12_000, "maxStalls": 7, "gracePeriod": 5_000})
 
 
-@checks
-def dead_letter_settings():
+def test_dead_letter_settings():
     """set_dlq_config and get_dlq_config: a dead letter comes back by itself, and the oldest go"""
     with connect() as queue:
         defaults = {"autoRetry": False, "autoRetryInterval": 3_600_000, "maxAutoRetries": 3, "maxAge": 604_800_000, "maxEntries": 10_000}
@@ -306,8 +291,7 @@ def dead_letter_settings():
         until("it is retried by itself", lambda: queue.get_state(ids[1]) == "waiting")
 
 
-@checks
-def figures():
+def test_figures():
     """get_workers, get_workers_count, get_stats, get_metrics"""
     with connect() as queue:
         workers, stats, metrics = queue.get_workers_count(), queue.get_stats(), queue.get_metrics()
@@ -324,8 +308,7 @@ def figures():
         same(grown, {"totalPushed": 1, "totalPulled": 1, "totalCompleted": 1})
 
 
-@checks
-def webhooks():
+def test_webhooks():
     """add_webhook, list_webhooks, set_webhook_enabled, remove_webhook"""
     with connect() as queue:
         url = f"http://127.0.0.1:{broker.port}/"
@@ -338,8 +321,7 @@ def webhooks():
         refused("Webhook not found", lambda: queue.remove_webhook(hook))
 
 
-@checks
-def children_of_a_job():
+def test_children_of_a_job():
     """a job that waits for others starts when they are done"""
     with connect() as queue:
         first = queue.add("first", {})
@@ -351,8 +333,7 @@ def children_of_a_job():
         refused("Dependency job not found: nobody", lambda: queue.add("third", {}, depends_on=["nobody"]))
 
 
-@checks
-def refused_fields():
+def test_refused_fields():
     """a bad option is refused with the field's name, and nothing is added"""
     with connect() as queue:
         bad = {"priority": ("x", "priority must be a number"), "delay": ("soon", "delay must be a number"),

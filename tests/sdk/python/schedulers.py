@@ -1,11 +1,10 @@
 """The Python client's schedulers: what it sends arrives, fires, and can be taken back."""
 from bunqueue import CommandError
 
-from client import checks, connect, fresh, pull, refused, same, until
+from sdk.python.client import checks, connect, fresh, pull, refused, same, until
 
 
-@checks
-def schedulers():
+def test_schedulers():
     """upsert_job_scheduler, add_cron and every: one schedule each, shown as it was asked for, until it is removed"""
     with connect() as queue:
         daily, often, tick = fresh("daily"), fresh("often"), fresh("tick")
@@ -30,8 +29,7 @@ def schedulers():
         same(queue.get_job_scheduler(often), None)
 
 
-@checks
-def scheduled_jobs():
+def test_scheduled_jobs():
     """the options of a template are those of the jobs"""
     with connect() as queue:
         name = fresh("opts")
@@ -43,8 +41,7 @@ def scheduled_jobs():
         queue.remove_job_scheduler(name)
 
 
-@checks
-def bad_schedules():
+def test_bad_schedules():
     """a pattern, an interval or a zone that cannot fire is refused, and nothing is stored"""
     with connect() as queue:
         for repeat in ({"pattern": "61 * * * *"}, {"pattern": "0 0 30 2 *"}, {"pattern": "* * * * *", "tz": "Nowhere"}, {"every": -5}, {}):
@@ -55,8 +52,7 @@ def bad_schedules():
                 same(queue.get_job_scheduler("bad"), None)
 
 
-@checks
-def repeats_by_the_calendar():
+def test_repeats_by_the_calendar():
     """a job that repeats by a pattern makes its successor for the next moment of the pattern"""
     with connect() as queue:
         queue.add("x", {}, repeat={"pattern": "0 3 * * *", "tz": "Europe/Berlin", "immediately": True})

@@ -4,11 +4,10 @@ import time
 
 from bunqueue import UnrecoverableError
 
-from client import broker, checks, connect, fresh, pull, refused, same, until, work
+from sdk.python.client import broker, checks, connect, fresh, pull, refused, same, until, work
 
 
-@checks
-def worker_life():
+def test_worker_life():
     """start, run, pause, resume, close and its other name, and what is told of them"""
     with connect() as queue:
         seen = []
@@ -47,8 +46,7 @@ def worker_life():
         same(looped.is_alive(), False)
 
 
-@checks
-def listeners():
+def test_listeners():
     """on, once, off, emit, remove_all_listeners"""
     with connect() as queue:
         seen = []
@@ -69,8 +67,7 @@ def listeners():
             same(len(seen), 3)
 
 
-@checks
-def failures():
+def test_failures():
     """a job is tried again after its backoff, keeps its key, then completes; a fatal one does not"""
     with connect() as queue:
         tries, told = [], []
@@ -100,8 +97,7 @@ def failures():
         same((queue.get_job(job.id).attempts, queue.get_job(fatal.id).attempts), (2, 1))
 
 
-@checks
-def order():
+def test_order():
     """higher priority first, then first in first out; a delayed job waits"""
     with connect() as queue:
         for name, options in [("low", {}), ("high", {"priority": 10}), ("low2", {}), ("last in", {"lifo": True}), ("later", {"delay": 60_000})]:
@@ -113,8 +109,7 @@ def order():
         same(queue.get_delayed_count(), 1)
 
 
-@checks
-def cancelling():
+def test_cancelling():
     """cancel_job and cancel_all_jobs reach the processor of a running job"""
     with connect() as queue:
         def patient(job):
@@ -137,8 +132,7 @@ def cancelling():
             same(seen[0], {"jobId": one.id, "reason": "no longer wanted"})
 
 
-@checks
-def batched_acknowledgements():
+def test_batched_acknowledgements():
     """a worker that acknowledges in batches completes every job, each with its result"""
     with connect() as queue:
         ids = queue.add_bulk([{"name": "x", "data": {"n": n}} for n in range(40)])
@@ -147,8 +141,7 @@ def batched_acknowledgements():
         same([queue.get_result(one) for one in ids], list(range(40)))
 
 
-@checks
-def heartbeats_keep_a_lock():
+def test_heartbeats_keep_a_lock():
     """a job that runs longer than its lock lasts is not given to anyone else"""
     with connect() as queue:
         job = queue.add("long", {})
@@ -165,8 +158,7 @@ def heartbeats_keep_a_lock():
         same(runs, [job.id])
 
 
-@checks
-def job_in_a_worker():
+def test_job_in_a_worker():
     """what a processor can do with its job: progress, logs, lock, state"""
     with connect() as queue:
         def busy(job):
@@ -186,8 +178,7 @@ def job_in_a_worker():
         same([(line["level"], line["message"]) for line in queue.get_job_logs(job.id)], [("debug", "halfway")])
 
 
-@checks
-def job_fields():
+def test_job_fields():
     """the properties of a job, before and after it ran"""
     with connect() as queue:
         name, before = fresh("fields"), broker.now()
@@ -206,8 +197,7 @@ def job_fields():
         same((type(job)(queue.get_job(first.id)).depends_on), [])
 
 
-@checks
-def job_changes():
+def test_job_changes():
     """what a job can do to itself while it waits"""
     with connect() as queue:
         def one(**options):

@@ -5,7 +5,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 from kit.client_source import cargo, client_source
-from suite import SUITES
+from sdk.rust.suite import SUITES
 
 
 def main():

@@ -14,10 +14,8 @@ import uuid
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", ".."))
 from kit.broker import TARGET, Broker
-from kit.checks import PATIENCE_S, Checks, contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 from kit.client_source import cargo, client_source
-
-checks = Checks("rust driver")
 
 
 class Driver:
@@ -72,14 +70,12 @@ def fresh(word):
     return f"{word}-{uuid.uuid4().hex[:8]}"
 
 
-@checks
-def greeting(driver, _port):
+def test_greeting(driver, _port):
     """hello names a protocol that the client knows"""
     same(driver.ok("hello")["protocolVersion"] >= 2, True)
 
 
-@checks
-def adding(driver, _port):
+def test_adding(driver, _port):
     """add and addBulk: ids, names, data and options"""
     queue, one = fresh("conf"), fresh("id")
     data = {"n": 1, "deep": [None, True, "ü", 1.5]}
@@ -97,8 +93,7 @@ def adding(driver, _port):
     same(driver.ok("count", queue=queue), {"count": 3})
 
 
-@checks
-def control(driver, _port):
+def test_control(driver, _port):
     """pause, resume, isPaused, promote, drain"""
     queue = fresh("conf")
     later = driver.ok("add", queue=queue, name="later", data={}, opts={"delay": 60_000})["jobId"]
@@ -114,8 +109,7 @@ def control(driver, _port):
     same(driver.ok("getState", jobId=later), {"state": "unknown"})
 
 
-@checks
-def processing(driver, _port):
+def test_processing(driver, _port):
     """process: results are stored, and who waits for a job gets its result"""
     queue = fresh("conf")
     ids = driver.ok("addBulk", queue=queue, entries=[{"name": "x", "data": {"n": n}, "opts": {}} for n in range(25)])["ids"]
@@ -126,8 +120,7 @@ def processing(driver, _port):
     same(driver.ok("getState", jobId=ids[0]), {"state": "completed"})
 
 
-@checks
-def failing_once(driver, _port):
+def test_failing_once(driver, _port):
     """process: a job that fails once is tried again and completes"""
     queue = fresh("conf")
     one = driver.ok("add", queue=queue, name="x", data={}, opts={"attempts": 3, "backoff": 50})["jobId"]
@@ -135,8 +128,7 @@ def failing_once(driver, _port):
     same(driver.ok("getResult", jobId=one), {"result": shown("second time")})
 
 
-@checks
-def failing_for_good(driver, _port):
+def test_failing_for_good(driver, _port):
     """process: an unrecoverable job is a dead letter at once, and can be retried"""
     queue = fresh("conf")
     one = driver.ok("add", queue=queue, name="x", data={}, opts={"attempts": 5})["jobId"]
@@ -147,8 +139,7 @@ def failing_for_good(driver, _port):
     same(driver.ok("getDlqCount", queue=queue), {"count": 0})
 
 
-@checks
-def stacks(driver, _port):
+def test_stacks(driver, _port):
     """process: the stack of a failed job is kept, at most ten lines of it"""
     queue = fresh("conf")
     one = driver.ok("add", queue=queue, name="x", data={}, opts={"attempts": 1})["jobId"]
@@ -158,8 +149,7 @@ def stacks(driver, _port):
     contains("\n".join(stack), "BOOM-CONFORMANCE")
 
 
-@checks
-def schedulers(driver, _port):
+def test_schedulers(driver, _port):
     """upsertScheduler, getScheduler, removeScheduler: one schedule that fires, until it is removed"""
     queue, name = fresh("conf"), fresh("s")
     driver.ok("upsertScheduler", queue=queue, schedulerId=name, repeat={"pattern": "0 3 * * *", "tz": "Europe/Berlin"})
@@ -172,15 +162,13 @@ def schedulers(driver, _port):
     driver.refused("Invalid cron expression", "upsertScheduler", queue=queue, schedulerId=name, repeat={"pattern": "61 * * * *"})
 
 
-@checks
-def refusals(driver, _port):
+def test_refusals(driver, _port):
     """an operation that the driver does not have is refused by name"""
     driver.refused("unknown op", "no such operation")
     Driver.used.discard("no such operation")
 
 
-@checks
-def closing(_driver, port):
+def test_closing(_driver, port):
     """close ends the driver; with a token it connects all the same, as no token is configured"""
     with Driver(port, token="whatever") as other:
         other.ok("count", queue="conf")
@@ -188,8 +176,7 @@ def closing(_driver, port):
         same(other.process.wait(PATIENCE_S), 0)
 
 
-@checks
-def coverage(_driver, _port):
+def test_coverage(_driver, _port):
     """every operation of the driver was used"""
     with open(os.path.join(client_source(), "examples", "conformance_driver.rs"), encoding="utf-8") as source:
         body = source.read().split("match op {")[1].split("fn process_until")[0]
