@@ -7,7 +7,7 @@ import os
 from urllib.parse import quote
 
 from .axe import drawn
-from .assertions import PATIENCE_S
+from .assertions import PATIENCE_S, until
 from .controls import choose
 from .connections import show_editor, show_switcher
 from .history_scenes import HISTORY_SCENES
@@ -22,8 +22,8 @@ FLAGS = [
 ]
 SIZES = [(1280, 800), (960, 600)]
 THEMES = ["dark", "light"]
-# So long after a key was pressed the page has asked for what follows.
-ASKS_WITHIN_MS = 250
+# The UI shows these while it waits for a first response or for a delayed request.
+LOADING = '.skeleton, [aria-busy="true"]'
 
 
 class Stage:
@@ -54,12 +54,14 @@ class Stage:
 
     def go(self, route):
         self.page.goto("about:blank")
+        # Chromium does not always report the end of a request that a navigation canceled.
+        self.asking.clear()
         self.page.goto(f"{self.broker.url}/#/{route}")
         self.page.get_by_test_id("screen").wait_for()
 
     def at(self, testid, **attributes):
         selector = f'[data-testid="{testid}"]' + "".join(f'[data-{name}="{value}"]' for name, value in attributes.items())
-        return self.page.locator(selector).first
+        return self.page.locator(selector)
 
     def click(self, testid, **attributes):
         self.at(testid, **attributes).click()
@@ -69,7 +71,8 @@ class Stage:
             self.page.keyboard.press(key)
 
     def see(self, testid, **attributes):
-        self.at(testid, **attributes).wait_for()
+        """Waits until at least one such element is visible."""
+        self.at(testid, **attributes).filter(visible=True).first.wait_for()
 
     def focus(self, screen):
         """Puts the keyboard into the screen's table, on its first row."""
@@ -77,12 +80,17 @@ class Stage:
         self.at(f"{screen}.table").focus()
 
     def settle(self):
-        """Waits until what the scene asked for has come and is drawn. Lists go on asking, which is not waited for."""
-        self.page.wait_for_timeout(ASKS_WITHIN_MS)
-        awaited = set(self.asking)
-        while awaited & self.asking:
-            self.page.wait_for_timeout(20)
-        drawn(self.page)
+        """Waits for a frame with no request in flight and no loading indicator.
+
+        This cannot foresee a request that a timer will start, such as a filter's. Wait for that request's result first.
+        """
+        def is_idle():
+            was_idle = not self.asking
+            # A response can cause further requests. They have started by the time that it is drawn.
+            drawn(self.page)
+            return was_idle and self.page.locator(LOADING).count() == 0 and not self.asking
+
+        until("the page has finished loading", is_idle)
 
 
 def newest(broker, filter_):
@@ -229,8 +237,7 @@ def clients_workers(stage):
 
 def clients_open(stage):
     stage.go("clients")
-    stage.see("clients.row")
-    stage.click("clients.row")
+    stage.at("clients.row").first.click()
     stage.see("clients.drawer")
 
 
