@@ -7,32 +7,29 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test run dev headless test test-programs simulate bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test setup-test-all run dev headless test test-all test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm check-install check-elsewhere
 
 help: ## List the available targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 setup: ## Install missing build dependencies (system and npm packages)
 	@scripts/setup
 
-setup-test: ## Install missing build and test dependencies (browser, virtual display, official clients)
+setup-test: ## Install what `make test` needs (browser, Redis, pytest, official clients)
 	@scripts/setup test
 
-# Unoptimised on purpose: the first build takes less than half as long, and the window is as quick. The broker then does some
-# 20,000 adds a second; `make build` gives the one for measuring. Debug information, debug assertions and incremental builds in many
-# units take time to compile; `make dev` has them.
-run headless: export CARGO_INCREMENTAL ?= 0
-run headless: export CARGO_PROFILE_DEV_DEBUG ?= false
-run headless: export CARGO_PROFILE_DEV_DEBUG_ASSERTIONS ?= false
-run headless: export CARGO_PROFILE_DEV_CODEGEN_UNITS ?= 2
+setup-test-all: ## Install what `make test-all` needs (also a virtual display, PostgreSQL, nginx, Valgrind)
+	@scripts/setup test-all
 
 # The compiler is faster when its allocator, jemalloc, asks for huge pages.
 ifneq ($(wildcard /sys/kernel/mm/transparent_hugepage),)
-run headless dev test: export MALLOC_CONF ?= thp:always,metadata_thp:always
+run headless dev test test-all test-programs: export MALLOC_CONF ?= thp:always,metadata_thp:always
 endif
 
-run: setup ui/dist/index.html ## Build and start the desktop app, with a broker on 127.0.0.1:6789
+# The build is unoptimized, which takes less than half as long. Use `make build` for production and benchmarks.
+run: setup ui/dist/index.html ## Build both programs and start the desktop app, with a broker on 127.0.0.1:6789
 	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling Onceover. The first build takes a few minutes."
+	cargo build --bin onceover --bin onceoverd
 	cargo run --bin onceover $(if $(ARGS),-- $(ARGS))
 
 setup-headless:
@@ -44,18 +41,21 @@ headless: setup-headless ui/dist/index.html ## Build and start the broker withou
 dev: setup ## Start the desktop app with hot reload for the front end
 	$(TAURI) dev --features tauri/devtools
 
-test: setup-test ## Run all tests; STAGES=quick runs a fast subset, STAGES=list describes the stages
-	@$(PYTHON) tests/run.py $(STAGES)
+test: setup-test ## Run the lints and the main tests; STAGES="unit kill" selects stages, STAGES=list describes them
+	@$(PYTHON) tests/run.py $(or $(STAGES),main)
+
+test-all: setup-test ## Run every test, including soak, packaging and the desktop app
+	@$(PYTHON) tests/run.py $(or $(STAGES),main extended)
 
 # pytest makes this target before the first test that needs an executable.
 test-programs: ui/dist/index.html
 	@cargo build --quiet --bins --examples
 
 simulate: ## Run randomized model tests, then simulate crashes and power failures; MINUTES=10, SEED=1
-	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --package onceover-engine --test model
+	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --test model
 	cargo run --quiet --release --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
-BENCH := cargo run --quiet --release --package onceover-bench --
+BENCH := cargo run --quiet --release --package onceover-bench --bin onceover-bench --
 BENCH_EPHEMERAL := scripts/setup redis && ONCEOVERD=$(TARGET)/release/onceoverd python3 tests/budget/ephemeral.py
 SDKS := tests/sdk/npm/node_modules
 BUNQUEUE := TCP_PORT={port} HTTP_PORT={http} BUNQUEUE_DATA_PATH={data}/bunqueue.db RATE_LIMIT_MAX_REQUESTS=1000000000 \
@@ -89,7 +89,7 @@ bench-history: setup-test ui/dist/index.html ## Measure the size and load time o
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/history.py
 
-bench-instructions: setup-test ## Count instructions per operation in an optimized build; ARGS=--renew updates the budget
+bench-instructions: setup-test-all ## Count instructions per operation in an optimized build; ARGS=--renew updates the budget
 	cargo build --quiet --profile profiling --package onceover-bench --bin onceover-turns
 	@$(PYTHON) tests/budget/instructions.py --optimised $(ARGS)
 
@@ -101,22 +101,20 @@ bench-hostile: setup-test ui/dist/index.html ## Measure latency for normal clien
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/hostile/latency.py $(ARGS)
 
-bench-window: setup-test ui/dist/index.html ## Measure the resource use and responsiveness of the UI; ARGS="--full chromium"
+bench-window: setup-test-all ui/dist/index.html ## Measure the resource use and responsiveness of the UI; ARGS="--full chromium"
 	cargo build --quiet --release --package onceover --package onceover-headless --bins
 	@$(PYTHON) tests/budget/run.py --release $(ARGS)
 
-soak: setup-test ## Run mixed traffic and check for memory, disk and file handle leaks; MINUTES=60
-	cargo build --quiet --profile test --package onceover-headless --bin onceoverd
+soak: setup-test test-programs ## Run mixed traffic and check for memory, disk and file handle leaks; MINUTES=60
 	@$(PYTHON) tests/soak/soak.py --minutes $(or $(MINUTES),60) --kept 100000 --every 5
 
 audit: setup-test ## Check dependencies for new RustSec and npm advisories (requires network access)
 	rm -rf $(TARGET)/advisory-db && git clone --quiet --depth 1 https://github.com/rustsec/advisory-db $(TARGET)/advisory-db
 	@$(PYTHON) tests/audit/renew.py $(TARGET)/advisory-db
-	@$(PYTHON) tests/audit/test_audit.py
+	@$(PYTHON) -m pytest --quiet tests/audit
 	npm --prefix ui audit --omit=dev
 
-screenshots: setup-test ui/dist/index.html ## Save screenshots of every screen to target/screenshots and docs
-	cargo build --quiet --package onceover-headless --bin onceoverd
+screenshots: setup-test test-programs ## Save screenshots of every screen to target/screenshots and docs
 	@$(PYTHON) tests/screenshots.py
 
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
@@ -132,7 +130,7 @@ package-npm: setup-headless ui/dist/index.html ## Build only the npm tarballs, i
 	@scripts/setup npm
 	@scripts/package-npm
 
-check-install: setup-test ## Install the last commit with `cargo install --git`, and start it
+check-install: setup-test-all ## Install the last commit with `cargo install --git`, and start it
 	@$(PYTHON) tests/run.py ui-build build
 	@$(PYTHON) tests/install/test_install.py from_repository
 

@@ -1,4 +1,4 @@
-"""What the system tells of processes. No part of `kit`, whose handling of SIGTERM would make `run.py` wait for its stages."""
+"""What the system tells of processes."""
 import os
 
 
@@ -28,10 +28,3 @@ def processor_s(pids):
     """Processor time that these processes have had, in seconds."""
     found = [figures for figures in map(stat, pids) if figures is not None]
     return sum(int(figures[11]) + int(figures[12]) for figures in found) / os.sysconf("SC_CLK_TCK")
-
-
-def idle_s():
-    """Returns the time that all cores together have been idle or waiting for a disk since boot, in seconds."""
-    with open("/proc/stat", encoding="ascii") as file:
-        idle, iowait = file.readline().split()[4:6]
-    return (int(idle) + int(iowait)) / os.sysconf("SC_CLK_TCK")

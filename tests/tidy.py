@@ -37,6 +37,7 @@ OURS = {
     "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-terminal", "onceover-args", "onceover-inspect", "onceover-connect", "onceover-backend"},
     "onceover-headless": {"onceover-activity", "onceover-terminal", "onceover-backend", "onceover-connect", "onceover-args", "onceover-cli", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-broker"},
     "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
+    "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-engine", "onceover-wire", "onceover-store"},
     "onceover": {"onceover-activity", "onceover-terminal", "onceover-args", "onceover-version", "onceover-maintenance", "onceover-http", "onceover-inspect", "onceover-connect", "onceover-broker"},
@@ -44,10 +45,10 @@ OURS = {
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
     "rusqlite": {"onceover-store", "onceover-migrate"},
-    "tokio": {"onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover"},
+    "tokio": {"onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-bullmq", "onceover-bunqueue", "onceover-client", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
     "redis": {"onceover-bullmq"},
     "axum": {"onceover-http"},
-    "tauri": {"onceover"},
+    "tauri": {"onceover", "onceover-test-features"},
     "rmp": {"onceover-wire"},
     "rmpv": {"onceover-wire"},
 }

@@ -1,0 +1,15 @@
+"""Checks the types of the npm package and the examples: TypeScript with tsc, and Python with ty."""
+import sys
+
+import pytest
+
+from lint.sources import assert_passes
+
+
+@pytest.mark.parametrize("project", ["tsconfig.json", "tsconfig.examples.json"])
+def test_typescript(project):
+    assert_passes("packaging/npm/node_modules/.bin/tsc", "--noEmit", "--project", f"packaging/npm/{project}")
+
+
+def test_python_example():
+    assert_passes(sys.executable, "-m", "ty", "check", "--error-on-warning", "--python", sys.prefix, "--project", "examples/double-charge")

@@ -1,0 +1,126 @@
+"""The stages of `make test` (MAIN), and those that `make test-all` adds (EXTENDED). Every test file belongs to exactly one stage."""
+import sys
+from dataclasses import dataclass, field
+
+
+@dataclass
+class Stage:
+    """`tests` are pytest arguments relative to this folder. `commands` run in the repository's root."""
+
+    name: str
+    about: str
+    tests: list[str] = field(default_factory=list)
+    commands: list[list[str]] = field(default_factory=list)
+
+
+def files(folder, names):
+    return [f"{folder}/test_{name}.py" for name in names.split()]
+
+
+def cargo(words):
+    return ["cargo", *words.split()]
+
+
+# These stages must pass for an ordinary user in a container that has no namespaces, IPv6 or second network interface.
+MAIN = [
+    Stage("ui-build", "Build the UI that the executables embed", commands=[["make", "--silent", "ui/dist/index.html"]]),
+    Stage("build", "Build the executables", commands=[["make", "--silent", "test-programs"]]),
+    Stage("clippy", "Rust lints", commands=[
+        ["make", "--silent", "ui/dist/index.html"], cargo("clippy --quiet --all-targets -- --deny warnings"),
+    ]),
+    Stage("unit", "Rust unit and integration tests", commands=[
+        ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --tests --no-fail-fast"),
+    ]),
+    Stage("ui-test", "UI unit tests", commands=[["npm", "--prefix", "ui", "run", "--silent", "test"]]),
+    Stage("ui-check", "UI type check", files("lint", "ui_types")),
+    Stage("format", "Formatting (rustfmt and Prettier)", files("lint", "format")),
+    Stage("linters", "Lints (ruff and ESLint)", files("lint", "linters browser_assertions")),
+    Stage("types", "Type checks of the npm package and the examples (tsc and ty)", files("lint", "types")),
+    Stage("tidy", "Dependency rules, file sizes, documentation links, and the build and test setup", ["tooling"]),
+    Stage("clients", "Lints of the programs that use the official Rust client", files("lint", "rust_client")),
+    Stage("sdk-rust", "The official Rust client's methods and its own test suite", ["sdk/rust"]),
+    Stage("sdk-python", "Every method of the official Python client", ["sdk/python"]),
+    Stage("sdk-npm", "Every method of the official TypeScript client, the bunqueue CLI, and MCP", ["sdk/npm"]),
+    Stage("kill", "Acknowledged changes survive kill -9", ["kill"]),
+    Stage("browser", "The main flows of the web UI in Chromium", files("browser", "browser settings fields")),
+    Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
+    Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists")),
+    Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover", ["conformance"]),
+    Stage("dedup", "Deduplication scenarios", ["dedup"]),
+]
+
+EXTENDED = [
+    Stage("rustdoc", "Rust documentation examples pass, and the documentation builds without warnings", commands=[
+        ["make", "--silent", "ui/dist/index.html"], cargo("test --quiet --doc"),
+        ["env", "RUSTDOCFLAGS=--deny warnings", *cargo("doc --quiet --no-deps --document-private-items")],
+    ]),
+    Stage("ratelimit", "A move waits for bunqueue's default rate limit", files("attach", "move_rate_limit")),
+    Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", files("install", "install")),
+    Stage("instructions", "Instruction budget for each operation", files("budget", "instructions")),
+    Stage("growth", "List queries use the same number of instructions with 1,000 and 20,000 jobs", files("budget", "growth")),
+    Stage("soak", "No memory, disk or file handle leaks under mixed traffic", ["soak"]),
+    Stage("fleet", "Workers in three languages lose no jobs and repeat none needlessly after kills and disconnects", files("fleet", "fleet")),
+    Stage("hostile", "Abusive clients cannot block other clients or exhaust memory", ["hostile"]),
+    Stage("looks", "Every UI view is legible, with no clipping or overflow", files("browser", "looks")),
+    Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
+          files("attach", "changes paused bull_changes commands")),
+    Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
+          files("attach", "keys adds stuck reads bull large_values")),
+    Stage("attach-ui", "The web UI connected to each type of server", files("attach", "connections window history alerts addresses targets")),
+    Stage("attach-setup", "Saved connections, and connecting to Redis with ACLs, TLS, a cluster or a Sentinel",
+          files("attach", "server tls topology saved_connections")),
+    Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers",
+          files("attach", "bunqueue broker_reads import move import_values import_flows import_repeat")),
+    Stage("move", "A move overwrites nothing and removes only what the server has stored", files("attach", "move_safety")),
+    Stage("http", "REST API, rules, event streams, WebSockets, webhooks and metrics", files(
+        "http", "rest rules events websocket webhooks metrics why elsewhere long_numbers rule_input ingest keys_and_adds access ephemeral")),
+    Stage("openapi", "Generated requests get only the responses that /openapi.json documents", files("http", "openapi")),
+    Stage("proxy", "The web UI, the API and links work under a sub-path of nginx", files("http", "proxy")),
+    Stage("cli", "Exit codes and JSON output of onceoverd match the recording; terminal output, health checks and MCP", ["cli"]),
+    Stage("playground", "The Playground matches the broker's behavior", files("browser", "playground")),
+    Stage("rows", "List rows are legible at every width and with any content", files("browser", "rows")),
+    Stage("history", "Charts match the job counts; job timelines, flows and alerts are shown", files("browser", "history")),
+    Stage("sentences", "Every decision has an explanation", files("browser", "sentences")),
+    Stage("keyboard", "The UI is fully usable with a keyboard", files("browser", "keyboard")),
+    Stage("markup", "The UI never renders client-supplied text as HTML", files("browser", "markup")),
+    Stage("whatif", "Simulating, enforcing, monitoring and removing a rule", files("browser", "whatif")),
+    Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",
+          files("budget", "bundle page") + files("browser", "frozen")),
+    Stage("window", "The desktop app on a virtual display", files("window", "window")),
+    Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop")),
+    Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends")),
+    Stage("storage", "Full disks, backups, and deleted, moved, unrecognized or externally modified databases",
+          files("faults", "storage locked data_file")),
+    Stage("time", "System clock jumps", files("faults", "time")),
+    Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", files("faults", "alerts")),
+    Stage("maintenance", "Backup, restore, reset and move act on the selected broker and stop when their caller exits", ["maintenance"]),
+    Stage("schedules", "Cron run times match an independent implementation", ["schedules"]),
+    Stage("crossing", "Clients in different languages share a queue, including over TLS and across restarts",
+          files("fleet", "crossing values secure restart")),
+    Stage("readme", "Example programs in the manual run as written", files("docs", "readme")),
+    Stage("docs", "Shell commands in the manual run as written", files("docs", "commands")),
+    Stage("npm", "The npm package installs offline; its API, the examples and the testing guide work", files("install", "npm")),
+    Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
+    Stage("rule-sets", "Playground lanes predict what real BullMQ 5 and 6 and bunqueue do", ["rule_sets"]),
+    Stage("bad-input", "Invalid requests are rejected with specific errors", files("badinput", "wire")),
+    Stage("bad-start", "Invalid flags and files are rejected with specific errors", files("badinput", "start")),
+    Stage("bad-door", "Unauthorized HTTP requests are rejected", files("badinput", "door")),
+    Stage("audit", "Dependencies have no known vulnerabilities", ["audit"]),
+]
+
+STAGES = MAIN + EXTENDED
+GROUPS = {
+    "main": [stage.name for stage in MAIN],
+    "extended": [stage.name for stage in EXTENDED],
+    "quick": ["build", "clippy", "unit", "format", "tidy", "dedup"],
+    "lint": ["clippy", "linters"],
+    "attach": ["attach-fixes", "attach-reads", "attach-ui", "attach-setup"],
+}
+
+
+def select(names):
+    """Returns the stages with these names or in these groups. Exits if a name is unknown."""
+    wanted = {member for name in names for member in GROUPS.get(name, [name])}
+    if unknown := wanted - {stage.name for stage in STAGES}:
+        sys.exit(f"Unknown stage: {', '.join(sorted(unknown))}. `make test STAGES=list` describes the stages.")
+    return [stage for stage in STAGES if stage.name in wanted]

@@ -1,0 +1,24 @@
+"""`make run`, `make test` and plain Cargo share one build."""
+import subprocess
+import tomllib
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def features(edges):
+    """Returns a pair of package and enabled features for each build of a package."""
+    command = ["cargo", "tree", "--locked", "--edges", edges, "--prefix", "none", "--format", "{p}|{f}"]
+    lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
+    return {tuple(line.removesuffix(" (*)").split("|")) for line in lines if line}
+
+
+def test_tests_enable_no_more_features_than_the_executables():
+    missing = features("normal,build") - features("normal,build,dev")
+    assert missing == set(), "a dev-dependency adds features to these packages; add them to crates/test-features/Cargo.toml"
+
+
+def test_there_is_one_development_profile():
+    assert "test" not in tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]
+    for path in ("Makefile", ".ci/run"):
+        assert "CARGO_PROFILE_" not in (ROOT / path).read_text(), path
