@@ -7,7 +7,6 @@ import json
 import os
 import re
 import subprocess
-import sys
 import tomllib
 
 from semantic_version import SimpleSpec, Version
@@ -65,7 +64,7 @@ def allowed(expression):
     return eval(" ".join(terms), {"__builtins__": {}})  # only True, False, and, or, and parentheses
 
 
-def test_advisories(_):
+def test_advisories():
     """no crate has a known hole"""
     known = json.loads(read("tests/audit/advisories.json"))
     by_package = {}
@@ -83,7 +82,7 @@ def test_advisories(_):
     same([hole for hole in sorted(holes) if hole.split()[0] not in EXCEPTIONS], [])
 
 
-def test_ranges(_):
+def test_ranges():
     """the ranges of advisories are read as Cargo reads them"""
     advisory = {"patched": [">= 1.38.2, < 1.39.0", ">= 1.44.2"], "unaffected": ["< 0.2.5"]}
     verdicts = {"0.2.4": False, "0.2.5": True, "1.38.1": True, "1.38.2": False, "1.39.0": True, "1.44.2": False, "2.0.0": False}
@@ -92,7 +91,7 @@ def test_ranges(_):
     same(concerns({"patched": ["^1.2"], "unaffected": []}, Version("1.9.0")), False)
 
 
-def test_sources(_):
+def test_sources():
     """every crate comes from the registry, with its checksum; so does every npm package, and none of the window's runs a program when it is installed"""
     same([crate["name"] for crate in crates() if crate["source"] != REGISTRY or len(crate.get("checksum", "")) != 64], [])
     for lock in NPM_LOCKS:
@@ -102,7 +101,7 @@ def test_sources(_):
     same([path for path, package in window.items() if package.get("hasInstallScript") and not package.get("optional")], [])
 
 
-def test_licences(_):
+def test_licences():
     """every licence is one under which we may ship"""
     shown = subprocess.run(["cargo", "metadata", "--format-version", "1", "--locked"], cwd=ROOT, capture_output=True, text=True, check=True)
     packages = json.loads(shown.stdout)["packages"]
@@ -114,7 +113,7 @@ def test_licences(_):
     same((allowed("GPL-3.0"), allowed("MIT OR GPL-3.0"), allowed("MIT AND GPL-3.0"), allowed("(MIT OR GPL-3.0) AND ISC")), (False, True, False, True))
 
 
-def test_release_features(_):
+def test_release_features():
     """the programs that `make build` compiles have no test features, and the manifests have one version"""
     packages = re.search(r"^build:.*\n\tcargo build --release (.*) --bins$", read("Makefile"), re.MULTILINE)[1].split()
     command = ["cargo", "tree", "--locked", *packages, "--edges", "normal", "--prefix", "none", "--format", "{lib} {f}"]
@@ -125,7 +124,7 @@ def test_release_features(_):
     same(json.loads(read("ui/package.json"))["version"], tomllib.loads(read("Cargo.toml"))["workspace"]["package"]["version"])
 
 
-def test_window(_):
+def test_window():
     """the window's page may call the program's own commands and nothing else: no plugin, no remote page, no script but its own"""
     folder = os.path.join(ROOT, "src-tauri", "capabilities")
     given = [json.loads(read(f"src-tauri/capabilities/{name}")) for name in os.listdir(folder)]
@@ -143,7 +142,3 @@ def rust_sources(folder):
     for name in os.listdir(os.path.join(ROOT, folder)):
         if name.endswith(".rs"):
             yield read(f"{folder}/{name}")
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run(None))

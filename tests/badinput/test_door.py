@@ -1,13 +1,11 @@
 """The window's HTTP door: nobody without the token learns anything or changes anything, and odd requests harm nothing."""
 import http.client
 import json
-import os
 import socket
-import sys
 from urllib.parse import quote, urlencode
 
 from kit.broker import Broker
-from kit.assertions import PATIENCE_S, same
+from kit.assertions import PATIENCE_S, same, until
 
 
 def place(broker):
@@ -88,7 +86,7 @@ def test_nothing_by_get(broker):
         assert wire.call("GetDeduplicationJobId", queue="looked", deduplicationId="k")["data"]["jobId"], "the key is gone"
 
 
-def test_secrets(_):
+def test_secrets():
     """no token is in the log, not even at its most talkative, whether it was right or wrong"""
     tokens = ["first-secret-token", "second-secret-token"]
     with Broker(env={"AUTH_TOKENS": ",".join(tokens), "RUST_LOG": "trace"}) as broker:
@@ -100,6 +98,7 @@ def test_secrets(_):
         ask(broker, "POST", "/rpc", OVERVIEW, bearer(broker, Authorization="Bearer a-wrong-guess"))
         given = session(broker)
         broker.stop()
+        until("the log is read", lambda: "stopping" in "".join(broker.output))
         # The link that opens the window is for the person who started the program; it is not of the log.
         log = [line for line in broker.output if f"{broker.url}/#token=" not in line]
     assert any("stopping" in line for line in log), log
@@ -167,8 +166,3 @@ def test_many_listeners(broker):
     for raw in raws:
         raw.close()
     same(ask(broker, "POST", "/rpc", OVERVIEW, bearer(broker))[0], 200)
-
-
-if __name__ == "__main__":
-    with Broker() as the_broker:
-        sys.exit(checks.run(the_broker))

@@ -9,8 +9,9 @@ import signal
 import sqlite3
 import stat
 import subprocess
-import sys
 import tempfile
+
+import pytest
 
 from kit.broker import NAMES, ROOT, VERSION, Broker, program
 from kit.ports import reserve_port
@@ -132,7 +133,7 @@ def test_tls_files():
             ("cert.pem", "other-key.pem", "cert.pem", "other-key.pem", "TLS_CERT_FILE", "TLS_KEY_FILE", "does not match"),
         ]:
             env = {"TLS_CERT_FILE": path(cert), "TLS_KEY_FILE": path(key)}
-            code, text = run("--port", str(reserve_port()), "--no-ui", "--data", path("data"), env=env)
+            code, text = run("--port", "0", "--no-ui", "--data", path("data"), env=env)
             refused(code, text, *parts)
             assert not os.path.exists(path("data")), "the data folder was made"
 
@@ -150,14 +151,14 @@ def test_ui_port_taken():
     """a taken port of the window's door is named"""
     with Broker() as first, Folder() as folder:
         door = first.url.rsplit(":", 1)[1]
-        code, text = run("--port", str(reserve_port()), "--ui-port", door, "--data", folder)
+        code, text = run("--port", "0", "--ui-port", door, "--data", folder)
         refused(code, text, door, "in use", "--ui-port")
 
 
 def test_folder_in_use():
     """a second broker on the same data folder is refused; the first goes on"""
     with Broker() as first:
-        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", first.data)
+        code, text = run("--port", "0", "--no-ui", "--data", first.data)
         refused(code, text, first.data, "in use")
         with first.connect() as wire:
             assert wire.call("PUSH", queue="q", data={})["ok"]
@@ -178,7 +179,7 @@ def test_another_programs_database():
             theirs.execute("INSERT INTO recipes (title) VALUES ('soup')")
         theirs.close()
         before = prints(place)
-        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", place)
+        code, text = run("--port", "0", "--no-ui", "--data", place)
         refused(code, text, name, "not")
         same({path: print_ for path, print_ in prints(place).items() if path in before}, before)
 
@@ -190,7 +191,7 @@ def test_not_a_database():
             path = os.path.join(folder, "notes.db")
             with open(path, "wb") as file:
                 file.write(content)
-            code, text = run("--port", str(reserve_port()), "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
+            code, text = run("--port", "0", "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
             refused(code, text, "notes.db")
             with open(path, "rb") as file:
                 same(file.read() == content, True)
@@ -202,7 +203,7 @@ def test_newer_schema():
         path = used_folder(folder)
         version = set_version(path, 9999)
         before = prints(folder)[path]
-        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", folder)
+        code, text = run("--port", "0", "--no-ui", "--data", folder)
         refused(code, text, "newer")
         same(prints(folder)[path], before)
         set_version(path, version)
@@ -229,7 +230,7 @@ def test_damaged_file():
                 file.seek(page * 4096)
                 file.write(b"\xde\xad" * 2048)
         before = prints(folder)[path]
-        code, text = run("--port", str(reserve_port()), "--no-ui", "--data", folder)
+        code, text = run("--port", "0", "--no-ui", "--data", folder)
         refused(code, text, os.path.basename(path))
         same(prints(folder)[path], before)
 
@@ -249,7 +250,7 @@ def test_bunqueue_file():
             os.killpg(server.pid, signal.SIGTERM)
             server.wait(PATIENCE_S)
         before = prints(folder)
-        code, text = run("--port", str(reserve_port()), "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
+        code, text = run("--port", "0", "--no-ui", env={"BUNQUEUE_DATA_PATH": path})
         refused(code, text, "bunqueue", path)
         same(prints(folder)[path], before[path])
 
@@ -278,7 +279,7 @@ def test_read_only_folder():
         as_nobody = []
         if os.geteuid() == 0:
             as_nobody = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
-        done = subprocess.run([*as_nobody, binary, "--port", str(reserve_port()), "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
+        done = subprocess.run([*as_nobody, binary, "--port", "0", "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=PATIENCE_S)
         refused(done.returncode, done.stdout + done.stderr, data, "writ")
         same(os.listdir(data), [])
@@ -299,7 +300,7 @@ def test_read_only_file():
             os.chown(data, NOBODY, NOBODY)
             as_nobody = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
         os.chmod(path, 0o444)
-        done = subprocess.run([*as_nobody, binary, "--port", str(reserve_port()), "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
+        done = subprocess.run([*as_nobody, binary, "--port", "0", "--no-ui", "--data", data], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=PATIENCE_S)
         refused(done.returncode, done.stdout + done.stderr, data, "writ")
         same(prints(data)[path], before)
@@ -339,7 +340,7 @@ def test_full_disk():
 def test_open_to_the_network():
     """listening beyond loopback needs a token"""
     with Folder() as folder:
-        code, text = run("--host", "0.0.0.0", "--port", str(reserve_port()), "--no-ui", "--data", folder)
+        code, text = run("--host", "0.0.0.0", "--port", "0", "--no-ui", "--data", folder)
         refused(code, text, "AUTH_TOKENS", "0.0.0.0")
         with Broker(data=folder, args=["--host", "0.0.0.0"], env={"AUTH_TOKENS": "one, two"}) as broker, broker.connect() as wire:
             same(wire.call("PUSH", queue="q", data={})["error"], "Not authenticated")
@@ -397,23 +398,19 @@ def test_too_many_connections():
         told = [wire.message().get("error") for wire in wires[128:132]]
         same(set(told), {"Too many connections (max 128)"})
         assert all(wire.call("Ping")["ok"] for wire in wires[:128])
-        assert "connection limit lowered from 10000 to 128" in "".join(broker.output), broker.tail()
+        until("the limit is logged", lambda: "connection limit lowered from 10000 to 128" in "".join(broker.output))
         [wire.close() for wire in wires]
 
 
-def test_signals():
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "SIGINT"])
+def test_signals(how):
     """SIGTERM and SIGINT end it cleanly, also with clients, and what was accepted is kept"""
-    for how in (signal.SIGTERM, signal.SIGINT):
-        with Broker() as broker:
-            wire = broker.connect()
-            assert wire.call("PUSH", queue="q", data={})["ok"]
-            wire.send({"cmd": "PULL", "queue": "empty", "timeout": 60_000})
-            same(broker.stop(how), 0)
-            wire.close()
-            broker.start()
-            with broker.connect() as again:
-                same(again.call("Count", queue="q")["count"], 1)
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())
+    with Broker() as broker:
+        wire = broker.connect()
+        assert wire.call("PUSH", queue="q", data={})["ok"]
+        wire.send({"cmd": "PULL", "queue": "empty", "timeout": 60_000})
+        same(broker.stop(how), 0)
+        wire.close()
+        broker.start()
+        with broker.connect() as again:
+            same(again.call("Count", queue="q")["count"], 1)

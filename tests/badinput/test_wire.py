@@ -1,21 +1,38 @@
-"""What a broker does with bytes and commands it cannot use: an answer that says why, and it goes on serving.
-
-One broker serves all checks, so whatever one of them broke shows in the next.
-"""
-import os
+"""What a broker does with bytes and commands it cannot use: an answer that says why, and it goes on serving."""
 import resource
 import struct
-import sys
 import threading
 
 import msgpack
+import pytest
 
-from kit.broker import Broker
 from kit.assertions import contains, same, until
 from kit.wire import Gone, Wire
 
 FRAME_BYTES_MAX = 64 * 1024 * 1024
 INVALID_FORMAT, INVALID = "Invalid command format", "Invalid command"
+
+
+@pytest.fixture(autouse=True)
+def still_whole(broker):
+    """After each test the broker works, and what it kept is whole after a restart."""
+    yield
+    with broker.connect() as wire:
+        id_ = wire.call("PUSH", queue="whole", data={"n": 1}, uniqueKey="k", dedup={"ttl": 600_000})["id"]
+    same(broker.stop(), 0)
+    broker.start()
+    with broker.connect() as wire:
+        same(wire.call("GetJob", id=id_)["job"]["data"], {"n": 1})
+        same(wire.call("PUSH", queue="whole", data={}, uniqueKey="k", dedup={"ttl": 600_000})["id"], id_)
+
+
+@pytest.fixture
+def many_files():
+    """Lets this process open 4,096 files."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(4096, hard)), hard))
+    yield
+    resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
 
 
 def healthy(broker):
@@ -222,6 +239,8 @@ def test_full_inbox(broker):
 
     def flood():
         with Wire(broker.port) as wire:
+            wire.raw(data)
+            sent.append(1)
             # Nothing is taken from it for so long: it is slowed down.
             wire.socket.settimeout(1.0)
             try:
@@ -235,15 +254,17 @@ def test_full_inbox(broker):
     threads = [threading.Thread(target=flood, daemon=True) for _ in range(2)]
     for thread in threads:
         thread.start()
-    for _ in range(200):
-        healthy(broker)
-    stop.set()
+    try:
+        for _ in range(200):
+            healthy(broker)
+    finally:
+        stop.set()
     for thread in threads:
         thread.join()
     assert sent, "nothing could be sent"
     assert broker.memory_mib() < 1_500, f"{broker.memory_mib():.0f} MiB in use"
     with broker.connect() as wire:
-        job = wire.call("GetJobs", queue="flood", limit=1)["jobs"][0]
+        job = until("a job is stored", lambda: wire.call("GetJobs", queue="flood", limit=1)["jobs"])[0]
         same(len(job["data"]["pad"]), 8000)
         same(wire.call("Obliterate", queue="flood")["ok"], True)
 
@@ -264,11 +285,8 @@ def test_slow_reader(broker):
         assert broker.memory_mib() < 1_500, f"{broker.memory_mib():.0f} MiB in use"
 
 
-def test_many_connections(broker):
-    """more than a thousand connections are served, and there is room again afterwards; the bound is tested in bad-start"""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if soft < 4096:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (min(4096, hard), hard))
+def test_many_connections(broker, many_files):
+    """more than a thousand connections are served, and there is room again afterwards; the bound is tested in test_start.py"""
     wires = [broker.connect() for _ in range(1500)]
     assert all(wire.call("Ping")["ok"] for wire in wires)
     for wire in wires:
@@ -282,19 +300,3 @@ def room(broker):
         return True
     except (Gone, OSError, AssertionError):
         return False
-
-
-def test_still_whole(broker):
-    """after all this the broker works, and what it kept is whole after a restart"""
-    with broker.connect() as wire:
-        id_ = wire.call("PUSH", queue="whole", data={"n": 1}, uniqueKey="k", dedup={"ttl": 60_000})["id"]
-    same(broker.stop(), 0)
-    broker.start()
-    with broker.connect() as wire:
-        same(wire.call("GetJob", id=id_)["job"]["data"], {"n": 1})
-        same(wire.call("PUSH", queue="whole", data={}, uniqueKey="k", dedup={"ttl": 60_000})["id"], id_)
-
-
-if __name__ == "__main__":
-    with Broker() as the_broker:
-        sys.exit(checks.run(the_broker))

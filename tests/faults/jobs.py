@@ -1,7 +1,6 @@
 """Adds to a broker whose data file is under attack, and what must be left of them."""
 import os
 import shutil
-import subprocess
 import tempfile
 
 from kit.assertions import contains, same, until
@@ -17,7 +16,6 @@ class Folder:
         return self
 
     def __exit__(self, *_):
-        subprocess.run(["umount", "-q", self.data], check=False, stderr=subprocess.DEVNULL)
         shutil.rmtree(self.path, ignore_errors=True)
 
     @property

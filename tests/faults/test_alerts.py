@@ -1,18 +1,22 @@
 """The local broker's alert log, mutes and queue depth across a crash, a long stop and a reset."""
 import json
-import os
 import re
 import subprocess
-import sys
-import tempfile
 import urllib.error
 import urllib.request
 
-from kit.broker import program
+import pytest
+
 from kit.assertions import PATIENCE_S, same, until
-from kit.clock import Clock
+from kit.broker import program
 
 OUTAGE_S, STOP_S = 125, 1_200
+
+
+@pytest.fixture
+def broker(clock):
+    with clock.broker() as started:
+        yield started
 
 
 def alerts(broker):
@@ -24,7 +28,7 @@ def history(broker):
 
 
 def through_read_only_link(broker, request):
-    token = re.search(r"only to look at \S+#token=(\S+)", "".join(broker.output))[1]
+    token = until("the link is printed", lambda: re.search(r"only to look at \S+#token=(\S+)", "".join(broker.output)))[1]
     headers = {"Content-Type": "application/json", "Authorization": f"Bearer {token}"}
     try:
         response = urllib.request.urlopen(urllib.request.Request(broker.url + "/rpc", json.dumps(request).encode(), headers), timeout=PATIENCE_S)
@@ -34,8 +38,8 @@ def through_read_only_link(broker, request):
         return json.load(response)
 
 
-def test_outage(clock, broker):
-    """an outage starts before its grace period ends, and the read-only link sees it but cannot mute it"""
+def raise_alert(clock, broker):
+    """Leaves three jobs without a worker. Returns the alert, and a time at which the broker had already seen the jobs."""
     with broker.connect() as wire:
         for _ in range(3):
             wire.call("PUSH", queue="reports", data={})
@@ -43,14 +47,27 @@ def test_outage(clock, broker):
     seen_at = broker.now()
     clock.set(OUTAGE_S)
     [alert] = until("the alert is raised", lambda: alerts(broker)["active"])
+    return alert, seen_at
+
+
+def stop_for_long(clock, broker):
+    broker.stop()
+    clock.set(OUTAGE_S + STOP_S)
+    broker.start()
+
+
+def test_outage(clock, broker):
+    """an outage starts before its grace period ends, and the read-only link sees it but cannot mute it"""
+    alert, seen_at = raise_alert(clock, broker)
     same((alert["title"], alert["text"]), ('No workers on queue "reports"', "3 jobs are waiting. Start a worker for this queue."))
     assert alert["startedAt"] <= seen_at, alert
     same(through_read_only_link(broker, {"type": "overview"})["alerts"], {"count": 1, "severity": "error"})
     same(through_read_only_link(broker, {"type": "muteQueue", "queue": "reports", "muted": True})["code"], "readOnly")
 
 
-def test_crash(_, broker):
+def test_crash(clock, broker):
     """an active alert keeps its start, and its queue stays muted, across kill -9"""
+    raise_alert(clock, broker)
     same(broker.rpc({"type": "muteQueue", "queue": "reports", "muted": True})["ok"], True)
     before = alerts(broker)
     broker.kill()
@@ -60,10 +77,9 @@ def test_crash(_, broker):
 
 def test_long_stop(clock, broker):
     """after a long stop, the alert ends when it was last seen and the charts have a gap"""
-    [alert] = alerts(broker)["active"]
-    broker.stop()
-    clock.set(OUTAGE_S + STOP_S)
-    [past] = alerts(broker.start())["resolved"]
+    alert, _ = raise_alert(clock, broker)
+    stop_for_long(clock, broker)
+    [past] = alerts(broker)["resolved"]
     same((past["startedAt"], past["end"], past["peak"]), (alert["startedAt"], "lastSeen", "peak backlog: 3 jobs"))
     view = history(broker)
     same(view["alerts"], [past])
@@ -72,19 +88,11 @@ def test_long_stop(clock, broker):
     same([point["depth"] for point in view["points"] if 0 <= past["endedAt"] - point["at"] < view["stepMs"]], [3])
 
 
-def test_reset(_, broker):
+def test_reset(clock, broker):
     """a reset keeps the alert log, and deletes the queue depth with the charts"""
+    raise_alert(clock, broker)
+    stop_for_long(clock, broker)
+    same(history(broker)["total"]["depth"], 3)
     subprocess.run([program(), "reset", "--data", broker.data], check=True, capture_output=True, timeout=PATIENCE_S)
     until("the depth is deleted", lambda: history(broker)["total"]["depth"] == 0)
     same(len(alerts(broker)["resolved"]), 1)
-
-
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        clock = Clock(folder)
-        with clock.broker() as broker:
-            return checks.run(clock, broker)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -5,15 +5,16 @@ import shutil
 import sqlite3
 import stat
 import subprocess
-import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+
+import pytest
 
 from faults.jobs import Folder, accepted, expect, expect_after_kill, told
 from kit.broker import NAMES, Broker, program
-from kit.assertions import contains, same, until
+from kit.assertions import PATIENCE_S, contains, same, until
 
-PATIENCE_S = 60
 DATA_IN_USE, DATA_NOT_USABLE = 4, 5
 
 
@@ -51,24 +52,25 @@ def jobs_in(path):
 
 
 STATES = {
-    "while the broker runs": lambda broker: None,
-    "after a stop": lambda broker: broker.stop(),
-    "after a crash": lambda broker: broker.kill(),
+    "running": lambda broker: None,
+    "stopped": lambda broker: broker.stop(),
+    "killed": lambda broker: broker.kill(),
 }
+in_each_state = pytest.mark.parametrize("reach", STATES.values(), ids=STATES)
 
 
-def test_back_up():
+@in_each_state
+def test_back_up(reach):
     """a backup has every add that was acknowledged, is private, and takes the place of no other file"""
-    for state, reach in STATES.items():
-        with Folder() as folder, Broker(data=folder.data) as broker:
-            ids = accepted(broker, 300)
-            reach(broker)
-            target = os.path.join(folder.path, "backup.db")
-            contains(with_data(folder, "backup", target), target)
-            same((state, sorted(jobs_in(target))), (state, sorted(ids)))
-            same(stat.S_IMODE(os.stat(target).st_mode), 0o600)
-            contains(with_data(folder, "backup", target, code=DATA_NOT_USABLE), "already exists")
-            same(sorted(os.listdir(folder.path)), ["backup.db", "data"])
+    with Folder() as folder, Broker(data=folder.data) as broker:
+        ids = accepted(broker, 300)
+        reach(broker)
+        target = os.path.join(folder.path, "backup.db")
+        contains(with_data(folder, "backup", target), target)
+        same(sorted(jobs_in(target)), sorted(ids))
+        same(stat.S_IMODE(os.stat(target).st_mode), 0o600)
+        contains(with_data(folder, "backup", target, code=DATA_NOT_USABLE), "already exists")
+        same(sorted(os.listdir(folder.path)), ["backup.db", "data"])
 
 
 def test_back_up_under_load():
@@ -81,38 +83,39 @@ def test_back_up_under_load():
             while not stop.is_set():
                 more.extend(accepted(broker, 100))
 
-        client = threading.Thread(target=go_on)
-        client.start()
-        targets = [os.path.join(folder.path, f"{number}.db") for number in range(4)]
-        for target in targets:
-            known = [*ids, *more]
-            with_data(folder, "backup", target)
-            same(set(known) - set(jobs_in(target)), set())
-        stop.set()
-        client.join()
+        with ThreadPoolExecutor() as pool:
+            client = pool.submit(go_on)
+            try:
+                for target in (os.path.join(folder.path, f"{number}.db") for number in range(4)):
+                    known = [*ids, *more]
+                    with_data(folder, "backup", target)
+                    same(set(known) - set(jobs_in(target)), set())
+            finally:
+                stop.set()
+        client.result()
         expect_after_kill(broker, ids + more)
 
 
-def test_restore():
+@in_each_state
+def test_restore(reach):
     """a backup is restored by one command, and what was there before is kept and can be restored in turn"""
-    for reach in STATES.values():
-        with Folder() as folder, Broker(data=folder.data) as broker:
-            old = accepted(broker, 300)
-            backup = os.path.join(folder.path, "backup.db")
-            with_data(folder, "backup", backup)
-            new = accepted(broker, 200)
-            reach(broker)
-            kept = folder.file + ".kept"
-            contains(with_data(folder, "restore", backup), kept)
-            if not broker.alive():
-                broker.start()
-            expect_only(broker, old)
-            more = accepted(broker, 10)
-            contains(with_data(folder, "restore", kept), kept + "2")
-            expect_only(broker, old + new)
-            with_data(folder, "restore", kept + "2")
-            expect_only(broker, old + more)
-            expect_after_kill(broker, old + more)
+    with Folder() as folder, Broker(data=folder.data) as broker:
+        old = accepted(broker, 300)
+        backup = os.path.join(folder.path, "backup.db")
+        with_data(folder, "backup", backup)
+        new = accepted(broker, 200)
+        reach(broker)
+        kept = folder.file + ".kept"
+        contains(with_data(folder, "restore", backup), kept)
+        if not broker.alive():
+            broker.start()
+        expect_only(broker, old)
+        more = accepted(broker, 10)
+        contains(with_data(folder, "restore", kept), kept + "2")
+        expect_only(broker, old + new)
+        with_data(folder, "restore", kept + "2")
+        expect_only(broker, old + more)
+        expect_after_kill(broker, old + more)
 
 
 def test_restore_what_is_none():
@@ -144,19 +147,19 @@ def test_through_a_link():
         same(os.listdir(other.data), ["onceover.db"])
 
 
-def test_reset():
+@in_each_state
+def test_reset(reach):
     """one command starts afresh, and what was there before is kept"""
-    for reach in STATES.values():
-        with Folder() as folder, Broker(data=folder.data) as broker:
-            ids = accepted(broker, 300)
-            reach(broker)
-            contains(with_data(folder, "reset"), folder.file + ".kept")
-            if not broker.alive():
-                broker.start()
-            expect_only(broker, [])
-            accepted(broker, 5)
-            with_data(folder, "restore", folder.file + ".kept")
-            expect_only(broker, ids)
+    with Folder() as folder, Broker(data=folder.data) as broker:
+        ids = accepted(broker, 300)
+        reach(broker)
+        contains(with_data(folder, "reset"), folder.file + ".kept")
+        if not broker.alive():
+            broker.start()
+        expect_only(broker, [])
+        accepted(broker, 5)
+        with_data(folder, "restore", folder.file + ".kept")
+        expect_only(broker, ids)
 
 
 def by_sqlite(source, target):
@@ -294,23 +297,23 @@ def opened(number):
             yield broker, wire
 
 
-def test_released_formats():
+@pytest.mark.parametrize("number", range(13, 18))
+def test_released_formats(number):
     """data files of formats 13 to 17, written before, open whole"""
-    with opened(13):
-        pass
-    with opened(14) as (broker, wire):
-        (key,) = wire.call("ListDeduplicationKeys", queue="logged")["data"]["keys"]
-        same((key["key"], key["hits"]), ("note-1", 1))
-        same([row["decision"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], ["existing.key", "created"])
-        same(wire.call("ListDeduplicationRules")["data"]["rules"], [])
-    with opened(15) as (broker, wire):
-        same([rule["same"] for rule in wire.call("ListDeduplicationRules")["data"]["rules"]], [["invoice"]])
-        wire.call("PUSH", queue="ruled", name="n", data={"invoice": 1})
-        same(broker.rpc({"type": "history", "period": "day", "queue": "ruled"})["total"]["absorbed"], 1)
-    with opened(16) as (broker, wire):
-        same(wire.call("GetState", id=wire.call("PUSH", queue="pay", name="n", data={}, dependsOn=["paid-1"])["id"])["state"], "waiting")
-    with opened(17) as (broker, wire):
-        same(wire.call("GetJob", id="from-bunqueue")["job"]["data"], {"n": 1})
+    with opened(number) as (broker, wire):
+        if number == 14:
+            (key,) = wire.call("ListDeduplicationKeys", queue="logged")["data"]["keys"]
+            same((key["key"], key["hits"]), ("note-1", 1))
+            same([row["decision"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], ["existing.key", "created"])
+            same(wire.call("ListDeduplicationRules")["data"]["rules"], [])
+        if number == 15:
+            same([rule["same"] for rule in wire.call("ListDeduplicationRules")["data"]["rules"]], [["invoice"]])
+            wire.call("PUSH", queue="ruled", name="n", data={"invoice": 1})
+            same(broker.rpc({"type": "history", "period": "day", "queue": "ruled"})["total"]["absorbed"], 1)
+        if number == 16:
+            same(wire.call("GetState", id=wire.call("PUSH", queue="pay", name="n", data={}, dependsOn=["paid-1"])["id"])["state"], "waiting")
+        if number == 17:
+            same(wire.call("GetJob", id="from-bunqueue")["job"]["data"], {"n": 1})
 
 
 def test_rules_outlive_the_broker():
@@ -336,7 +339,3 @@ def test_rules_outlive_the_broker():
         same(add(broker, "A-1") == first, False)
         with_data(folder, "restore", backup)
         same(add(broker, "A-1"), first)
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

@@ -4,7 +4,7 @@ Counts what was promised against what is in the file, and the connections that l
 """
 import os
 import sqlite3
-import sys
+import time
 
 from kit.broker import Broker
 from kit.assertions import contains, same, until
@@ -12,6 +12,8 @@ from kit.assertions import contains, same, until
 CLIENTS = 20
 # Longer than anything takes that does not hang.
 HANGS_AFTER_S = 120
+# Adds wait 5s for a locked file, so none may be refused sooner than this.
+ADDS_WAIT_S = 4
 
 
 class Tool:
@@ -79,18 +81,21 @@ def test_for_a_moment():
     with Broker() as broker, Clients(broker) as clients:
         clients.add()
 
-        def all_are_stored():
-            before, refused = len(clients.added), len(clients.refused)
+        def locked_briefly():
+            before, refused, began = len(clients.added), len(clients.refused), time.monotonic()
             with Tool(broker):
                 clients.send()
                 for wire in clients.wires:
                     same(wire.call("Count", queue="q")["count"], before)
                     same(wire.call("GetState", id=clients.added[0])["state"], "waiting")
             clients.read()
-            return len(clients.refused) == refused
+            if time.monotonic() - began >= ADDS_WAIT_S:
+                return False
+            same(clients.refused[refused:], [])
+            return True
 
-        # A machine that has much else to do may take longer for it than adds wait.
-        until("nobody had to wait too long", all_are_stored, HANGS_AFTER_S)
+        # A round is repeated only if the machine was too slow to release the lock in time, never because of its result.
+        until("the file was locked briefly", locked_briefly, HANGS_AFTER_S)
         clients.expect(added=len(clients.added), refused=len(clients.refused))
 
 
@@ -116,7 +121,7 @@ def test_worker():
     """a worker's signs of life are heard, and its job completes afterwards without another attempt"""
     with Broker() as broker, broker.connect(timeout=HANGS_AFTER_S) as wire:
         id_ = wire.call("PUSH", queue="q", data={}, maxAttempts=1)["id"]
-        token = wire.call("PULL", queue="q", owner="worker")["token"]
+        token = wire.call("PULL", queue="q", owner="worker", lockTtl=600_000)["token"]
         with Tool(broker):
             refused = wire.send({"cmd": "ACK", "id": id_, "token": token})
             assert wire.call("JobHeartbeat", id=id_, token=token)["ok"]
@@ -139,7 +144,3 @@ def test_at_the_start_and_the_end():
         with broker.connect(timeout=HANGS_AFTER_S) as wire:
             assert wire.call("PUSH", queue="q", data={})["ok"]
             same(wire.call("Count", queue="q")["count"], 6)
-
-
-if __name__ == "__main__":
-    sys.exit(checks.run())

@@ -1,56 +1,15 @@
-"""What a running broker does when its file misbehaves: a clear error, nothing acknowledged lost, and no restart needed.
-
-Runs in a mount namespace of its own, because a full disk is a small file system in memory here.
-"""
+"""What a running broker does when its file misbehaves: a clear error, nothing acknowledged lost, and no restart needed."""
 import os
 import shutil
 import sqlite3
 import subprocess
 import sys
 
-from faults.jobs import Folder, accepted, add, expect, expect_after_kill, expect_no_trouble, expect_trouble, overview, refused, told
+import pytest
+
+from faults.jobs import Folder, accepted, expect, expect_after_kill, expect_no_trouble, expect_trouble, overview, refused, told
 from kit.broker import Broker
-from kit.assertions import contains, same, until
-
-INSIDE = "ONCEOVER_IN_NAMESPACE"
-
-
-def test_full_disk():
-    """a full disk refuses adds with its error, loses nothing, and goes on without a restart once there is room"""
-    with Folder() as folder:
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6m", "tmpfs", folder.data], check=True)
-        ballast = os.path.join(folder.data, "ballast")
-        with open(ballast, "wb") as file:
-            file.write(b"\0" * 3_000_000)
-        with Broker(data=folder.data) as broker:
-            ids, error = add(broker, 5000, 2000)
-            contains(error, "storage error", "disk is full", "free some disk space")
-            assert ids, "nothing was accepted before the disk was full"
-            expect_trouble(broker, "disk is full")
-            expect(broker, ids)
-            os.remove(ballast)
-            ids += accepted(broker, 50, 2000)
-            expect_no_trouble(broker)
-            told(broker, "is writable again")
-            expect_after_kill(broker, ids)
-
-
-def test_full_disk_with_nobody_there():
-    """that there is room again is noticed even when nobody asks for anything"""
-    with Folder() as folder:
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=6m", "tmpfs", folder.data], check=True)
-        with Broker(data=folder.data) as broker:
-            with open(os.path.join(folder.data, "ballast"), "wb", buffering=0) as file:
-                try:
-                    while True:
-                        file.write(b"\0" * 4096)
-                except OSError:
-                    pass
-            ids, error = add(broker, 500, 2000)
-            contains(error, "disk is full")
-            os.remove(file.name)
-            until("it is over", lambda: overview(broker)["storageTrouble"] is None, 20)
-            expect_after_kill(broker, ids)
+from kit.assertions import same, until
 
 
 def delete(folder):
@@ -60,16 +19,16 @@ def delete(folder):
     shutil.rmtree(gone)
 
 
-def test_deleted():
+@pytest.mark.parametrize("harm", [lambda folder: os.remove(folder.file), delete], ids=["file", "folder"])
+def test_deleted(harm):
     """a data file that is deleted is written anew, adds of the meantime included, and the window tells"""
-    for harm in (lambda folder: os.remove(folder.file), delete):
-        with Folder() as folder, Broker(data=folder.data) as broker:
-            ids = accepted(broker, 20)
-            harm(folder)
-            ids += accepted(broker, 20)
-            told(broker, "was recreated")
-            ids += accepted(broker, 20)
-            expect_after_kill(broker, ids)
+    with Folder() as folder, Broker(data=folder.data) as broker:
+        ids = accepted(broker, 20)
+        harm(folder)
+        ids += accepted(broker, 20)
+        told(broker, "was recreated")
+        ids += accepted(broker, 20)
+        expect_after_kill(broker, ids)
 
 
 def test_deleted_while_idle():
@@ -98,20 +57,20 @@ def read_with_a_tool(path):
     subprocess.run([sys.executable, "-c", script, path], check=False, stderr=subprocess.DEVNULL)
 
 
-def test_log_deleted():
+@pytest.mark.parametrize("suffix", ["-wal", "-shm"], ids=["wal", "shm"])
+@pytest.mark.parametrize("noticed", [False, True], ids=["unnoticed", "noticed"])
+def test_log_deleted(suffix, noticed):
     """a deleted -wal or -shm file loses no acknowledged add, whoever reads the file afterwards and however the broker ends"""
-    for suffix in ("-wal", "-shm"):
-        for noticed in (False, True):
-            with Folder() as folder, Broker(data=folder.data) as broker:
-                ids = accepted(broker, 500)
-                os.remove(folder.file + suffix)
-                if noticed:
-                    told(broker, "was deleted while the broker was running")
-                    assert os.path.exists(folder.file + "-wal") and os.path.exists(folder.file + "-shm")
-                for _ in range(3):
-                    read_with_a_tool(folder.file)
-                    ids += accepted(broker, 200)
-                expect_after_kill(broker, ids)
+    with Folder() as folder, Broker(data=folder.data) as broker:
+        ids = accepted(broker, 500)
+        os.remove(folder.file + suffix)
+        if noticed:
+            told(broker, "was deleted while the broker was running")
+            assert os.path.exists(folder.file + "-wal") and os.path.exists(folder.file + "-shm")
+        for _ in range(3):
+            read_with_a_tool(folder.file)
+            ids += accepted(broker, 200)
+        expect_after_kill(broker, ids)
 
 
 def test_renamed():
@@ -236,15 +195,3 @@ def test_unreadable_row():
         broker.start()
         expect(broker, ids + ["bad", held])
         same(overview(broker)["notices"], [])
-
-
-def main():
-    if INSIDE not in os.environ:
-        os.environ[INSIDE] = "1"
-        rights = "-m" if os.geteuid() == 0 else "-rm"
-        os.execvp("unshare", ["unshare", rights, sys.executable, *sys.argv])
-    sys.exit(checks.run())
-
-
-if __name__ == "__main__":
-    main()

@@ -6,13 +6,13 @@ import os
 import signal
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 
+import pytest
+
 from kit.broker import Broker, program
 from kit.assertions import PATIENCE_S, same, until
-from kit.clock import Clock
 
 MINUTE_MS, HOUR_MS = 60_000, 3_600_000
 
@@ -53,7 +53,7 @@ def save(wire, name, **fields):
     return answer["cron"]["nextRun"]
 
 
-def test_stood_still(_):
+def test_stood_still():
     """after standing still a broker does what was due meanwhile"""
     with Broker() as broker, broker.connect() as wire:
         later = add(wire, delay=1000)
@@ -146,12 +146,11 @@ def shown(seconds, zone):
     return subprocess.run(["date", "-d", f"@{int(seconds)}", "+%H:%M"], env={**os.environ, "TZ": zone}, capture_output=True, text=True, check=True).stdout.strip()
 
 
-def test_the_zone_that_tz_says(_):
+@pytest.mark.parametrize("zone", ["America/Vancouver", "EST5EDT,M3.2.0,M11.1.0", "CET-1CEST", "<+0545>-5:45", "/usr/share/zoneinfo/Europe/Berlin", ":Asia/Tokyo"])
+def test_the_zone_that_tz_says(zone):
     """nine o'clock is nine o'clock by `date`, however TZ is written"""
-    zones = ["America/Vancouver", "EST5EDT,M3.2.0,M11.1.0", "CET-1CEST", "<+0545>-5:45", "/usr/share/zoneinfo/Europe/Berlin", ":Asia/Tokyo"]
-    for zone in zones:
-        with Broker(env={"TZ": zone}) as broker, broker.connect() as wire:
-            same((zone, shown(save(wire, "daily", schedule="0 9 * * *") / 1000, zone)), (zone, "09:00"))
+    with Broker(env={"TZ": zone}) as broker, broker.connect() as wire:
+        same((zone, shown(save(wire, "daily", schedule="0 9 * * *") / 1000, zone)), (zone, "09:00"))
 
 
 def zone_file(folder, name, hours_west):
@@ -168,7 +167,7 @@ def nine(hours_west):
     return lambda at: at % (24 * HOUR_MS) == (9 + hours_west) % 24 * HOUR_MS
 
 
-def test_another_zone_while_it_runs(_):
+def test_another_zone_while_it_runs():
     """a machine that is given another time zone runs its schedules by that one at once"""
     with tempfile.TemporaryDirectory(prefix="onceover-zone-") as folder:
         zone_file(folder, "localtime", -1)
@@ -180,7 +179,8 @@ def test_another_zone_while_it_runs(_):
             # A reset keeps the new zone, and is not logged as another change.
             subprocess.run([program(), "reset", "--data", broker.data], env=broker.activity_env, capture_output=True, check=True, timeout=PATIENCE_S)
             with broker.connect() as reconnected:
-                until("the new zone applies", lambda: nine(5)(save(reconnected, "daily", schedule="0 9 * * *")))
+                save(reconnected, "daily", schedule="0 9 * * *")
+                until("the new zone applies", lambda: nine(5)(planned(reconnected, "daily")))
             same(broker.stop(), 0)
             until("the change is logged", lambda: "time zone settings" in "".join(broker.output))
             same("".join(broker.output).count("time zone settings"), 1)
@@ -193,7 +193,7 @@ def rules(folder, version, hours_west):
     os.replace(file.name, os.path.join(folder, "tzdata.zi"))
 
 
-def test_newer_rules(_):
+def test_newer_rules():
     """the newer rules of a zone count, the system's or those in the program; new ones count while it runs"""
     vancouver = {"schedule": "0 9 * * *", "timezone": "America/Vancouver"}
     with tempfile.TemporaryDirectory(prefix="onceover-rules-") as folder:
@@ -203,12 +203,3 @@ def test_newer_rules(_):
             rules(folder, "2999a", 4)
             until("it is planned anew", lambda: nine(4)(planned(wire, "daily")))
             same(broker.rpc({"type": "schedules", "filter": "", "sort": "name", "reverse": False, "after": None, "limit": 1})["zoneRules"], f"2999a, from {folder}")
-
-
-def main():
-    with tempfile.TemporaryDirectory(prefix="onceover-clock-") as folder:
-        sys.exit(checks.run(Clock(folder)))
-
-
-if __name__ == "__main__":
-    main()

@@ -4,16 +4,20 @@ import http.client
 import json
 import resource
 import socket
-import sys
-from pathlib import Path
 
+import pytest
 import websocket
 
-from kit.broker import Broker, closed_port
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import Broker, closed_port
 from kit.rest import Client, Socket, Stream
 
 TOKEN, ORIGIN = "worker-token", "https://dashboard.example"
+
+
+@pytest.fixture
+def broker_options():
+    return {"env": {"AUTH_TOKENS": TOKEN, "CORS_ALLOW_ORIGIN": ORIGIN, "WEBHOOK_MAX_RETRIES": "1"}}
 
 
 def clients(broker):
@@ -37,7 +41,7 @@ def test_pull_with_get(broker):
     same(worker.good("GET", "/queues/get/jobs")["job"], None)
 
 
-def test_pull_from_an_old_browser(_):
+def test_pull_from_an_old_browser():
     """without tokens, an image request from a browser that sends no Sec-Fetch-Site pulls nothing"""
     with Broker() as broker:
         client = Client(broker)
@@ -90,7 +94,7 @@ def test_secrets(broker):
     subscriber.close()
 
 
-def test_connections(_):
+def test_connections():
     """read-only visitors get only a share of the connections, so workers still connect"""
     def few_files():
         resource.setrlimit(resource.RLIMIT_NOFILE, (512, 512))
@@ -119,8 +123,3 @@ def test_large_message(broker):
         connection.send("x" * (2**20 + 1))
         frame = until("a close frame", lambda: (frame := connection.recv_frame()).opcode == websocket.ABNF.OPCODE_CLOSE and frame)
     same((int.from_bytes(frame.data[:2]), frame.data[2:]), (1009, b"The message is too large (max 1 MiB)"))
-
-
-if __name__ == "__main__":
-    with Broker(env={"AUTH_TOKENS": TOKEN, "CORS_ALLOW_ORIGIN": ORIGIN, "WEBHOOK_MAX_RETRIES": "1"}) as running:
-        sys.exit(running.judge(checks.run(running)))

@@ -1,13 +1,10 @@
 """The HTTP interface as others than this machine reach it: by TLS, by a proxy, and by the links that the broker prints."""
 import http.client
 import json
-import os
 import re
 import socket
 import ssl
 import subprocess
-import sys
-import tempfile
 
 from kit.broker import Broker, program
 from kit.certificates import authority
@@ -49,10 +46,10 @@ def terminal(*args, code=0):
     return done.stdout + done.stderr
 
 
-def test_by_tls(folder):
+def test_by_tls(tmp_path):
     """with tokens and TLS others come in, by TLS only; without a token they learn whether all is well, and nothing else"""
     address = own_address()
-    ca, cert, key = authority(folder, "here")
+    ca, cert, key = authority(tmp_path, "here")
     env = {"HOST": "0.0.0.0", "AUTH_TOKENS": "clients-token", "TLS_CERT_FILE": cert, "TLS_KEY_FILE": key}
     with Broker(env=env) as broker:
         trusted = ssl.create_default_context(cafile=ca)
@@ -73,9 +70,9 @@ def test_by_tls(folder):
         same(ask(place, "POST", "/session", {"token": token}, ca=trusted, Origin="https://evil.example")[0], 403)
 
 
-def test_by_link(folder):
+def test_by_link(tmp_path):
     """`onceoverd keys LINK` shows a distant broker's keys; what a link allows decides whether they can be released"""
-    _, cert, key = authority(folder, "distant")
+    _, cert, key = authority(tmp_path, "distant")
     env = {"AUTH_TOKENS": "clients-token", "TLS_CERT_FILE": cert, "TLS_KEY_FILE": key}
     with Broker(env=env, args=["--ui-host", "0.0.0.0"]) as broker:
         to_change, to_look = link(broker, "from elsewhere at")[0], link(broker, "only to look at")[0]
@@ -95,7 +92,7 @@ def test_by_link(folder):
         assert "owner" not in terminal("keys", to_look)
 
 
-def test_by_proxy(_):
+def test_by_proxy():
     """behind a proxy any name leads here, and nobody gets in without a token, from this machine neither"""
     with Broker(env={"AUTH_TOKENS": "clients-token", "BEHIND_PROXY": "true"}) as broker:
         place, name = Client(broker).place, {"Host": "queue.example", "Origin": "https://queue.example"}
@@ -109,7 +106,7 @@ def test_by_proxy(_):
             contains(probe.makefile().read(), "200 OK")
 
 
-def test_only_looking(_):
+def test_only_looking():
     """the token for looking shows everything but secrets, and changes nothing at any door"""
     with Broker(env={"AUTH_TOKENS": "clients-token"}) as broker:
         place, (_, look) = Client(broker).place, link(broker, "only to look at")
@@ -125,8 +122,3 @@ def test_only_looking(_):
         for path in ("/queues/q/jobs", "/commands/PUSH", "/commands/Nonsense"):
             same(ask(place, "POST", path, {"queue": "q"}, token=look)[0], 403)
         same(ask(place, "POST", "/commands/PUSH", {"queue": "q"}, token=broker.token)[0], 200)
-
-
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="onceover-elsewhere-") as certificates:
-        sys.exit(checks.run(certificates))

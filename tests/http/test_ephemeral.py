@@ -2,19 +2,27 @@
 import http.client
 import os
 import subprocess
-import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from kit.broker import Broker, program
-from kit.ports import reserve_port
+import pytest
+
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import Broker, program
 from kit.ephemeral import EphemeralBroker
+from kit.ports import reserve_port
 from kit.rest import Client, Socket
 from kit.wire import Gone
 
 MINUTE, HOUR, DAY = 60_000, 3_600_000, 86_400_000
 ROUTES = {"reset": {}, "clock": {"advanceMs": 1}, "idle": {}, "faults": {"queue": "q", "fault": "redeliver"}}
+
+
+@pytest.fixture
+def broker():
+    with EphemeralBroker() as started:
+        yield started
+        started.assert_did_not_exit()
 
 
 class Api(Client):
@@ -55,26 +63,25 @@ def run(broker, *args):
     return subprocess.run(command, cwd=broker.data, env=broker.environment(), capture_output=True, text=True, timeout=PATIENCE_S, check=False)
 
 
-def raises(error, function, *args, **fields):
-    try:
-        result = function(*args, **fields)
-    except error:
-        return
-    raise AssertionError(f"got {result!r}, wanted {error}")
-
-
-def test_starts_without_files(_):
+@pytest.mark.parametrize(("args", "env"), [
+    pytest.param(["--ephemeral"], {"DATA_PATH": "x.db"}, id="flag"),
+    pytest.param(["--data", ":memory:"], {}, id="path"),
+    pytest.param([], {"BUNQUEUE_DATA_PATH": ":memory:"}, id="variable"),
+])
+def test_starts_without_files(args, env):
     """the flag and :memory: paths print one line, use free ports, write no file and stop when stdin closes"""
-    ways = [(["--ephemeral"], {"DATA_PATH": "x.db"}), (["--data", ":memory:"], {}), ([], {"BUNQUEUE_DATA_PATH": ":memory:"})]
-    for args, env in ways:
-        with EphemeralBroker(args, env) as broker:
-            same(sorted(broker.ready), ["host", "httpUrl", "port", "uiUrl"])
-            assert broker.port != 6789, broker.ready
-            assert not broker.url.endswith(":6790"), broker.ready
-            Api(broker).add(durable=True)
-            same(broker.files(), [])
-            broker.process.stdin.close()
-            same((broker.process.wait(PATIENCE_S), broker.process.stdout.read(), broker.files()), (0, "", []))
+    with EphemeralBroker(args, env) as broker:
+        same(sorted(broker.ready), ["host", "httpUrl", "port", "uiUrl"])
+        assert broker.port != 6789, broker.ready
+        assert not broker.url.endswith(":6790"), broker.ready
+        Api(broker).add(durable=True)
+        same(broker.files(), [])
+        broker.process.stdin.close()
+        same((broker.process.wait(PATIENCE_S), broker.process.stdout.read(), broker.files()), (0, "", []))
+
+
+def test_fixed_port():
+    """--port and --no-ui apply to an ephemeral broker"""
     port = reserve_port()
     with EphemeralBroker(["--ephemeral", "--port", str(port), "--no-ui"]) as broker:
         same(broker.ready, {"host": "127.0.0.1", "port": port, "httpUrl": None, "uiUrl": None})
@@ -274,8 +281,8 @@ def test_drop_response(broker):
     batch = [{"data": 1}] * 1500
     api.testing("faults", queue="q", fault="drop-response", count=8)
     for cmd, fields in (("PUSH", {"data": 1}), ("PUSHB", {"jobs": batch})):
-        with broker.connect() as wire:
-            raises(Gone, wire.call, cmd, queue="q", **fields)
+        with broker.connect() as wire, pytest.raises(Gone):
+            wire.call(cmd, queue="q", **fields)
     socket = Socket(api)
     socket.send({"cmd": "PUSH", "queue": "q", "data": 1, "reqId": "add"})
     until("the WebSocket closes", lambda: not socket.open)
@@ -285,7 +292,8 @@ def test_drop_response(broker):
         "/commands/PUSH": {"queue": "q", "data": 1}, f"/adds/{api.adds()[0]['seq']}/replay": None,
     }
     for path, body in requests.items():
-        raises(http.client.RemoteDisconnected, api.raw, "POST", path, body)
+        with pytest.raises(http.client.RemoteDisconnected):
+            api.raw("POST", path, body)
     same(api.labels()[0], ("created", "drop-response"))
     api.add()
     same(api.count(), 2 * len(batch) + 7)
@@ -308,12 +316,3 @@ def test_redeliver(broker):
     same(api.good("GET", f"/jobs/{job}/result")["result"], 7)
     timeline = broker.rpc({"type": "job", "id": job})["timeline"]
     same([entry["label"] for entry in timeline if "redeliver" in entry["text"]], ["waiting (injected fault)"] * 2)
-
-
-def main():
-    with EphemeralBroker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

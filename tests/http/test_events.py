@@ -1,7 +1,7 @@
 """Every name that event streams know, each driven once by what causes it, with the members it has to carry."""
-import os
 import socket
-import sys
+
+import pytest
 
 from kit.broker import Broker, closed_port
 from kit.assertions import same, until
@@ -47,6 +47,11 @@ MEMBERS = {
 }
 
 
+@pytest.fixture
+def broker_options():
+    return {"args": ["--max-completed-jobs", "5"], "env": {"WEBHOOK_RETRY_DELAY_MS": "10"}}
+
+
 def good(wire, cmd, **fields):
     answer = wire.call(cmd, **fields)
     assert answer["ok"], f"{cmd} {fields}: {answer}"
@@ -82,7 +87,8 @@ def lives_of_jobs(wire):
     for _ in range(2):
         push(wire, uniqueKey="k", dedup={"ttl": 60000})
     good(wire, "PUSHB", queue=Q, jobs=[{"name": "n", "data": n} for n in range(2)])
-    good(wire, "PULLB", queue=Q, count=3, timeout=0)
+    # Active jobs would stall while the test waits for `queue:idle`.
+    good(wire, "ACKB", ids=[job["id"] for job in good(wire, "PULLB", queue=Q, count=3, timeout=0)["jobs"]])
     push(wire, ttl=1)
     push(wire, queue="slow", timeout=30)
     pull(wire, "slow")
@@ -151,10 +157,11 @@ def trees(wire):
 def schedules(wire, stream):
     """A schedule is made, changed, fires, is skipped, misses and is deleted."""
     queue = "timed"
+    # Pulled before any schedule has added a job.
+    push(wire, queue=queue, uniqueKey="held", dedup={"ttl": 600_000})
+    pull(wire, queue)
     good(wire, "Cron", name="often", queue=queue, repeatEvery=60, preventOverlap=False)
     good(wire, "Cron", name="idle", queue=queue, repeatEvery=60, skipIfNoWorker=True)
-    push(wire, queue=queue, uniqueKey="held", dedup={"ttl": 60000})
-    pull(wire, queue)
     good(wire, "Cron", name="refused", queue=queue, repeatEvery=60, uniqueKey="held", dedup={"ttl": 60000, "extend": True})
     until("each has been due", lambda: all(stream.named(f"cron:{name}") for name in ("fired", "skipped", "missed")))
     good(wire, "Cron", name="often", queue=queue, schedule="0 0 1 1 *")
@@ -215,7 +222,7 @@ def test_each_name(broker):
     stream.close()
 
 
-def test_at_the_door(_):
+def test_at_the_door():
     """wrong tokens and clients that send too much are told of"""
     with Broker(env={"AUTH_TOKENS": "one", "RATE_LIMIT_MAX_REQUESTS": "3"}) as broker:
         stream = Stream(Client(broker, Authorization="Bearer one"))
@@ -242,16 +249,7 @@ def test_counts_follow_soon(broker):
             until("the counts", lambda: len(stream.named("queue:counts")) > before)
         assert len(stream.named("stats:snapshot")) < 10, "they come with the broker's own"
         before = len(stream.named("queue:counts"))
-        wire.many([{"cmd": "PUSH", "queue": "counted", "name": "n", "data": n} for n in range(500)])
-        until("the last counts", lambda: stream.named("queue:counts")[-1]["waiting"] == 520)
+        good(wire, "PUSHB", queue="counted", jobs=[{"name": "n", "data": n} for n in range(500)])
+        until("the last counts", lambda: stream.named("queue:counts")[-1]["waiting"] == 520 and len(stream.named("job:pushed")) == 520)
         assert len(stream.named("queue:counts")) - before < 250, "each event had its own counts"
     stream.close()
-
-
-def main():
-    with Broker(args=["--max-completed-jobs", "5"], env={"WEBHOOK_RETRY_DELAY_MS": "10"}) as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,12 +1,10 @@
 """`POST /queues/:queue/ingest`: another service's webhook becomes a job as it is."""
 import json
-import os
 import subprocess
-import sys
 from urllib.parse import urlencode
 
-from kit.broker import Broker, program
 from kit.assertions import contains, same
+from kit.broker import Broker, program
 from kit.rest import Client
 
 FORM = "application/x-www-form-urlencoded"
@@ -79,7 +77,7 @@ def test_other_origins(broker):
     same(client.good("GET", "/queues/origins/count")["count"], 0)
 
 
-def test_token_in_url(_):
+def test_token_in_url():
     """a token in the URL opens this route only, also for forms and plain text, and never a read-only interface"""
     token, event = "s3cret+/s3cret", {"action": "opened & closed"}
     path = f"/queues/hooks/ingest?token={token}"
@@ -97,12 +95,3 @@ def test_token_in_url(_):
         same("s3cret" in "".join(broker.output), False)
     with Broker(env={"AUTH_TOKENS": token}, args=["--read-only"]) as broker:
         same(post(Client(broker), path, event)[0], 403)
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,11 +1,8 @@
 """The REST routes for keys and the add log, `Idempotency-Key`, unknown options, and the deduplication metrics."""
-import sys
-from pathlib import Path
 from urllib.parse import quote
 
 import msgpack
 
-from kit.broker import Broker
 from kit.assertions import contains, same, until
 from kit.rest import Client
 
@@ -190,8 +187,3 @@ def test_deduplication_metrics(broker):
              "onceover_deduplication_keys", "onceover_stuck_keys", 'onceover_queue_stuck_keys{queue="stuck"}']
     same([after[name] - before.get(name, 0) for name in names], [2, 2, 1, 1, 1])
     same(client.good("GET", "/queues/stuck/deduplication-keys/parent")["stuck"], True)
-
-
-if __name__ == "__main__":
-    with Broker() as running:
-        sys.exit(running.judge(checks.run(running)))

@@ -3,10 +3,9 @@ import hashlib
 import json
 import os
 import subprocess
-import sys
 
-from kit.broker import NAMES, Broker, program
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import NAMES, program
 from kit.rest import Client, Socket
 
 ID = 820982911946154508
@@ -156,12 +155,3 @@ def test_terminal_replay(broker):
     same([replay(exact), replay(rounded), replay(exact, ID + 1)], [exact, rounded, rounded])
     same(replay(rounded, float(ID)) in (exact, rounded), False)
     contains(replay(exact, 10**30 + 1), "Send it as a string instead")
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

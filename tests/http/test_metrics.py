@@ -2,9 +2,8 @@
 import json
 import os
 import re
-import sys
 
-from kit.broker import ROOT, Broker
+from kit.broker import ROOT
 from kit.assertions import same, until
 from kit.rest import Client
 
@@ -92,12 +91,3 @@ def test_dashboard(broker):
     for query, names in asked:
         names -= {"instance", "queue"} if query.startswith("label_values") else set()
         assert names and names <= known, f"{query} asks for {sorted(names - known) or 'nothing'}"
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

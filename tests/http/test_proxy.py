@@ -5,22 +5,24 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
-import tempfile
 import urllib.parse
 import urllib.request
 from pathlib import Path
 
+import pytest
 import websocket
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 
-from kit.broker import ROOT, Broker, program
-from kit.ports import reserve_port
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.scenes import CHROMIUM, FLAGS
+from kit.broker import ROOT, program
+from kit.ports import reserve_port
 
-expect.set_options(timeout=PATIENCE_S * 1000)
 TOKEN, PATH = "client-token", "/internal/queue"
+
+
+@pytest.fixture
+def broker_options():
+    return {"args": ["--behind-proxy"], "env": {"AUTH_TOKENS": TOKEN}}
 
 
 def is_listening(port):
@@ -28,25 +30,26 @@ def is_listening(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-@contextlib.contextmanager
-def nginx(broker, folder):
-    """Yields the site's address. Requests for the other application are logged in `other.log`."""
+@pytest.fixture
+def site(broker, tmp_path):
+    """Starts nginx and yields its address. Fails the test if a request left the sub-path."""
     location = re.search(r"```nginx\n(.*?)```", Path(ROOT, "docs/http.md").read_text(), re.DOTALL)[1]
     port = reserve_port()
     temporary = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    (folder / "nginx.conf").write_text(f"""
+    (tmp_path / "nginx.conf").write_text(f"""
         daemon off; master_process off; pid nginx.pid; events {{}}
         http {{ access_log off; {temporary} server {{
             listen 127.0.0.1:{port};
             {location.replace("http://127.0.0.1:6790", broker.url)}
             location / {{ access_log other.log; return 404; }}
         }} }}""")
-    with subprocess.Popen([shutil.which("nginx") or "/usr/sbin/nginx", "-p", folder, "-c", "nginx.conf", "-e", "stderr"]) as process:
+    with subprocess.Popen([shutil.which("nginx") or "/usr/sbin/nginx", "-p", tmp_path, "-c", "nginx.conf", "-e", "stderr"]) as process:
         try:
             until("nginx listens", lambda: is_listening(port))
             yield f"http://127.0.0.1:{port}"
         finally:
             process.kill()
+    same([line for line in (tmp_path / "other.log").read_text().splitlines() if "GET /favicon.ico" not in line], [])
 
 
 def add(base, key):
@@ -55,21 +58,20 @@ def add(base, key):
         return json.load(response)
 
 
-def test_web_ui(broker, site, _):
+def test_web_ui(broker, site, browser):
     """the page shows old and new adds, with or without the trailing slash, and after a reload"""
     add(site + PATH, "before")
-    with sync_playwright() as playwright, playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS) as browser:
-        page = browser.new_page()
-        page.goto(f"{site}{PATH}#token={broker.token}")
-        page.get_by_role("link", name="Adds").click()
-        expect(page.locator('[data-testid="adds.row"][data-key="before"]')).to_be_visible()
-        page.reload()
-        expect(page.locator('[data-testid="adds.row"][data-key="before"]')).to_be_visible()
-        add(site + PATH, "live")
-        expect(page.locator('[data-testid="adds.row"][data-key="live"]')).to_be_visible()
+    page = browser.new_context().new_page()
+    page.goto(f"{site}{PATH}#token={broker.token}")
+    page.get_by_role("link", name="Adds").click()
+    expect(page.locator('[data-testid="adds.row"][data-key="before"]')).to_be_visible()
+    page.reload()
+    expect(page.locator('[data-testid="adds.row"][data-key="before"]')).to_be_visible()
+    add(site + PATH, "live")
+    expect(page.locator('[data-testid="adds.row"][data-key="live"]')).to_be_visible()
 
 
-def test_command_line(broker, site, _):
+def test_command_line(broker, site):
     """a link keeps its path"""
     add(site + PATH, "listed")
     for path in (PATH, f"{PATH}/", f"{PATH}/index.html"):
@@ -77,7 +79,7 @@ def test_command_line(broker, site, _):
         contains(done.stdout + done.stderr, "listed")
 
 
-def test_api(_, site, __):
+def test_api(site):
     """OpenAPI names the sub-path as its server, and WebSockets work"""
     address, headers = f"{site}{PATH}/openapi.json", {"Authorization": f"Bearer {TOKEN}"}
     with urllib.request.urlopen(urllib.request.Request(address, headers=headers), timeout=PATIENCE_S) as response:
@@ -85,14 +87,3 @@ def test_api(_, site, __):
     with contextlib.closing(websocket.create_connection(f"{site.replace('http', 'ws')}{PATH}/ws", PATIENCE_S, header=headers)) as connection:
         connection.send(json.dumps({"cmd": "Ping"}))
         assert json.loads(connection.recv())["ok"]
-
-
-def test_other_application(_, __, folder):
-    """no request has left the sub-path"""
-    same([line for line in (folder / "other.log").read_text().splitlines() if "GET /favicon.ico" not in line], [])
-
-
-if __name__ == "__main__":
-    broker = Broker(args=["--behind-proxy"], env={"AUTH_TOKENS": TOKEN})
-    with broker as running, tempfile.TemporaryDirectory() as name, nginx(running, Path(name)) as at:
-        sys.exit(running.judge(checks.run(running, at, Path(name))))

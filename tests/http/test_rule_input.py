@@ -2,10 +2,9 @@
 import json
 import os
 import subprocess
-import sys
 
-from kit.broker import NAMES, Broker, program
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import NAMES, program
 from kit.rest import Client, Socket
 
 
@@ -75,12 +74,3 @@ def test_repeated_flags(broker):
         done = terminal(broker, *args)
         same(done.returncode, 2)
         contains(done.stderr, flag, "cannot be used multiple times")
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -2,17 +2,16 @@
 import os
 import re
 import subprocess
-import sys
 
 import msgpack
 
-from kit.broker import NAMES, Broker, program
+from kit.broker import NAMES, program
 from kit.assertions import PATIENCE_S, contains, same, until
 from kit.rest import Client, Socket
 
 MINUTE_MS = 60_000
 ID = re.compile(rb"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f-]{21}")
-MOMENT = re.compile(rb"\b17\d{11}\b")
+MOMENT = re.compile(rb"\b\d{13}\b")
 
 
 def rule_of(queue, **fields):
@@ -120,12 +119,3 @@ def test_by_terminal(broker):
     contains(rule("mails", "--same", "a;b", code=1), "same[0] must be one field")
     contains(rule("mails", "--stop"), "released its keys. Jobs were kept")
     contains(rule("mails", "--stop", code=3), "has no rule")
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

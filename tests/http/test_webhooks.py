@@ -1,72 +1,36 @@
 """Webhooks against receivers of every kind: right, dead, slow, failing at first, not HTTP, over TLS; and over a restart."""
+import contextlib
 import hashlib
 import hmac
-import http.server
 import ipaddress
 import json
 import os
-import shutil
 import socket
 import ssl
 import subprocess
-import sys
-import tempfile
-import threading
-import time
+
+import pytest
 
 from kit.broker import Broker, closed_port
 from kit.assertions import contains, same, until
+from kit.webhook_receiver import Receiver
 
 # Retries soon, so that the test need not wait for seconds.
 ENV = {"WEBHOOK_RETRY_DELAY_MS": "50"}
 
-
-class Receiver:
-    """Keeps what it is sent, and how many calls it had at once. `statuses` are given out first, then 200; `pause` is how long each
-    answer takes."""
-
-    def __init__(self, statuses=(), pause=0.0, tls=None, address="127.0.0.1"):
-        self.calls, self.statuses, self.pause = [], list(statuses), pause
-        self.open, self.most, self.lock = 0, 0, threading.Lock()
-        receiver = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self):
-                body = self.rfile.read(int(self.headers["Content-Length"]))
-                receiver.calls.append((self.path, dict(self.headers.items()), body))
-                with receiver.lock:
-                    receiver.open += 1
-                    receiver.most = max(receiver.most, receiver.open)
-                time.sleep(receiver.pause)
-                with receiver.lock:
-                    receiver.open -= 1
-                self.send_response(receiver.statuses.pop(0) if receiver.statuses else 200)
-                self.send_header("Content-Length", "0")
-                self.end_headers()
-
-            def log_message(self, *_):
-                pass
-
-        self.server = http.server.ThreadingHTTPServer((address, 0), Handler)
-        self.server.daemon_threads = True
-        self.scheme = "http"
-        if tls:
-            self.scheme = "https"
-            self.server.socket = tls.wrap_socket(self.server.socket, server_side=True)
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
-
-    def url(self, path="/hook?a=1", host="127.0.0.1"):
-        return f"{self.scheme}://{host}:{self.server.server_port}{path}"
-
-    def bodies(self):
-        return [json.loads(body) for _, _, body in self.calls]
-
-    def close(self):
-        self.server.shutdown()
-        self.server.server_close()
-
-
 ALL = ["job.pushed", "job.started", "job.completed", "job.failed", "job.progress"]
+
+
+@pytest.fixture
+def broker_options():
+    return {"env": ENV}
+
+
+@pytest.fixture
+def start_receiver():
+    """Returns a function that starts a `Receiver`, which is closed after the test."""
+    with contextlib.ExitStack() as stack:
+        yield lambda **options: stack.enter_context(Receiver(**options))
 
 
 def hooked(wire, url, events=ALL, **more):
@@ -88,9 +52,9 @@ def job(wire, queue, end="ACK", **more):
     return added
 
 
-def test_each_event(broker):
+def test_each_event(broker, start_receiver):
     """each event is sent with its body, its headers and a signature that other code finds right"""
-    receiver = Receiver()
+    receiver = start_receiver()
     with broker.connect() as wire:
         hook = hooked(wire, receiver.url(), queue="each", secret="hidden in plain sight")
         done = job(wire, "each", result={"out": [1]})
@@ -114,12 +78,11 @@ def test_each_event(broker):
         same(headers["X-Webhook-Signature"], hmac.new(b"hidden in plain sight", body, hashlib.sha256).hexdigest())
         same((headers["X-Webhook-Event"], int(headers["X-Webhook-Timestamp"])), (json.loads(body)["event"], json.loads(body)["timestamp"]))
     assert not any("hidden" in line for line in broker.output), "the secret is in the log"
-    receiver.close()
 
 
-def test_retries(broker):
+def test_retries(broker, start_receiver):
     """a receiver that fails at first gets the same call again; one that goes on failing is given up after three tries, one that is gone at once"""
-    shaky, broken, gone = Receiver(statuses=[500, 503]), Receiver(statuses=[404] * 99), Receiver(statuses=[410] * 99)
+    shaky, broken, gone = start_receiver(statuses=[500, 503]), start_receiver(statuses=[404] * 99), start_receiver(statuses=[410] * 99)
     with broker.connect() as wire:
         good, bad, left = (hooked(wire, receiver.url(), ["job.pushed"], queue="shaky") for receiver in (shaky, broken, gone))
         wire.call("PUSH", queue="shaky", name="n", data=1)
@@ -128,15 +91,12 @@ def test_retries(broker):
     same((len(shaky.calls), len(broken.calls), len(gone.calls)), (3, 3, 1))
     same(len({(headers["X-Webhook-Id"], body) for _, headers, body in shaky.calls}), 1)
     same(len({receiver.calls[0][1]["X-Webhook-Id"] for receiver in (shaky, broken, gone)}), 3)
-    for receiver in (shaky, broken, gone):
-        receiver.close()
 
 
-def test_bad_receivers(broker):
+def test_bad_receivers(broker, start_receiver):
     """a dead, a silent and a slow receiver hold up neither the broker nor other receivers"""
-    fast, slow = Receiver(), Receiver(pause=3.0)
-    deaf = socket.create_server(("127.0.0.1", 0))
-    with broker.connect() as wire, closed_port() as port:
+    fast, slow = start_receiver(), start_receiver(pause=3.0)
+    with broker.connect() as wire, closed_port() as port, socket.create_server(("127.0.0.1", 0)) as deaf:
         one = ["job.pushed"]
         dead = hooked(wire, f"http://127.0.0.1:{port}/", one, queue="bad")
         hooked(wire, f"http://127.0.0.1:{deaf.getsockname()[1]}/", one, queue="bad")
@@ -157,35 +117,34 @@ def test_bad_receivers(broker):
         until("the slow one loses some", lambda: figures(wire, slow_hook)["failureCount"] >= 900)
         for hook in listed:
             wire.call("RemoveWebhook", webhookId=hook["id"])
-    deaf.close()
-    fast.close()
-    slow.close()
 
 
-def test_switching(broker):
+def test_switching(broker, start_receiver):
     """one that is switched off or removed is not called"""
-    receiver = Receiver()
+    receiver = start_receiver()
     with broker.connect() as wire:
         hook = hooked(wire, receiver.url(), ["job.pushed"], queue="switch")
-        push = lambda: wire.call("PUSH", queue="switch", name="n", data=1)  # noqa: E731
-        push()
+        push = lambda: wire.call("PUSH", queue="switch", name="n", data=1)["id"]  # noqa: E731
+        first = push()
         until("the first", lambda: len(receiver.calls) == 1)
         same(wire.call("SetWebhookEnabled", id=hook, enabled=False)["ok"], True)
         push()
         same(wire.call("SetWebhookEnabled", id=hook, enabled=True)["ok"], True)
-        push()
-        until("the third", lambda: len(receiver.calls) == 2)
+        third = push()
+        until("the third", lambda: len(receiver.calls) >= 2)
         same(wire.call("RemoveWebhook", webhookId=hook)["data"], {"removed": True})
         push()
         same(wire.call("RemoveWebhook", webhookId=hook)["error"], "Webhook not found")
-        time.sleep(0.3)
-        same(len(receiver.calls), 2)
-    receiver.close()
+        # A call for the earlier add would have started before this one.
+        marker = hooked(wire, receiver.url(), ["job.pushed"], queue="switch")
+        last = push()
+        until("the last", lambda: figures(wire, marker)["successCount"])
+        same([body["jobId"] for body in receiver.bodies()], [first, third, last])
 
 
-def test_restart(_):
+def test_restart(start_receiver):
     """webhooks, their secrets and their counters survive a kill"""
-    receiver = Receiver()
+    receiver = start_receiver()
     with Broker(env=ENV) as broker:
         with broker.connect() as wire:
             hook = hooked(wire, receiver.url(), ["job.pushed"], secret="kept")
@@ -202,10 +161,9 @@ def test_restart(_):
             until("the call after it", lambda: len(receiver.calls) == 2)
             _, headers, body = receiver.calls[1]
             same(headers["X-Webhook-Signature"], hmac.new(b"kept", body, hashlib.sha256).hexdigest())
-    receiver.close()
 
 
-def test_strict(_):
+def test_strict(start_receiver):
     """a strict broker refuses addresses of this machine, and does not call a name that leads there"""
     # The machine's own name leads to itself, in whatever way it is known here.
     name = socket.gethostname()
@@ -213,7 +171,7 @@ def test_strict(_):
         address = socket.gethostbyname(name)
     except OSError:
         address = "127.0.0.1"
-    receiver = Receiver(address=address)
+    receiver = start_receiver(address=address)
     with Broker(env={**ENV, "WEBHOOK_STRICT": "true"}) as broker, broker.connect() as wire:
         # All other addresses are told apart by `crates/wire/src/decode_webhook_tests.rs`, without anything being called.
         for host in ("localhost", "127.0.0.1", "2130706433"):
@@ -223,29 +181,25 @@ def test_strict(_):
             wire.call("PUSH", queue="q", name="n", data=1)
             until("it is given up", lambda: figures(wire, hook)["failureCount"] == 1)
         same(receiver.calls, [])
-    receiver.close()
 
 
-def test_over_tls(_):
+@pytest.mark.parametrize(("trusted", "wanted"), [(True, "successCount"), (False, "failureCount")], ids=["trusted", "untrusted"])
+def test_over_tls(start_receiver, tmp_path, trusted, wanted):
     """a receiver with a certificate that the system trusts is called over TLS, one without trust is not"""
-    folder = tempfile.mkdtemp(prefix="onceover-tls-")
-    name = lambda file: os.path.join(folder, file)  # noqa: E731
+    name = lambda file: os.path.join(tmp_path, file)  # noqa: E731
     new = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2"]
     subprocess.run([*new, "-keyout", name("ca.key"), "-out", name("ca.pem"), "-subj", "/CN=test authority"], check=True, capture_output=True)
     subprocess.run([*new, "-keyout", name("key.pem"), "-out", name("cert.pem"), "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost",
                     "-addext", "basicConstraints=critical,CA:FALSE", "-CA", name("ca.pem"), "-CAkey", name("ca.key")], check=True, capture_output=True)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(name("cert.pem"), name("key.pem"))
-    receiver = Receiver(tls=context)
-    for trusted, wanted in ((True, "successCount"), (False, "failureCount")):
-        env = {**ENV, **({"SSL_CERT_FILE": name("ca.pem")} if trusted else {})}
-        with Broker(env=env) as broker, broker.connect() as wire:
-            hook = hooked(wire, receiver.url(host="localhost"), ["job.pushed"])
-            wire.call("PUSH", queue="q", name="n", data=1)
-            until(wanted, lambda: figures(wire, hook)[wanted] == 1)
-    same(len(receiver.calls), 1)
-    receiver.close()
-    shutil.rmtree(folder)
+    receiver = start_receiver(tls=context)
+    env = {**ENV, **({"SSL_CERT_FILE": name("ca.pem")} if trusted else {})}
+    with Broker(env=env) as broker, broker.connect() as wire:
+        hook = hooked(wire, receiver.url(host="localhost"), ["job.pushed"])
+        wire.call("PUSH", queue="q", name="n", data=1)
+        until(wanted, lambda: figures(wire, hook)[wanted] == 1)
+    same(len(receiver.calls), 1 if trusted else 0)
 
 
 def test_bad_input(broker):
@@ -256,12 +210,3 @@ def test_bad_input(broker):
         contains(wire.call("AddWebhook", url="http://h/", events=["job.done"])["error"], "Invalid webhook event(s): job.done. Valid: job.pushed")
     shown = json.dumps(broker.rpc({"type": "overview"})) + json.dumps(broker.rpc({"type": "clients"}))
     assert "never shown" not in shown and "6e65766572" not in shown
-
-
-def main():
-    with Broker(env=ENV) as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

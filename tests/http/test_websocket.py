@@ -1,6 +1,4 @@
 """WebSockets: events that were subscribed to, commands as over TCP, and who may come in. Each event's name is in test_events.py."""
-import os
-import sys
 
 import websocket
 
@@ -13,6 +11,8 @@ def test_unsubscribed(broker):
     """before its first subscription a client is told of jobs, in the words of `SubscribeEvents`"""
     client = Client(broker)
     everything, one = Socket(client), Socket(client, "/ws/queues/first")
+    # A socket that responds is also subscribed.
+    same([socket.ask("Ping")["ok"] for socket in (everything, one)], [True, True])
     for queue in ("first", "second"):
         client.good("POST", f"/queues/{queue}/jobs", {"jobId": queue, "data": "secret"})
         client.good("POST", f"/queues/{queue}/jobs/pull")
@@ -20,6 +20,8 @@ def test_unsubscribed(broker):
     same([(event["eventType"], event["queue"], event["jobId"]) for event in everything.events()],
          [(kind, queue, queue) for queue in ("first", "second") for kind in ("pushed", "pulled")])
     assert all(event["timestamp"] > 0 and "secret" not in str(event) for event in everything.events())
+    client.good("POST", "/queues/first/jobs", {"jobId": "last"})
+    until("the last job is told of", lambda: any(event["jobId"] == "last" for event in one.events()))
     same({event["queue"] for event in one.events()}, {"first"})
     for socket in (everything, one):
         socket.close()
@@ -35,15 +37,16 @@ def test_subscribed(broker):
     same((refused["ok"], refused["error"]), (False, "Invalid: job:nothing"))
     client.good("POST", "/queues/sub/jobs", {"jobId": "s"})
     client.good("POST", "/queues/sub/pause")
-    paused = until("the pause is told of", queues.events)[0]
+    paused = until("the pause is told of", lambda: [event for event in queues.events() if event["event"] != "stats:snapshot"])[0]
     same((paused["event"], paused["data"]["queue"]), ("queue:paused", "sub"))
     assert paused["ts"] > 0
-    same([event["event"] for event in jobs.events()][0], "job:pushed")
+    same(until("the add is told of", jobs.events)[0]["event"], "job:pushed")
     same(jobs.ask("Unsubscribe")["subscribed"], [])
     told = len(jobs.events())
     client.good("POST", "/queues/sub/jobs", {})
     client.good("POST", "/queues/sub/resume")
-    until("a snapshot", lambda: [event for event in queues.events() if event["event"] == "stats:snapshot"])
+    seen = len(queues.events())
+    until("a snapshot", lambda: [event for event in queues.events()[seen:] if event["event"] == "stats:snapshot"])
     same(len(jobs.events()), told)
     same(client.good("GET", "/health")["connections"]["ws"], 2)
     for socket in (jobs, queues):
@@ -59,6 +62,7 @@ def test_commands(broker):
     same((job["id"], job["data"]), ("w1", {"a": [1, None]}))
     same(socket.ask("Nothing")["error"], "Unknown command: Nothing")
     same(socket.ask("Ping")["data"]["pong"], True)
+    until("the add and the pull are told of", lambda: len(socket.events()) == 2)
     before = len(socket.told)
     for text in ("{", "5"):
         socket.send(text)
@@ -95,7 +99,7 @@ def refused(status, client, **options):
         raise AssertionError("it was let in")
 
 
-def test_strangers(_):
+def test_strangers():
     """tokens and origins are asked for as everywhere, a token that goes takes its clients along, and who may only look does so"""
     with Broker(env={"AUTH_TOKENS": "one,two", "CORS_ALLOW_ORIGIN": "http://dash.example"}) as broker:
         known = Client(broker, Authorization="Bearer two")
@@ -116,12 +120,3 @@ def test_strangers(_):
             wire.call("PUSH", queue="q", name="n", data=1)
         until("it is told of jobs", looking.events)
         looking.close()
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

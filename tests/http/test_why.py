@@ -1,12 +1,10 @@
 """`GET /queues/:queue/why/:key` gives the answer of `onceoverd why --json`."""
 import json
-import os
 import subprocess
-import sys
 from urllib.parse import quote
 
-from kit.broker import Broker, program
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import Broker, program
 from kit.rest import Client
 
 
@@ -70,17 +68,8 @@ def test_unknown_queue(broker):
     contains(body["error"], "Did you mean `reports`?")
 
 
-def test_read_only(_):
+def test_read_only():
     """a read-only API answers too"""
     with Broker(args=["--read-only"]) as broker, broker.connect() as wire:
         wire.call("PUSH", queue="orders", name="ship", data=1, uniqueKey="k")
         same(why(broker, "orders", "k")["blocked"], True)
-
-
-def main():
-    with Broker() as broker:
-        return broker.judge(checks.run(broker))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

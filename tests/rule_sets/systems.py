@@ -6,15 +6,13 @@ import json
 import os
 import struct
 import subprocess
-import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 from attach.bunqueue_servers import Server
 from attach.servers import Redis
-
 from kit.assertions import PATIENCE_S, same
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 HOUR = 3_600_000
 # The playground's retry settings.
 ATTEMPTS, BACKOFF = 3, {"type": "fixed", "delay": 1_000}

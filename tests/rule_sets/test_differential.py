@@ -1,18 +1,17 @@
-"""Checks the playground's rule sets against real BullMQ 5, BullMQ 6 and bunqueue: `test_differential.py [SYSTEM [SEED [COUNT]]]`.
+"""Checks the playground's rule sets against real BullMQ 5, BullMQ 6 and bunqueue. RULE_SET_SEEDS=1-100 plays other seeds.
 
 Each seed plays a random script of adds, pulls, completions and failures with every strategy that the system has, once in a
 playground lane and once on the real system. Both must return the same job for each add, deliver the same payload for each pull,
 and leave the same unfinished jobs. All clocks are simulated, so delays and TTLs expire at exact times on any machine.
 """
-import collections
 import contextlib
 import json
+import os
 import random
-import sys
+
+import pytest
 
 from rule_sets.systems import BullMq, Bunqueue
-
-from kit.broker import Broker
 
 DEFAULT_SEEDS, STEPS = [1, 3], 45
 LANES_MAX = 3
@@ -115,40 +114,34 @@ def find_mismatch(system, lane, script):
     return None if expected_jobs == actual_jobs else f"the lane has the unfinished jobs {expected_jobs}, but the system has {actual_jobs}"
 
 
-def check_rules(broker, rules, systems, seeds):
-    """Compares one rule set with its systems. Returns the first mismatch of each system, and the counts of the lanes' decisions."""
-    offered = next(view for view in broker.rpc({"type": "scenarios"})["ruleSets"] if view["id"] == rules)["strategies"]
-    mismatches, decisions = {}, collections.Counter()
+def seed_groups():
+    """Returns the seeds of each test: the default seeds together, or each seed of RULE_SET_SEEDS (`7` or `1-100`) alone."""
+    if "RULE_SET_SEEDS" not in os.environ:
+        return [pytest.param(DEFAULT_SEEDS, id="default")]
+    first, _, last = os.environ["RULE_SET_SEEDS"].partition("-")
+    return [pytest.param([seed], id=f"seed{seed}") for seed in range(int(first), int(last or first) + 1)]
+
+
+@pytest.fixture(params=SYSTEMS)
+def system(request):
+    with contextlib.ExitStack() as stack:
+        yield SYSTEMS[request.param](stack)
+
+
+@pytest.mark.parametrize("seeds", seed_groups())
+def test_lanes_predict_the_system(broker, system, seeds):
+    """a lane with each strategy of a rule set predicts what the real system does"""
+    offered = next(view for view in broker.rpc({"type": "scenarios"})["ruleSets"] if view["id"] == system.rules)["strategies"]
+    decisions = set()
     for seed in seeds:
         chance = random.Random(seed)
-        specs = [random_lane(chance, rules, option["strategy"]) for option in offered]
+        specs = [random_lane(chance, system.rules, option["strategy"]) for option in offered]
         for start in range(0, len(specs), LANES_MAX):
             script = random_script(chance)
             for lane in simulate(broker, specs[start:start + LANES_MAX], script):
                 decisions.update(add["decision"] for add in lane["adds"])
-                for name, system in systems.items():
-                    if name not in mismatches and (mismatch := find_mismatch(system, lane, script)):
-                        mismatches[name] = f"seed {seed}, {lane['title']}: {mismatch}"
-    return mismatches, decisions
-
-
-def main():
-    wanted, first, count = [*sys.argv[1:], *["", None, 1][len(sys.argv) - 1:]]
-    seeds, results = DEFAULT_SEEDS if first is None else range(int(first), int(first) + int(count)), []
-    with contextlib.ExitStack() as stack:
-        broker = stack.enter_context(Broker())
-        started = {name: start(stack) for name, start in SYSTEMS.items() if wanted in name}
-        for rules in sorted({system.rules for system in started.values()}):
-            systems = {name: system for name, system in started.items() if system.rules == rules}
-            mismatches, decisions = check_rules(broker, rules, systems, seeds)
-            missing = sorted((COVERED | COVERED_BY_RULES[rules]) - set(decisions)) if first is None else []
-            for name in systems:
-                problem = mismatches.get(name) or (missing and f"no script led to {missing}")
-                results.append(not problem)
-                print(f"FAIL {name}: {problem}" if problem else f"ok   {name}: the lanes predicted {decisions.total()} adds", flush=True)
-    print(f"{sum(results)} passed, {results.count(False)} failed")
-    return 0 if results and all(results) else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+                mismatch = find_mismatch(system, lane, script)
+                assert mismatch is None, f"seed {seed}, {lane['title']}: {mismatch}"
+    if seeds == DEFAULT_SEEDS:
+        missing = (COVERED | COVERED_BY_RULES[system.rules]) - decisions
+        assert not missing, f"no script led to {sorted(missing)}"

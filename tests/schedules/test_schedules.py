@@ -1,18 +1,18 @@
 """Cron patterns over a year in five time zones, moment by moment, against Bun's calendar: the one bunqueue runs on.
 
 Changes of the clock included. Patterns that fire every minute are compared on the days around each change only, and so are those
-that fire several times every day, except in the first zone; `--full` compares the latter all year in every zone. Where the two differ
+that fire several times every day, except in the first zone; SCHEDULES_FULL=1 compares the latter all year in every zone. Where the two differ
 is listed, with the reason.
 """
 import os
 import subprocess
-import sys
-import time
 from datetime import datetime, timezone
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+import pytest
+
 from kit.broker import ROOT, TARGET
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 BUN = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules", ".bin", "bun")
 OURS = os.path.join(TARGET, "debug", "examples", "occurrences")
 # Two with a whole hour, one with half of it, one that changes at midnight, and one that never does. Bun has the rules of the
@@ -41,19 +41,18 @@ def seconds(day):
     return int(datetime.fromisoformat(day).replace(tzinfo=timezone.utc).timestamp())
 
 
-def questions():
+def questions(zone):
     """Each pattern, zone, and the time that is looked at."""
     begin, end = seconds("2026-01-01") - 1, seconds("2027-01-01")
-    for zone in ZONES:
-        sampled = [] if zone == ZONES[0] or "--full" in sys.argv else FREQUENT
-        for pattern in PATTERNS:
-            if pattern not in sampled:
-                yield pattern, zone, begin, end
-        for day in CHANGES:
-            for pattern in DENSE:
-                yield pattern, zone, seconds(day) - DAY - 1, seconds(day) + DAY
-            for pattern in sampled:
-                yield pattern, zone, seconds(day) - 2 * DAY - 1, seconds(day) + 3 * DAY
+    sampled = [] if zone == ZONES[0] or os.environ.get("SCHEDULES_FULL") == "1" else FREQUENT
+    for pattern in PATTERNS:
+        if pattern not in sampled:
+            yield pattern, zone, begin, end
+    for day in CHANGES:
+        for pattern in DENSE:
+            yield pattern, zone, seconds(day) - DAY - 1, seconds(day) + DAY
+        for pattern in sampled:
+            yield pattern, zone, seconds(day) - 2 * DAY - 1, seconds(day) + 3 * DAY
 
 
 def asked(command, lines):
@@ -62,25 +61,20 @@ def asked(command, lines):
     return done.stdout.splitlines()
 
 
-def main():
-    every = list(questions())
+@pytest.mark.parametrize("zone", ZONES)
+def test_run_times(zone):
+    """every pattern runs at the same times as in Bun, except for the listed differences"""
+    every = list(questions(zone))
     lines = ["\t".join(map(str, one)) for one in every]
-    began = time.monotonic()
     ours, theirs = asked([OURS], lines), asked([BUN, os.path.join(HERE, "occurrences.ts")], lines)
     assert len(ours) == len(theirs) == len(every), (len(ours), len(theirs), len(every))
-    moments, wrong = 0, 0
-    for (pattern, zone, begin, end), our, their in zip(every, ours, theirs):
+    moments, wrong = 0, []
+    for (pattern, _, begin, end), our, their in zip(every, ours, theirs):
         moments += len(our.split())
         mine, other = set(our.split()), set(their.split())
         expected = DIFFERENT.get((pattern, zone), (0, 0)) if begin < seconds(DIFFERENT_ON) < end else (0, 0)
         if (len(mine - other), len(other - mine)) != expected:
-            wrong += 1
             shown = [datetime.fromtimestamp(int(at), timezone.utc).isoformat() for at in sorted(mine ^ other)[:4]]
-            print(f"WRONG {pattern} in {zone}: {len(mine - other)} only here, {len(other - mine)} only there, first {shown}")
-    print(f"{len(PATTERNS) + len(DENSE)} patterns, {len(ZONES)} zones, {moments} moments in {time.monotonic() - began:.0f} s")
-    print(f"{len(every) - wrong} passed, {wrong} failed")
-    return 1 if wrong or moments < 100_000 else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+            wrong.append(f"{pattern}: {len(mine - other)} only here, {len(other - mine)} only there, first {shown}")
+    assert not wrong, "\n".join(wrong)
+    assert moments >= 20_000

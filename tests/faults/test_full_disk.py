@@ -1,0 +1,74 @@
+"""A full disk: adds get a clear error, nothing acknowledged is lost, and no restart is needed.
+
+The disk is a small tmpfs in a mount namespace, so these tests need root or unprivileged user namespaces.
+"""
+import contextlib
+import ctypes
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from faults.jobs import accepted, add, expect, expect_after_kill, expect_no_trouble, expect_trouble, told
+from kit.assertions import contains
+from kit.broker import Broker
+
+
+class SmallDisk:
+    """A 6 MiB file system that is mounted at `folder`, but only in the namespace of the process `pid`."""
+
+    def __init__(self, folder, pid, namespaces):
+        self.folder, self.pid, self.namespaces = folder, pid, namespaces
+        self.libc = ctypes.CDLL(None, use_errno=True)
+        self.ballast = Path(f"/proc/{pid}/root{folder}/ballast")
+
+    def broker(self):
+        return Broker(data=str(self.folder), setup=self._enter_namespaces)
+
+    def _enter_namespaces(self):
+        directory = os.getcwd()
+        for name in self.namespaces:
+            if self.libc.setns(os.open(f"/proc/{self.pid}/ns/{name}", os.O_RDONLY), 0) != 0:
+                raise OSError(ctypes.get_errno(), f"cannot enter the {name} namespace")
+        # Entering a mount namespace resets the working directory.
+        os.chdir(directory)
+
+
+@pytest.fixture
+def disk(tmp_path):
+    flags, namespaces = ("-m", ["mnt"]) if os.geteuid() == 0 else ("-rm", ["user", "mnt"])
+    # The namespace lasts until the shell's standard input is closed.
+    command = ["unshare", flags, "sh", "-c", 'mount -t tmpfs -o size=6m tmpfs "$0" && echo mounted && read -r _', tmp_path]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
+        assert holder.stdout.readline() == "mounted\n", "Cannot mount a tmpfs. Run as root, or enable unprivileged user namespaces."
+        yield SmallDisk(tmp_path, holder.pid, namespaces)
+
+
+def test_full_disk(disk):
+    """a full disk refuses adds with its error, loses nothing, and goes on without a restart once there is room"""
+    disk.ballast.write_bytes(b"\0" * 3_000_000)
+    with disk.broker() as broker:
+        ids, error = add(broker, 5000, 2000)
+        contains(error, "storage error", "disk is full", "free some disk space")
+        assert ids, "nothing was accepted before the disk was full"
+        expect_trouble(broker, "disk is full")
+        expect(broker, ids)
+        disk.ballast.unlink()
+        ids += accepted(broker, 50, 2000)
+        expect_no_trouble(broker)
+        told(broker, "is writable again")
+        expect_after_kill(broker, ids)
+
+
+def test_full_disk_without_clients(disk):
+    """the broker notices free space even if no client sends a command"""
+    with disk.broker() as broker:
+        with open(disk.ballast, "wb", buffering=0) as file, contextlib.suppress(OSError):
+            while True:
+                file.write(b"\0" * 4096)
+        ids, error = add(broker, 500, 2000)
+        contains(error, "disk is full")
+        disk.ballast.unlink()
+        expect_no_trouble(broker)
+        expect_after_kill(broker, ids)
