@@ -10,14 +10,13 @@ import sys
 
 from playwright.sync_api import Error, sync_playwright
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from attach import shop  # noqa: E402
-from attach.servers import Program, Redis  # noqa: E402
-from kit import night, showcase  # noqa: E402
-from kit.broker import ROOT, TARGET, Broker  # noqa: E402
-from kit.clock import Clock  # noqa: E402
-from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage  # noqa: E402
-from kit.traffic import traffic  # noqa: E402
+from attach import shop
+from attach.servers import Program, Redis
+from kit import night, showcase
+from kit.broker import ROOT, TARGET, Broker
+from kit.clock import Clock
+from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage
+from kit.traffic import traffic
 
 FOLDER = os.path.join(TARGET, "screenshots")
 SHOWN = {"showcase-1280x800-dark": "adds", "keys-open-1280x800-dark": "keys", "playground-1280x800-light": "playground", "attach-1280x800-dark": "attach",
@@ -32,7 +31,7 @@ def shoot(stage, name, scene):
         stage.go("adds")
         scene(stage)
         stage.settle()
-    except Error as error:
+    except (Error, AssertionError) as error:
         print(f"no picture of {file}: {str(error).splitlines()[0]}", flush=True)
         return False
     stage.page.screenshot(path=path)

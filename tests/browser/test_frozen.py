@@ -7,16 +7,22 @@ import os
 import re
 import signal
 import subprocess
-import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
-from kit.broker import Broker
-from kit.assertions import PATIENCE_S, same
+import pytest
+from playwright.sync_api import expect
+
 from budget.viewers import Chromium
+from kit.assertions import same
 
 ADDS = 20_000
 # A page of rows that it had asked for, and ten hints a second however slowly the adds come. One for each add would be more than a MB.
 UNREAD_MAX = 400_000
+
+
+@pytest.fixture
+def viewer(browser):
+    return Chromium(browser)
 
 
 def family(pid):
@@ -34,18 +40,24 @@ def family(pid):
 
 
 @contextmanager
-def freeze(viewer):
+def freeze(chromium):
     """Stops the browser until the end of the block."""
-    mark = viewer.browser.new_browser_cdp_session()
+    mark = chromium.new_browser_cdp_session()
     processes = mark.send("SystemInfo.getProcessInfo")["processInfo"]
     pids = family(next(one["id"] for one in processes if one["type"] == "browser"))
-    for pid in pids:
-        os.kill(pid, signal.SIGSTOP)
+    mark.detach()
+
+    def send(number):
+        for pid in pids:
+            # The processes of an earlier test's page may still be exiting.
+            with suppress(ProcessLookupError):
+                os.kill(pid, number)
+
     try:
+        send(signal.SIGSTOP)
         yield
     finally:
-        for pid in pids:
-            os.kill(pid, signal.SIGCONT)
+        send(signal.SIGCONT)
 
 
 def unread(broker):
@@ -65,34 +77,25 @@ def add(broker, number):
     return len(answers)
 
 
-def test_frozen(viewer, broker):
+def test_frozen(broker, viewer, chromium):
     """a page that is frozen costs clients no answer, holds up next to nothing, and shows the newest add once it is thawed"""
     viewer.open(broker, "adds?group=0")
     viewer.page.wait_for_selector('[data-testid="adds.empty"]')
-    with freeze(viewer):
+    with freeze(chromium):
         same(add(broker, ADDS), ADDS)
         held = unread(broker)
         print(f"     {held:,} bytes for the page")
         assert held <= UNREAD_MAX, f"{held:,} bytes wait for a page that does not read"
         newest = broker.rpc({"type": "adds", "limit": 1})["rows"][0]["seq"]
-    viewer.page.wait_for_selector(f'[data-testid="adds.row"][data-index="0"][data-seq="{newest}"]', timeout=PATIENCE_S * 1000)
-    viewer.close()
+    expect(viewer.page.locator('[data-testid="adds.row"][data-index="0"]')).to_have_attribute("data-seq", str(newest))
 
 
-def test_closed(viewer, broker):
+def test_closed(broker, viewer):
     """a page that is closed while adds come costs clients no answer"""
     viewer.open(broker)
+    viewer.page.wait_for_selector('[data-testid="adds.empty"]')
     with broker.connect() as client:
         sent = [client.send({"cmd": "PUSH", "queue": "q", "name": "task", "data": {}}) for _ in range(500)]
         viewer.close()
         sent += [client.send({"cmd": "PUSH", "queue": "q", "name": "task", "data": {}}) for _ in range(500)]
         assert all(client.read(number)["ok"] for number in sent)
-
-
-def main():
-    with Chromium() as viewer, Broker() as broker:
-        return checks.run(viewer, broker)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

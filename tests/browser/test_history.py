@@ -6,19 +6,16 @@ import os
 import random
 import re
 import sqlite3
-import sys
-import tempfile
 import time
 
-from playwright.sync_api import expect, sync_playwright
+import pytest
+from playwright.sync_api import expect
 
-TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-from kit.assertions import PATIENCE_S, contains, same, until
+from kit.assertions import same, until
 from kit.clock import Clock
-from kit.controls import chosen
 from kit.night import check_alerts
-from kit.scenes import CHROMIUM, FLAGS, Stage
-from http.test_webhooks import Receiver
+from kit.scenes import Stage
+from kit.webhook_receiver import Receiver
 
 PERIODS = ["hour", "day", "week", "month"]
 COUNTS = ["created", "absorbed", "replaced", "rejected", "completed", "failed"]
@@ -26,10 +23,15 @@ KINDS = {"existing": "absorbed"}
 DAY_S = 86_400
 
 
+@pytest.fixture
+def clock(tmp_path):
+    return Clock(tmp_path)
+
+
 class World:
     """A broker with a client, at so many seconds from now."""
 
-    def __init__(self, clock, browser, ahead=0):
+    def __init__(self, clock, browser=None, ahead=0):
         self.clock, self.browser, self.ahead, self.broker = clock, browser, ahead, clock.broker(ahead)
 
     def __enter__(self):
@@ -37,8 +39,6 @@ class World:
         return self
 
     def __exit__(self, *_):
-        for context in self.browser.contexts:
-            context.close()
         self.broker.remove()
 
     def restart(self, end):
@@ -86,11 +86,11 @@ def compare(point, step, adds, jobs):
             assert point[name + suffix] == exact or abs(point[name + suffix] - exact) <= exact / 16, (name, point, exact)
 
 
-def test_curves_equal_counts(clock, browser):
+def test_curves_equal_counts(clock):
     """each point of each curve equals a count of the same adds and jobs, over restarts, a clock that jumps, and midnight in Nepal"""
     dice, jobs = random.Random(1), []
     # Midnight is at 18:15 UTC there.
-    world = World(clock, browser, ahead=(17 * 3600 + 45 * 60 - int(time.time())) % DAY_S)
+    world = World(clock, ahead=(17 * 3600 + 45 * 60 - int(time.time())) % DAY_S)
     world.broker.env["TZ"] = "Asia/Kathmandu"
     with world:
         for round_ in range(24):
@@ -113,9 +113,9 @@ def test_curves_equal_counts(clock, browser):
         assert all(world.history("day")["total"][name] for name in COUNTS), "a kind did not come up"
 
 
-def test_clock_put_right(clock, browser):
+def test_clock_put_right(clock):
     """what was counted while the clock was three days ahead is of today afterwards, and outlives a kill; so does the longest wait"""
-    with World(clock, browser, ahead=3 * DAY_S) as world:
+    with World(clock, ahead=3 * DAY_S) as world:
         due = world.call("GetJob", id=world.add())["job"]["runAt"]
         world.jump(600)
         view = world.history("hour")
@@ -142,24 +142,31 @@ def test_drag_and_hotspots(clock, browser):
         world.work(seconds=900)
         stage = world.page("history?period=day")
         expect(stage.at("history.created")).to_have_text("4")
-        contains(stage.at("history.slow").inner_text(), "report")
-        contains(stage.at("history.key").inner_text(), "daily", "4")
-        contains(stage.at("history.error").inner_text(), "no user", "mail", "2 failed")
-        stage.at("history.error").get_by_role("button").click()
+        for ranking, parts in {"slow": ["report"], "key": ["daily", "4"], "error": ["no user", "mail", "2 failed"]}.items():
+            for part in parts:
+                expect(stage.at(f"history.{ranking}").first).to_contain_text(part)
+        stage.at("history.error").filter(has_text="no user").get_by_role("button").click()
         expect(stage.page.get_by_test_id("jobs.row")).to_have_count(2)
         stage.page.go_back()
-        plot = stage.at("history.plot")
+        expect(stage.at("history.created")).to_have_text("4")
+        stage.see("history.key")
+        plot = stage.at("history.queueDepth").get_by_test_id("history.plot")
         width = plot.bounding_box()["width"]
         plot.drag_to(plot, source_position={"x": width * 0.7, "y": 9}, target_position={"x": width * 0.3, "y": 9})
-        expect(stage.page.get_by_test_id("history.key")).to_have_count(0)
+        stage.see("history.chosen")
+        stage.settle()
+        expect(stage.at("history.error")).to_have_count(2)
+        expect(stage.at("history.key")).to_have_count(0)
         stage.click("history.show.ended")
         expect(stage.page.get_by_test_id("jobs.row")).to_have_count(3)
         stage.page.go_back()
+        stage.see("history.error")
+        stage.settle()
         plot.focus()
         stage.press("End", *["Shift+ArrowLeft"] * 5)
         expect(stage.at("history.tooltip")).to_contain_text("Waiting jobs")
         stage.click("history.showAdds")
-        expect(stage.at("adds.row")).to_contain_text("daily")
+        expect(stage.at("adds.row").first).to_contain_text("daily")
         expect(stage.at("adds.table")).not_to_contain_text("mail")
 
 
@@ -195,8 +202,9 @@ def test_flow(clock, browser):
         whys = ["Waiting for 1 of 1 job. This job will not run until the failed job page is retried.", "Waiting for 980 of 1,000 jobs.", "no ink"]
         expect(stage.page.get_by_test_id("jobs.flow.why")).to_contain_text(whys)
         rows = stage.page.get_by_test_id("jobs.flow.job")
-        ids = [row.get_attribute("data-id") for row in rows.all()]
-        same((ids[:3], ids[8:]), (["shelf", "book", failed], ["page-777"]))
+        expect(rows).to_have_count(9)
+        for index, id_ in {0: "shelf", 1: "book", 2: failed, 8: "page-777"}.items():
+            expect(rows.nth(index)).to_have_attribute("data-id", id_)
         expect(stage.at("jobs.flow.more")).to_have_text("More: 973 waiting, 20 completed")
         stage.click("jobs.flow.more")
         expect(rows).to_have_count(109)
@@ -225,9 +233,11 @@ def test_last_night(clock, browser):
         expect(resolved).to_contain_text(re.compile(r'No workers on queue "mail".*lasted \d+m · peak backlog: 7 jobs', re.S))
         resolved.get_by_test_id("alerts.history").click()
         expect(stage.at("history.bandLabel")).to_contain_text(re.compile(r"No workers.* for \d"))
-        same([chosen(stage.page, f"history.{control}") for control in ("queue", "period")], ["mail", "day"])
+        expect(stage.at("history.queue")).to_have_attribute("data-value", "mail")
+        expect(stage.at("history.period")).to_have_attribute("data-value", "day")
         expect(stage.at("history.depth")).to_have_text("0 now · peak 7")
-        plot, band = stage.at("history.plot").bounding_box(), stage.at("history.band").bounding_box()
+        stage.settle()
+        plot, band = stage.at("history.queueDepth").get_by_test_id("history.plot").bounding_box(), stage.at("history.queueDepth").get_by_test_id("history.band").bounding_box()
         stage.page.mouse.move(band["x"] + band["width"] / 2, band["y"] + 50)
         expect(stage.at("history.tooltip")).to_contain_text(re.compile(r'Waiting jobs\s*7.*No workers on queue "mail"', re.S))
         stage.page.mouse.move(plot["x"] + plot["width"] * 0.85, plot["y"] + 50)
@@ -244,7 +254,7 @@ def test_last_night(clock, browser):
 
 def test_alarms(clock, browser):
     """webhooks and the page hear of each cause once, for all its queues; muted queues and alert types stay muted"""
-    with World(clock, browser) as world, contextlib.closing(Receiver()) as receiver:
+    with World(clock, browser) as world, Receiver() as receiver:
         def told():
             return {body["cause"]: body["queues"] for body in receiver.bodies()}
 
@@ -270,6 +280,8 @@ def test_alarms(clock, browser):
             stage.click(f"alerts.mute.{choice}")
 
         mute("a", "hour")
+        # A toast stays while the pointer is on it.
+        stage.at("toast.offer").hover()
         expect(stage.at("alerts.muted", queue="a")).to_contain_text("1 active alert hidden")
         expect(unstaffed).to_have_count(1)
         stage.click("toast.offer")
@@ -284,13 +296,3 @@ def test_alarms(clock, browser):
         world.restart(world.broker.kill)
         view = world.broker.rpc({"type": "alerts"})
         same((view["mutedQueues"], [one["cause"] for one in view["mutedCauses"]]), ([{"queue": "a", "until": None}], ["no_worker"]))
-
-
-def main():
-    expect.set_options(timeout=PATIENCE_S * 1000)
-    with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
-        return checks.run(Clock(folder), playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS))
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,21 +1,19 @@
 """The playground as a user meets it: scenarios, the run by hand, files, and all of it without a mouse.
 
-It runs in Chromium on the page that the broker serves. The broker itself must not notice: at the end its log of adds is empty.
+It runs in Chromium on the page that the broker serves. The broker itself must not notice: after each test its log of adds is empty.
 """
 import json
-import os
-import sys
-import tempfile
+import re
 from xml.etree import ElementTree
 
+import pytest
 from playwright.sync_api import expect
 
-from attach.servers import Program, Redis
-from kit.axe import COLOURS, WCAG, drawn, grave
+from browser.playground import Play
 from kit.assertions import contains, same, until
+from kit.axe import COLOURS, WCAG, finish_animations, grave, set_theme
 from kit.controls import choose
 from kit.scenes import SIZES, THEMES
-from browser.test_browser import run
 
 # So many ticks of a run's clock are looked at. Each may touch so many nodes: the clock's text and a few edges in each lane.
 TICKS, TOUCHED_MAX = 10, 20
@@ -26,72 +24,18 @@ CHANGED_MAX = 100
 FILE = {"title": "A file", "queue": "q", "key": "k", "worker": {"auto": True, "durationMs": 500, "leaseMs": 5000}}
 
 
-class Play:
-    """The playground on a page, and short ways to look at it."""
+@pytest.fixture
+def play(page):
+    """Fails the test if the broker logged an add."""
+    # The token has become a session, which other tabs need.
+    page.at("header.address").wait_for()
+    yield Play(page)
+    same(page.broker.rpc({"type": "overview"})["counts"]["adds"], 0)
 
-    def __init__(self, page):
-        self.all, self.page = page, page.page
 
-    def open(self, scenario, speed="5"):
-        # What a check that failed has left open.
-        self.press("Escape", "Escape")
-        self.all.show("playground", s=scenario)
-        expect(self.at("scenario")).to_have_attribute("data-value", scenario)
-        self.at("reset").click()
-        choose(self.page, "playground.speed", speed)
-        expect(self.at("clock")).to_have_attribute("data-clock", "ready")
-        return self
-
-    def finish(self, scenario):
-        self.open(scenario)
-        self.at("run").click()
-        self.ended()
-
-    def load(self, scenario):
-        self.at("share").click()
-        self.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": json.dumps(scenario).encode()})
-        expect(self.at("scenario")).to_have_attribute("data-value", scenario["id"])
-
-    def choose(self, at, action):
-        """Chooses an item in a lane's menu."""
-        self.lane(at, "lane.actions").click()
-        self.at(f"lane.{action}").click()
-
-    def at(self, part):
-        return self.page.get_by_test_id(f"playground.{part}")
-
-    def lane(self, at, part):
-        return self.at("lane").nth(at).get_by_test_id(f"playground.{part}")
-
-    def press(self, *keys):
-        for key in keys:
-            self.page.keyboard.press(key)
-
-    def tab_to(self, testid):
-        """Moves the focus by Tab alone, as someone without a mouse does."""
-        for _ in range(80):
-            self.press("Tab")
-            if self.page.evaluate("document.activeElement?.dataset.testid") == testid:
-                return
-        raise AssertionError(f"Tab does not reach {testid}")
-
-    def pick(self, part, value):
-        """Chooses an option of the focused drop-down list with the keyboard."""
-        self.press("Enter")
-        options = self.at(f"{part}.options")
-        expect(options.locator("[data-highlighted]")).to_have_count(1)
-        for _ in range(options.get_by_role("option").count()):
-            if options.locator("[data-highlighted]").get_attribute("data-option") != value:
-                self.press("ArrowDown")
-        self.press("Enter")
-        expect(self.at(part)).to_have_attribute("data-value", value)
-
-    def ended(self):
-        expect(self.at("clock")).to_have_attribute("data-clock", "done")
-
-    def figures(self, at):
-        texts = self.lane(at, "figure.jobs").inner_text(), self.lane(at, "figure.runs").inner_text()
-        return [int(text.split()[0]) for text in texts]
+def shows(element, *parts):
+    for part in parts:
+        expect(element).to_contain_text(part, ignore_case=True, use_inner_text=True)
 
 
 def test_newest_wins(play):
@@ -99,9 +43,11 @@ def test_newest_wins(play):
     play.all.show("adds")
     play.press("g", "p")
     expect(play.lane(0, "rules")).to_have_attribute("data-value", "onceover")
+    # The URL names a scenario once the list of scenarios has loaded.
+    expect(play.page).to_have_url(re.compile(r"\?s="))
     play.tab_to("playground.scenario")
     play.pick("scenario", "latest-settings-win")
-    expect(play.at("scenario")).to_have_attribute("data-value", "latest-settings-win")
+    play.loaded("latest-settings-win")
     expect(play.at("text")).to_contain_text("A user changes their theme")
     expect(play.at("lane")).to_have_count(3)
     expect(play.at("explanation")).to_have_count(0)
@@ -111,73 +57,74 @@ def test_newest_wins(play):
     expect(play.at("run")).to_be_focused()
     play.press("Enter")
     play.ended()
-    same(play.page.evaluate("location.hash"), "#/playground?s=latest-settings-win")
+    expect(play.page).to_have_url(f"{play.all.broker.url}/#/playground?s=latest-settings-win")
     expect(play.at("last")).to_have_text(["Last processed: light", "Last processed: auto", "Last processed: auto"])
     expect(play.lane(0, "ran")).to_have_text("Only the first payload (light) ran.")
     expect(play.at("explanation").first).to_contain_text("the theme stays light")
-    same([play.figures(at) for at in range(3)], [[1, 1], [4, 2], [2, 2]])
+    play.expect_figures([[1, 1], [4, 2], [2, 2]])
 
 
 def test_rule_sets(play):
     """a lane offers its system's strategies, and lanes with the same options say why they diverged"""
     play.finish("replace-without-delay")
     expect(play.at("last")).to_have_text(["Last processed: draft", "Last processed: final", "Last processed: final"])
-    contains(play.at("difference").inner_text(), "BullMQ", "Onceover", "delayed")
-    same([play.lane(at, "diverged").count() for at in range(3)], [1, 1, 0])
+    shows(play.at("difference"), "BullMQ", "Onceover", "delayed")
+    for at, count in enumerate([1, 1, 0]):
+        expect(play.lane(at, "diverged")).to_have_count(count)
     play.lane(0, "rules").click()
     play.at("rules.options").locator('[data-option="conveyor"]').click()
     expect(play.lane(0, "strategy")).to_have_attribute("data-value", "plain")
     play.lane(0, "strategy").click()
     options = play.at("strategy.options").get_by_role("option")
     expect(options).to_have_count(5)
-    same([option.get_attribute("data-option") for option in options.all()], ["none", "jobId", "plain", "ttl", "hash"])
+    for at, strategy in enumerate(["none", "jobId", "plain", "ttl", "hash"]):
+        expect(options.nth(at)).to_have_attribute("data-option", strategy)
     play.press("Escape")
     expect(play.at("difference")).to_have_count(0)
     play.choose(0, "code")
-    contains(play.at("code").inner_text(), "@conveyor/core", "deduplication: { key:")
+    shows(play.at("code"), "@conveyor/core", "deduplication: { key:")
     choose(play.page, "playground.code.lane", "2")
-    contains(play.at("code").inner_text(), "from 'bullmq'", "replace: true", "delay: 1000")
+    shows(play.at("code"), "from 'bullmq'", "replace: true", "delay: 1000")
     play.press("Escape")
     play.at("restore").click()
     expect(play.lane(0, "rules")).to_have_attribute("data-value", "bullmq")
 
 
-def test_connected_to_bullmq(play):
+def test_connected_to_bullmq(redis, bullmq, play):
     """on a BullMQ connection, lanes use BullMQ's rules, jobs and adds give BullMQ code, and Add job sends a lane's add"""
-    with Redis() as redis, play.page.context.new_page() as page:
-        program, there = Program(redis), Play(play.all)
-        there.page, at = page, page.get_by_test_id
-        options = {"deduplication": {"id": "order-7", "ttl": 600_000}, "removeOnComplete": {"age": 60}}
-        program.ask("send", "bullmq5", "shop", "orders", options=options)
-        program.end()
-        page.goto(f"{play.all.broker.url}/#/playground?s=double-click")
-        expect(there.lane(1, "rules")).to_have_attribute("data-value", "onceover")
-        at("header.places").wait_for()
-        there.press("Control+o")
-        at("connect.address").fill(redis.url)
-        at("connect.look").click()
-        for screen in ("adds", "jobs"):
-            at(f"nav.{screen}").click()
-            at(f"{screen}.row").first.click()
-            at(f"{screen}.actions").click()
-            page.get_by_role("menuitem", name="Copy as code…").click()
-            contains(at("code.text").inner_text(), f"port: {redis.port}", 'prefix: "shop"', "{ order: 42 }", 'id: "order-7"', "{ age: 60 }")
-            at("code.dialog").get_by_role("button", name="Close").click()
-        at("nav.playground").click()
-        expect(there.lane(1, "rules")).to_have_attribute("data-value", "bullmq")
-        there.choose(1, "use")
-        at("composer.tab.code").click()
-        contains(at("composer.code").inner_text(), "from 'bullmq'", f"port: {redis.port}", 'jobId: "order-123"')
-        at("composer.tab.form").click()
-        at("composer.queue").fill("shop:orders")
-        expect(at("composer.ifSent")).to_have_attribute("data-decision", "created")
-        expect(at("composer").get_by_test_id("dialog.connection")).to_contain_text(str(redis.port))
-        same([at(f"composer.{part}").count() for part in ("dedup.key", "key.hash", "durable", "times")], [1, 0, 0, 0])
-        at("composer.send").click()
-        at("allow.confirm").click()
-        expect(at("composer")).to_have_count(0)
-        there.press("n")
-        expect(at("composer.ifSent")).to_have_attribute("data-decision", "existing.job_id")
+    page, at = play.page, play.page.get_by_test_id
+    options = {"deduplication": {"id": "order-7", "ttl": 600_000}, "removeOnComplete": {"age": 60}}
+    bullmq.ask("send", "bullmq5", "shop", "orders", options=options)
+    play.all.show("playground", s="double-click")
+    expect(play.lane(1, "rules")).to_have_attribute("data-value", "onceover")
+    at("header.places").wait_for()
+    play.press("Control+o")
+    at("connect.address").fill(redis.url)
+    at("connect.look").click()
+    at("header.changes").wait_for()
+    for screen in ("adds", "jobs"):
+        at(f"nav.{screen}").click()
+        at(f"{screen}.row").click()
+        at(f"{screen}.actions").click()
+        page.get_by_role("menuitem", name="Copy as code…").click()
+        shows(at("code.text"), f"port: {redis.port}", 'prefix: "shop"', "{ order: 42 }", 'id: "order-7"', "{ age: 60 }")
+        at("code.dialog").get_by_role("button", name="Close").click()
+    at("nav.playground").click()
+    expect(play.lane(1, "rules")).to_have_attribute("data-value", "bullmq")
+    play.choose(1, "use")
+    at("composer.tab.code").click()
+    shows(at("composer.code"), "from 'bullmq'", f"port: {redis.port}", 'jobId: "order-123"')
+    at("composer.tab.form").click()
+    at("composer.queue").fill("shop:orders")
+    expect(at("composer.ifSent")).to_have_attribute("data-decision", "created")
+    expect(at("composer").get_by_test_id("dialog.connection")).to_contain_text(str(redis.port))
+    for part, count in {"dedup.key": 1, "key.hash": 0, "durable": 0, "times": 0}.items():
+        expect(at(f"composer.{part}")).to_have_count(count)
+    at("composer.send").click()
+    at("allow.confirm").click()
+    expect(at("composer")).to_have_count(0)
+    play.press("n")
+    expect(at("composer.ifSent")).to_have_attribute("data-decision", "existing.job_id")
 
 
 def test_saves_svg(play):
@@ -211,6 +158,7 @@ def test_by_hand(play):
     play.press("Space", "Space")
     expect(play.lane(2, "figure.jobs")).to_have_text("2 jobs")
     expect(play.lane(0, "figure.absorbed")).to_have_text("1 deduplicated")
+    play.pause()
     play.press("1")
     expect(play.at("where")).to_have_text("Lane 1:")
     play.press("w")
@@ -220,6 +168,7 @@ def test_by_hand(play):
     expect(play.lane(0, "ran")).to_contain_text("Only the first payload (v1) ran.")
     play.press("1", "3", "w", "f")
     expect(play.at("line").last).to_contain_text("failed (attempt 1 of 3). Retrying in")
+    play.resume()
     play.press("s")
     expect(play.at("clock")).to_have_attribute("data-clock", "paused")
     play.press("0")
@@ -236,14 +185,14 @@ def test_pointing(play):
         if "deduplicated" in play.at("said").inner_text():
             break
     sentence = "Deduplicated: an active job already has the ID order-123."
-    contains(play.at("said").inner_text(), "t=0.75s", "job ID", sentence)
-    contains(play.at("log").inner_text(), sentence)
+    shows(play.at("said"), "t=0.75s", "job ID", sentence)
+    shows(play.at("log"), sentence)
     play.press("Escape")
+    expect(play.at("said")).not_to_contain_text(sentence)
     play.at("picture").nth(1).locator('[data-decision="existing.job_id"] path').hover(force=True)
-    contains(play.at("said").inner_text(), sentence)
+    shows(play.at("said"), sentence)
     play.at("tables").click()
-    contains(play.at("table").nth(1).inner_text(), "deduplicated", "An active job already has the ID order-123.", "completed at 1.6s")
-    play.at("tables").click()
+    shows(play.at("table").nth(1), "deduplicated", "An active job already has the ID order-123.", "completed at 1.6s")
 
 
 def test_a_dead_worker(play):
@@ -251,44 +200,46 @@ def test_a_dead_worker(play):
     play.open("custom", "5")
     play.at("auto").uncheck()
     play.at("add").click()
+    play.pause()
     play.at("pickUp").click()
     play.at("kill").click()
     expect(play.at("kill")).to_be_disabled()
     expect(play.at("log")).to_contain_text("crashed. Its lock expires in")
+    play.resume()
     expect(play.at("log")).to_contain_text("expired. The job is waiting again.")
 
 
-def test_files(play):
+def test_files(play, tmp_path):
     """a run by hand is saved, opened in another window and plays there the same; it can be pasted as text; a broken file is refused by its field"""
-    play.open("custom", "5")
+    play.open("custom", "1")
     play.at("auto").uncheck()
     for _ in range(3):
         play.at("add").click()
+    play.pause()
     play.at("pickUp").click()
     expect(play.at("complete")).to_be_enabled()
     play.at("share").click()
     with play.page.expect_download() as download:
         play.at("share.save").click()
-    path = os.path.join(tempfile.mkdtemp(prefix="onceover-test-"), download.value.suggested_filename)
+    same(download.value.suggested_filename, "my-custom.json")
+    path = tmp_path / download.value.suggested_filename
     download.value.save_as(path)
-    with open(path, encoding="utf-8") as file:
-        text = file.read()
-    same(os.path.basename(path), "my-custom.json")
+    text = path.read_text(encoding="utf-8")
     same([step["act"]["do"] for step in json.loads(text)["script"]], ["add", "add", "add", "work"])
     play.press("Escape")
-    wanted = [play.figures(at) for at in range(3)]
+    wanted = play.figures()
     other = play.page.context.new_page()
     other.goto(f"{play.all.broker.url}/#/playground")
     there = Play(play.all)
     there.page = other
-    expect(there.at("lane").first).to_be_visible()
+    expect(other).to_have_url(re.compile(r"\?s="))
     there.at("share").click()
     there.at("share.file").set_input_files(path)
     expect(there.at("scenario")).to_have_attribute("data-value", "my-custom")
-    choose(there.page, "playground.speed", "5")
+    there.set_speed("5")
     there.at("run").click()
     there.ended()
-    same([there.figures(at) for at in range(3)], wanted)
+    there.expect_figures(wanted)
     there.at("share").click()
     there.at("share.text").get_by_test_id("editor").press("Control+a")
     other.keyboard.insert_text("```json\r\n" + text.replace('"my-custom"', '"pasted"').replace("\n", "\r\n") + "```")
@@ -318,6 +269,7 @@ def test_own_scenario(play):
     play.at("share").click()
     play.at("share.text").get_by_test_id("editor").press("Control+a")
     play.page.keyboard.insert_text(text)
+    expect(play.at("share.take")).to_be_visible()
     with play.page.expect_download() as download:
         play.at("share.save").click()
     same(download.value.path().read_text(), text)
@@ -330,6 +282,7 @@ def test_own_scenario(play):
     play.press("Space")
     expect(play.lane(2, "figure.jobs")).to_have_text("1 job")
     play.page.reload()
+    play.loaded("custom")
     choose(play.page, "playground.scenario", "my-custom")
     expect(play.at("lane")).to_have_count(1)
     play.at("more").click()
@@ -346,7 +299,7 @@ def test_code(play):
     choose(play.page, "playground.code.lane", "2")
     for language, parts in {"typescript": ["evt-8812", "8000", "webhooks"], "python": ["evt-8812", "8000"], "rust": ["evt-8812", "8"]}.items():
         choose(play.page, "playground.code.language", language)
-        contains(play.at("code").inner_text(), *parts)
+        shows(play.at("code"), *parts)
     play.press("Escape")
 
 
@@ -357,7 +310,10 @@ def test_windows(play):
     expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
     other = play.page.context.new_page()
     other.goto(f"{play.all.broker.url}/#/playground?s=custom")
-    expect(other.get_by_test_id("playground.figure.jobs").first).to_have_text("0 jobs")
+    there = Play(play.all)
+    there.page = other
+    there.loaded("custom")
+    expect(there.lane(0, "figure.jobs")).to_have_text("0 jobs")
     other.close()
     play.page.reload()
     expect(play.lane(0, "figure.jobs")).to_have_text("1 job")
@@ -369,8 +325,8 @@ def test_takes_over(play):
     play.choose(2, "use")
     sheet = play.page.get_by_role("dialog")
     expect(sheet).to_be_visible()
-    values = sheet.locator("input").evaluate_all("inputs => inputs.map(input => input.value)")
-    assert "evt-8812" in values and "webhooks" in values, values
+    inputs = sheet.locator("input")
+    until("the form has the key and the queue", lambda: {"evt-8812", "webhooks"} <= set(inputs.evaluate_all("all => all.map(input => input.value)")))
     play.press("Escape")
     expect(sheet).to_have_count(0)
 
@@ -384,6 +340,8 @@ def test_presenting(play):
         if is_presenting:
             play.at("present").click()
             expect(play.page.get_by_test_id("nav.adds")).to_have_count(0)
+            until("full screen begins", lambda: play.page.evaluate("!!document.fullscreenElement"))
+        finish_animations(play.page)
         for part in (play.at("title"), *play.at("lane").all(), play.at("difference").first):
             expect(part).to_be_in_viewport(ratio=0.99)
         heights.append(play.at("picture").first.bounding_box()["height"])
@@ -391,7 +349,6 @@ def test_presenting(play):
     play.press("Escape")
     expect(play.page.get_by_test_id("nav.adds")).to_be_visible()
     until("full screen ends", lambda: play.page.evaluate("!document.fullscreenElement"))
-    play.page.set_viewport_size({"width": 1280, "height": 800})
 
 
 def test_tables(play):
@@ -399,15 +356,13 @@ def test_tables(play):
     # test_looks.py covers the timelines.
     play.finish("retained-job-id")
     play.at("tables").click()
+    expect(play.at("table")).not_to_have_count(0)
     for size, theme, rules in zip(SIZES, THEMES, (WCAG, COLOURS)):
         play.page.set_viewport_size({"width": size[0], "height": size[1]})
-        play.page.emulate_media(color_scheme=theme)
-        drawn(play.page)
+        set_theme(play.page, theme)
+        finish_animations(play.page)
         same((size, play.page.evaluate(CUT)), (size, []))
         same(grave(play.page, rules), [])
-    play.at("tables").click()
-    play.page.set_viewport_size({"width": 1280, "height": 800})
-    play.page.emulate_media(color_scheme=None)
 
 
 # Texts that do not fit where they stand, unless they are meant to be cut with an ellipsis.
@@ -424,7 +379,8 @@ def test_calm(play):
     script = [{"atMs": 10 * at, "act": {"do": "add", "v": at + 1}} for at in range(200)]
     lanes = [{"strategy": "none"}, {"strategy": "replace"}, {"strategy": "extend", "ttlMs": 3_600_000}]
     # Nobody works, so nothing happens by itself after the last add.
-    full = {**FILE, "id": "full", "lanes": lanes, "script": script, "lengthMs": 60_000, "worker": {**FILE["worker"], "auto": False}}
+    worker = {**FILE["worker"], "auto": False, "leaseMs": 600_000}
+    full = {**FILE, "id": "full", "lanes": lanes, "script": script, "lengthMs": 60_000, "worker": worker}
     play.open("custom", "1")
     play.load(full)
     play.at("run").click()
@@ -440,7 +396,7 @@ def test_calm(play):
     assert each <= TOUCHED_MAX, f"{nodes} nodes in {ticks} ticks"
     assert more[1] <= each * more[0] + CHANGED_MAX, f"{more[1]} nodes in {more[0]} ticks"
     play.press("Space")
-    expect(play.page.get_by_test_id("toast").last).to_contain_text("This run has reached the limit of 200 adds")
+    expect(play.page.get_by_test_id("toast")).to_contain_text("This run has reached the limit of 200 adds")
 
 
 # Counts the ticks of the first lane's clock, and every node that is touched in the playground.
@@ -459,13 +415,3 @@ def passed(play, ticks):
     end = play.page.evaluate("counted[0]") + ticks
     until("the clock ticks", lambda: play.page.evaluate("counted[0]") >= end)
     return play.page.evaluate("counted")
-
-
-def test_untouched(play):
-    """in all this the broker logged no add, the page threw nothing and asked no other host"""
-    same(play.all.broker.rpc({"type": "overview"})["counts"]["adds"], 0)
-    same(play.all.troubles, [])
-
-
-if __name__ == "__main__":
-    sys.exit(run(checks, Play))

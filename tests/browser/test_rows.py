@@ -4,14 +4,12 @@ Boxes are measured in the page, in windows as wide as people have them, with a d
 """
 import os
 import re
-import sys
 
+import pytest
 from playwright.sync_api import Error, expect
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-
 from kit.assertions import same, until
-from browser.test_browser import run
+from kit.axe import finish_animations
 
 WIDTHS = [960, 1280, 1920]
 # So high that every row is drawn.
@@ -45,62 +43,87 @@ MEASURE = """() => [...document.querySelectorAll('[data-testid="adds.row"]')].ma
 })"""
 
 
-def push(page, queue, data, name="task", **fields):
-    return page.wire.call("PUSH", queue=queue, name=name, data=data, **fields)
+def push(wire, queue, data, name="task", **fields):
+    return wire.call("PUSH", queue=queue, name=name, data=data, **fields)
 
 
-def started(page, queue):
-    job = page.wire.call("PULL", queue=queue, owner="worker", lockTtl=600_000)
+def started(wire, queue):
+    job = wire.call("PULL", queue=queue, owner="worker", lockTtl=600_000)
     assert job["job"], f"no job in {queue}"
     return job
 
 
-def finished(page, queue):
-    job = started(page, queue)
-    page.wire.call("ACK", id=job["job"]["id"], token=job["token"])
+def finished(wire, queue):
+    job = started(wire, queue)
+    wire.call("ACK", id=job["job"]["id"], token=job["token"])
 
 
-def test_traffic(page):
-    """each decision is there"""
+def add_traffic(wire):
     for key in KEYS:
         for last in "67":
-            push(page, "notifications", {"user": 67, "subject": THANKS}, "welcome-mail", uniqueKey=key.format(last), dedup=HOUR)
-    push(page, "notifications", {"user": 67, "subject": INVOICE}, "welcome-mail", uniqueKey=KEYS[0].format(7), dedup=HOUR)
-    push(page, "imports", {"file": "scan-031337.pdf", "kind": "Rechnung", "city": "München"}, "import-document")
+            push(wire, "notifications", {"user": 67, "subject": THANKS}, "welcome-mail", uniqueKey=key.format(last), dedup=HOUR)
+    push(wire, "notifications", {"user": 67, "subject": INVOICE}, "welcome-mail", uniqueKey=KEYS[0].format(7), dedup=HOUR)
+    push(wire, "imports", {"file": "scan-031337.pdf", "kind": "Rechnung", "city": "München"}, "import-document")
     for amount in (19.9, 24.9):
-        push(page, "orders", {"order": 10559, "amount": amount, "currency": "EUR"}, "charge", jobId="order-2026-12-00010559")
-    push(page, "emails", {"order": 10559}, "receipt", jobId="order-2026-12-00010559")
-    push(page, "charges", {"order": 10560, "amount": 24.9}, "charge", jobId="order-2026-12-00010560")
-    finished(page, "charges")
-    push(page, "charges", {"order": 10560, "amount": 24.9}, "charge", jobId="order-2026-12-00010560")
+        push(wire, "orders", {"order": 10559, "amount": amount, "currency": "EUR"}, "charge", jobId="order-2026-12-00010559")
+    push(wire, "emails", {"order": 10559}, "receipt", jobId="order-2026-12-00010559")
+    push(wire, "charges", {"order": 10560, "amount": 24.9}, "charge", jobId="order-2026-12-00010560")
+    finished(wire, "charges")
+    push(wire, "charges", {"order": 10560, "amount": 24.9}, "charge", jobId="order-2026-12-00010560")
 
     extend = {"ttl": 30_000, "extend": True}
-    push(page, "search-index", {"rev": 112}, "reindex", uniqueKey=PRODUCT.format(7), dedup=extend)
-    push(page, "search-index", {"rev": 118}, "reindex", uniqueKey=PRODUCT.format(7), dedup=extend)
+    push(wire, "search-index", {"rev": 112}, "reindex", uniqueKey=PRODUCT.format(7), dedup=extend)
+    push(wire, "search-index", {"rev": 118}, "reindex", uniqueKey=PRODUCT.format(7), dedup=extend)
     replace = {"ttl": 600_000, "replace": True}
-    push(page, "profiles", {"theme": "hell"}, "settings", uniqueKey="settings-user-8c1e64b2-33f0-4d27-9a1b-5d0f7a4c90e2", delay=600_000, dedup=replace)
-    push(page, "profiles", {"theme": "dunkel"}, "settings", uniqueKey="settings-user-8c1e64b2-33f0-4d27-9a1b-5d0f7a4c90e2", delay=600_000, dedup=replace)
+    push(wire, "profiles", {"theme": "hell"}, "settings", uniqueKey="settings-user-8c1e64b2-33f0-4d27-9a1b-5d0f7a4c90e2", delay=600_000, dedup=replace)
+    push(wire, "profiles", {"theme": "dunkel"}, "settings", uniqueKey="settings-user-8c1e64b2-33f0-4d27-9a1b-5d0f7a4c90e2", delay=600_000, dedup=replace)
 
-    push(page, "sync", {"account": 4711}, "sync-crm", uniqueKey="sync-crm-account-004711", dedup=HOUR)
-    started(page, "sync")
-    assert not push(page, "sync", {"account": 4711, "full": True}, "sync-crm", uniqueKey="sync-crm-account-004711", dedup=extend)["ok"]
-    push(page, "sync", {"account": 4711, "full": True}, "sync-crm", uniqueKey="sync-crm-account-004711", dedup=replace)
-    push(page, "held", {"rev": 118}, "reindex", uniqueKey=PRODUCT.format(8), dedup={"keepLastIfActive": True})
-    started(page, "held")
-    push(page, "held", {"rev": 119}, "reindex", uniqueKey=PRODUCT.format(8), dedup={"keepLastIfActive": True})
+    push(wire, "sync", {"account": 4711}, "sync-crm", uniqueKey="sync-crm-account-004711", dedup=HOUR)
+    started(wire, "sync")
+    assert not push(wire, "sync", {"account": 4711, "full": True}, "sync-crm", uniqueKey="sync-crm-account-004711", dedup=extend)["ok"]
+    push(wire, "sync", {"account": 4711, "full": True}, "sync-crm", uniqueKey="sync-crm-account-004711", dedup=replace)
+    push(wire, "held", {"rev": 118}, "reindex", uniqueKey=PRODUCT.format(8), dedup={"keepLastIfActive": True})
+    started(wire, "held")
+    push(wire, "held", {"rev": 119}, "reindex", uniqueKey=PRODUCT.format(8), dedup={"keepLastIfActive": True})
 
-    push(page, "digests", {"items": 0}, "digest", uniqueKey="daily-digest-Übersicht-München", dedup={"ttl": 50})
-    until("its TTL ended", lambda: page.owner("digests", "daily-digest-Übersicht-München") is None)
-    push(page, "digests", {"items": 8}, "digest", uniqueKey="daily-digest-Übersicht-München", dedup=HOUR)
-    push(page, "freed", {"items": 1}, "digest", uniqueKey="daily-digest-Übersicht-Köln", dedup={"ttl": 41_000})
-    finished(page, "freed")
-    push(page, "freed", {"items": 2}, "digest", uniqueKey="daily-digest-Übersicht-Köln", dedup=HOUR)
-    rows = page.broker.rpc({"type": "adds", "limit": 100})["rows"]
+    push(wire, "digests", {"items": 0}, "digest", uniqueKey="daily-digest-Übersicht-München", dedup={"ttl": 50})
+    key = {"queue": "digests", "deduplicationId": "daily-digest-Übersicht-München"}
+    until("its TTL ended", lambda: wire.call("GetDeduplicationJobId", **key)["data"]["jobId"] is None)
+    push(wire, "digests", {"items": 8}, "digest", uniqueKey="daily-digest-Übersicht-München", dedup=HOUR)
+    push(wire, "freed", {"items": 1}, "digest", uniqueKey="daily-digest-Übersicht-Köln", dedup={"ttl": 41_000})
+    finished(wire, "freed")
+    push(wire, "freed", {"items": 2}, "digest", uniqueKey="daily-digest-Übersicht-Köln", dedup=HOUR)
+
+
+@pytest.fixture
+def broker_options():
+    # With this setting a key can be free before its TTL has ended, which is the longest sentence.
+    return {"args": ["--dedup-window", "until-done"]}
+
+
+@pytest.fixture
+def broker(broker):
+    with broker.connect() as wire:
+        add_traffic(wire)
+        yield broker
+
+
+def test_traffic(broker):
+    """each decision is there"""
+    rows = broker.rpc({"type": "adds", "limit": 100})["rows"]
     same(sorted({row["decision"] for row in rows}), sorted(DECISIONS))
 
 
 def wide(page, width, height=HEIGHT):
     page.page.set_viewport_size({"width": width, "height": height})
+    finish_animations(page.page)
+
+
+def open_drawer(page, screen):
+    """Opens the top row's drawer."""
+    page.at(f"{screen}.row").first.click()
+    expect(page.at(f"{screen}.drawer")).to_be_visible()
+    finish_animations(page.page)
 
 
 def picture(element):
@@ -116,18 +139,6 @@ def picture(element):
     return until("the element is captured", capture)
 
 
-def measured(page):
-    """The rows once the page stands still."""
-    rows = []
-
-    def settled():
-        before, rows[:] = list(rows), page.page.evaluate(MEASURE)
-        return rows and rows == before
-
-    until("the rows stand still", settled)
-    return rows
-
-
 def test_sentences_are_whole(page):
     """in windows of 960, 1280 and 1920 px, with a drawer and without, no sentence or warning is cut and each id has its end"""
     page.show("adds", group="0")
@@ -137,9 +148,9 @@ def test_sentences_are_whole(page):
         for drawer in (False, True):
             wide(page, width)
             if drawer:
-                page.at("adds.row").first.click()
-                expect(page.at("adds.drawer")).to_be_visible()
-            rows = measured(page)
+                open_drawer(page, "adds")
+            expect(page.at("adds.row")).to_have_count(total)
+            rows = page.page.evaluate(MEASURE)
             same((len(rows), {row["decision"] for row in rows}), (total, DECISIONS))
             cut = [row["text"] for row in rows if row["cut"] or row["idCut"]]
             assert not cut, f"{width} px, {'with' if drawer else 'without'} a drawer: {len(cut)} of {len(rows)} are cut: {cut}"
@@ -154,6 +165,8 @@ def test_ids_look_different(page):
     """two keys that differ in their last letter do not look the same, in any list and beside a drawer"""
     for screen in ("adds", "keys", "jobs"):
         page.show(screen, q="queue:notifications")
+        expect(page.at(f"{screen}.row", queue="notifications").first).to_be_visible()
+        expect(page.page.locator(f'[data-testid="{screen}.row"]:not([data-queue="notifications"])')).to_have_count(0)
         for width in WIDTHS:
             # Each screenshot redraws the whole window, and these few rows fit into a low one.
             wide(page, width, 800)
@@ -162,8 +175,7 @@ def test_ids_look_different(page):
                     # The key column is dropped.
                     continue
                 if drawer:
-                    page.at(f"{screen}.row").first.click()
-                    expect(page.at(f"{screen}.drawer")).to_be_visible()
+                    open_drawer(page, screen)
                 for key in KEYS:
                     idents = [page.at(f"{screen}.row", key=key.format(last)).last.get_by_test_id("ident").last for last in "67"]
                     # The pointer would colour its row.
@@ -193,8 +205,7 @@ def test_nothing_scrolls_sideways(page):
             wide(page, width)
             fits(screen, width)
             if screen in ("adds", "keys", "jobs"):
-                page.at(f"{screen}.row").first.click()
-                expect(page.at(f"{screen}.drawer")).to_be_visible()
+                open_drawer(page, screen)
                 fits(screen, width)
                 page.page.keyboard.press("Escape")
                 expect(page.at(f"{screen}.drawer")).to_have_count(0)
@@ -213,7 +224,8 @@ def test_what_was_lost(page):
         "created.twin": "May run twice",
     }
     for decision, text in told.items():
-        expect(page.at("adds.row", decision=decision).first.get_by_test_id("adds.lost")).to_have_text(text)
+        expect(page.at("adds.row", decision=decision).get_by_test_id("adds.lost")).to_have_text(text)
+    expect(page.at("adds.row", decision="replaced")).to_be_visible()
     expect(page.at("adds.row", decision="replaced").get_by_test_id("adds.lost")).to_have_count(0)
 
 
@@ -223,7 +235,7 @@ def test_ordinary_rows(page):
     page.show("adds", group="0", q="queue:imports")
     expect(page.at("adds.row")).to_have_count(1)
     expect(page.at("adds.sentence")).to_have_text(re.compile(r"^\s*Created job …[0-9a-f]{6}\.?\s*$"))
-    same(page.at("adds.row").bounding_box()["height"], 34)
+    expect(page.at("adds.row")).to_have_js_property("offsetHeight", 34)
     for screen in ("adds", "keys", "jobs"):
         page.show(screen)
         expect(page.at(f"{screen}.row").nth(10)).to_be_visible()
@@ -234,7 +246,7 @@ def test_narrow_lists(page):
     """beside a drawer in a small window, the list stays visible and the quick filters that do not fit are in a menu"""
     wide(page, 960, 600)
     page.show("keys")
-    page.at("keys.row").first.click()
+    open_drawer(page, "keys")
     table, drawer = (page.at(f"keys.{part}").bounding_box() for part in ("table", "drawer"))
     assert table["x"] + table["width"] <= drawer["x"] + 1, (table, drawer)
     page.at("keys.chips").click()
@@ -242,6 +254,7 @@ def test_narrow_lists(page):
     expect(page.at("keys.chip.hot")).to_have_attribute("aria-pressed", "true")
     wide(page, 1280, 800)
     page.show("keys")
+    expect(page.at("keys.chip.hot")).to_have_attribute("aria-pressed", "false")
     expect(page.at("keys.chips")).to_have_count(0)
 
 
@@ -249,20 +262,10 @@ def test_compact_rows(page):
     """compact rows have one line, even with a warning"""
     wide(page, 1280, 800)
     page.show("adds", group="0")
-    height = lambda: page.at("adds.row", decision="existing.job_id").bounding_box()["height"]  # noqa: E731
-    assert height() >= 52
+    row = page.at("adds.row", decision="existing.job_id")
+    until("the row has two lines", lambda: row.evaluate("row => row.offsetHeight") >= 52)
     page.show("settings")
     page.at("settings.density.compact").click()
     page.show("adds", group="0")
-    expect(page.at("adds.row", decision="existing.job_id").get_by_test_id("adds.lost")).to_have_text("Payload discarded: amount=24.9 (job will use 19.9)")
-    same(height(), 28)
-
-
-def test_no_trouble(page):
-    """in all this the page threw nothing and logged no error"""
-    same(page.troubles, [])
-
-
-if __name__ == "__main__":
-    # With this setting a key can be free before its TTL has ended, which is the longest sentence.
-    sys.exit(run(checks, args=["--dedup-window", "until-done"]))
+    expect(row.get_by_test_id("adds.lost")).to_have_text("Payload discarded: amount=24.9 (job will use 19.9)")
+    expect(row).to_have_js_property("offsetHeight", 28)

@@ -3,19 +3,14 @@
 Each case has a queue of its own. What the client has no option for (Conveyor's hash, keepLastIfActive, groups) goes through
 its public `connection.call`, the very frames it would send. The last add of a case is the one whose sentence is read.
 """
-import os
 import resource
 import signal
-import sys
 
+import pytest
 from bunqueue import CommandError, Queue
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 
-from kit.broker import Broker
-from kit.ports import reserve_port
-from kit.assertions import contains, same
-from kit.scenes import CHROMIUM, FLAGS
-from browser.test_browser import Page
+from kit.assertions import contains, until
 
 HOUR = {"id": "k", "ttl": 3_600_000}
 
@@ -225,67 +220,42 @@ CASES += [
 ]
 
 
-def read(page, queue, code):
-    """The sentence and the facts of the newest add of a queue."""
+def read(request, queue, code, wanted):
+    """Opens the queue's add with this decision, and waits for each wanted part of its sentence. Returns the facts' locator."""
+    # The page opens after the adds, so that no row moves under the pointer.
+    page = request.getfixturevalue("page")
     page.show("adds", q=f"queue:{queue}")
-    row = page.at("adds.row", decision=code).first
-    expect(row).to_be_visible()
-    row.click()
-    # The drawer shows the decision as a headline above its reason.
-    sentence = ": ".join(page.at("adds.why").locator(part).inner_text() for part in ("h2", "p"))
-    return sentence, [fact.inner_text() for fact in page.page.get_by_test_id("adds.fact").all()]
+    page.at("adds.row", queue=queue, decision=code).click()
 
+    def sentence():
+        # The drawer shows the decision as a headline above its reason.
+        return ": ".join(page.at("adds.why").locator(part).inner_text() for part in ("h2", "p"))
 
-def judge(page, port, code, make, facts):
-    case = Case(port, make.__name__.replace("_", "-"))
-    wanted = make(case)
-    sentence, seen = read(page, case.name, code)
     for part in wanted:
-        assert any(option in sentence for option in part.split("|")), f"{part!r} is not in {sentence!r}"
-    same([fact for fact in facts if not any(fact in text.lower() for text in seen)], [])
-    assert facts or not [text for text in seen if "payload discarded" in text.lower()], f"facts that do not hold: {seen}"
-    return sentence
+        until(f"{part!r} is in {sentence()!r}", lambda: any(option in sentence() for option in part.split("|")))
+    return page.at("adds.fact")
 
 
-def rejected_storage(browser):
+@pytest.mark.parametrize(("code", "make", "facts"), CASES, ids=[make.__name__ for _, make, _ in CASES])
+def test_sentence(request, broker, code, make, facts):
+    case = Case(broker.port, make.__name__.replace("_", "-"))
+    request.addfinalizer(case.queue.close)
+    seen = read(request, case.name, code, make(case))
+    for fact in facts:
+        expect(seen.filter(has_text=fact)).not_to_have_count(0)
+    if not facts:
+        expect(seen.filter(has_text="payload discarded")).to_have_count(0)
+
+
+def small_files():
+    signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (3_000_000, 3_000_000))
+
+
+@pytest.mark.parametrize("broker_options", [{"setup": small_files}], ids=["small_files"])
+def test_rejected_storage(request, broker):
     """The file cannot grow any more: the add is refused with the very text that the page shows."""
-
-    def small_files():
-        signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
-        resource.setrlimit(resource.RLIMIT_FSIZE, (3_000_000, 3_000_000))
-
-    with Broker(ui_port=reserve_port(), setup=small_files) as broker:
-        text = None
-        while text is None:
-            with broker.connect() as wire:
-                for _ in range(50):
-                    answer = wire.call("PUSH", queue="rejected-storage", name="task", data={"pad": "x" * 50_000})
-                    if not answer["ok"]:
-                        text = answer["error"]
-                        break
-        sentence, _ = read(Page(browser, broker), "rejected-storage", "rejected.storage")
-        contains(sentence, text)
-        return sentence
-
-
-def main():
-    failed = 0
-    with sync_playwright() as playwright, Broker(ui_port=reserve_port()) as broker:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-        page = Page(browser, broker)
-        tests = [(code, make.__name__, lambda code=code, make=make, facts=facts: judge(page, broker.port, code, make, facts))
-                 for code, make, facts in CASES]
-        tests.append(("rejected.storage", "rejected_storage", lambda: rejected_storage(browser)))
-        for code, name, test in tests:
-            try:
-                print(f"ok   {code} ({name}): {test()}", flush=True)
-            except Exception as error:
-                failed += 1
-                print(f"FAIL {code} ({name}): {type(error).__name__}: {error}", flush=True)
-        browser.close()
-    print(f"{len(tests) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    with broker.connect() as wire:
+        while (answer := wire.call("PUSH", queue="rejected-storage", name="task", data={"pad": "x" * 50_000}))["ok"]:
+            pass
+    read(request, "rejected-storage", "rejected.storage", [answer["error"]])

@@ -4,21 +4,20 @@ machine is, because the test holds the page's clock: timers only run when it let
 What only a clock can tell (stalls, clicks, shares of the processor) is measured by `make bench-window`.
 """
 import os
-import sys
 import time
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import expect
+
+from budget.viewers import MB, Chromium
+from kit.assertions import PATIENCE_S, same, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-from kit.broker import Broker
-from kit.assertions import PATIENCE_S, same, until
-from playwright.sync_api import Error
-from budget.viewers import MB, Chromium
-
 # These tell how long ago something was, in minutes.
 WITH_AGES = ["jobs", "queues", "settings"]
 SCREENS = ["adds", "keys", "jobs", "queues", "schedules", "clients", "playground", "start", "settings"]
 LAST_TO_LOAD = {"playground": "playground.lane", "start": "start.outcome"}
-with open(os.path.join(HERE, "counter.js"), encoding="utf-8") as file:
-    COUNTER = file.read()
 
 
 class Counted(Chromium):
@@ -26,9 +25,8 @@ class Counted(Chromium):
 
     def open(self, broker, screen="adds"):
         self.context = self.browser.new_context(viewport={"width": 1280, "height": 800})
-        self.context.set_default_timeout(PATIENCE_S * 1000)
         self.context.clock.install()
-        self.context.add_init_script(COUNTER)
+        self.context.add_init_script(path=Path(HERE, "counter.js"))
         self.page = self.context.new_page()
         self.page.goto(f"{broker.url}/#token={broker.token}")
         self.page.get_by_test_id("screen").wait_for()
@@ -40,12 +38,7 @@ class Counted(Chromium):
 
     def stop_clock(self):
         """At a moment that is still to come when the page hears of it, however busy the machine is."""
-        for ahead in (1, 5, 25):
-            try:
-                return self.page.clock.pause_at(time.time() + ahead)
-            except Error:
-                continue
-        return self.page.clock.pause_at(time.time() + 125)
+        self.page.clock.pause_at(time.time() + PATIENCE_S)
 
     def go(self, screen):
         self.run(f"location.hash = '#/{screen}'")
@@ -77,7 +70,32 @@ class Counted(Chromium):
         return self.cdp.send("Memory.getDOMCounters")["nodes"]
 
     def newest(self):
-        return self.page.locator('[data-testid="adds.row"][data-index="0"]').get_attribute("data-seq")
+        return self.page.locator('[data-testid="adds.row"][data-index="0"]')
+
+
+@pytest.fixture
+def broker(broker):
+    # Nobody works here, and an alarm would be something that happens.
+    for alarm in broker.rpc({"type": "overview"})["alarms"]:
+        broker.rpc({"type": "muteAlarm", "cause": alarm["cause"], "muted": True})
+    return broker
+
+
+@pytest.fixture
+def page(broker, browser):
+    return Counted(browser)
+
+
+@pytest.fixture
+def idle_broker(broker):
+    """A broker with jobs, whose rates are zero."""
+    with broker.connect() as client:
+        add(client, 500)
+    # The rates would otherwise take a minute to decay.
+    broker.stop()
+    broker.start()
+    until("the rates have come to rest", lambda: broker.rpc({"type": "overview"})["staleAt"] is None)
+    return broker
 
 
 def since(before, after):
@@ -110,8 +128,7 @@ def test_steps(page, broker):
         assert did["asked"].keys() <= {"adds", "overview"} and max(did["asked"].values()) <= looks, did
         assert drawn <= looks + 2, drawn
         page.pass_time(1_000, 250)
-        same(page.newest(), str(broker.rpc({"type": "adds", "limit": 1})["rows"][0]["seq"]))
-        page.close()
+        expect(page.newest()).to_have_attribute("data-seq", str(broker.rpc({"type": "adds", "limit": 1})["rows"][0]["seq"]))
 
 
 def test_rows(page, broker):
@@ -119,7 +136,9 @@ def test_rows(page, broker):
     with broker.connect() as client:
         add(client, 500)
         page.open(broker, "adds?group=0")
-        drawn = page.page.locator('[data-testid="adds.row"]').count()
+        rows = page.page.get_by_test_id("adds.row")
+        expect(page.newest()).to_be_visible()
+        drawn = rows.count()
         before, rounds = page.counts(), 10
         for _ in range(rounds):
             add(client, 100)
@@ -127,9 +146,9 @@ def test_rows(page, broker):
         did = since(before, page.counts())
         print(f"     {drawn} rows, {did}")
         assert 15 <= drawn <= 50, drawn
-        same((did["rows"], page.page.locator('[data-testid="adds.row"]').count()), (0, drawn))
+        same(did["rows"], 0)
+        expect(rows).to_have_count(drawn)
         assert did["created"] <= rounds * drawn, did
-        page.close()
 
 
 def test_memory(page, broker):
@@ -146,13 +165,11 @@ def test_memory(page, broker):
         grown = (bytes_after - bytes_before) / MB
         print(f"     {grown:.2f} MB more of {bytes_before / MB:.1f}, {nodes_after} nodes after {nodes_before}")
         assert grown <= 1 and nodes_after <= nodes_before + 200
-        page.close()
 
 
-def test_idle(page, broker):
+def test_idle(page, idle_broker):
     """where nothing happens the page asks nothing, draws nothing and touches nothing, on any screen"""
-    until("the rates have come to rest", lambda: broker.rpc({"type": "overview"})["staleAt"] is None)
-    page.open(broker)
+    page.open(idle_broker)
     for screen in SCREENS:
         page.go(screen)
         # Only the first minute of an age is told in seconds.
@@ -166,7 +183,6 @@ def test_idle(page, broker):
         print(f"     {screen}: {did['timers']} timers, {did['mutations']} changes")
         assert not did["asked"] and not moving and did["timers"] <= 40, (screen, did, moving)
         assert did["mutations"] == 0 or screen in WITH_AGES, (screen, did)
-    page.close()
 
 
 def sleeps(process):
@@ -178,25 +194,11 @@ def sleeps(process):
     return sum(counts)
 
 
-def test_asleep(page, broker):
+def test_asleep(page, idle_broker):
     """with a page open and nothing to do the broker wakes up a few times a second, to look at its clock and its file"""
-    page.open(broker, "keys")
-    until("the rates have come to rest", lambda: broker.rpc({"type": "overview"})["staleAt"] is None, PATIENCE_S)
-    before, began = sleeps(broker.process.pid), time.monotonic()
+    page.open(idle_broker, "keys")
+    before, began = sleeps(idle_broker.process.pid), time.monotonic()
     time.sleep(5)
-    per_s = (sleeps(broker.process.pid) - before) / (time.monotonic() - began)
+    per_s = (sleeps(idle_broker.process.pid) - before) / (time.monotonic() - began)
     print(f"     {per_s:.1f} times a second")
     assert per_s <= 15, per_s
-    page.close()
-
-
-def main():
-    with Counted() as page, Broker() as broker:
-        # Nobody works here, and an alarm would be something that happens.
-        for alarm in broker.rpc({"type": "overview"})["alarms"]:
-            broker.rpc({"type": "muteAlarm", "cause": alarm["cause"], "muted": True})
-        return checks.run(page, broker)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -5,15 +5,15 @@ processor busy, which a loaded machine does not change; WebKitGTK has no such fi
 """
 import json
 import os
-import sys
 import time
 
 from playwright.sync_api import sync_playwright
 
-HERE = os.path.dirname(os.path.abspath(__file__))
+from kit.assertions import until
 from processes import family
 from window.webdriver import Display, Window
 
+HERE = os.path.dirname(os.path.abspath(__file__))
 CHROMIUM = os.environ.get("CHROMIUM", "/usr/bin/chromium")
 FLAGS = ["--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--enable-precise-memory-info"]
 LONG_US = 50_000
@@ -23,9 +23,12 @@ with open(os.path.join(HERE, "probe.js"), encoding="utf-8") as file:
 
 
 class Chromium:
-    """A page of a broker that runs on its own."""
+    """A page of a broker that runs on its own. Tests pass the `browser` fixture; `with Chromium()` launches a full browser."""
 
     name = "Chromium"
+
+    def __init__(self, browser=None):
+        self.browser = browser
 
     def __enter__(self):
         self.playwright = sync_playwright().start()
@@ -85,10 +88,8 @@ class Chromium:
         done = []
         self.cdp.on("Tracing.tracingComplete", lambda _: done.append(True))
         self.cdp.send("Tracing.end")
-        end = time.monotonic() + 60
-        while not done:
-            assert time.monotonic() < end, "the trace did not end"
-            self.page.wait_for_timeout(50)
+        # Playwright delivers events only during a call.
+        until("the trace ends", lambda: self.run("") or done)
         mains = {(e["pid"], e["tid"]) for e in self.events if e.get("name") == "thread_name" and e["args"]["name"] == "CrRendererMain"}
         tasks = [e["tdur"] for e in self.events if e.get("name") in ("RunTask", "ThreadControllerImpl::RunTask") and (e["pid"], e["tid"]) in mains and "tdur" in e]
         assert tasks, "the trace names no task of the page"
@@ -155,4 +156,3 @@ class WebKit:
             assert time.monotonic() < end, f"{selector} did not appear"
             time.sleep(0.02)
         return answer
-

@@ -1,4 +1,5 @@
 """Scenes of the Alerts panel and the History screen."""
+from .night import check_alerts
 
 
 def raise_lasting_alert(broker):
@@ -8,15 +9,16 @@ def raise_lasting_alert(broker):
             if not wire.call("GetJob", id=job_id).get("job"):
                 wire.call("RemoveDeduplicationKey", queue="exports", deduplicationId="orders")
                 wire.call("PUSH", queue="exports", name="export", data={}, jobId=job_id, uniqueKey="orders")
+    check_alerts(broker)
 
 
 def panel(*clicks, shows):
-    """The Alerts panel, after some clicks in it."""
+    """The Alerts panel, after some clicks in it. Of a button that each alert has, the top alert's is clicked."""
     def scene(stage):
         raise_lasting_alert(stage.broker)
         stage.go("keys")
         for testid in ("header.alerts", *clicks):
-            stage.click(testid)
+            stage.at(testid).first.click()
         stage.see(shows)
     return scene
 
@@ -24,7 +26,7 @@ def panel(*clicks, shows):
 def selected_range(stage):
     stage.go("history?compare=1")
     stage.see("history.error")
-    stage.at("history.plot").focus()
+    stage.at("history.queueDepth").get_by_test_id("history.plot").focus()
     stage.press("Shift+ArrowLeft")
     stage.see("history.chosen")
 

@@ -38,7 +38,10 @@ class Stage:
         self.page.on("request", lambda request: not request.url.endswith("/changes") and self.asking.add(request))
         for end in ("requestfinished", "requestfailed"):
             self.page.on(end, lambda request: self.asking.discard(request))
-        self.page.goto(f"{broker.url}/#token={broker.token}")
+        self.sign_in()
+
+    def sign_in(self):
+        self.page.goto(f"{self.broker.url}/#token={self.broker.token}")
         # The first answer: the token has become a session, which the pages after this one need.
         self.page.get_by_test_id("header.address").wait_for()
 
@@ -285,9 +288,10 @@ def toast(stage):
     stage.go("adds")
     stage.focus("adds")
     stage.press("r")
-    stage.see("composer.send")
+    stage.at("composer.send").and_(stage.page.locator(":focus")).wait_for()
     stage.press("Enter")
-    stage.see("toast")
+    # A toast stays while the pointer is on it.
+    stage.at("toast").hover()
 
 
 def paused(stage):
@@ -299,6 +303,7 @@ def paused(stage):
 def played(stage):
     """A scenario that has run to its end."""
     stage.go("playground?s=replace-without-delay")
+    stage.see("playground.lane")
     stage.at("playground.title").filter(has_text="replacing a waiting job").wait_for()
     choose(stage.page, "playground.speed", 5)
     stage.click("playground.run")
@@ -306,12 +311,12 @@ def played(stage):
 
 
 def whatif(*clicks, **attributes):
-    """The answer for adds without keys, with something pressed in it."""
+    """The answer for adds without keys, with something pressed in it. Of the groups, the top one is pressed."""
     def scene(stage):
         stage.go("whatif?queue=invoices&rule=" + quote('{"same": ["invoice", "event"], "ttlMs": 600000}'))
         stage.see("whatif.group")
         for testid in clicks:
-            stage.click(testid, **attributes)
+            stage.at(testid, **attributes).first.click()
         stage.see("whatif.answer")
     return scene
 
@@ -390,7 +395,7 @@ SCENES = {
     "whatif": whatif("whatif.group"),
     "whatif-use": whatif("whatif.use"),
     "whatif-code": whatif("whatif.code"),
-    "playground-empty": plain("playground", "playground"),
+    "playground-empty": plain("playground", "playground.lane"),
     "playground": played,
     "settings": plain("settings", "settings.backUp"),
     "settings-backup": settings_backup,

@@ -1,0 +1,106 @@
+"""Operates the Playground screen."""
+import json
+
+from playwright.sync_api import expect
+
+from kit.controls import choose
+
+
+class Play:
+    """The playground on a page, and short ways to look at it."""
+
+    def __init__(self, page):
+        self.all, self.page = page, page.page
+
+    def open(self, scenario, speed="5"):
+        self.all.show("playground", s=scenario)
+        self.loaded(scenario)
+        self.at("reset").click()
+        self.set_speed(speed)
+        expect(self.at("clock")).to_have_attribute("data-clock", "ready")
+        return self
+
+    def loaded(self, scenario):
+        """Waits for a built-in scenario. The list's value follows the URL, so it changes before the scenario is loaded."""
+        listed = self.all.broker.rpc({"type": "scenarios", "rules": "onceover"})["scenarios"]
+        wanted = next(one for one in listed if one["id"] == scenario)
+        expect(self.at("scenario")).to_have_attribute("data-value", scenario)
+        expect(self.at("title")).to_have_text(wanted["title"])
+        expect(self.at("key")).to_have_attribute("placeholder", wanted["key"])
+
+    def set_speed(self, speed):
+        choose(self.page, "playground.speed", speed)
+        expect(self.at("speed")).to_have_attribute("data-value", speed)
+
+    def toggle(self, before, after):
+        expect(self.at("clock")).to_have_attribute("data-clock", before)
+        self.press("r")
+        expect(self.at("clock")).to_have_attribute("data-clock", after)
+
+    def pause(self):
+        """Stops the run's clock, so that no lock expires between two manual actions."""
+        self.toggle("running", "paused")
+
+    def resume(self):
+        self.toggle("paused", "running")
+
+    def finish(self, scenario):
+        self.open(scenario)
+        self.at("run").click()
+        self.ended()
+
+    def load(self, scenario):
+        self.at("share").click()
+        self.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": json.dumps(scenario).encode()})
+        expect(self.at("scenario")).to_have_attribute("data-value", scenario["id"])
+
+    def choose(self, at, action):
+        """Chooses an item in a lane's menu."""
+        self.lane(at, "lane.actions").click()
+        self.at(f"lane.{action}").click()
+
+    def at(self, part):
+        return self.page.get_by_test_id(f"playground.{part}")
+
+    def lane(self, at, part):
+        return self.at("lane").nth(at).get_by_test_id(f"playground.{part}")
+
+    def press(self, *keys):
+        for key in keys:
+            self.page.keyboard.press(key)
+
+    def tab_to(self, testid):
+        """Moves the focus by Tab alone, as someone without a mouse does."""
+        for _ in range(80):
+            self.press("Tab")
+            if self.page.evaluate("document.activeElement?.dataset.testid") == testid:
+                return
+        raise AssertionError(f"Tab does not reach {testid}")
+
+    def pick(self, part, value):
+        """Chooses an option of the focused drop-down list with the keyboard."""
+        self.press("Enter")
+        options = self.at(f"{part}.options")
+        highlighted = options.locator("[data-highlighted]")
+        expect(highlighted).to_have_count(1)
+        for _ in range(options.get_by_role("option").count()):
+            current = highlighted.get_attribute("data-option")
+            if current == value:
+                break
+            self.press("ArrowDown")
+            expect(highlighted).not_to_have_attribute("data-option", current)
+        self.press("Enter")
+        expect(self.at(part)).to_have_attribute("data-value", value)
+        expect(options).to_be_hidden()
+
+    def ended(self):
+        expect(self.at("clock")).to_have_attribute("data-clock", "done")
+
+    def figures(self):
+        """Returns the numbers of jobs and runs in each lane."""
+        jobs, runs = (self.at(f"figure.{name}").locator("b").all_inner_texts() for name in ("jobs", "runs"))
+        return list(zip(jobs, runs, strict=True))
+
+    def expect_figures(self, wanted):
+        for at, name in enumerate(("jobs", "runs")):
+            expect(self.at(f"figure.{name}").locator("b")).to_have_text([str(lane[at]) for lane in wanted])
